@@ -163,7 +163,8 @@ describe.runIf(full)('the client-side cache of', () => {
     readers.set('createCluster', new Reader(await clustered()));
     readers.set('createSentinel', new Reader(await bySentinel()));
     if (hasGo) {
-      readers.set('rueidis', new Reader(elsewhere(startGo('rueidis with its cache', cluster))));
+      const rueidis = startGo('rueidis with its cache', cluster.addresses);
+      readers.set('rueidis', new Reader(elsewhere(rueidis)));
     }
     if (newPython !== null) {
       readers.set('redis-py', new Reader(elsewhere(redisPyCached(cluster.address('n2')))));

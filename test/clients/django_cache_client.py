@@ -4,6 +4,7 @@ Arguments: the mode, which is not used, and the address of a node.
 """
 
 import json
+import os
 import sys
 
 from django.conf import settings
@@ -12,7 +13,7 @@ settings.configure(
     CACHES={
         "default": {
             "BACKEND": "django.core.cache.backends.redis.RedisCache",
-            "LOCATION": f"redis://{sys.argv[2]}",
+            "LOCATION": f"{os.environ.get('REDIS_SCHEME', 'redis')}://{sys.argv[2]}",
         }
     }
 )

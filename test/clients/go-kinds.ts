@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { TestCluster } from '../cluster/harness.js';
+import type { Deployment } from './deployment.js';
 import type { ClientKind } from './fleet.js';
-import { startClient } from './process-client.js';
+import { type Address, startClient } from './process-client.js';
 
 /** It lies beside the source, also for the compiled form of this file. */
 export const goProgram = fileURLToPath(new URL('go/target/clients', import.meta.url)).replace(
@@ -18,18 +18,14 @@ if (!hasGo) {
   );
 }
 
-export const startGo = (name: string, { addresses }: Pick<TestCluster, 'addresses'>) =>
-  startClient(goProgram, 'go/main.go', name, addresses);
+export const startGo = (name: string, addresses: readonly Address[], env = {}) =>
+  startClient(goProgram, 'go/main.go', name, addresses, env);
 
-const kind = (name: string, mayFail: RegExp): ClientKind => ({
-  name,
-  connect: (cluster) => startGo(name, cluster),
-  mayFail,
-});
+const mayFail = /EOF$|connection re(set|fused)|broken pipe|i\/o timeout|use of closed/;
 
-const lost = /EOF$|connection re(set|fused)|broken pipe|i\/o timeout|use of closed/;
-export const goKinds: readonly ClientKind[] = [
-  kind('go-redis Client', lost),
-  kind('go-redis ClusterClient', lost),
-  kind('rueidis', lost),
-];
+export const goKinds = ({ addresses, env }: Deployment): readonly ClientKind[] =>
+  ['go-redis Client', 'go-redis ClusterClient', 'rueidis'].map((name) => ({
+    name,
+    connect: () => startGo(name, addresses, env),
+    mayFail,
+  }));

@@ -75,23 +75,24 @@ const celery: PackageKind = {
   },
 };
 
-const counts = new Set<string | null>();
+export function redsync(): PackageKind {
+  const counts = new Set<string | null>();
+  return {
+    name: 'redsync',
+    program: hasGo ? goProgram : null,
+    script: 'go/main.go',
+    mode: 'redsync',
+    users: 3,
+    step: async (ask) => {
+      const count = await ask('INCR', 'redsync');
+      if (counts.has(count)) return `two users counted ${count}`;
+      counts.add(count);
+      return null;
+    },
+  };
+}
 
-const redsync: PackageKind = {
-  name: 'redsync',
-  program: hasGo ? goProgram : null,
-  script: 'go/main.go',
-  mode: 'redsync',
-  users: 3,
-  step: async (ask) => {
-    const count = await ask('INCR', 'redsync');
-    if (counts.has(count)) return `two users counted ${count}`;
-    counts.add(count);
-    return null;
-  },
-};
-
-const django: PackageKind = {
+export const django: PackageKind = {
   name: "Django's cache",
   program: withModule('django.core.cache.backends.redis, redis'),
   script: 'django_cache_client.py',
@@ -105,7 +106,7 @@ const django: PackageKind = {
   },
 };
 
-export const packageKinds: readonly PackageKind[] = [semaphore, tags, celery, redsync, django];
+export const packageKinds: readonly PackageKind[] = [semaphore, tags, celery, django];
 
 /** The steps of all processes of a package. */
 export class PackageLoad {
@@ -119,12 +120,13 @@ export class PackageLoad {
   constructor(
     readonly kind: PackageKind,
     addresses: Parameters<typeof startClient>[3],
+    env = {},
   ) {
     const { program, script, mode, users, step } = kind;
     this.clients = Array.from({ length: users }, (_, user) => {
       const at = user % addresses.length;
       const own = [...addresses.slice(at), ...addresses.slice(0, at)];
-      return startClient(program!, script, mode, own);
+      return startClient(program!, script, mode, own, env);
     });
     this.steps = this.clients.map(({ ask }, user) => {
       let nth = 0;

@@ -1,18 +1,28 @@
-/** The web service in `java`, and a user of it. */
+/** The web services in `java` and `rust`, and a user of them. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { TestCluster } from '../cluster/harness.js';
+import { type Deployment, javaTrust, urlsOf } from './deployment.js';
 import type { ClientKind } from './fleet.js';
 
-const file = fileURLToPath(new URL('java/target/program.jar', import.meta.url));
-/** Null if it was not built. */
-export const javaProgram = existsSync(file) ? file : null;
-if (javaProgram === null) {
-  console.log('Tests with Java are skipped. To run them: mvn -q -f test/clients/java package');
+const pathOf = (file: string) => fileURLToPath(new URL(file, import.meta.url));
+const javaProgram = pathOf('java/target/program.jar');
+const rustProgram = pathOf('rust/target/debug/program');
+
+function isBuilt(file: string, language: string, command: string): boolean {
+  if (existsSync(file)) return true;
+  console.log(`Tests with ${language} are skipped. To run them: ${command}`);
+  return false;
 }
+
+export const hasJava = isBuilt(javaProgram, 'Java', 'mvn -q -f test/clients/java package');
+export const hasRust = isBuilt(
+  rustProgram,
+  'Rust',
+  'cargo build --manifest-path test/clients/rust/Cargo.toml',
+);
 
 export class WebProgram {
   private cookie = '';
@@ -23,8 +33,9 @@ export class WebProgram {
   ) {}
 
   /** Resolves when it has printed its port. */
-  static async start(program: string, args: readonly string[]): Promise<WebProgram> {
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+  static async start(program: string, args: readonly string[], more = {}): Promise<WebProgram> {
+    const env = { ...process.env, ...more };
+    const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'inherit'] });
     const printed: string[] = [];
     const port = await new Promise<number>((resolve, reject) => {
       createInterface(child.stdout).on('line', (line) => {
@@ -57,13 +68,18 @@ export class WebProgram {
   }
 }
 
-export const springBoot = ({ addresses }: TestCluster, ...settings: readonly string[]) => {
-  const nodes = addresses.map(({ host, port }) => `${host}:${port}`).join(',');
+export function springBoot(deployment: Deployment): Promise<WebProgram> {
+  const nodes = deployment.addresses.map(({ host, port }) => `${host}:${port}`);
   return WebProgram.start('java', [
-    ...['-jar', javaProgram!, '--server.address=127.0.0.1', '--server.port=0'],
-    ...[`--nodes=${nodes}`, `--spring.data.redis.cluster.nodes=${nodes}`, ...settings],
+    ...javaTrust(deployment),
+    ...['-jar', javaProgram, '--server.address=127.0.0.1', '--server.port=0'],
+    ...[`--urls=${urlsOf(deployment)}`, `--spring.data.redis.cluster.nodes=${nodes}`],
+    `--spring.data.redis.ssl.enabled=${deployment.scheme === 'rediss'}`,
   ]);
-};
+}
+
+export const axum = (deployment: Deployment): Promise<WebProgram> =>
+  WebProgram.start(rustProgram, urlsOf(deployment), deployment.env);
 
 /** Texts that the program keeps at this path. `mayFail` is as in ClientKind. */
 export const textsAt = (program: WebProgram, place: string, mayFail: RegExp): ClientKind => ({

@@ -5,6 +5,7 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,6 +20,14 @@ import (
 )
 
 var ctx = context.Background()
+
+// secure returns nil if the nodes are reached in plain text.
+func secure() *tls.Config {
+	if os.Getenv("REDIS_SCHEME") != "rediss" {
+		return nil
+	}
+	return &tls.Config{}
+}
 
 // execute runs a command. A reply of nil means that the key does not exist.
 type execute func(words []string) (any, error)
@@ -38,7 +47,7 @@ func goRedis(client redis.UniversalClient) execute {
 }
 
 func useRueidis(addresses []string, isCached bool) execute {
-	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: addresses})
+	client, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: addresses, TLSConfig: secure()})
 	if err != nil {
 		panic(err)
 	}
@@ -90,11 +99,11 @@ func locked(client redis.UniversalClient) execute {
 func connect(name string, addresses []string) execute {
 	switch name {
 	case "go-redis Client":
-		return goRedis(redis.NewClient(&redis.Options{Addr: addresses[0]}))
+		return goRedis(redis.NewClient(&redis.Options{Addr: addresses[0], TLSConfig: secure()}))
 	case "go-redis ClusterClient":
-		return goRedis(redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses}))
+		return goRedis(redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses, TLSConfig: secure()}))
 	case "redsync":
-		return locked(redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses}))
+		return locked(redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses, TLSConfig: secure()}))
 	case "rueidis":
 		return useRueidis(addresses, false)
 	case "rueidis with its cache":

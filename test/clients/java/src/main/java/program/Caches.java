@@ -5,6 +5,7 @@ import io.lettuce.core.TrackingArgs;
 import io.lettuce.core.support.caching.CacheAccessor;
 import io.lettuce.core.support.caching.CacheFrontend;
 import io.lettuce.core.support.caching.ClientSideCaching;
+import java.net.URI;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.UnaryOperator;
@@ -28,9 +29,9 @@ import redis.clients.jedis.csc.CacheConfig;
 class Caches {
   private final Map<String, UnaryOperator<String>> reads;
 
-  Caches(@Value("${nodes}") String[] nodes) {
-    String node = nodes[0];
-    reads = Map.of("jedis", jedis(node), "lettuce", lettuce(node), "redisson", redisson(node));
+  Caches(@Value("${urls}") String[] urls) {
+    String url = urls[0];
+    reads = Map.of("jedis", jedis(url), "lettuce", lettuce(url), "redisson", redisson(url));
   }
 
   @GetMapping("/cached/{library}/{key}")
@@ -38,26 +39,27 @@ class Caches {
     return reads.get(library).apply(key);
   }
 
-  private static UnaryOperator<String> jedis(String node) {
+  private static UnaryOperator<String> jedis(String url) {
+    var config = DefaultJedisClientConfig.builder().protocol(RedisProtocol.RESP3);
     return redis.clients.jedis.RedisClient.builder()
-            .hostAndPort(HostAndPort.from(node))
-            .clientConfig(DefaultJedisClientConfig.builder().protocol(RedisProtocol.RESP3).build())
+            .hostAndPort(HostAndPort.from(URI.create(url).getAuthority()))
+            .clientConfig(config.ssl(url.startsWith("rediss:")).build())
             .cacheConfig(CacheConfig.builder().maxSize(1000).build())
             .build()
         ::get;
   }
 
-  private static UnaryOperator<String> lettuce(String node) {
-    var connection = RedisClient.create("redis://" + node).connect();
+  private static UnaryOperator<String> lettuce(String url) {
+    var connection = RedisClient.create(url).connect();
     CacheAccessor<String, String> texts = CacheAccessor.forMap(new ConcurrentHashMap<>());
     CacheFrontend<String, String> cache =
         ClientSideCaching.enable(texts, connection, TrackingArgs.Builder.enabled());
     return cache::get;
   }
 
-  private static UnaryOperator<String> redisson(String node) {
+  private static UnaryOperator<String> redisson(String url) {
     Config config = new Config();
-    config.setProtocol(Protocol.RESP3).useSingleServer().setAddress("redis://" + node);
+    config.setProtocol(Protocol.RESP3).useSingleServer().setAddress(url);
     RClientSideCaching cache =
         Redisson.create(config).getClientSideCaching(ClientSideCachingOptions.defaults());
     return key -> cache.<String>getBucket(key, StringCodec.INSTANCE).get();

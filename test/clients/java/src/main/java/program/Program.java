@@ -148,9 +148,9 @@ public class Program {
   }
 
   @Bean(destroyMethod = "shutdown")
-  static RedissonClient redisson(@Value("${nodes}") String[] nodes) {
+  static RedissonClient redisson(@Value("${urls}") String[] urls) {
     Config config = new Config();
-    for (String node : nodes) config.useClusterServers().addNodeAddress("redis://" + node);
+    config.useClusterServers().addNodeAddress(urls);
     return Redisson.create(config);
   }
 }

@@ -1,0 +1,141 @@
+/**
+ * Programs in Java, Rust, Go and Python, with the libraries that most people use there. They lose
+ * nothing that was acknowledged while the leader is killed and changed, and while all nodes restart.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { throughElections, throughRestarts } from '../cluster/elections.js';
+import { waitFor } from '../cluster/harness.js';
+import { full } from '../full.js';
+import { type Deployment, deploy, type Scheme } from './deployment.js';
+import { type ClientKind, Fleet } from './fleet.js';
+import { goKinds, hasGo } from './go-kinds.js';
+import { django, PackageLoad, redsync } from './package-loads.js';
+import { axum, hasJava, hasRust, springBoot, textsAt, type WebProgram } from './web-programs.js';
+
+/** Runs a test with three nodes of its own. */
+function withNodes(scheme: Scheme): () => Deployment {
+  let dir: string;
+  let deployment: Deployment;
+  beforeAll(async () => {
+    dir = mkdtempSync(path.join(tmpdir(), 'tgcache-programs-'));
+    deployment = await deploy(scheme, dir);
+  });
+  afterAll(async () => {
+    await deployment?.cluster.destroy();
+    rmSync(dir, { recursive: true, force: true });
+  });
+  return () => deployment;
+}
+
+/** Lets the clients write during all changes, repeats `steps` meanwhile, and judges the clients. */
+async function throughAllChanges(
+  { cluster }: Deployment,
+  kinds: readonly ClientKind[],
+  steps: readonly (() => Promise<unknown>)[] = [],
+): Promise<void> {
+  const fleet = await Fleet.start(cluster, kinds);
+  const done = steps.map(() => 0);
+  let isRunning = true;
+  const loops = steps.map(async (step, at) => {
+    // A step may fail while a node is down; `progress` notices if it does not succeed again.
+    const count = () => done[at]!++;
+    while (isRunning) await step().then(count, () => sleep(20));
+  });
+  try {
+    await fleet.through(async (writes) => {
+      const progress = async () => {
+        const before = [...done];
+        await writes();
+        const goOn = () => done.every((count, at) => count > before[at]! + 1) || null;
+        await waitFor('all steps to succeed again', goOn, 120_000);
+      };
+      await throughElections(cluster, progress);
+      await throughRestarts(cluster, progress);
+    });
+    isRunning = false;
+    await Promise.all(loops);
+    for (const kind of kinds) await fleet.judge(kind);
+  } finally {
+    isRunning = false;
+    await fleet.close();
+  }
+}
+
+/** The errors are those of the libraries, in many forms. */
+const anyError = /^/;
+
+describe.runIf(full).each(['redis', 'rediss'] as const)('with %s://', (scheme) => {
+  describe.runIf(hasJava)('Spring Boot and Redisson', () => {
+    const nodes = withNodes(scheme);
+    let program: WebProgram;
+    beforeAll(async () => {
+      program = await springBoot(nodes());
+    });
+    afterAll(() => program?.stop());
+
+    /** Changes a key again and again, and waits until the cache of the library has each value. */
+    async function expectFresh(library: string): Promise<void> {
+      const { cluster } = nodes();
+      const leader = await cluster.leader();
+      const read = () => program.ask('GET', `/cached/${library}/${library}`);
+      for (let nth = 0; nth < 20; nth++) {
+        const value = `${await cluster.command(leader, 'INCR', library)}`;
+        await expect.poll(read).toBe(value);
+        expect(await read()).toBe(value);
+      }
+    }
+
+    it.each(['jedis', 'lettuce', 'redisson'])('invalidates the cache of %s', expectFresh);
+
+    it('keeps texts of templates, sessions, @CachePut and RMap; RLock has one holder', async () => {
+      const tickets: string[] = [];
+      const buy = async () => tickets.push(await program.ask('POST', '/ticket'));
+      const places = ['template', 'session', 'cacheable', 'map'];
+      const kinds = places.map((place) => textsAt(program, place, anyError));
+      await throughAllChanges(nodes(), kinds, [buy, buy]);
+      expect(new Set(tickets).size).toBe(tickets.length);
+    });
+
+    it('invalidates the cache of jedis also after its node has restarted', () =>
+      expectFresh('jedis'));
+
+    it('lets an RRateLimiter permit as many requests as it should', async () => {
+      const permitted: string[] = [];
+      for (let nth = 0; nth < 10; nth++) permitted.push(await program.ask('POST', '/limited/five'));
+      expect(permitted).toEqual([...Array(5).fill('true'), ...Array(5).fill('false')]);
+    });
+  });
+
+  describe.runIf(hasRust)('a web service in Rust', () => {
+    const nodes = withNodes(scheme);
+    let program: WebProgram;
+    afterAll(() => program?.stop());
+
+    it('keeps the texts of tower-sessions on fred, and those of redis-rs', async () => {
+      program = await axum(nodes());
+      const kinds = ['session', 'redis-rs'].map((place) => textsAt(program, place, anyError));
+      await throughAllChanges(nodes(), kinds);
+    });
+  });
+
+  describe.runIf(hasGo)("clients for Go, and Django's cache", () => {
+    const nodes = withNodes(scheme);
+
+    it('lose no acknowledged write, and redsync has one holder', async () => {
+      const { addresses, env } = nodes();
+      const installed = [redsync(), django].filter(({ program }) => program !== null);
+      const loads = installed.map((kind) => new PackageLoad(kind, addresses, env));
+      const steps = loads.flatMap((load) => load.steps);
+      try {
+        await throughAllChanges(nodes(), goKinds(nodes()), steps);
+      } finally {
+        for (const load of loads) load.close();
+      }
+      expect(loads.flatMap(({ wrong }) => wrong)).toEqual([]);
+    });
+  });
+});
