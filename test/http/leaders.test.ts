@@ -65,6 +65,23 @@ it('reports that a leader was killed, also after it returned', async () => {
   expect(await leaderAfter(term)).toEqual(told);
 });
 
+it('does not take the election of a leader for a contact with a node that is down', async () => {
+  const { cluster } = world;
+  const [down, next] = await cluster.followers();
+  await cluster.kill(down!);
+  const silentSince = async () =>
+    (await get<ClusterNodes>(next!, 'nodes')).nodes.find(({ id }) => id === down)!.silentSince;
+  const isLongAgo = async () => Date.now() - ((await silentSince()) ?? Date.now()) > 2000 || null;
+  await waitFor('two seconds without contact', isLongAgo);
+  const before = Date.now();
+  await cluster.changeLeader(next!);
+  const since = await silentSince();
+  cluster.restart(down!);
+  await cluster.ready();
+  expect(since).toBeLessThan(before - 1000);
+  expect(since).toBeGreaterThan(before - 60_000);
+});
+
 it.runIf(full)('reports that a leader was paused', async () => {
   const { leader: paused, term } = await presentLeader();
   world.cluster.pause(paused);

@@ -73,8 +73,8 @@ function rowOf(
 }
 
 /**
- * Returns when any node last received something from this one, as Unix time in ms, or 0 if it was
- * added but never connected.
+ * Returns when any node last received something from this one, as Unix time in ms. Returns 0 if it
+ * was added but never connected, and 1 if the time is not known.
  */
 function lastContact(
   id: string,
@@ -83,9 +83,12 @@ function lastContact(
   now: number,
 ): number {
   if (node === undefined) return 0;
-  const heard = standings.flatMap(({ heard: leader, followers }) => [
+  const heard = standings.flatMap(({ heard: leader, followers, lastIndex }) => [
     ...(leader?.node === id ? [now - leader.msAgo] : []),
-    ...followers.flatMap((each) => (each.node === id ? [now - each.heardMsAgo] : [])),
+    // For a follower that has confirmed no entry, a leader reports the time of its own election.
+    ...followers
+      .filter((each) => each.node === id && each.lacksEntries < lastIndex)
+      .map((each) => now - each.heardMsAgo),
   ]);
   return Math.max(node.lostAt ?? 1, ...heard);
 }

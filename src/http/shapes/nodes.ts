@@ -25,7 +25,10 @@ export interface NodeRow {
   readonly clientAddress: string | null;
   readonly httpAddress: string | null;
   readonly zone: string | null;
-  /** Unix time in ms of the last contact. Null if the node answers, 0 if it never connected. */
+  /**
+   * Unix time in ms of the last contact. Null if the node answers, 0 if it never connected, and 1
+   * if the time is not known, as after a restart of the other nodes.
+   */
   readonly silentSince: number | null;
   /** Null if the node does not respond or runs a version that does not support the request. */
   readonly says: NodeFacts | null;
