@@ -115,6 +115,35 @@ it.runIf(browserProgram !== null)('logs in another user while none is needed', a
   await Promise.all([closePages(), world.stop()]);
 });
 
+it.runIf(browserProgram !== null)('shows a key truly to the user for on-call', async () => {
+  const [world, browser] = await Promise.all([startHttp(), startBrowser()]);
+  const run = async (...args: readonly string[]) =>
+    expect((await world.send('POST', '/', { body: JSON.stringify(args) })).status).toBe(200);
+  const manual = readFileSync(`${root}docs/access.md`, 'utf8');
+  const rules = /SETUSER oncall ([^`]+)`/.exec(manual)![1]!.match(/[^\s'\\]+/g)!;
+  await run('ACL', 'SETUSER', 'ann', ...rules);
+  await run('SET', 'large', 'x'.repeat(100_000));
+  await run('SET', 'small', 'x');
+  const url = `http://127.0.0.1:${world.http.port}`;
+  const opened = await openConsole(browser, url, 'keys?key=small');
+  const { page, errors, close } = opened;
+  await page.getByRole('button', { name: 'default' }).click();
+  await page.getByRole('button', { name: 'Log in as another user' }).click();
+  await logIn(opened, 'a-password-for-on-call');
+  await page.getByRole('button', { name: 'ann' }).waitFor();
+  const facts = () => page.locator('.fact-list').textContent();
+  expect.soft(await facts()).toMatch(/Last changed .* ago, near entry/);
+  // No client has read the key. It counts as used only because it is small.
+  expect.soft(await facts()).toMatch('Small or used recently');
+  expect(await page.getByRole('button', { name: /^(Edit|New key)/ }).count()).toBe(0);
+  await run('ACL', 'SETUSER', 'ann', '-watch');
+  await page.reload();
+  expect(await facts()).toMatch('The time of the last change is unknown');
+  expect(errors).toEqual([]);
+  await close();
+  await Promise.all([closePages(), world.stop()]);
+});
+
 describe.runIf(browserProgram !== null)('with a password', () => {
   let world: HttpWorld;
   let proxy: http.Server;

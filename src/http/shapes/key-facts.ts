@@ -2,7 +2,7 @@
 import type { KeyRow } from './keys.js';
 
 export interface KeyFacts extends KeyRow {
-  /** The last change, or null if it is too long ago for this node to know. */
+  /** The last change, or null if this node does not know it or the user may not run WATCH. */
   readonly changed: {
     readonly agoMs: number;
     /** The approximate index of the log entry. */

@@ -274,11 +274,12 @@ function Tools({ at, value, shown, onShowAs }: ToolsProps) {
   );
 }
 
+/** A small key begins with up to two uses, so their number does not say how often it was read. */
 const usageTexts = [
   ['Not used recently, so it ', 'is evicted early'],
-  ['Used occasionally, so it ', 'is kept for a while'],
-  ['Used repeatedly, so it ', 'is evicted late'],
-  ['Used often, so it ', 'is evicted late'],
+  ['Small or used recently, so it ', 'is kept for a while'],
+  ['Small or used recently, so it ', 'is evicted late'],
+  ['Used recently, so it ', 'is evicted late'],
 ] as const;
 
 const keptTexts = {
@@ -296,7 +297,7 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
       <li>
         <Icon name="log" />
         {changed === null ? (
-          <span>Last changed too long ago to be known</span>
+          <span>The time of the last change is unknown</span>
         ) : (
           <span>
             Last changed {about(Math.max(0, changed.agoMs + now - factsAsOf))} ago, near{' '}
