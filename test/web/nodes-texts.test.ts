@@ -54,6 +54,8 @@ const [n1, n2, n3, n4, n5] = ['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => row(id))
 const link = (name: string, given: Partial<LinkStatus> = {}) =>
   ({ name, state: 'follows', behindMs: 0, ...given }) as LinkStatus;
 const all = 'Each write reaches 2 of 3 nodes before it is answered.';
+const seeLog =
+  'If a node has stopped, for example with a full disk, the log of its process says why.';
 
 const memory = (given: Partial<Eviction>) =>
   ({
@@ -129,15 +131,25 @@ it.each<[string, string, ClusterNodes, (readonly LinkStatus[])?, (Eviction | nul
   ],
   [
     'n2 has been unreachable for 20 s.',
-    'The link eu is interrupted. Each write needs both n1 and n3.',
+    `The link eu is interrupted. ${seeLog} Each write needs both n1 and n3.`,
     cluster([n1!, row('n2', silent), n3!]),
     [link('eu', { state: 'waits' })],
   ],
   ['Healthy, but there is only one voter.', 'With three nodes, any one can fail.', cluster([n1!])],
   [
     'No leader: writes wait.',
-    'n2 has been unreachable for 20 s. n3 has been unreachable for 20 s.',
+    `n2 has been unreachable for 20 s. n3 has been unreachable for 20 s. ${seeLog}`,
     cluster([n1!, row('n2', silent), row('n3', silent)], null),
+  ],
+  [
+    'n2 is unreachable.',
+    `${seeLog} Each write needs both n1 and n3.`,
+    cluster([n1!, row('n2', { ...silent, silentSince: 1 }), n3!]),
+  ],
+  [
+    'Healthy: any one node can fail.',
+    `Less than 15% of the disk of n2 is free. ${all}`,
+    cluster([n1!, row('n2', { says: disk(0.14 * 2 ** 30) }), n3!]),
   ],
   [
     'Healthy: any one node can fail.',

@@ -63,6 +63,37 @@ describe.runIf(browserProgram !== null)('the page Nodes', () => {
     await end(opened);
   });
 
+  it('leaves space for the column Log in windows of each width', async () => {
+    const opened = await open('n1');
+    const { page } = opened;
+    const column = page.getByRole('columnheader', { name: 'Log' });
+    for (const width of [768, 992, 1024, 1216, 1280, 1366]) {
+      await page.setViewportSize({ width, height: 900 });
+      expect((await column.boundingBox())?.width, `at ${width}`).toBeGreaterThan(100);
+    }
+    await end(opened);
+  });
+
+  it('calls nothing healthy or unchanged while no node responds', async () => {
+    const opened = await open('n1');
+    const { page } = opened;
+    const title = () => page.getByRole('heading', { level: 1 }).textContent();
+    await expect.poll(title).toMatch(/^Healthy/);
+    await page.context().setOffline(true);
+    try {
+      await page.getByRole('heading', { name: 'No node responds.' }).waitFor();
+      expect(await page.getByRole('alert').textContent()).toMatch('only at its own address');
+      expect(await title()).toBe('The state of the nodes is unknown.');
+      expect(await page.getByText('If a node fails now').count()).toBe(0);
+      await page.getByRole('link', { name: 'Changes' }).click();
+      await page.getByText('Disconnected.').waitFor();
+      expect(await title()).toBe('Changes');
+    } finally {
+      await page.context().setOffline(false);
+    }
+    await end(opened);
+  });
+
   it('says when certificates expire', async () => {
     const opened = await open('n1');
     const { page } = opened;
@@ -178,6 +209,17 @@ describe.runIf(browserProgram !== null)('the page Nodes', () => {
     await expectAccessible(page);
     await page.setViewportSize({ width: 390, height: 844 });
     await picture(page, 'leader-lost-phone');
+    // After its own restart, the node does not know since when the others are down.
+    await page.setViewportSize({ width: 1440, height: 900 });
+    await cluster.kill(kept!);
+    cluster.restart(kept!);
+    await waitFor('the page of the restarted node', () =>
+      page.goto(`${nodes.urlOf(kept!)}/#nodes`).catch(() => null),
+    );
+    await rowOf(page, leader).getByText('time of the last contact unknown').waitFor();
+    await page.locator('.strip-text').filter({ hasText: 'No leader for at least' }).waitFor();
+    // A restarted node may lack the newest term, and does not know when its last one ended.
+    expect.soft(await page.locator('.history h3').first().textContent()).toMatch(/ led from /);
     for (const id of gone) cluster.restart(id);
     await leads(page).waitFor();
     await page.getByRole('heading', { name: 'No leader' }).waitFor({ state: 'detached' });

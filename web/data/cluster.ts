@@ -14,7 +14,10 @@ export interface ClusterNow {
   readonly view: ClusterShape | null;
   /** Time of that response in Unix ms. */
   readonly asOf: number;
-  /** Unix ms since when there is no leader, or it does not respond. Null if there is one. */
+  /**
+   * Unix ms since when this page has seen no leader that responds. Null if there is one. The outage
+   * may have begun before the page was opened, or while no node responded.
+   */
   readonly leaderlessSince: number | null;
   /** State of each node, while there is no leader. */
   readonly nodes: ClusterNodes | null;

@@ -49,11 +49,11 @@ function sentence(list: ChangeList, match: string): string {
   return `Last change${where} ${about(Date.now() - newest.change.timeMs)} ago`;
 }
 
-function Title({ list, match }: { list: ChangeList; match: string }) {
+function Title({ list, match, isLost }: { list: ChangeList; match: string; isLost: boolean }) {
   useNow();
   return (
     <PageSummary
-      title={sentence(list, match)}
+      title={isLost ? 'Changes' : sentence(list, match)}
       more="Keys that are set, deleted, expired or evicted, in the order of the log."
     >
       <div class="acts">
@@ -205,7 +205,7 @@ function AllChanges() {
   };
   return (
     <div class="page">
-      <Title list={list} match={match} />
+      <Title list={list} match={match} isLost={isLive === false} />
       <section class="panel" aria-label="Changes, newest first">
         <header class="stream-tools" ref={tools}>
           <PauseButton isStopped={isStopped} onClick={() => setStopped(!isStopped)} />

@@ -8,8 +8,10 @@ import type { Leaders } from '../../src/http/shapes/leaders.js';
 import type { LinksReport } from '../../src/http/shapes/links.js';
 import type { ClusterNodes } from '../../src/http/shapes/nodes.js';
 import { useNow } from '../data/clock.js';
+import { cluster as clusterNow } from '../data/cluster.js';
 import { usePolled } from '../data/poll.js';
 import { useRights } from '../data/session.js';
+import { useStore } from '../data/store.js';
 import { Empty } from '../parts/empty.js';
 import { Icon } from '../parts/icon.js';
 import { PageSummary } from '../parts/page-summary.js';
@@ -55,6 +57,7 @@ export function Nodes() {
   const { value: leaders } = usePolled<Leaders>('v1/cluster/leaders', leadersMs);
   const links = usePolled<LinksReport>('v1/links', linksMs).value?.links ?? [];
   const memory = usePolled<Eviction>(may('info') ? 'v1/eviction?count=0' : null, evictionMs);
+  const isSilent = useStore(clusterNow).silentSince !== null;
   const timeLeft = useTimeLeft(cluster);
   const now = useNow();
   const [question, setQuestion] = useState<Question | null>(null);
@@ -63,7 +66,9 @@ export function Nodes() {
       <Empty icon="lock" title="Nodes could not be loaded" more={refusal} />
     );
   }
-  const { title, more } = sentenceOf({ cluster, links, eviction: memory.value, timeLeft, now });
+  const { title, more } = isSilent
+    ? { title: 'The state of the nodes is unknown.', more: 'This is their last known state.' }
+    : sentenceOf({ cluster, links, eviction: memory.value, timeLeft, now });
   const terms = leaders?.terms ?? [];
   return (
     <div class="page">
@@ -91,7 +96,7 @@ export function Nodes() {
           <LeadershipHistory terms={terms} />
         </section>
         <div class="stack">
-          <IfOneFails cluster={cluster} />
+          {!isSilent && <IfOneFails cluster={cluster} />}
           <ThisCluster cluster={cluster} newest={terms[0]} />
         </div>
       </div>

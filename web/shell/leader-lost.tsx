@@ -25,7 +25,7 @@ export function LeaderLost() {
           <h2>No node responds.</h2>
           <p>
             Check {joined(ids)}, and the network from here. Nothing here is newer than {clock(asOf)}
-            . Retrying…
+            . A node that was started again may respond only at its own address. Retrying…
           </p>
         </div>
         <p class="clock">{about(now - silentSince)}</p>
@@ -45,7 +45,7 @@ export function LeaderLost() {
         </p>
       </div>
       <p class="clock" aria-hidden="true">
-        {about(now - leaderlessSince)}
+        ≥ {about(now - leaderlessSince)}
       </p>
     </div>
   );

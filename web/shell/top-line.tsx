@@ -78,7 +78,7 @@ function Sentence({ view, leaderlessSince, silentSince, asOf, nodes }: ClusterNo
         <b>{view.leader === null ? 'No leader' : `${view.leader} unreachable`}</b>
         <span class="only-wide">
           {' '}
-          for {about(now - leaderlessSince)}.
+          for at least {about(now - leaderlessSince)}.
           {candidate !== null && ` ${candidate.node} requests votes.`}
         </span>
       </span>

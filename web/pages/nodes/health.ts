@@ -19,6 +19,9 @@ export function healthOf({ silentSince, says, follows, snapshot }: NodeRow): Hea
   return lacks > behindEntriesMin || (lacks > 0 && isLate) ? 'behind' : 'ok';
 }
 
+/** Returns the Unix ms of the last contact with an unreachable node. Null if it is not known. */
+export const lastContactOf = ({ silentSince }: NodeRow) => (silentSince === 1 ? null : silentSince);
+
 /** The log and snapshots need space, and a node whose disk is full stops. */
 const diskShareMin = 0.05;
 

@@ -1,6 +1,5 @@
 /** The last leaders, with the reason for each change. */
 import type { Leaders, LeaderTerm } from '../../../src/http/shapes/leaders.js';
-import { useNow } from '../../data/clock.js';
 import { cluster } from '../../data/cluster.js';
 import { about, joined, moment } from '../../data/format.js';
 import { leaderChangeImpact, leaderChangeReason } from '../../data/leaders.js';
@@ -8,13 +7,12 @@ import { useStore } from '../../data/store.js';
 
 /** `next` is the newer term. Null if there is none. */
 function Term({ row, next }: { row: LeaderTerm; next: LeaderTerm | null }) {
-  const now = useNow();
-  const { view, leaderlessSince } = useStore(cluster);
+  const { view } = useStore(cluster);
   // The next leader has not recorded its term yet, or there is no leader.
   const isLost = view !== null && (view.leader !== row.leader || view.term > row.term);
-  // The time without a leader belongs to none of them.
-  const until = next === null ? (leaderlessSince ?? now) : next.since - (next.withoutWritesMs ?? 0);
-  const ledMs = Math.max(0, until - row.since);
+  // Only the next leader records when this term ended. The time in between belongs to neither.
+  const until = next === null ? null : next.since - (next.withoutWritesMs ?? 0);
+  const led = until === null ? 'led' : `led for ${about(Math.max(0, until - row.since))}`;
   const leadsNow = next === null && !isLost;
   const voters = row.votes.filter(({ answer }) => answer === 'for').map(({ node }) => node);
   const facts = [
@@ -30,9 +28,7 @@ function Term({ row, next }: { row: LeaderTerm; next: LeaderTerm | null }) {
       <div>
         <h3>
           {row.leader}{' '}
-          {leadsNow
-            ? `has led since ${moment(row.since)}`
-            : `led for ${about(ledMs)} from ${moment(row.since)}`}
+          {leadsNow ? `has led since ${moment(row.since)}` : `${led} from ${moment(row.since)}`}
         </h3>
         <p>{leaderChangeReason(row.why)}</p>
         <small>{facts.join('; ')}</small>

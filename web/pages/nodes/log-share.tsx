@@ -3,7 +3,7 @@ import { useRef } from 'preact/hooks';
 import type { ClusterNodes, NodeRow } from '../../../src/http/shapes/nodes.js';
 import { about, clock, plural, size } from '../../data/format.js';
 import { Bar } from '../../parts/bar.js';
-import { healthOf } from './health.js';
+import { healthOf, lastContactOf } from './health.js';
 
 export interface Share {
   /** From 0 to 1. */
@@ -58,7 +58,9 @@ function text(node: NodeRow, leader: NodeRow | undefined): string {
   const { says, follows, silentSince } = node;
   const lastIndex = says?.standing?.lastIndex ?? 0;
   if (silentSince === 0) return 'has not been started yet';
-  if (silentSince !== null) return `unreachable since ${clock(silentSince)}`;
+  const lastContact = lastContactOf(node);
+  if (lastContact !== null) return `unreachable since ${clock(lastContact)}`;
+  if (silentSince !== null) return 'time of the last contact unknown';
   if (says === null) return 'unknown, as the node runs an older version';
   if (leader === undefined) return `up to entry ${lastIndex}, no leader`;
   if (follows === null) return `all, up to entry ${lastIndex}`;

@@ -4,7 +4,7 @@ import type { LinkStatus } from '../../../src/http/shapes/links.js';
 import type { ClusterNodes, NodeRow } from '../../../src/http/shapes/nodes.js';
 import { about, joined, size } from '../../data/format.js';
 import { whyRejected } from '../eviction/texts.js';
-import { hasLittleDisk, healthOf, type Votes, votesOf } from './health.js';
+import { hasLittleDisk, healthOf, lastContactOf, type Votes, votesOf } from './health.js';
 
 export interface Sentence {
   readonly title: string;
@@ -25,8 +25,17 @@ export interface State {
 const linkBehindMs = 30_000;
 const backupAgeMsMax = 2 * 86_400_000;
 const clockMs = 2000;
+const diskAlertPercent = 15;
 /** With less free space, no file can be written. */
 const diskBytesMin = 1024 * 1024;
+
+function contactTrouble(node: NodeRow, now: number): string | null {
+  if (healthOf(node) !== 'silent') return null;
+  const since = lastContactOf(node);
+  return since === null
+    ? `${node.id} is unreachable.`
+    : `${node.id} has been unreachable for ${about(now - since)}.`;
+}
 
 function linkTrouble({ name, state, behindMs }: LinkStatus): string | null {
   if (state === 'waits') return `The link ${name} is interrupted.`;
@@ -56,6 +65,13 @@ function diskTrouble({ id, says }: NodeRow): string | null {
     : `The disk of ${id} has only ${size(freeBytes)} left.`;
 }
 
+/** Explains the alert for a disk that still has too much space to be named in the title. */
+function diskWarning({ id, says }: NodeRow): string | null {
+  if (!says?.disk || hasLittleDisk(says.disk)) return null;
+  const isLow = says.disk.freeBytes * 100 < says.disk.totalBytes * diskAlertPercent;
+  return isLow ? `Less than ${diskAlertPercent}% of the disk of ${id} is free.` : null;
+}
+
 function clockTrouble({ id, says }: NodeRow): string | null {
   const aheadMs = says?.clockAheadMs ?? 0;
   if (Math.abs(aheadMs) < clockMs) return null;
@@ -68,11 +84,7 @@ function troublesOf({ cluster, links, eviction, now }: State, { spare }: Votes):
   const all = [
     leader === null ? 'No leader: writes wait.' : null,
     leader !== null && spare < 0 ? 'Writes may wait: too few nodes are up to date.' : null,
-    ...nodes.map((node) =>
-      healthOf(node) === 'silent'
-        ? `${node.id} has been unreachable for ${about(now - node.silentSince!)}.`
-        : null,
-    ),
+    ...nodes.map((node) => contactTrouble(node, now)),
     eviction === null ? null : whyRejected(eviction),
     ...nodes.map(diskTrouble),
     ...links.map(linkTrouble),
@@ -119,6 +131,10 @@ export function sentenceOf(state: State): Sentence {
   const [title = healthyTitle(votes), ...others] = troublesOf(state, votes);
   const facts = [
     ...others,
+    cluster.nodes.some((node) => healthOf(node) === 'silent')
+      ? 'If a node has stopped, for example with a full disk, the log of its process says why.'
+      : null,
+    ...cluster.nodes.map(diskWarning),
     ...cluster.nodes.map((node) => waitOf(node, timeLeft.get(node.id))),
     ...cluster.replaced.map(({ node, by, at }) => `${by} replaced ${node} ${about(now - at)} ago.`),
     needs(state, votes),

@@ -44,7 +44,7 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
           <dt>Term</dt>
           <dd>
             {cluster.term}
-            {isOfNow && `, since ${about(now - newest.since)}`}
+            {isOfNow && `, began ${about(now - newest.since)} ago`}
           </dd>
           <dt>Writes need</dt>
           <dd>
