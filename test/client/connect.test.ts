@@ -265,6 +265,7 @@ describe('a client of connect()', () => {
     await client.close();
     expect(await answer).toBe('OK');
     await expect(client.get('k')).rejects.toThrow('closed');
+    await expect(client.get('k')).rejects.toBeInstanceOf(TgcacheError);
   });
 });
 

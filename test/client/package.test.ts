@@ -4,6 +4,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -59,6 +60,14 @@ describe('the installed package', () => {
       (file) => !file.startsWith(own) && path.basename(file) !== 'loads.cjs',
     );
     expect(strange).toEqual([]);
+  });
+
+  it('contains the examples that the page of the client library links to', () => {
+    const docs = path.join(project('links', []), 'node_modules', 'tgcache', 'docs');
+    const page = readFileSync(path.join(docs, 'client.md'), 'utf8');
+    const links = page.match(/(?<=\]\()\.\.\/[^)#]+/g) ?? [];
+    expect(links).not.toEqual([]);
+    expect(links.filter((link) => !existsSync(path.join(docs, link)))).toEqual([]);
   });
 
   it('adds little to the bundle of an application, and no code of the server', async () => {

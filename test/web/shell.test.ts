@@ -25,6 +25,7 @@ describe.runIf(browserProgram !== null)('the console', () => {
     const isShown = async () => page.getByText(`${await nodes.cluster.leader()} leads`).count();
     await expect.poll(isShown).toBe(1);
     expect(await page.locator('.peers .peer').allInnerTexts()).toEqual(['n1', 'n2', 'n3']);
+    expect(await page.locator('.strip').textContent()).not.toMatch(/term/i);
     await pictures(page, 'shell');
     expect(errors).toEqual([]);
     await close();
@@ -51,6 +52,7 @@ describe.runIf(browserProgram !== null)('the console', () => {
     const link = page.getByRole('link', { name: 'Eviction' });
     await page.getByRole('link', { name: 'Busiest keys' }).waitFor();
     expect(await link.count()).toBe(0);
+    expect(await page.getByRole('link', { name: 'Near caches' }).count()).toBe(0);
     await nodes.run('n1', ['CONFIG', 'SET', 'maxmemory', '100mb']);
     await page.reload();
     await link.waitFor();
