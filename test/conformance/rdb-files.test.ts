@@ -1,6 +1,6 @@
 /**
- * Each public RDB file gives the same keys as in redis-server 7.0. Where that cannot read it, the
- * keys are compared with the list of files.
+ * Each public RDB file gives the same keys as in redis-server, from 7.0 on. Where that cannot read
+ * it, the keys are compared with the list of files.
  */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,6 +15,9 @@ import { RespPipe } from './resp-pipe.js';
 import { expectSameKeys } from './same-keys.js';
 
 const hasRedis = redisVersion() !== null;
+const [major = 0, minor = 0] = (redisVersion() ?? '').split('.').map(Number);
+/** Whether redis-server has at least version 7.4, which reads all kinds of values up to 25. */
+const isRecent = major > 7 || (major === 7 && minor >= 4);
 if (!hasRedis) console.warn('rdb-files: values are not compared, there is no redis-server');
 
 let dir: string;
@@ -43,11 +46,12 @@ afterAll(async () => {
 /** An entry of Redis Enterprise, and a length that only old versions wrote. */
 const alsoUnreadable = ['librdb/redis_ent_opcode_ram_lru.rdb', 'rdb/zipmap_big_len.rdb'];
 
-/** Kinds and records that came after Redis 7.0, or that need a module. */
+/** Returns false for kinds and records that came after this redis-server, or need a module. */
 function isReadByRedis({ kinds, name, others, version }: PublicFile): boolean {
   if (alsoUnreadable.includes(name)) return false;
-  const isOld = kinds.every((kind) => kind !== 7 && kind < 20) && version.startsWith('redis ');
-  return isOld && !/module|slot|old function/.test(others);
+  if (!version.startsWith('redis ') || /module|old function/.test(others)) return false;
+  if (kinds.some(isLeftOut)) return false;
+  return isRecent || (kinds.every((kind) => kind < 20) && !others.includes('slot'));
 }
 
 /** Redis 7.0 refuses files of later versions, also if they contain nothing new. */
@@ -66,8 +70,27 @@ async function load(file: Buffer): Promise<void> {
 }
 
 async function compare(file: PublicFile, leftOut: ReadonlySet<string>): Promise<void> {
-  await load(asVersion10(readPublicFile(file)));
+  const content = readPublicFile(file);
+  await load(isRecent ? content : asVersion10(content));
   await expectSameKeys(own, theirs!, leftOut);
+  if (!file.kinds.some((kind) => kind >= 22)) return;
+  expect(await fieldExpiries(own)).toEqual(await fieldExpiries(theirs!));
+}
+
+/** Returns when each field of the hashes in database 0 expires. */
+async function fieldExpiries(pipe: RespPipe): Promise<Map<string, string>> {
+  const textsOf = async (...command: string[]) => {
+    const [, reply] = await pipe.ask([['SELECT', '0'], command]);
+    return (reply!.elements ?? []).map(({ raw }) => raw.slice(raw.indexOf('\r\n') + 2, -2));
+  };
+  const expiries = new Map<string, string>();
+  for (const key of await textsOf('KEYS', '*')) {
+    for (const field of await textsOf('HKEYS', key)) {
+      const [time] = await pipe.ask([['HPEXPIRETIME', key, 'FIELDS', '1', field]]);
+      expiries.set(`${key} ${field}`, time!.raw);
+    }
+  }
+  return expiries;
 }
 
 /** One file has 92,000 keys that are all alike. */
