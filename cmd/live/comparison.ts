@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shownKey } from '../../src/rdb/shown-key.js';
 import type { Reply } from '../../src/resp/reply.js';
+import { FAR_DUE_MAX_MS } from '../../src/statemachine/keyspace/record-table.js';
 import { CommandError } from '../command-error.js';
 import type { Scope } from './changes.js';
 import type { SourceReader } from './source-reader.js';
@@ -132,7 +133,8 @@ export class Comparison {
     );
     checkRights(values);
     return types.map((type, at) => {
-      const ms = Number(String(heads[2 * at + 1]));
+      // The cluster stores the latest times of Redis as this maximum.
+      const ms = Math.min(Number(String(heads[2 * at + 1])), FAR_DUE_MAX_MS);
       return { type, dueMs: ms < 0 ? ms : nowMs + ms, value: textOf(type, values[at]!) };
     });
   }

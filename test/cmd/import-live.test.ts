@@ -228,7 +228,7 @@ describe.skipIf(version === null)('import of a running Redis', () => {
   });
 
   it('copies all keys again if the source no longer has the changes', async () => {
-    await run('SET kept 1', 'SET deleted 1');
+    await run('SET kept 1 PXAT 9223372036854775807', 'SET deleted 1');
     const file = path.join(dir, 'state.json.rdb');
     writeFileSync(file, 'of another program');
     await source.ask([['FUNCTION', 'LOAD', 'REPLACE', library('first')]]);

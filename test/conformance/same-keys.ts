@@ -1,5 +1,6 @@
 /** Reads all keys of a server, to compare them with those of another one. */
 import { expect } from 'vitest';
+import { FAR_DUE_MAX_MS } from '../../src/statemachine/keyspace/record-table.js';
 import type { Reply, RespPipe } from './resp-pipe.js';
 
 const databases = Array.from({ length: 16 }, (_, at) => String(at));
@@ -42,8 +43,8 @@ async function valuesOf(pipe: RespPipe, keys: readonly string[]): Promise<readon
   return keys.map((key, at) => [
     key,
     types[at],
-    // Here a time far in the future is a double.
-    Number(expiries[at]!.raw.slice(1)),
+    // Here a time far in the future is a double, which is never rounded up to 2^63.
+    Math.min(Number(expiries[at]!.raw.slice(1)), FAR_DUE_MAX_MS),
     contentOf(types[at]!, values[at]!),
     contentOf('', groups[at]!),
   ]);

@@ -41,6 +41,13 @@ it('sets the keys of all databases with their expiry', async () => {
   expect(body.toString()).toBe('four');
 });
 
+it('takes a key with the latest expiry that Redis accepts', async () => {
+  const latest = [252, ...Buffer.from('ffffffffffffff7f', 'hex')];
+  const file = rdb([...latest, ...string('a', 'one')]);
+  expect(await importFile(file)).toMatchObject({ set: 1, refused: 0 });
+  expect(await run('PEXPIRETIME', 'a')).toBeGreaterThan(9.223372e18);
+});
+
 it('keeps existing keys, names what it cannot take, and continues after it', async () => {
   const file = rdb(moduleValue('doc'), string('a', 'new'));
   await run('SET', 'a', 'known');

@@ -3,6 +3,7 @@ import { type RdbKey, type RdbOther, RdbReader } from '../../rdb/rdb-reader.js';
 import { nameOfKind } from '../../rdb/value-shapes.js';
 import { dumpOf } from '../../statemachine/commands/dump-format.js';
 import { typeOfKind } from '../../statemachine/commands/value-types.js';
+import { FAR_DUE_MAX_MS } from '../../statemachine/keyspace/record-table.js';
 import type { FileImport, ImportOptions } from './file-import.js';
 import type { KeySender } from './key-sender.js';
 
@@ -65,7 +66,9 @@ export class RdbImport implements FileImport {
       return sender.refuse(source, `is in database ${target}: ${this.refusal}`);
     }
     const replace = sender.keepsKnown ? [] : ['REPLACE'];
-    await sender.set(source, ['RESTORE', key, String(dueMs), payload, 'ABSTTL', ...replace]);
+    // As doubles, the latest times of Redis are rounded up to one that RESTORE refuses.
+    const due = String(Math.min(dueMs, FAR_DUE_MAX_MS));
+    await sender.set(source, ['RESTORE', key, due, payload, 'ABSTTL', ...replace]);
   }
 
   private async takeOther({ type, name, content }: RdbOther): Promise<void> {
