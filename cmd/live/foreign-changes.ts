@@ -15,7 +15,7 @@ const entriesMax = 10_000;
 /** A node that does not answer in this time is not asked about earlier changes. */
 const answerMs = 5000;
 /** Events that no client causes. */
-const withoutClients = new Set(['expired', 'evicted']);
+const withoutClients = new Set(['expired', 'hexpired', 'evicted']);
 /** What an import does itself. An application that writes also causes other events. */
 const ofImports = new Set(['restore', 'del', 'flushdb', ...withoutClients]);
 

@@ -17,9 +17,11 @@ import {
 } from 'vitest';
 import { Changes } from '../../cmd/live/changes.js';
 import { CommandKeys } from '../../cmd/live/command-keys.js';
+import { ForeignChanges } from '../../cmd/live/foreign-changes.js';
 import { SourceReader } from '../../cmd/live/source-reader.js';
 import { SourceServer } from '../../cmd/live/source-server.js';
 import { pauseSteps } from '../../cmd/live/switch.js';
+import { OnceWriter } from '../../cmd/once-writer.js';
 import { ask } from '../../cmd/resp-client.js';
 import { freePorts, program, type TestCluster, waitFor } from '../cluster/harness.js';
 import { CommandGenerator } from '../conformance/command-generator.js';
@@ -510,6 +512,31 @@ describe.skipIf(version === null)('import of a running Redis', () => {
     expect(await importer.end('SIGINT')).toBe(0);
     expect(importer.text).toMatch(/To undo .*\n.* config set notify-keyspace-events ''/);
     expect(await here('--compare')).toMatchObject({ code: 0, error: 'All 4 keys are equal\n' });
+  });
+
+  it('takes fields that expire in the cluster for no writes of clients', async () => {
+    const writer = await OnceWriter.open(cluster.addresses, { password: '' });
+    const scope = { databases: [0], databaseOf: () => 0, isWanted: () => true };
+    const foreign = new ForeignChanges(writer, scope);
+    onTestFinished(() => foreign.close());
+    await foreign.skip();
+    // Redis has such hashes from 7.4 on, so the cluster makes one in another database.
+    const own = await RespPipe.open(cluster.port(await cluster.leader()), 2);
+    onTestFinished(() => own.close());
+    const script = `
+      redis.call('SELECT', 1)
+      redis.call('HSET', 'h', 'stays', 1, 'expires', 1)
+      redis.call('HPEXPIRE', 'h', 100, 'FIELDS', 1, 'expires')
+      local payload = redis.call('DUMP', 'h')
+      redis.call('SELECT', 0)
+      return redis.call('RESTORE', 'h', 0, payload)`;
+    const since = foreign.since!;
+    expect((await own.ask([['EVAL', script, '0']]))[0]!.raw).toBe('+OK\r\n');
+    await waitFor('the expiry', async () => {
+      const [changes] = await own.ask([['XREAD', 'STREAMS', 'tgcache:changed-keys:', since]]);
+      return changes!.raw.includes('hexpired') || null;
+    });
+    expect(await foreign.find(true)).toBeNull();
   });
 
   it('says how many keys the cluster has evicted, and copies them after a restart', async () => {
