@@ -28,7 +28,7 @@ import { CommandGenerator } from '../conformance/command-generator.js';
 import { RedisProcess, redisVersion } from '../conformance/redis-process.js';
 import { type Command, RespPipe } from '../conformance/resp-pipe.js';
 import { expectSameKeys } from '../conformance/same-keys.js';
-import { full, howMany } from '../full.js';
+import { full, howMany, undisturbed } from '../full.js';
 import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
 import { random } from '../statemachine/keyspace-helpers.js';
 import { call } from './call.js';
@@ -202,9 +202,11 @@ describe.skipIf(version === null)('import of a running Redis', () => {
       await importer.prints(/ is lost: .*; trying again/);
     } while (performance.now() < untilMs);
     const [, host, port] = await importer.prints(/failover to (\S+) (\d+) timeout 10000/);
+    // On a busy machine, the nodes may need longer to recover from the loss of their leader.
+    const timeoutMs = undisturbed ? 10_000 : 45_000;
     // The import may still be connecting again.
     await waitFor('the start of the failover', async () => {
-      const [reply] = await run(`FAILOVER TO ${host} ${port} TIMEOUT 10000`);
+      const [reply] = await run(`FAILOVER TO ${host} ${port} TIMEOUT ${timeoutMs}`);
       return reply === '+OK' ? true : null;
     });
     await importer.prints(/Switched: the cluster has every write/);
