@@ -78,6 +78,8 @@ const isReplicated = (command: Command) =>
 /** Writes to a server until that refuses writes, or for a number of times. */
 class Load {
   readonly ended: Promise<void>;
+  /** How many batches of commands the server has answered. */
+  answered = 0;
 
   constructor(seed: number, port = redis.port, times = Number.POSITIVE_INFINITY) {
     this.ended = this.run(random(seed), port, times);
@@ -90,6 +92,7 @@ class Load {
       const commands = generator.next().filter(isReplicated);
       const replies = await pipe.ask([...commands, ...others(below)]);
       if (replies.some(({ raw }) => raw.startsWith('-READONLY'))) break;
+      this.answered++;
       // The nodes need the processors of a small machine too.
       if (!full) await sleep(5);
     }
@@ -147,9 +150,9 @@ const follow = (...options: string[]) =>
   new Importer(url, '--connect', connect(), ...state(), ...options);
 
 /** Short TTLs end within seconds on both sides. */
-async function expectCopied(): Promise<void> {
+async function expectCopied(theirs = source): Promise<void> {
   const own = await RespPipe.open(cluster.port(await cluster.leader()), 2);
-  await vi.waitFor(() => expectSameKeys(own, source), { timeout: 60_000, interval: 500 });
+  await vi.waitFor(() => expectSameKeys(own, theirs), { timeout: 60_000, interval: 500 });
   own.close();
 }
 
@@ -468,6 +471,13 @@ describe.skipIf(version === null)('import of a running Redis', () => {
       const importer = new Importer(...words);
       await importer.prints(/Complete: /);
       await pipes[0]!.ask([['FLUSHALL']]);
+      const loads = masters.map(({ port }, at) => new Load(5 + at, port));
+      // Their last writes are held until the masters stop.
+      for (const { ended } of loads) ended.catch(() => {});
+      const times = howMany(0, 20_000);
+      await expect
+        .poll(() => Math.min(...loads.map(({ answered }) => answered)), { timeout: 600_000 })
+        .toBeGreaterThan(times);
       await write(200, 'b');
       await importer.prints(/(client pause 600000 write\s+.*){3}/);
       for (const pipe of pipes) await pipe.ask([['CLIENT', 'PAUSE', '600000', 'WRITE']]);
@@ -478,6 +488,18 @@ describe.skipIf(version === null)('import of a running Redis', () => {
         expect.stringMatching(/^All \d+ keys/),
       ]);
       for (const pipe of pipes) pipe.close();
+      // The way back leads to a single server, because nodes of a Redis Cluster refuse REPLICAOF.
+      await onCluster('SET', 'after', 'switch');
+      const [port] = await freePorts(1);
+      const flags = ['export', '--listen', String(port), '--connect', connect()];
+      const exporter = spawn(process.execPath, [program, ...flags], { stdio: 'ignore' });
+      onTestFinished(() => void exporter.kill('SIGKILL'));
+      const listener = await waitFor('the export', () => RespPipe.open(port!, 2));
+      await run(`REPLICAOF 127.0.0.1 ${port}`);
+      expect((await listener.ask([['WAIT', '1', '60000']]))[0]!.raw).toBe(':1\r\n');
+      listener.close();
+      await run('REPLICAOF NO ONE');
+      await expectCopied();
     },
   );
 
@@ -514,6 +536,36 @@ describe.skipIf(version === null)('import of a running Redis', () => {
     expect(await importer.end('SIGINT')).toBe(0);
     expect(importer.text).toMatch(/To undo .*\n.* config set notify-keyspace-events ''/);
     expect(await here('--compare')).toMatchObject({ code: 0, error: 'All 4 keys are equal\n' });
+  });
+
+  it.runIf(full)('notices a source without PSYNC, and finds what it has not reported', async () => {
+    const server = await RedisProcess.start(['--rename-command', 'PSYNC', '', '--dir', dir]);
+    onTestFinished(() => server.stop());
+    const pipe = await RespPipe.open(server.port, 2);
+    onTestFinished(() => pipe.close());
+    const words = [`redis://127.0.0.1:${server.port}`, '--connect', connect(), ...state()];
+    const importer = new Importer(...words);
+    await importer.prints(/does not let others replicate.*Complete: /s);
+    const below = random(8);
+    for (let time = 0; time < howMany(0, 20_000); time++) {
+      // These commands cause no events.
+      await pipe.ask(others(below).filter(([name]) => name !== 'SWAPDB' && name !== 'FLUSHDB'));
+    }
+    await pipe.ask([
+      ['SELECT', '0'],
+      ['SET', 'unreported', '1'],
+    ]);
+    await expectCopied(pipe);
+    await pipe.ask([
+      ['CONFIG', 'SET', 'notify-keyspace-events', ''],
+      ['SELECT', '0'],
+      ['SET', 'unreported', '2'],
+    ]);
+    expect(await importer.end('SIGINT')).toBe(0);
+    expect(await call('import', ...words, '--compare')).toMatchObject({
+      code: 1,
+      out: "'unreported' has another value\n",
+    });
   });
 
   it('takes fields that expire in the cluster for no writes of clients', async () => {
