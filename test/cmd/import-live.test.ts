@@ -278,8 +278,13 @@ describe.skipIf(version === null)('import of a running Redis', () => {
 
   it('never copies from a replica, which may have older values of the cluster itself', async () => {
     await run('SET a 1');
-    const importers = [follow(), follow('--no-psync', '--db', '0:5', '--state', 'other.json')];
-    for (const importer of importers) await importer.prints(/Complete: /);
+    // The import of all databases begins first, because it refuses a cluster that has any key.
+    const importers: Importer[] = [];
+    for (const options of [[], ['--no-psync', '--db', '0:5', '--state', 'other.json']]) {
+      const importer = follow(...options);
+      await importer.prints(/Complete: /);
+      importers.push(importer);
+    }
     const again = await here();
     expect([again.code, again.error]).toEqual([1, expect.stringMatching(/another import copies/)]);
     await run('REPLICAOF 127.0.0.1 1', 'CLIENT KILL TYPE replica', 'CLIENT KILL TYPE pubsub');
