@@ -171,6 +171,8 @@ export class FollowerServer {
   }
 
   private async wait(followers: number, isOver: () => boolean): Promise<number> {
+    // Right after REPLICAOF the first follower may not have connected yet.
+    while (this.begun === null && followers > 0 && !isOver()) await sleep(waitStepMs);
     let end = Number.POSITIVE_INFINITY;
     const known = this.begun?.then(() => this.options.source.caughtUp());
     known?.then(

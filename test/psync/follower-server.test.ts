@@ -208,6 +208,16 @@ it('WAIT returns the number of followers that have all changes', async () => {
   );
 });
 
+it('WAIT counts the first follower also if that connects later', async () => {
+  const waiting = client('WAIT 1 0', 'PING');
+  await waiting.until('+PONG\r\n');
+  const follower = client();
+  await follow(follower);
+  await follower.until('GETACK\r\n$1\r\n*\r\n');
+  follower.send('REPLCONF ACK 0');
+  expect(await waiting.until('\r\n')).toBe(':1\r\n');
+});
+
 it('takes over from a master, which continues without a copy', async () => {
   const known = 'f'.repeat(40);
   const refused = client(`PSYNC ${known} 1001 FAILOVER`);
