@@ -1,11 +1,13 @@
 /**
- * `npm run bench -- import`: how many keys a second `tgcache-node import` copies from an RDB file
- * to three nodes, and how many SCAN, DUMP and RESTORE copy between two redis-servers.
+ * `npm run bench -- import`: how many keys a second `tgcache-node import` copies to three nodes,
+ * from an RDB file and from a running redis-server, and how many SCAN, DUMP and RESTORE copy between
+ * two redis-servers.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
@@ -57,13 +59,23 @@ async function copy(source: Redis, target: Redis): Promise<void> {
   } while (cursor !== '0');
 }
 
+/** Follows a server until the cluster has all of its keys, and stops as with Ctrl-C. */
+async function importLive(words: readonly string[]): Promise<void> {
+  const running = run(process.execPath, words);
+  createInterface(running.child.stderr!).on('line', (line) => {
+    if (line.startsWith('Complete:')) running.child.kill('SIGINT');
+  });
+  await running;
+}
+
 export async function benchImport(rounds: number, keys: number): Promise<void> {
   const { cores, model, node } = newReport({}).machine;
   console.log(`${cores} cores, ${model}, Node ${node}, ${keys} keys`);
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-import-'));
   const file = path.join(dir, 'dump.rdb');
   const peers = await Promise.all([
-    startRedis('source', [...noPersistence, '--dbfilename', 'dump.rdb', '--dir', dir]),
+    // By default Redis waits five seconds for further replicas before it sends its keys.
+    startRedis('source', [...noPersistence, '--dir', dir, '--repl-diskless-sync-delay', '0']),
     startRedis('target', noPersistence),
     startCluster({ name: 'tgcache' }),
   ]);
@@ -72,28 +84,33 @@ export async function benchImport(rounds: number, keys: number): Promise<void> {
   try {
     await fill(source, keys);
     await source.save();
-    const rates: Record<'import' | 'copy', number[]> = { import: [], copy: [] };
-    const rateOf = async (work: () => Promise<unknown>) => {
+    /** Returns the keys per second with which `work` fills an empty server. */
+    const rateOf = async (server: Redis, work: () => Promise<unknown>) => {
+      await server.flushall();
       const fromMs = performance.now();
       await work();
-      return (keys * 1000) / (performance.now() - fromMs);
+      const rate = (keys * 1000) / (performance.now() - fromMs);
+      const size = await server.dbsize();
+      if (size !== keys) throw new Error(`${size} of ${keys} keys were copied`);
+      return rate;
     };
-    const connect = ['--connect', `127.0.0.1:${peers[2].ports[0]}`];
+    const command = [program, 'import', '--connect', `127.0.0.1:${peers[2].ports[0]}`];
+    const url = `redis://127.0.0.1:${peers[0].ports[0]}`;
+    const rates: Record<'file' | 'server' | 'copy', number[]> = { file: [], server: [], copy: [] };
     for (let round = 0; round < rounds; round++) {
-      await cluster.flushall();
-      await target.flushall();
-      const command = [program, 'import', file, ...connect];
-      rates.import.push(await rateOf(() => run(process.execPath, command)));
-      rates.copy.push(await rateOf(() => copy(source, target)));
-      const [imported, copied] = await Promise.all([cluster.dbsize(), target.dbsize()]);
-      if (imported !== keys || copied !== keys) throw new Error(`${imported}, ${copied} keys`);
+      const live = [...command, url, '--state', path.join(dir, `progress${round}`)];
+      rates.file.push(await rateOf(cluster, () => run(process.execPath, [...command, file])));
+      rates.server.push(await rateOf(cluster, () => importLive(live)));
+      rates.copy.push(await rateOf(target, () => copy(source, target)));
     }
     const perSecond = (values: readonly number[]) => `${Math.round(median(values))} keys/s`;
-    console.log(`  tgcache-node import, ${(statSync(file).size / 1e6).toFixed(1)} MB`);
-    console.log(`    ${perSecond(rates.import)}`);
+    console.log(`  the file has ${(statSync(file).size / 1e6).toFixed(1)} MB`);
     console.log(`  SCAN, DUMP and RESTORE between two redis-servers\n    ${perSecond(rates.copy)}`);
-    const value = median(rates.import.map((rate, round) => rate / rates.copy[round]!));
-    console.log(ratioLine({ scenario: 'import', to: 'that', value, aim: ratioAim }));
+    for (const from of ['file', 'server'] as const) {
+      console.log(`  tgcache-node import from a ${from}\n    ${perSecond(rates[from])}`);
+      const value = median(rates[from].map((rate, round) => rate / rates.copy[round]!));
+      console.log(ratioLine({ scenario: 'import', to: 'that', value, aim: ratioAim }));
+    }
   } finally {
     for (const client of clients) client.disconnect();
     await Promise.all(peers.map((peer) => peer.stop()));

@@ -203,7 +203,7 @@ function addLinks(program: Command): void {
 function addImport(program: Command): void {
   program
     .command('import')
-    .description('keys a second from an RDB file, compared with a copy between two redis-servers')
+    .description('keys a second from a file and a server, compared with SCAN, DUMP and RESTORE')
     .option('--rounds <n>', 'times each; figures are medians', '3')
     .option('--keys <n>', 'keys in the file', '200000')
     .action(({ rounds, keys }: Record<'rounds' | 'keys', string>) =>

@@ -24,7 +24,9 @@ export class RedisProcess {
     const child = spawn('redis-server', [...flags, '--save', '', '--appendonly', 'no', ...more], {
       stdio: 'ignore',
     });
-    process.once('exit', () => child.kill('SIGKILL'));
+    const kill = () => child.kill('SIGKILL');
+    process.once('exit', kill);
+    child.once('exit', () => process.off('exit', kill));
     const redis = new RedisProcess(child, port);
     await waitFor('redis-server', async () => {
       const pipe = await RespPipe.open(port, 2);
