@@ -70,6 +70,11 @@ it('holds the node once for a disk that became slow, and then ever more rarely',
   expect(await directOf(100)).toBe(100);
 });
 
+it('leaves a disk to the pool that takes a few milliseconds for each write', async () => {
+  disk.tookMs = 3;
+  expect(await directOf(5000)).toBeLessThan(30);
+});
+
 it('reports a write that the disk refused, and takes no more', async () => {
   await directOf(200);
   disk.error = new Error('EIO: i/o error, write');
