@@ -11,7 +11,7 @@ import type { ClientCertificates } from '../tls/server-tls.js';
 import { writeNow } from '../write-now.js';
 import { FrameReader, FrameWriter, signals } from './frames.js';
 import { factsOf, IoTls } from './io-tls.js';
-import type { MessageToProcess, Refused, Warning } from './messages.js';
+import { alive, aliveIntervalMs, type MessageToProcess, type Refused, type Warning } from './messages.js';
 
 const connections = new Map<number, Connection>();
 /** Connections that are not read because too much waits for the node. */
@@ -169,3 +169,9 @@ process.on('message', (message: MessageToProcess, handle: { close(): void }) => 
   else secure(id, handle, clientCertificates);
 });
 send(version);
+
+/** The next message waits for this one, so that none pile up while the node is paused. */
+function reportAlive(): void {
+  process.send!(alive, undefined, undefined, () => setTimeout(reportAlive, aliveIntervalMs));
+}
+reportAlive();

@@ -11,7 +11,7 @@ import { version } from '../../version.js';
 import { intoBuffer, ReadBuffer, type Receive } from '../read-into.js';
 import type { ClientCertificates, OnReady, ServerTls } from '../tls/server-tls.js';
 import { FrameReader, FrameWriter, signals } from './frames.js';
-import type { Refused, Warning } from './messages.js';
+import { alive, aliveIntervalMs, type Refused, type Warning } from './messages.js';
 import { RemoteSocket } from './remote-socket.js';
 
 const minuteMs = 60_000;
@@ -88,6 +88,21 @@ class IoProcess {
   ended(): void {
     for (const socket of this.sockets.values()) socket.fail('its I/O process has ended');
   }
+}
+
+/**
+ * Calls `onSilent` if the process hangs. Its clients would wait forever, while the node seems
+ * healthy to all others. The checks are counted and not the time, as the node may be paused too.
+ */
+function whenSilent(child: ChildProcess, onSilent: () => void): void {
+  let checks = 0;
+  const timer = setInterval(() => {
+    if (++checks * aliveIntervalMs > limits.ioSilenceMsMax) onSilent();
+  }, aliveIntervalMs).unref();
+  child.on('message', () => {
+    checks = 0;
+  });
+  for (const event of ['exit', 'error']) child.once(event, () => clearInterval(timer));
 }
 
 export class IoProcesses {
@@ -186,6 +201,7 @@ export class IoProcesses {
     this.children.add(child);
     return new Promise((resolve) => {
       child.once('message', (found) => {
+        if (!this.children.has(child)) return;
         if (found === version) this.accept(child);
         else this.refuse(child, String(found));
         resolve();
@@ -201,6 +217,7 @@ export class IoProcesses {
       };
       child.on('error', (error) => ended(error.message));
       child.on('exit', (code, signal) => ended(signal ?? `exit code ${code}`));
+      whenSilent(child, () => ended('it did not respond'));
     });
   }
 
@@ -208,7 +225,8 @@ export class IoProcesses {
     const process = new IoProcess(child);
     if (this.tls !== null) process.renew(this.tls.options.credentials.server);
     this.ready.set(child, process);
-    child.on('message', (message: Warning | Refused) => {
+    child.on('message', (message: Warning | Refused | typeof alive) => {
+      if (message === alive) return;
       if ('text' in message) this.options.logger.warn(message.fields, message.text);
       else this.tls?.options.refusals.refused(message.reason, message.address);
     });

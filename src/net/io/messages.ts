@@ -5,6 +5,10 @@
 import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 import type { ClientCertificates } from '../tls/server-tls.js';
 
+/** A process sends `alive` at this interval, so that its node notices when it hangs. */
+export const aliveIntervalMs = 1000;
+export const alive = 'alive';
+
 /** Comes with the handle of a connection. */
 export interface NewConnection {
   readonly id: number;

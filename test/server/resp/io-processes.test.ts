@@ -200,6 +200,30 @@ describe('an I/O process that ends', () => {
     await client.rest();
   });
 
+  it('because it hangs is replaced, and the others are not', async () => {
+    await start(2);
+    const clients = [await subscriber(), await subscriber()];
+    const bound = vi.spyOn(limits as { ioSilenceMsMax: number }, 'ioSilenceMsMax', 'get');
+    bound.mockReturnValue(5000);
+    const [hanging, other] = pids() as [number, number];
+    process.kill(hanging, 'SIGSTOP');
+    await waitFor('a lost connection', () => clients.some(({ closed }) => closed) || null);
+    bound.mockRestore();
+    await waitFor('its end', () => !pids().includes(hanging) || null);
+    expect(warnings).toEqual([expect.stringMatching(/did not respond.* 1 clients; another one/)]);
+    expect(pids()).toContain(other);
+    for (const client of clients) client.close();
+  });
+
+  it('because it hangs at its start does not keep the node from serving clients', async () => {
+    vi.spyOn(limits as { ioSilenceMsMax: number }, 'ioSilenceMsMax', 'get').mockReturnValue(0);
+    await start(1, write("process.on('message', () => {})"));
+    expect(warnings[0]).toMatch('it did not respond');
+    const client = await RawClient.open(world.port);
+    expect(await client.ask('PING\r\n', 7)).toBe('+PONG\r\n');
+    client.close();
+  });
+
   it('again and again is not replaced, and the node serves clients itself', async () => {
     await start(1, write('process.exit(7)'));
     await waitFor('the last attempt', () =>
