@@ -21,7 +21,7 @@ export const signals = {
   /** Read no more from the client for now. */
   pause: 0xffff_fff4,
   resume: 0xffff_fff5,
-  /** Only reports how much was sent. */
+  /** Only reports how much was sent. From the node, it asks for such reports without delay. */
   sent: 0xffff_fff6,
 } as const;
 

@@ -11,7 +11,13 @@ import type { ClientCertificates } from '../tls/server-tls.js';
 import { writeNow } from '../write-now.js';
 import { FrameReader, FrameWriter, signals } from './frames.js';
 import { factsOf, IoTls } from './io-tls.js';
-import { alive, aliveIntervalMs, type MessageToProcess, type Refused, type Warning } from './messages.js';
+import {
+  alive,
+  aliveIntervalMs,
+  type MessageToProcess,
+  type Refused,
+  type Warning,
+} from './messages.js';
 
 const connections = new Map<number, Connection>();
 /** Connections that are not read because too much waits for the node. */
@@ -22,6 +28,10 @@ const clientBuffer = new ReadBuffer(limits.clientReadBytes);
 
 class Connection {
   private unreported = 0;
+  /** Number of bytes that wait for the client. */
+  private unsent = 0;
+  /** Whether the node waits for the report of these bytes. */
+  private isAsked = false;
   private isPaused = false;
 
   constructor(
@@ -60,13 +70,20 @@ class Connection {
     this.sent(sent);
     if (sent === bytes.length) return;
     const rest = Buffer.from(bytes.subarray(sent));
-    this.socket.write(rest, () => this.sent(rest.length));
+    this.unsent += rest.length;
+    this.socket.write(rest, (error) => {
+      // A socket that is closed calls this for the bytes that it discards too.
+      if (error || this.socket.destroyed) return;
+      this.unsent -= rest.length;
+      this.sent(rest.length);
+    });
   }
 
   private sent(bytes: number): void {
     this.unreported += bytes;
     // Short replies are reported with the next input.
-    if (this.unreported > limits.ioUnreportedBytes / 2) this.report(signals.sent);
+    if (this.isAsked || this.unreported > limits.ioUnreportedBytes / 2) this.report(signals.sent);
+    if (this.unsent === 0) this.isAsked = false;
   }
 
   signal(signal: number): void {
@@ -74,7 +91,10 @@ class Connection {
     if (signal === signals.end) socket.end();
     else if (signal === signals.closeWhenSent) socket.destroySoon();
     else if (signal === signals.closed) socket.destroy();
-    else {
+    else if (signal === signals.sent) {
+      this.isAsked = true;
+      this.sent(0);
+    } else {
       this.isPaused = signal === signals.pause;
       if (this.isPaused) socket.pause();
       else this.continue();

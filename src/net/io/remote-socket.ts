@@ -12,9 +12,18 @@ import type { Receive } from '../read-into.js';
 import { type FrameWriter, signals } from './frames.js';
 import type { TlsFacts } from './messages.js';
 
+type OnSent = (isSent: boolean) => void;
+
 export class RemoteSocket extends EventEmitter {
   /** Number of bytes that the I/O process has got, and has not reported as sent. */
   private unreported = 0;
+  /** Number of bytes that it has reported as sent since the connection began. */
+  private reported = 0;
+  /**
+   * The callers of whenSent(), each with the value of `reported` that it waits for. There is at
+   * most one for each unsent reply, so the limits of the client's output bound them.
+   */
+  private readonly awaited: { readonly bytes: number; readonly done: OnSent }[] = [];
   private needsDrain = false;
   /** Set when the TLS handshake is complete, as in the sockets of node:tls. */
   encrypted = false;
@@ -33,6 +42,7 @@ export class RemoteSocket extends EventEmitter {
     own.on('close', () => {
       frames.signal(id, signals.closed);
       this.emit('close');
+      for (const { done } of this.awaited.splice(0)) done(false);
     });
   }
 
@@ -93,6 +103,19 @@ export class RemoteSocket extends EventEmitter {
     this.frames.data(this.id, bytes);
   }
 
+  /**
+   * Calls `done` when the I/O process has passed all that it has got so far to the system, or with
+   * false when the connection is closed before that.
+   */
+  whenSent(done: OnSent): void {
+    if (this.unreported === 0 || this.own.destroyed) {
+      done(this.unreported === 0);
+      return;
+    }
+    this.awaited.push({ bytes: this.reported + this.unreported, done });
+    this.frames.signal(this.id, signals.sent);
+  }
+
   cork(): void {
     this.own.cork();
   }
@@ -131,6 +154,9 @@ export class RemoteSocket extends EventEmitter {
 
   sent(bytes: number): void {
     this.unreported -= bytes;
+    this.reported += bytes;
+    const { awaited } = this;
+    while (awaited.length > 0 && awaited[0]!.bytes <= this.reported) awaited.shift()!.done(true);
     if (!this.needsDrain || this.unreported > limits.ioUnreportedBytes) return;
     this.needsDrain = false;
     this.emit('drain');

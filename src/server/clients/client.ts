@@ -62,6 +62,8 @@ export interface ClientLink {
   readonly lingers?: boolean;
   /** Sends the contents of the client's `output`. Called at the end of an event loop iteration. */
   send(): void;
+  /** See Client.whenSent(). Absent if the link never needs another process to send. */
+  whenSent?(done: (isSent: boolean) => void): void;
   /** Passes commands to run() as long as there are some and the client is ready. */
   next(): void;
   /** Called when all commands are answered and no more will come. May be called again. */
@@ -470,6 +472,15 @@ export class Client implements Origin, Subscriber {
 
   get outputBytes(): number {
     return this.waitingBytes + this.unreadBytes;
+  }
+
+  /**
+   * Calls `done` when no I/O process holds any of the replies that the link has taken so far, or
+   * with false if the connection is closed before that.
+   */
+  whenSent(done: (isSent: boolean) => void): void {
+    if (this.link.whenSent === undefined) done(true);
+    else this.link.whenSent(done);
   }
 
   // Scheduling and closing

@@ -10,6 +10,7 @@
  */
 import type { Socket } from 'node:net';
 import { limits } from '../../limits.js';
+import type { RemoteSocket } from '../../net/io/remote-socket.js';
 import { type CertificateUsers, certificateUsers } from '../../net/tls/certificate-user.js';
 import { partsAfter, writeNow } from '../../net/write-now.js';
 import type { ReplyMemory } from '../../resp/reply-memory.js';
@@ -277,6 +278,12 @@ export class RespConnection implements ClientLink {
 
   get unsentBytes(): number {
     return this.socket.writableLength;
+  }
+
+  whenSent(done: (isSent: boolean) => void): void {
+    const socket = this.socket as Partial<Pick<RemoteSocket, 'whenSent'>>;
+    if (socket.whenSent === undefined) done(true);
+    else socket.whenSent(done);
   }
 
   /** Called periodically. */

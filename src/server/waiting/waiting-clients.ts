@@ -534,11 +534,13 @@ export class WaitingClients implements KeyListener {
 
   private settleWhenSent(client: Client, wait: number): void {
     const { clock } = this.parts;
+    const settle = (isSent: boolean) =>
+      this.settle(isSent && !client.hasLostReplies ? 'done' : 'return', wait);
     const check = () => {
       const isSending = !client.closed && client.waitingBytes > 0;
       // The client may take long to read earlier replies.
       if (isSending) clock.after(settlePauseMs, check);
-      else this.settle(client.hasLostReplies ? 'return' : 'done', wait);
+      else client.whenSent(settle);
     };
     clock.nextIteration(check);
   }

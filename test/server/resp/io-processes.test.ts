@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Redis } from 'ioredis';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { childrenOf } from '../../../jepsen-lite/child-processes.js';
 import { limits } from '../../../src/limits.js';
 import { IoProcesses } from '../../../src/net/io/io-processes.js';
@@ -11,7 +11,7 @@ import type { RespListener } from '../../../src/server/resp/resp-listener.js';
 import type { Server } from '../../../src/server/server.js';
 import { waitFor } from '../../cluster/harness.js';
 import { makeAuthority, writePem } from '../../net/certificates.js';
-import { encode, RawClient, secureListener, startServer, type World } from '../harness.js';
+import { encode, RawClient, secureListener, startServer, until, type World } from '../harness.js';
 
 let world: World;
 let ioProcesses: IoProcesses;
@@ -233,6 +233,69 @@ describe('an I/O process that ends', () => {
     const client = await RawClient.open(world.port);
     expect(await client.ask('PING\r\n', 7)).toBe('+PONG\r\n');
     client.close();
+  });
+});
+
+describe('an element for a client of an I/O process', () => {
+  const job = '*2\r\n$1\r\nk\r\n$3\r\njob\r\n';
+  let worker: RawClient;
+  let producer: RawClient;
+  /** The process that serves the worker. */
+  let pid: number;
+
+  beforeEach(async () => {
+    await start(1);
+    [pid] = pids() as [number];
+    worker = await RawClient.open(world.port);
+    worker.send(encode('BLPOP', 'k', '0'));
+    await until(() => [...world.server.clients.values()].some(({ session }) => session.blocked));
+    // The node itself serves this client.
+    vi.spyOn(ioProcesses, 'take').mockReturnValue(null);
+    producer = await RawClient.open(world.port);
+  });
+
+  const push = () => producer.ask(encode('RPUSH', 'k', 'job'), 4);
+  const jobs = () => producer.ask(encode('LLEN', 'k'), 4);
+
+  /** Pushes while the process of the worker hangs, and waits until the node has the reply ready. */
+  async function pushUnsent(): Promise<void> {
+    process.kill(pid, 'SIGSTOP');
+    await push();
+    const [connection] = world.resp.connections;
+    await until(() => !connection!.client.session.blocked && connection!.client.waitingBytes === 0);
+    // A node that did not wait for the process would log the delivery before these writes.
+    for (let write = 0; write < 10; write++) await producer.ask(encode('SET', 'other', '1'), 5);
+  }
+
+  it('stays in the log until the process has sent it, as both may be killed', async () => {
+    await pushUnsent();
+    expect(world.group.handedOut.count).toBe(1);
+    process.kill(pid, 'SIGCONT');
+    expect(await worker.take(job.length)).toBe(job);
+    await until(() => world.group.handedOut.count === 0);
+    expect(await jobs()).toBe(':0\r\n');
+  });
+
+  it('returns if the node closes the connection before', async () => {
+    await pushUnsent();
+    await producer.ask(encode('CLIENT', 'KILL', 'SKIPME', 'yes'), 4);
+    await until(() => world.group.handedOut.count === 0);
+    expect(await jobs()).toBe(':1\r\n');
+  });
+
+  it('returns if the process is killed before', async () => {
+    await pushUnsent();
+    process.kill(pid, 'SIGKILL');
+    expect(await worker.rest()).toBe('');
+    await expect.poll(jobs).toBe(':1\r\n');
+  });
+
+  it('returns if the client is killed before it has read it', async () => {
+    worker.socket.pause();
+    await push();
+    await until(() => world.group.handedOut.count === 0);
+    worker.socket.resetAndDestroy();
+    await expect.poll(jobs).toBe(':1\r\n');
   });
 });
 
