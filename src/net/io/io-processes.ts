@@ -45,7 +45,7 @@ class IoProcess {
         if (sent > 0) current?.sent(sent);
         if (size >= signals.end) current?.signal(size);
       },
-      data: (bytes) => current?.receive(bytes),
+      data: (bytes) => current?.received(bytes),
     });
     const receive = (bytes: Buffer) => {
       reader.read(bytes);

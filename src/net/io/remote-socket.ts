@@ -25,6 +25,12 @@ export class RemoteSocket extends EventEmitter {
    */
   private readonly awaited: { readonly bytes: number; readonly done: OnSent }[] = [];
   private needsDrain = false;
+  private isPaused = false;
+  /**
+   * Input that was in flight when the connection was paused; null stands for its end. The process
+   * reads no more until this is empty, so `limits.ioWaitingBytesMax` and the buffers bound it.
+   */
+  private readonly early: (Buffer | null)[] = [];
   /** Set when the TLS handshake is complete, as in the sockets of node:tls. */
   encrypted = false;
   authorized = false;
@@ -34,7 +40,7 @@ export class RemoteSocket extends EventEmitter {
     private readonly id: number,
     private readonly own: Socket & { readonly _handle?: object | null },
     private readonly frames: FrameWriter,
-    public receive: Receive,
+    private receive: Receive,
   ) {
     super();
     own.on('drain', () => this.emit('drain'));
@@ -129,11 +135,27 @@ export class RemoteSocket extends EventEmitter {
   }
 
   pause(): void {
+    this.isPaused = true;
     this.frames.signal(this.id, signals.pause);
   }
 
   resume(): void {
-    this.frames.signal(this.id, signals.resume);
+    this.isPaused = false;
+    // Like a socket, this delivers no input before the caller has returned.
+    process.nextTick(() => this.deliverEarly());
+  }
+
+  private deliverEarly(): void {
+    while (!this.isPaused && !this.own.destroyed) {
+      const input = this.early.shift();
+      if (input === undefined) return this.frames.signal(this.id, signals.resume);
+      this.deliver(input);
+    }
+  }
+
+  private deliver(input: Buffer | null): void {
+    if (input === null) this.emit('end');
+    else this.receive(input);
   }
 
   end(): void {
@@ -152,6 +174,12 @@ export class RemoteSocket extends EventEmitter {
 
   // What the I/O process reports
 
+  /** Null is the end of the input. The bytes change when this returns. */
+  received(input: Buffer | null): void {
+    if (this.isPaused || this.early.length > 0) this.early.push(input && Buffer.from(input));
+    else this.deliver(input);
+  }
+
   sent(bytes: number): void {
     this.unreported -= bytes;
     this.reported += bytes;
@@ -163,7 +191,7 @@ export class RemoteSocket extends EventEmitter {
   }
 
   signal(signal: number): void {
-    if (signal === signals.end) this.emit('end');
+    if (signal === signals.end) this.received(null);
     else if (signal === signals.failed) this.fail('the connection has failed');
     else if (signal === signals.closed) this.destroy();
   }

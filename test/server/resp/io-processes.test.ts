@@ -111,6 +111,28 @@ describe('clients of I/O processes', () => {
     listener.close();
   });
 
+  it('let others be served during a long pipeline, and get all replies after its end', async () => {
+    await start(1);
+    const client = await subscriber();
+    const [pid] = pids() as [number];
+    const [command, reply] = ['PING\r\n', '*2\r\n$4\r\npong\r\n$0\r\n\r\n'];
+    const count = 200_000;
+    // So the process finds much input at once.
+    process.kill(pid, 'SIGSTOP');
+    client.socket.end(command.repeat(count));
+    process.kill(pid, 'SIGCONT');
+    const { stats } = world.server;
+    let before = stats.commands;
+    let mostPerIteration = 0;
+    await until(() => {
+      mostPerIteration = Math.max(mostPerIteration, stats.commands - before);
+      before = stats.commands;
+      return client.closed;
+    });
+    expect(client.received === reply.repeat(count)).toBe(true);
+    expect(mostPerIteration * command.length).toBeLessThan(3 * limits.clientReadBytes);
+  });
+
   it('get replies of any length in their order, also if they read slowly', async () => {
     await start(2);
     const lengths = [1, 100, 20_000, 0, 700_000, 9000, 17_000, 3, 2_000_000, 40_000, 5, 16_384];
