@@ -11,7 +11,13 @@ import { version } from '../../version.js';
 import { intoBuffer, ReadBuffer, type Receive } from '../read-into.js';
 import type { ClientCertificates, OnReady, ServerTls } from '../tls/server-tls.js';
 import { FrameReader, FrameWriter, signals } from './frames.js';
-import { alive, aliveIntervalMs, type Refused, type Warning } from './messages.js';
+import {
+  alive,
+  aliveIntervalMs,
+  type NewConnection,
+  type Refused,
+  type Warning,
+} from './messages.js';
 import { RemoteSocket } from './remote-socket.js';
 
 const minuteMs = 60_000;
@@ -35,6 +41,12 @@ export interface IoProcessesOptions {
 class IoProcess {
   readonly sockets = new Map<number, RemoteSocket>();
   private readonly frames: FrameWriter;
+  /**
+   * Open connections that wait to be passed to the process; `maxclients` and `handshakesMax` bound
+   * them. Node.js has such a queue too, but goes through all of it for each connection.
+   */
+  private readonly unpassed = new Map<RemoteSocket, { message: NewConnection; handle: Socket }>();
+  private isPassing = false;
   private lastId = 0;
 
   constructor(private readonly child: ChildProcess) {
@@ -71,13 +83,27 @@ class IoProcess {
     const id = this.lastId;
     const socket = new RemoteSocket(id, accepted, this.frames, receive);
     this.sockets.set(id, socket);
-    socket.on('close', () => this.sockets.delete(id));
+    socket.on('close', () => {
+      this.sockets.delete(id);
+      this.unpassed.delete(socket);
+    });
     const message = { id, ...(clientCertificates === undefined ? {} : { clientCertificates }) };
     // If it got the socket instead of its handle, the process would begin to read too early.
-    this.child.send(message, accepted._handle as Socket, (error) => {
-      if (error !== null) socket.fail(error.message);
-    });
+    this.unpassed.set(socket, { message, handle: accepted._handle as Socket });
+    if (!this.isPassing) this.passNext();
     return socket;
+  }
+
+  private passNext(): void {
+    const [next] = this.unpassed;
+    this.isPassing = next !== undefined;
+    if (next === undefined) return;
+    const [socket, { message, handle }] = next;
+    this.unpassed.delete(socket);
+    this.child.send(message, handle, (error) => {
+      if (error !== null) socket.fail(error.message);
+      this.passNext();
+    });
   }
 
   renew(credentials: SecureContextOptions): void {

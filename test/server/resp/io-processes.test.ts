@@ -1,3 +1,5 @@
+import type { ChildProcess } from 'node:child_process';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -109,6 +111,27 @@ describe('clients of I/O processes', () => {
     process.kill(pid, 'SIGCONT');
     expect(await client.rest()).toBe('');
     listener.close();
+  });
+
+  it('are passed one after the other, also if some are closed meanwhile', async () => {
+    let child!: ChildProcess;
+    const onChild = (message: unknown) => {
+      child = (message as { process: ChildProcess }).process;
+    };
+    subscribe('child_process', onChild);
+    await start(1).finally(() => unsubscribe('child_process', onChild));
+    const send = vi.spyOn(child, 'send');
+    child.kill('SIGSTOP');
+    const clients = await Promise.all(Array.from({ length: 20 }, () => RawClient.open(world.port)));
+    await until(() => world.server.clients.size === clients.length);
+    expect(send.mock.calls.length).toBeLessThanOrEqual(2);
+    for (const client of [...world.server.clients.values()].slice(0, 10)) client.close();
+    child.kill('SIGCONT');
+    await until(() => clients.filter(({ closed }) => closed).length === 10);
+    for (const client of clients.filter(({ closed }) => !closed)) {
+      expect(await client.ask('PING\r\n', 7)).toBe('+PONG\r\n');
+      client.close();
+    }
   });
 
   it('let others be served during a long pipeline, and get all replies after its end', async () => {
