@@ -257,16 +257,19 @@ function addShares(program: Command): void {
   program
     .command('shares')
     .description('three nodes and redis-server, with the same share of a core for each process')
-    .option('--rounds <n>', 'turns; figures are medians', '5')
-    .option('--seconds <n>', 'length of each', '3')
-    .option('--share <n>', 'share of a core that each process may use', '0.3')
+    .option('--rounds <n>', 'turns; figures are medians (default: 5, with I/O processes 3)')
+    .option('--seconds <n>', 'length of each (default: 3, with I/O processes 2)')
+    .option('--share <n>', 'share of a core for a process (default: 0.3, with I/O processes 0.12)')
     .option('--io-processes <n>', 'this setting, also compared with nodes without it', '0')
     .option('--only <text>', 'loads whose title contains this text', '')
     .option('--baseline <dist>', 'also an earlier build (its `dist`, with node_modules above)')
     .option('--json <file>', 'write all figures')
     .action(async ({ json, only, baseline, ...given }: Record<string, string | undefined>) => {
-      const [rounds, seconds] = [Number(given.rounds), Number(given.seconds)];
-      const [share, ioProcesses] = [Number(given.share), Number(given.ioProcesses)];
+      const ioProcesses = Number(given.ioProcesses);
+      // With I/O processes there are more loads, and the shares of nine processes must fit.
+      const rounds = Number(given.rounds ?? (ioProcesses > 0 ? 3 : 5));
+      const seconds = Number(given.seconds ?? (ioProcesses > 0 ? 2 : 3));
+      const share = Number(given.share ?? (ioProcesses > 0 ? 0.12 : 0.3));
       const more = { share, ioProcesses, only: only ?? '', baseline: baseline ?? null };
       const report = await benchShares({ rounds, seconds, ...more });
       if (json !== undefined && report !== null) writeJson(json, report);

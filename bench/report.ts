@@ -9,13 +9,15 @@ export interface Row {
   readonly result: LoadResult;
 }
 
-/** Own throughput divided by a peer's, in the same run. */
+/** Own throughput or latency divided by a peer's, in the same run. */
 export interface Ratio {
   readonly scenario: string;
   readonly to: string;
   readonly value: number;
   /** What the project aims at; null where it has no aim. */
   readonly aim: number | null;
+  /** Set for a ratio of median latencies. Its aim is a maximum. */
+  readonly isLatency?: true;
 }
 
 export interface Report {
@@ -46,9 +48,10 @@ export function tableRow({ peer, result }: Row): string {
   return `  ${peer.padEnd(38)}${numbers.map((text) => text.padStart(11)).join('')}`;
 }
 
-export function ratioLine({ to, value, aim }: Ratio): string {
-  const wanted = aim === null ? '' : ` (aim ${aim.toFixed(2)}${value >= aim ? '' : ', missed'})`;
-  return `  ratio to ${to}: ${value.toFixed(2)}${wanted}`;
+export function ratioLine({ to, value, aim, isLatency }: Ratio): string {
+  const isReached = aim !== null && (isLatency ? value <= aim : value >= aim);
+  const wanted = aim === null ? '' : ` (aim ${aim.toFixed(2)}${isReached ? '' : ', missed'})`;
+  return `  ratio ${isLatency ? 'of median latency ' : ''}to ${to}: ${value.toFixed(2)}${wanted}`;
 }
 
 export function writeJson(file: string, report: unknown): void {

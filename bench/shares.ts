@@ -2,11 +2,12 @@
  * `npm run bench -- shares`: three nodes beside one redis-server, where each process may use the
  * same share of a core, as if each had a machine of its own. The load goes to all nodes. With
  * `--io-processes` the first cluster has them, each with the same share too. It is also compared
- * with one that has none, and further loads go to the leader alone.
+ * with one that has none, and has other loads, most of which go to the leader alone.
  */
 import { closedLoop } from './closed-loop.js';
 import { CpuQuotas } from './cpu-quota.js';
 import { fillKeys } from './fill.js';
+import { benchHandshakes } from './handshakes.js';
 import { type LoadResult, median, medianResult } from './load-result.js';
 import { makeLoad } from './loads.js';
 import { type Cluster, startCluster } from './peers/cluster.js';
@@ -40,6 +41,8 @@ interface SharedLoad {
   /** The ratio to nodes without I/O processes, or of an earlier build, that the project aims at. */
   readonly ownAim?: number;
   readonly isLong?: true;
+  /** Set if median latencies are compared, and not throughputs. */
+  readonly isLatency?: true;
 }
 
 const loads: readonly SharedLoad[] = [
@@ -51,14 +54,24 @@ const loads: readonly SharedLoad[] = [
   { name: 'GET', connections: 48, pipeline: 16, aim: 1.5 },
 ];
 
-/** These go to the leader. With one connection the ratio is that of the latencies. */
+/** The loads for nodes with I/O processes. */
+const ioLoads: readonly SharedLoad[] = [
+  { name: 'SET', connections: 192, pipeline: 1, aim: 1.5 },
+  { name: 'SET', connections: 48, pipeline: 1, aim: 0.8 },
+];
+
+/** These go to the leader before the shares are limited, since a limit would add its pauses. */
+const latencyLoads: readonly SharedLoad[] = [
+  { name: 'GET', connections: 1, pipeline: 1, ownAim: 1.3, isLatency: true },
+  { name: 'SET', connections: 1, pipeline: 1, ownAim: 1.1, isLatency: true },
+];
+
+/** These go to the leader. */
 const leaderLoads: readonly SharedLoad[] = [
   { name: 'GET', connections: 192, pipeline: 1, aim: 1.8 },
   { name: 'GET', connections: 1000, pipeline: 1, aim: 1.6 },
   { name: 'SET', connections: 192, pipeline: 1, aim: 1.3 },
   { name: 'SET', connections: 1000, pipeline: 1, aim: 1.3 },
-  { name: 'GET', connections: 1, pipeline: 1, ownAim: 0.77 },
-  { name: 'SET', connections: 1, pipeline: 1, ownAim: 0.91 },
   { name: 'GET', connections: 48, pipeline: 1, ownAim: 0.9, isLong: true },
 ];
 
@@ -74,6 +87,7 @@ export async function benchShares(options: SharesOptions): Promise<Report | null
     `${cores} cores, ${model}, Node ${node}, ${options.share} of a core for each process`,
   );
   const { ioProcesses } = options;
+  if (ioProcesses > 0) await benchHandshakes(options, report);
   const own = [await startNodes('tgcache x3')];
   if (ioProcesses > 0) {
     own.unshift(await startNodes(`tgcache x3, io-processes ${ioProcesses}`, { ioProcesses }));
@@ -89,19 +103,19 @@ export async function benchShares(options: SharesOptions): Promise<Report | null
   try {
     for (const peer of all) await fillKeys(peer, shape);
     for (const peer of all) await warmUp(peer);
-    for (const pid of all.flatMap((peer) => peer.pids())) quotas.limit(pid, options.share);
-    const run = async (clusters: readonly Peer[], load: SharedLoad, at: string) => {
+    const run = async (load: SharedLoad, at: '' | ', leader') => {
       const title = `${titleOf(load)}${at}`;
       if (!title.includes(options.only)) return;
+      const clusters = at === '' ? own : await Promise.all(own.map(leaderOf));
       const server = load.aim === undefined ? undefined : servers[load.name];
       const peers = server === undefined ? clusters : [...clusters, server];
       if (load.isLong) for (const peer of peers) await fillKeys(peer, longShape);
       await measure(load, title, peers, options, report);
     };
-    for (const load of loads) await run(own, load, '');
-    if (ioProcesses === 0) return report;
-    const leaders = await Promise.all(own.map(leaderOf));
-    for (const load of leaderLoads) await run(leaders, load, ', leader');
+    if (ioProcesses > 0) for (const load of latencyLoads) await run(load, ', leader');
+    for (const pid of all.flatMap((peer) => peer.pids())) quotas.limit(pid, options.share);
+    for (const load of ioProcesses > 0 ? ioLoads : loads) await run(load, '');
+    if (ioProcesses > 0) for (const load of leaderLoads) await run(load, ', leader');
   } finally {
     await Promise.all(all.map((peer) => peer.stop()));
     await quotas.close();
@@ -142,7 +156,7 @@ function titleOf({ name, connections, pipeline, isLong }: SharedLoad): string {
 }
 
 async function measure(
-  { name, connections, pipeline, isLong, aim, ownAim = 1 }: SharedLoad,
+  { name, connections, pipeline, isLong, isLatency, aim, ownAim = 1 }: SharedLoad,
   title: string,
   peers: readonly Peer[],
   { rounds, seconds }: SharesOptions,
@@ -160,12 +174,14 @@ async function measure(
     console.log(tableRow(row));
   }
   const [first, ...others] = peers;
-  const perSecond = (peer: Peer) => results.get(peer)!.map((of: LoadResult) => of.opsPerSecond);
+  const compared = (peer: Peer) =>
+    results.get(peer)!.map((of: LoadResult) => (isLatency ? of.p50Ms : of.opsPerSecond));
   for (const peer of others) {
-    const theirs = perSecond(peer);
-    const value = median(perSecond(first!).map((mine, round) => mine / theirs[round]!));
+    const theirs = compared(peer);
+    const value = median(compared(first!).map((mine, round) => mine / theirs[round]!));
     const isServer = peer.name.startsWith('redis');
-    const ratio = { scenario: title, to: peer.name, value, aim: (isServer ? aim : ownAim) ?? null };
+    const wanted = { aim: (isServer ? aim : ownAim) ?? null, ...(isLatency && { isLatency }) };
+    const ratio = { scenario: title, to: peer.name, value, ...wanted };
     report.ratios.push(ratio);
     console.log(ratioLine(ratio));
   }

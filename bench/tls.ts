@@ -28,7 +28,7 @@ const loads = ['SET', 'GET'] as const;
 const valueBytes = 100;
 
 /** Paths of PEM files. */
-interface Files {
+export interface Files {
   readonly ca: string;
   readonly cert: string;
   readonly key: string;
@@ -55,7 +55,7 @@ export async function benchTls(options: TlsOptions): Promise<Report> {
   return report;
 }
 
-async function writeCertificates(dir: string): Promise<Files> {
+export async function writeCertificates(dir: string): Promise<Files> {
   const now = new Date();
   const authority = await createAuthority(now);
   const subject = { kind: 'node', name: 'bench', hosts: ['127.0.0.1'] } as const;
