@@ -132,6 +132,8 @@ async function warmUp(peer: Peer): Promise<void> {
   const times = { warmUpMs: 0, measureMs: 4000 };
   await closedLoop(peer, load, { connections: 48, pipeline: 64, ...times });
   await closedLoop(peer, load, { connections: 192, pipeline: 1, ...times });
+  const reads = { connections: 192, pipeline: 1, ...times, measureMs: 1000 };
+  await closedLoop(peer, makeLoad('GET', shape), reads);
 }
 
 /** Clients of every node write and read, without READONLY, so all reads are linearizable. */
@@ -165,7 +167,9 @@ async function measure(
   const load = makeLoad(name, isLong ? longShape : shape);
   const times = { warmUpMs: 500, measureMs: seconds * 1000 };
   const results = await takeTurns(peers, rounds, (peer) =>
-    closedLoop(peer, load, { connections, pipeline, ...times }),
+    // With a small share, a busy server may take seconds to accept the connections. The reply to
+    // this command shows that it has, before the load begins.
+    closedLoop({ ...peer, preamble: 'SELECT 0' }, load, { connections, pipeline, ...times }),
   );
   console.log(tableHead(title));
   for (const peer of peers) {
