@@ -2,8 +2,8 @@
  * `npm run client-suites -- --ioredis DIR --node-redis DIR --redis-py DIR`: the functional tests of
  * these client libraries, test by test, against redis-server and then against a cluster of one
  * node; prints what `redis-suite` prints. A test counts when redis-server passes it and it sends
- * something that exists here. The suites are no part of this project: DIR is the top of a client's
- * source, with all that its tests need.
+ * commands. The suites are no part of this project: DIR is the top of a client's source, with all
+ * that its tests need.
  *
  * `--tests FILE...` runs some files of one client, e.g. `--tests 'lib/commands/Z*.spec.ts'`. pytest
  * also takes names of tests: `PYTEST_ADDOPTS="-k 'zadd or zrange'"`.
@@ -14,8 +14,7 @@ import path from 'node:path';
 import { Command, Option } from 'commander';
 import { endOnSignals } from '../../../jepsen-lite/run-command.js';
 import { startProxy } from '../../clients/queues/proxy.js';
-import { commandsOfLaterTypes, compare, type UnitResult } from '../redis-suite/comparison.js';
-import type { Verdict } from '../redis-suite/suite-events.js';
+import { compare, type UnitResult } from '../redis-suite/comparison.js';
 import {
   startCluster,
   startNode,
@@ -23,7 +22,7 @@ import {
   startRedisCluster,
 } from '../redis-suite/suite-servers.js';
 import { tellAll, tellUnit } from '../redis-suite/summary.js';
-import { runSuite } from './suite-run.js';
+import { type ClientVerdict, runSuite } from './suite-run.js';
 import { type ClientSuite, clientSuites } from './suites.js';
 
 const program = new Command('client-suites')
@@ -54,34 +53,27 @@ if (Object.keys(networkInterfaces()).some((name) => name !== 'lo')) {
 async function resultOf(suite: ClientSuite, folder: string): Promise<UnitResult> {
   const startOther = suite.cluster === true ? startRedisCluster : startRedis;
   const redis = await runSuite(startOther, suite, folder, []);
-  const counts = (verdict: Verdict) =>
-    verdict.kind === 'passed' &&
-    verdict.commands.length > 0 &&
-    !verdict.commands.some((name) => later.has(name));
-  const leaves = [...redis.tests].flatMap(([test, verdict]) => (counts(verdict) ? [] : [test]));
+  const counts = ({ kind, hasSent }: ClientVerdict) => kind === 'passed' && hasSent;
+  const leaves = [...redis].flatMap(([test, verdict]) => (counts(verdict) ? [] : [test]));
   const startOwn = suite.nodes === 3 ? startCluster : startNode;
-  const own = new Map((await runSuite(startOwn, suite, folder, leaves)).tests);
+  const own = new Map(await runSuite(startOwn, suite, folder, leaves));
   // Many of these tests wait for a fixed time, which a busy machine exceeds.
   const failed = (test: string) => !leaves.includes(test) && own.get(test)?.kind !== 'passed';
-  const others = [...redis.tests.keys()].filter((test) => !failed(test));
-  if (others.length < redis.tests.size) {
+  const others = [...redis.keys()].filter((test) => !failed(test));
+  if (others.length < redis.size) {
     const again = await runSuite(startOwn, suite, folder, others);
-    for (const [test, verdict] of again.tests) own.set(test, verdict);
+    for (const [test, verdict] of again) own.set(test, verdict);
   }
-  const sending = [...redis.tests].filter(([, v]) => v.kind !== 'passed' || v.commands.length > 0);
+  const counted = new Map([...redis].filter(([, verdict]) => counts(verdict)));
   return compare(
     suite.name,
-    { ...redis, tests: new Map(sending) },
-    { ...redis, tests: own },
+    { tests: counted, between: [] },
+    { tests: own, between: [] },
     { newer: null, plain: null },
-    later,
   );
 }
 
 endOnSignals();
-const oracle = await startRedis();
-const later = await commandsOfLaterTypes(oracle.port);
-await oracle.stop();
 const results: UnitResult[] = [];
 for (const { suite, folder } of given) {
   const server = { host: '127.0.0.1', port: 6379 };

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import type { UnitRun, Verdict } from '../redis-suite/suite-events.js';
+import type { Verdict } from '../redis-suite/suite-events.js';
 import type { SuiteServer } from '../redis-suite/suite-servers.js';
 import { type Command, RespPipe } from '../resp-pipe.js';
 import type { ClientSuite } from './suites.js';
@@ -30,13 +30,16 @@ interface Ending {
   readonly commands: readonly string[];
 }
 
+/** A verdict, and whether the server received a command during the test. */
+export type ClientVerdict = Verdict & { readonly hasSent: boolean };
+
 /** Passes over the tests that `leaves` names. */
 export async function runSuite(
   start: (port: number) => Promise<SuiteServer>,
   suite: ClientSuite,
   folder: string,
   leaves: readonly string[],
-): Promise<UnitRun> {
+): Promise<ReadonlyMap<string, ClientVerdict>> {
   const dir = mkdtempSync(path.join(tmpdir(), 'client-suite-'));
   const files = { report: path.join(dir, 'report'), leaves: path.join(dir, 'leaves') };
   writeFileSync(files.leaves, JSON.stringify(leaves));
@@ -57,7 +60,7 @@ export async function runSuite(
     if (report === '' && leaves.length === 0) {
       throw new Error(`${suite.name} ran no test:\n${output}`);
     }
-    return { tests: verdicts(report), between: [] };
+    return verdicts(report);
   } finally {
     await server.stop();
     rmSync(dir, { recursive: true, force: true });
@@ -94,7 +97,7 @@ async function execute(
   return readFileSync(file, 'utf8').slice(-2000);
 }
 
-function verdicts(report: string): Map<string, Verdict> {
+function verdicts(report: string): Map<string, ClientVerdict> {
   const endings = report
     .split('\n')
     .filter((line) => line !== '')
@@ -104,8 +107,7 @@ function verdicts(report: string): Map<string, Verdict> {
   );
 }
 
-function verdict(kind: Ending['kind'], why: string, commands: readonly string[]): Verdict {
-  if (kind === 'failed') return { kind, why };
-  const sent = commands.filter((name) => name !== 'config|resetstat');
-  return { kind, commands: sent.map((name) => name.split('|')[0]!) };
+function verdict(kind: Ending['kind'], why: string, commands: readonly string[]): ClientVerdict {
+  const hasSent = commands.some((name) => name !== 'config|resetstat');
+  return kind === 'failed' ? { kind, why, hasSent } : { kind, hasSent };
 }

@@ -36,25 +36,14 @@ eval [string range $text 0 [string first "\nif \{\$::client\} \{\n    if \{\[cat
 
 set ::test_server_fd {}
 set ::denytags {large-memory repl needs:repl needs:save}
-set ::used {}
 set ::user {}
 set ::baseline {}
 
 proc send_data_packet {fd status data {elapsed 0}} {}
 
-# Which commands a test sends tells what it needs.
+# Each command of a test passes through this procedure.
 rename ::redis::__dispatch__raw__ ::redis::__dispatch__kept__
 proc ::redis::__dispatch__raw__ {id method argv} {
-    if {[info command ::redis::__method__$method] eq {}} {
-        dict set ::used [string tolower $method] 1
-        # These speak of other commands, which must be there. Rules of ACL may name any.
-        set asked [string tolower "$method [lindex $argv 0]"]
-        if {[string match "command *" $asked] || $asked eq "acl dryrun"} {
-            foreach word [regexp -all -inline {[a-z_]+} [string tolower $argv]] {
-                dict set ::used $word 1
-            }
-        }
-    }
     set call [list ::redis::__dispatch__kept__ $id $method $argv]
     # These settings choose the encodings of values. Where they do not exist, the encodings are fixed,
     # and a test that needs another one fails by itself.
@@ -81,13 +70,12 @@ proc test {name code {okpattern undefined} {tags {}}} {
             set ::baseline [r config get *]
         }
     }
-    set ::used {}
     set ::cur_test $name
     set before $::redis::id
     if {[catch {set retval [uplevel 1 $code]} error]} {
         set why $error
     } elseif {$okpattern eq "undefined" || $okpattern eq $retval || [string match $okpattern $retval]} {
-        tell passed $name [dict keys $::used]
+        tell passed $name
         return
     } else {
         set why "Expected '$okpattern' to equal or match '$retval'"

@@ -6,8 +6,6 @@ interface Reason {
   /** Matches the name of the test. */
   readonly test: RegExp;
   readonly reason: string;
-  /** It needs another data type after all, though it sends no such command. */
-  readonly needsLaterType?: true;
   /** It needs what every client is refused here, and cannot pass. */
   readonly refused?: true;
   /** The suite asks it only of servers that are built in another way, as they say. */
@@ -22,17 +20,12 @@ const otherSettings = {
   refused: true,
 } as const;
 const noIdleTime = 'TLRU keeps no time of the last use of a key';
-const laterType = 'rests on another data type, which comes later';
 const isCluster = 'a node is part of a cluster and says so, whoever asks';
 const noLongScripts = {
   reason: 'a script ends by itself after so many steps, so none runs until somebody kills it',
   refused: true,
 } as const;
 const newerTexts = 'wants a text of Redis 7.0, which 7.2 has changed (see --newer)';
-const otherTypesInScripts = {
-  reason: 'uses another data type within a script',
-  needsLaterType: true,
-} as const;
 const noInputBuffers = 'no client has an input buffer of its own here that could grow or shrink';
 
 const trimsBlocks =
@@ -123,23 +116,11 @@ const reasons: readonly Reason[] = [
   },
   { unit: 'unit/pause', test: /expires are skipped during client pause$/, reason: expiryIsLogged },
   {
-    unit: 'unit/keyspace',
-    test: /^MOVE basic usage$/,
-    reason: 'counts keys that tests before it leave, which need other data types',
-    needsLaterType: true,
-  },
-  {
     unit: 'unit/dump',
     test: /^RESTORE can set (LRU|LFU)$/,
     reason: 'eviction is by TLRU only (docs/eviction.md)',
   },
   { unit: 'unit/introspection-2', test: /last access time of a key$/, reason: noIdleTime },
-  {
-    unit: 'unit/introspection-2',
-    test: /^COMMAND LIST FILTERBY ACLCAT/,
-    reason: laterType,
-    needsLaterType: true,
-  },
   {
     unit: 'unit/introspection-2',
     test: /^MIGRATE command is marked/,
@@ -193,18 +174,6 @@ const reasons: readonly Reason[] = [
     reason: 'scripts run on all nodes at once, where none can be stopped to debug it',
     refused: true,
   },
-  { unit: 'unit/info', test: /^errorstats: failed call within LUA$/, ...otherTypesInScripts },
-  { unit: 'unit/introspection-2', test: /^command stats for scripts$/, ...otherTypesInScripts },
-  {
-    unit: 'unit/latency-monitor',
-    test: /^LATENCY of expire events/,
-    ...otherTypesInScripts,
-  },
-  {
-    unit: 'unit/scripting',
-    test: /Redis cmd error \(1\)|^Call Redis command with many|^Script (ACL check|check unpack)/,
-    ...otherTypesInScripts,
-  },
   {
     unit: 'unit/functions',
     test: /^FUNCTION - test debug reload different options$/,
@@ -225,12 +194,6 @@ const reasons: readonly Reason[] = [
   { unit: 'lettuce', test: /\bobjectIdletime\(\)$/, reason: noIdleTime },
   { unit: 'lettuce', test: /\bobjectFreq\(\)$/, reason: 'uses are counted from 0 and not from 5' },
   { unit: 'lettuce', test: /\bxaddMinidLimit\(\)$/, reason: trimsBlocks },
-  {
-    unit: 'redis-py',
-    test: /::test_(config_get_multi_params|command_list|command_getkeys|command_getkeysandflags)$/,
-    reason: laterType,
-    needsLaterType: true,
-  },
   {
     unit: 'go-redis',
     test: /^ACL should ACL LOG$/,

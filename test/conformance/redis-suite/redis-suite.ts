@@ -9,13 +9,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { Command } from 'commander';
 import { endOnSignals } from '../../../jepsen-lite/run-command.js';
-import {
-  commandsOfLaterTypes,
-  compare,
-  needsLater,
-  runUnit,
-  type UnitResult,
-} from './comparison.js';
+import { compare, runUnit, type UnitResult } from './comparison.js';
 import type { UnitRun } from './suite-events.js';
 import { startNode, startRedis } from './suite-servers.js';
 import { tellAll, tellUnit } from './summary.js';
@@ -71,22 +65,15 @@ async function asNewer(unit: string, only: readonly string[]): Promise<UnitRun |
 }
 
 endOnSignals();
-const oracle = await startRedis();
-const later = await commandsOfLaterTypes(oracle.port);
-await oracle.stop();
 const results: UnitResult[] = [];
 for (const unit of options.unit ?? units) {
   const place = { suite, unit, tests };
   const redis = await runUnit(startRedis, place);
-  // Tests of commands that do not exist here may wait for them for a long time.
-  const except = [...redis.tests].flatMap(([test, verdict]) =>
-    verdict.kind === 'passed' && needsLater(verdict, later) ? [test.replace(/ #\d+$/, '')] : [],
-  );
-  const own = await runUnit(startNode, place, except);
-  const failed = failing(redis, own).filter((test) => !except.includes(test));
+  const own = await runUnit(startNode, place);
+  const failed = failing(redis, own);
   const newer = await asNewer(unit, failed);
   const plain = await withoutEncodings(place, own, failed);
-  const result = compare(unit, redis, own, { newer, plain }, later);
+  const result = compare(unit, redis, own, { newer, plain });
   tellUnit(result);
   results.push(result);
 }

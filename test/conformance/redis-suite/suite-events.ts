@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 export type Verdict =
-  | { readonly kind: 'passed'; readonly commands: readonly string[] }
+  | { readonly kind: 'passed' }
   | { readonly kind: 'failed'; readonly why: string }
   | { readonly kind: 'ignored'; readonly why: string };
 
@@ -77,7 +77,7 @@ export class UnitEvents {
     const [first = '', second = ''] = texts.map((text) => Buffer.from(text, 'base64').toString());
     if (kind === 'testing') this.testing = first;
     else if (kind === 'between') this.between.push(`${first}: ${second}`);
-    else if (kind === 'passed') this.note(first, { kind, commands: second.split(' ') });
+    else if (kind === 'passed') this.note(first, { kind });
     else if (kind === 'failed' || kind === 'ignored') this.note(first, { kind, why: second });
   }
 

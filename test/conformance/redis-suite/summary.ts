@@ -3,13 +3,10 @@ import { writeFileSync } from 'node:fs';
 import type { UnitResult } from './comparison.js';
 import { reasonOf } from './reasons.js';
 
-export function tellUnit({ unit, passed, total, redisPassed, otherTypes, ...more }: UnitResult) {
-  const left = otherTypes > 0 ? `, ${otherTypes} need other types` : '';
+export function tellUnit({ unit, passed, total, ...more }: UnitResult) {
   const newer = more.newer > 0 ? `, ${more.newer} of them as 7.2 has them` : '';
   const encodings = more.otherEncodings > 0 ? `, ${more.otherEncodings} with other encodings` : '';
-  console.log(
-    `${unit}: ${passed}/${total}${newer}${encodings} (redis-server passes ${redisPassed}${left})`,
-  );
+  console.log(`${unit}: ${passed}/${total}${newer}${encodings}`);
   for (const { test, why } of [...more.failures, ...more.ignored]) {
     const reason = reasonOf(unit, test);
     console.log(`  - ${test}: ${reason?.reason ?? `UNEXPLAINED: ${why.slice(0, 300)}`}`);
