@@ -45,7 +45,11 @@ async function soak(options: Options): Promise<0 | 1 | 2> {
   const simulator = { ...seeds, workers, json: true };
   const programs = [
     { name: 'simulator', file: 'test/sim/soak.js', flags: simulator },
-    { name: 'links', file: 'test/sim/soak.js', flags: { ...simulator, workers: 1, links: true } },
+    ...['links', 'queues'].map((name) => ({
+      name,
+      file: 'test/sim/soak.js',
+      flags: { ...simulator, workers: 1, [name]: true },
+    })),
     { name: 'scripts', file: 'test/conformance/generated-soak.js', flags: seeds },
     {
       name: 'streams',
