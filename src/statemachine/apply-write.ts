@@ -55,8 +55,8 @@ function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number
  */
 function fitsBesideKept(context: ApplyContext, spec: WriteSpec, args: Args): boolean {
   const { keyspace, database } = context;
-  const { maxmemory, keptBytes, policy } = keyspace;
-  if (keptBytes === 0 || maxmemory === 0 || policy === 'noeviction') return true;
+  const { maxmemory, keptBytes } = keyspace;
+  if (keptBytes === 0 || maxmemory === 0 || keyspace.policy === 'noeviction') return true;
   const needed = resultCharge(context, spec, args) ?? args.byteLength + CHARGE_OVERHEAD_BYTES;
   const missing = needed - (maxmemory - keptBytes);
   if (missing <= 0) return true;

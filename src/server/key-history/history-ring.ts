@@ -36,6 +36,8 @@ const wordsPerChange = 6;
 /** Positions of the bits of the last one. */
 const Bit = { node: 4, command: 12, event: 22, isNew: 29 } as const;
 
+const nodeIn = (rest: number) => (rest & ((1 << Bit.command) - 1)) >> Bit.node;
+
 export class HistoryRing {
   private readonly changes: Int32Array;
   private count = 0;
@@ -147,8 +149,7 @@ export class HistoryRing {
       if (!this.isAfter(nth, index, Number.POSITIVE_INFINITY)) break;
       const at = (nth & this.mask) * wordsPerChange;
       if (this.changes[at + Word.sender] === 0) continue;
-      const event = this.read(nth);
-      if (event.node === node) found.push(event);
+      if (nodeIn(this.changes[at + Word.rest]!) === node) found.push(this.read(nth));
     }
     return found;
   }
@@ -194,7 +195,7 @@ export class HistoryRing {
       isNew: rest >> Bit.isNew === 1,
       event: bits(Bit.event, Bit.isNew),
       command: bits(Bit.command, Bit.event),
-      node: bits(Bit.node, Bit.command),
+      node: nodeIn(rest),
       database: bits(0, Bit.node),
     };
   }

@@ -16,12 +16,14 @@ export const policyNumbers = {
 
 export type PolicyName = keyof typeof policyNumbers;
 
+const policyNames: (PolicyName | undefined)[] = [];
+for (const name of Object.keys(policyNumbers) as PolicyName[]) {
+  policyNames[policyNumbers[name]] = name;
+}
+
 /** Returns null if no policy has this number. */
 export function policyName(number: number): PolicyName | null {
-  for (const name of Object.keys(policyNumbers) as PolicyName[]) {
-    if (policyNumbers[name] === number) return name;
-  }
-  return null;
+  return policyNames[number] ?? null;
 }
 
 /** The limit that requires an eviction. The share of probation is measured in the same unit. */
