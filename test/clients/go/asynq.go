@@ -64,5 +64,5 @@ func addJobs() execute {
 }
 
 func jobServer() asynq.RedisClientOpt {
-	return asynq.RedisClientOpt{Addr: os.Getenv("JOBS_SERVER")}
+	return asynq.RedisClientOpt{Addr: os.Getenv("JOBS_SERVER"), TLSConfig: secure()}
 }

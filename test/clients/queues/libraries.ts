@@ -1,7 +1,7 @@
 /**
  * The queues of other libraries, with their default settings. Each has a program in `programs/`
  * that adds jobs (the producer) or runs them (the worker). It gets HOST:PORT of the server in
- * `JOBS_SERVER`.
+ * `JOBS_SERVER`, and `redis` or `rediss` in `REDIS_SCHEME`.
  *
  * - The producer gets the name of a job as a JSON array with one string per line, and replies with
  *   `{ reply }` when the job was added, or with `{ error }`.

@@ -7,6 +7,8 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 interface Address {
   readonly host: string;
   readonly port: number;
+  /** The port for PING in plain text. The default is `port`. */
+  readonly checkPort?: number;
 }
 
 /** Connections go to the first of `nodes` that answers PING. Returns HOST:PORT. */
@@ -22,17 +24,15 @@ export async function startProxy(nodes: readonly Address[], port = 0): Promise<s
 
 function join(client: Socket, [first, ...others]: readonly Address[]): void {
   if (first === undefined) return void client.destroy();
-  const node = connect(first.port, first.host);
-  const refused = () => join(client, others);
-  node.once('error', refused);
-  node.write('PING\r\n');
-  node.once('data', (pong) => {
-    node.off('error', refused);
+  const { host, port, checkPort = port } = first;
+  const check = connect(checkPort, host);
+  check.once('error', () => join(client, others));
+  check.write('PING\r\n');
+  check.once('data', (pong) => {
+    check.destroy();
     // The node is still loading its data.
-    if (String(pong) !== '+PONG\r\n') {
-      node.destroy();
-      return refused();
-    }
+    if (String(pong) !== '+PONG\r\n') return join(client, others);
+    const node = connect(port, host);
     for (const [one, other] of [
       [client, node],
       [node, client],

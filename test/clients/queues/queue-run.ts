@@ -3,7 +3,8 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { throughElections, throughRestarts } from '../../cluster/elections.js';
-import { TestCluster, waitFor } from '../../cluster/harness.js';
+import { waitFor } from '../../cluster/harness.js';
+import { type Deployment, deploy } from '../deployment.js';
 import { startClient } from '../process-client.js';
 import { DoneJobs, pollMs } from './done-jobs.js';
 import type { QueueLibrary } from './libraries.js';
@@ -43,14 +44,15 @@ class QueueRun {
 
   constructor(
     private readonly library: QueueLibrary,
-    private readonly cluster: TestCluster,
+    private readonly nodes: Deployment,
     servers: readonly string[],
     home: string,
     dir: string,
   ) {
     const { program, script, worker = [program, script, 'worker'], isBroadcast } = library;
     const file = pathToFileURL(path.join(home, script)).href;
-    const environments = servers.map((server) => ({ JOBS_DIR: dir, JOBS_SERVER: server }));
+    const shared = { ...nodes.env, JOBS_DIR: dir };
+    const environments = servers.map((server) => ({ ...shared, JOBS_SERVER: server }));
     this.done = new DoneJobs(dir);
     this.workers = environments.map((env, at) => {
       const log = path.join(dir, `worker${at + 1}.log`);
@@ -70,8 +72,8 @@ class QueueRun {
       const goal = done.size + jobs / phases;
       if (!(await done.until(() => done.size >= goal))) throw new Error('the workers hang');
     };
-    await throughElections(this.cluster, progress);
-    await throughRestarts(this.cluster, progress);
+    await throughElections(this.nodes.cluster, progress);
+    await throughRestarts(this.nodes.cluster, progress);
     this.isOver = true;
     await Promise.all(producing);
     await done.until(() => ![...acknowledged].some((job) => this.isMissing(job)));
@@ -138,6 +140,7 @@ export interface QueueOptions {
   readonly killsWorker: boolean;
   /** True if each worker only knows one node. Otherwise a proxy leads it to one that runs. */
   readonly isDirect: boolean;
+  readonly hasTls: boolean;
   /** The folder with the programs and packages. */
   readonly home: string;
   /** An empty folder for logs. */
@@ -146,14 +149,15 @@ export interface QueueOptions {
 
 export async function runQueue(
   library: QueueLibrary,
-  { jobs, killsWorker, isDirect, home, dir }: QueueOptions,
+  { jobs, killsWorker, isDirect, hasTls, home, dir }: QueueOptions,
 ): Promise<QueueResult> {
-  const cluster = await TestCluster.start({ dir: path.join(dir, 'nodes') });
-  const nodes = cluster.addresses;
+  const deployment = await deploy(hasTls ? 'rediss' : 'redis', dir);
+  const { cluster, addresses } = deployment;
+  const nodes = addresses.map((node, at) => ({ ...node, checkPort: cluster.addresses[at]!.port }));
   const servers = nodes.map((node, at) =>
     isDirect ? `${node.host}:${node.port}` : startProxy([...nodes.slice(at), ...nodes]),
   );
-  const run = new QueueRun(library, cluster, await Promise.all(servers), home, dir);
+  const run = new QueueRun(library, deployment, await Promise.all(servers), home, dir);
   try {
     return await run.execute(jobs, killsWorker);
   } finally {

@@ -28,13 +28,15 @@ const program = new Command('queues')
   .option('--jobs <N>', 'the least number of jobs for each library', Number, 10_000)
   .option('--only <NAMES>', `some of ${libraries.map(({ name }) => name).join(',')}`)
   .option('--direct', 'connect each worker to one node, not to a proxy that finds one that runs')
+  .option('--tls', 'connect to the nodes with TLS')
   .option('--kill-worker', 'also kill a worker while it runs a job: takes up to three minutes')
   .option('--packages <DIR>', 'the folder for packages', path.join(tmpdir(), 'tgcache-queues'))
   .parse();
-const { jobs, only, direct, killWorker, packages } = program.opts<{
+const { jobs, only, direct, tls, killWorker, packages } = program.opts<{
   jobs: number;
   only?: string;
   direct?: true;
+  tls?: true;
   killWorker?: true;
   packages: string;
 }>();
@@ -99,7 +101,7 @@ async function tryLibrary(library: QueueLibrary): Promise<boolean> {
   }
   const dir = mkdtempSync(path.join(tmpdir(), `tgcache-${name}-`));
   const killsWorker = killWorker === true && library.isBroadcast !== true;
-  const options = { jobs, killsWorker, isDirect: direct === true, home, dir };
+  const options = { jobs, killsWorker, isDirect: direct === true, hasTls: tls === true, home, dir };
   const result = await runQueue(library, options).catch((error: unknown) => {
     console.log(`${name}: ${error}`);
     return null;

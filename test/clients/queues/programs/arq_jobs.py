@@ -1,12 +1,11 @@
 """Jobs of arq: `arq arq_jobs.Worker` runs them, and `arq_jobs.py producer` adds them."""
 
 import asyncio
-import os
 
 import arq
 from arq.connections import RedisSettings
 
-from job import produce, run_job
+from job import URL, produce, run_job
 
 
 async def run(_, name):
@@ -18,7 +17,7 @@ async def run(_, name):
 
 class Worker:
     functions = [run]
-    redis_settings = RedisSettings.from_dsn(f"redis://{os.environ['JOBS_SERVER']}")
+    redis_settings = RedisSettings.from_dsn(URL)
 
 
 if __name__ == "__main__":

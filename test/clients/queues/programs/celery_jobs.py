@@ -4,9 +4,11 @@ import os
 
 from celery import Celery
 
-from job import produce, run_job
+from job import URL, produce, run_job
 
-app = Celery("celery_jobs", broker=f"redis://{os.environ['JOBS_SERVER']}")
+# Without the option, Celery does not check the certificate of the server.
+CHECKED = "?ssl_cert_reqs=required" if URL.startswith("rediss:") else ""
+app = Celery("celery_jobs", broker=URL + CHECKED)
 # The scheduler that runs in a worker keeps its state in a file.
 app.conf.beat_schedule_filename = f"{os.environ['JOBS_DIR']}/beat-{os.getpid()}"
 app.conf.beat_schedule = {"each second": {"task": "job", "schedule": 1, "args": ["repeated"]}}

@@ -1,13 +1,11 @@
 """Jobs of Dramatiq: `dramatiq dramatiq_jobs` runs them, `dramatiq_jobs.py producer` adds them."""
 
-import os
-
 import dramatiq
 from dramatiq.brokers.redis import RedisBroker
 
-from job import produce, run_job
+from job import URL, produce, run_job
 
-dramatiq.set_broker(RedisBroker(url=f"redis://{os.environ['JOBS_SERVER']}"))
+dramatiq.set_broker(RedisBroker(url=URL))
 run = dramatiq.actor(run_job, min_backoff=500)
 
 if __name__ == "__main__":

@@ -4,9 +4,10 @@ import path from 'node:path';
 import { createInterface } from 'node:readline';
 
 export const [, , role] = process.argv;
-const { JOBS_DIR, JOBS_SERVER } = process.env;
+const { JOBS_DIR, JOBS_SERVER, REDIS_SCHEME } = process.env;
 const [host, port] = JOBS_SERVER.split(':');
-export const server = { host, port: Number(port) };
+const secure = REDIS_SCHEME === 'rediss' ? { tls: { host, port: Number(port) } } : {};
+export const server = { host, port: Number(port), ...secure };
 
 export function runJob(job) {
   // Group 0 is that of the worker, with all its processes.

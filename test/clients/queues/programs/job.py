@@ -6,6 +6,7 @@ import signal
 import sys
 
 DIR = os.environ["JOBS_DIR"]
+URL = f"{os.environ['REDIS_SCHEME']}://{os.environ['JOBS_SERVER']}"
 
 
 def is_first(job):

@@ -41,7 +41,8 @@ final class Reports implements Illuminate\Contracts\Debug\ExceptionHandler
 
 $capsule = new Illuminate\Queue\Capsule\Manager;
 $container = $capsule->getContainer();
-$servers = ['default' => ['host' => $host, 'port' => (int) $port]];
+$scheme = getenv('REDIS_SCHEME') === 'rediss' ? 'tls' : 'tcp';
+$servers = ['default' => ['scheme' => $scheme, 'host' => $host, 'port' => (int) $port]];
 $container->instance('redis', new Illuminate\Redis\RedisManager($container, 'phpredis', $servers));
 $capsule->addConnection([
     'driver' => 'redis', 'connection' => 'default', 'queue' => 'jobs', 'retry_after' => 90, 'block_for' => 5,

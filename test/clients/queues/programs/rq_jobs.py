@@ -1,9 +1,8 @@
 """Jobs of RQ: `rq worker` runs them, and `rq_jobs.py producer` adds them."""
 
-import os
 from datetime import timedelta
 
-from job import produce, run_job
+from job import URL, produce, run_job
 
 if __name__ == "__main__":
     from redis import Redis
@@ -14,7 +13,7 @@ if __name__ == "__main__":
         "prioritised": {"at_front": True},
         "repeated": {"repeat": Repeat(times=10_000, interval=1)},
     }
-    queue = Queue("jobs", connection=Redis.from_url(f"redis://{os.environ['JOBS_SERVER']}"))
+    queue = Queue("jobs", connection=Redis.from_url(URL))
 
     def add(name, kind):
         if kind == "delayed":

@@ -2,7 +2,7 @@
 require 'json'
 require 'sidekiq'
 
-url = "redis://#{ENV.fetch('JOBS_SERVER')}"
+url = "#{ENV.fetch('REDIS_SCHEME')}://#{ENV.fetch('JOBS_SERVER')}"
 Sidekiq.configure_server { |config| config.redis = { url: url } }
 Sidekiq.configure_client { |config| config.redis = { url: url } }
 
