@@ -82,6 +82,22 @@ const jedis = {
   ],
 } as const;
 
+/** Runs the tests of a crate. */
+const forRust = ['node', path.join(hooks, 'cargo-suite.mjs')];
+const fred = {
+  folder: '.',
+  words: [...forRust, '--features=i-all,i-hexpire,subscriber-client,replicas', '--test=lib'],
+  env: {
+    ...{ FRED_REDIS_CENTRALIZED_HOST: '127.0.0.1', FRED_REDIS_CENTRALIZED_PORT: '6379' },
+    ...{ FRED_REDIS_CLUSTER_HOST: '127.0.0.1', FRED_REDIS_CLUSTER_PORT: '6379' },
+    ...{ REDIS_USERNAME: 'foo', REDIS_PASSWORD: 'bar' },
+  },
+  nodes: 3,
+  setup: [['ACL', 'SETUSER', 'foo', 'on', '>bar', '~*', '&*', '+@all']],
+} as const;
+/** The other files of redis-rs need no server, a module, or several servers of their own. */
+const redisRsFiles = ['acl', 'async', 'basic', 'cache', 'geospatial', 'script', 'streams'];
+
 export const clientSuites: readonly ClientSuite[] = [
   {
     name: 'ioredis',
@@ -182,4 +198,17 @@ export const clientSuites: readonly ClientSuite[] = [
     env: {},
     nodes: 3,
   },
+  {
+    name: 'redis-rs',
+    folder: 'redis',
+    words: [
+      ...[...forRust, '--features=tokio-comp,connection-manager,cache-aio'],
+      ...redisRsFiles.map((name) => `--test=test_${name}`),
+    ],
+    tests: [],
+    env: { REDISRS_SERVER_BIN: path.join(hooks, 'redis-rs-server.mjs') },
+    nodes: 3,
+  },
+  { ...fred, name: 'fred', tests: ['integration::centralized::'] },
+  { ...fred, name: 'fred-cluster', tests: ['integration::clustered::'], cluster: true },
 ];
