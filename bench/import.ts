@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- import`: how many keys a second `tgcache-node import` copies to three nodes,
- * from an RDB file and from a running redis-server, and how many SCAN, DUMP and RESTORE copy between
- * two redis-servers.
+ * from an RDB file and from a running redis-server, and how many SCAN, DUMP and RESTORE copy
+ * between two redis-servers.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, statSync } from 'node:fs';

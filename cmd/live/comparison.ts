@@ -1,8 +1,9 @@
 /** Compares all keys of a source with those of the cluster, and names each difference. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { FAR_DUE_MAX_MS } from '../../src/limits.js';
 import { shownKey } from '../../src/rdb/shown-key.js';
 import type { Reply } from '../../src/resp/reply.js';
-import { FAR_DUE_MAX_MS } from '../../src/statemachine/keyspace/record-table.js';
 import { CommandError } from '../command-error.js';
 import type { Scope } from './changes.js';
 import type { SourceReader } from './source-reader.js';

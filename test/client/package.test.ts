@@ -63,8 +63,8 @@ describe('the installed package', () => {
   });
 
   it('contains the examples that the page of the client library links to', () => {
-    const docs = path.join(project('links', []), 'node_modules', 'tgcache', 'docs');
-    const page = readFileSync(path.join(docs, 'client.md'), 'utf8');
+    const file = path.join(project('links', []), 'node_modules', 'tgcache', 'docs/client.md');
+    const [docs, page] = [path.dirname(file), readFileSync(file, 'utf8')];
     const links = page.match(/(?<=\]\()\.\.\/[^)#]+/g) ?? [];
     expect(links).not.toEqual([]);
     expect(links.filter((link) => !existsSync(path.join(docs, link)))).toEqual([]);

@@ -1,6 +1,7 @@
 /**
  * Programs in Java, Rust, Go and Python, with the libraries that most people use there. They lose
- * nothing that was acknowledged while the leader is killed and changed, and while all nodes restart.
+ * nothing that was acknowledged while the leader is killed and changed, and while all nodes
+ * restart.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,9 +1,9 @@
 /** Imports a file that Redis or Valkey saved. */
+import { FAR_DUE_MAX_MS } from '../../limits.js';
 import { type RdbKey, type RdbOther, RdbReader } from '../../rdb/rdb-reader.js';
 import { nameOfKind } from '../../rdb/value-shapes.js';
 import { dumpOf } from '../../statemachine/commands/dump-format.js';
 import { typeOfKind } from '../../statemachine/commands/value-types.js';
-import { FAR_DUE_MAX_MS } from '../../statemachine/keyspace/record-table.js';
 import type { FileImport, ImportOptions } from './file-import.js';
 import type { KeySender } from './key-sender.js';
 

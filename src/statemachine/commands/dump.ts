@@ -1,6 +1,7 @@
 /** DUMP and RESTORE, which exchange the value of a key as an RDB payload of Redis. */
+
 import { firstLevel, newestLevel } from '../../levels.js';
-import { limits } from '../../limits.js';
+import { FAR_DUE_MAX_MS, limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { largerThanMemory } from '../apply-write.js';
@@ -9,7 +10,6 @@ import { parseInt64 } from '../bytes/numbers.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../command-spec.js';
 import { deadlineAtWall } from '../keyspace/deadline.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
-import { FAR_DUE_MAX_MS } from '../keyspace/record-table.js';
 import { chargeIn, isTree } from '../keyspace/trees/collection.js';
 import { isDump, kindOfDump, openDump, revisedDumpLevel } from './dump-format.js';
 import { removeKey } from './key-access.js';

@@ -1,9 +1,9 @@
 /** Converts the times of EX, PX, EXAT, PXAT and the EXPIRE family to deadlines. */
+import { FAR_DUE_MAX_MS } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { parseInt64 } from '../bytes/numbers.js';
 import type { ApplyContext } from '../command-spec.js';
 import { deadlineAtWall } from '../keyspace/deadline.js';
-import { FAR_DUE_MAX_MS } from '../keyspace/record-table.js';
 import { removeKey } from './key-access.js';
 import { notAnInteger } from './spec-helpers.js';
 

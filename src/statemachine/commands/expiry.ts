@@ -1,4 +1,5 @@
 /** The commands of the EXPIRE and TTL families, and PERSIST. */
+import { FAR_DUE_MAX_MS } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type {
@@ -9,7 +10,6 @@ import type {
   WriteSpec,
 } from '../command-spec.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
-import { FAR_DUE_MAX_MS } from '../keyspace/record-table.js';
 import { checkExpire, dueOf, type ExpireUnit, expireAt, persistKey } from './expire-time.js';
 import { lookUp } from './key-access.js';
 import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from './spec-helpers.js';

@@ -84,8 +84,6 @@ const TYPE_MASK = 15 << TYPE_SHIFT;
 const BY_WALL_FLAG = 1 << 30;
 /** Set if the value was changed in place since it was written as a whole. */
 const EDITED_FLAG = 1 << 31;
-/** The largest double below 2^63. Redis accepts no later times. */
-export const FAR_DUE_MAX_MS = 2 ** 63 - 1024;
 const WORD_RANGE = 2 ** 32;
 
 /** Returns Field.key for a key of this length in this database. */
