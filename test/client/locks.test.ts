@@ -145,8 +145,9 @@ it('work for users who may read the line and not change it', async () => {
   await waitFor('the place in line', async () => (await client.exists('lock:\0line:h')) || null);
   const last = theirs.acquire('h');
   expect(await first.release()).toBe(true);
-  expect(await (await next).release()).toBe(true);
-  expect(await (await last).release()).toBe(true);
+  // This user takes a free lock without the line, so either of the two may be first.
+  const released = [next, last].map(async (lock) => (await lock).release());
+  expect(await Promise.all(released)).toEqual([true, true]);
   await theirs.close();
   worker.destroy();
 });
