@@ -28,6 +28,8 @@ const users = await server.acl('USERS');
 
 /** Each test of redis-rs expects a server that has just started. */
 async function resetServer() {
+  const [role] = await server.role();
+  if (role !== 'master') await server.replicaof('NO', 'ONE');
   await server.acl('SETUSER', 'default', 'on', 'nopass', '~*', '&*', '+@all');
   const added = (await server.acl('USERS')).filter((user) => !users.includes(user));
   if (added.length > 0) await server.acl('DELUSER', ...added);

@@ -20,6 +20,7 @@ const otherSettings = {
   refused: true,
 } as const;
 const noIdleTime = 'TLRU keeps no time of the last use of a key';
+const usesFromZero = 'uses are counted from 0 and not from 5';
 const isCluster = 'a node is part of a cluster and says so, whoever asks';
 const noLongScripts = {
   reason: 'a script ends by itself after so many steps, so none runs until somebody kills it',
@@ -192,7 +193,9 @@ const reasons: readonly Reason[] = [
   { unit: 'jedis', test: /\bcommandDocs\(\)$/, reason: 'wants the text that Redis has there' },
   { unit: 'jedis', test: /\bwaitAof\(\)$/, reason: 'each acknowledged write is on the disk' },
   { unit: 'lettuce', test: /\bobjectIdletime\(\)$/, reason: noIdleTime },
-  { unit: 'lettuce', test: /\bobjectFreq\(\)$/, reason: 'uses are counted from 0 and not from 5' },
+  { unit: 'lettuce', test: /\bobjectFreq\(\)$/, reason: usesFromZero },
+  { unit: 'redis-rs', test: /object_freq_command$/, reason: usesFromZero },
+  { unit: 'redis-rs', test: /test_pipeline_transaction_with_errors/, reason: isCluster },
   { unit: 'lettuce', test: /\bxaddMinidLimit\(\)$/, reason: trimsBlocks },
   {
     unit: 'go-redis',
