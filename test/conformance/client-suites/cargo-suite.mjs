@@ -30,7 +30,6 @@ const users = await server.acl('USERS');
 async function resetServer() {
   const [role] = await server.role();
   if (role !== 'master') await server.replicaof('NO', 'ONE');
-  await server.acl('SETUSER', 'default', 'on', 'nopass', '~*', '&*', '+@all');
   const added = (await server.acl('USERS')).filter((user) => !users.includes(user));
   if (added.length > 0) await server.acl('DELUSER', ...added);
   await Promise.all([server.flushall(), server.script('FLUSH'), server.acl('LOG', 'RESET')]);
@@ -45,7 +44,8 @@ for (const { executable, target } of compiledTests()) {
     const limited = { ...output, timeout: patienceMs };
     const { status, stdout, error } = spawnSync(executable, ['--exact', test], limited);
     const [panic = stdout] = /panicked at .*\n.*(\n +(left|right): .*)*/.exec(stdout) ?? [];
-    await server.acl('SETUSER', 'default', 'on', 'nopass', '+@all');
+    // The report asks the server as the default user, without a password.
+    await server.acl('SETUSER', 'default', 'on', 'nopass', '~*', '&*', '+@all');
     await end(name, status === 0 ? 'passed' : 'failed', error ?? panic.slice(0, 2000));
     await resetServer();
   }
