@@ -63,9 +63,9 @@ export class PageMemory {
   }
 
   /** Releases a page that take() returned. `isKept` is true if a view may still read it. */
-  give(page: Uint8Array, isKept = false): void {
+  give(page: Uint8Array, isKept = false, spareBytesMax = limits.sparePagesBytes): void {
     if (!this.isShared(page)) {
-      const mayStay = (this.spare.length + 1) * this.pageBytes <= limits.sparePagesBytes;
+      const mayStay = (this.spare.length + 1) * this.pageBytes <= spareBytesMax;
       if (mayStay && !isKept) this.spare.push(page);
       else this.alone--;
       return;

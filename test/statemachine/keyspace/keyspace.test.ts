@@ -244,6 +244,24 @@ describe('Keyspace', () => {
     expect([keyspace.nowMs, keyspace.evicted]).toEqual([700, 2]);
     expect(keyspace.version(put(keyspace, 'k4'))).toBeGreaterThan(version);
   });
+
+  it('reuses its pages after a flush, unless a view or the undo log reads them', () => {
+    const keyspace = new Keyspace();
+    const reuses = () => {
+      const page = keyspace.keyBuffer(put(keyspace, 'before'));
+      keyspace.flush();
+      return keyspace.keyBuffer(put(keyspace, 'after!')) === page;
+    };
+    expect(reuses()).toBe(true);
+    const view = keyspace.openView();
+    // The view reads only the first of these states.
+    expect([reuses(), reuses()]).toEqual([false, true]);
+    view.close();
+    keyspace.beginUndoable();
+    expect(reuses()).toBe(false);
+    keyspace.undoChanges();
+    expect(has(keyspace, 'after!')).toBe(true);
+  });
 });
 
 describe('keys that are prefetched', () => {
