@@ -27,7 +27,7 @@ it.each(full ? [1, 2, 3, 4] : [1])(
     const lost = await managers[0]!.acquire('a');
     await client!.del('lock:a');
 
-    let [holders, served] = [0, 0];
+    let [holders, served, patient] = [0, 0, 0];
     const faults: string[] = [];
     const hold = async ({ signal }: { readonly signal: AbortSignal }) => {
       if (++holders > 1) faults.push(`${holders} holders after ${served}`);
@@ -50,7 +50,10 @@ it.each(full ? [1, 2, 3, 4] : [1])(
           await manager.run('a', hold, options).catch(({ name, code }) => {
             expect(['TimeoutError', 'LOCKED']).toContain(code === 'LOCKED' ? code : name);
           });
-        } else await manager.run('a', hold);
+        } else {
+          patient++;
+          await manager.run('a', hold);
+        }
       }
     };
     const vanish = async () => {
@@ -74,7 +77,8 @@ it.each(full ? [1, 2, 3, 4] : [1])(
     isOver = true;
     await releasing;
     expect(faults).toEqual([]);
-    expect(served).toBeGreaterThan(100);
+    // Whether a call with a time limit gets the lock depends on the speed of the machine.
+    expect(served).toBeGreaterThanOrEqual(patient);
     for (const each of clients) each.destroy();
     await cluster.stop();
   },

@@ -213,9 +213,10 @@ describe.runIf(browserProgram !== null)('the page Nodes', () => {
     await page.setViewportSize({ width: 1440, height: 900 });
     await cluster.kill(kept!);
     cluster.restart(kept!);
-    await waitFor('the page of the restarted node', () =>
-      page.goto(`${nodes.urlOf(kept!)}/#nodes`).catch(() => null),
-    );
+    // The browser would load a page that failed again by itself, and so interrupt a second try.
+    const address = `${nodes.urlOf(kept!)}/#nodes`;
+    await waitFor('the restarted node', async () => (await fetch(address)).text());
+    await page.goto(address);
     await rowOf(page, leader).getByText('time of the last contact unknown').waitFor();
     await page.locator('.strip-text').filter({ hasText: 'No leader for at least' }).waitFor();
     // A restarted node may lack the newest term, and does not know when its last one ended.
