@@ -47,11 +47,14 @@ function disconnected(): number {
 it('only the clients of an I/O process notice that it is killed, again and again', async () => {
   const clients = Array.from({ length: 8 }, (_, at) => new CountingClient(`count:${at}`));
   const lost = () => clients.reduce((sum, client) => sum + client.lost, 0);
-  for (let kill = 0; kill < howMany(3, 8, 8); kill++) {
+  const progress = async () => {
     const before = clients.map(({ acknowledged }) => acknowledged);
     await waitFor('commands of all clients', () =>
       clients.every(({ acknowledged }, at) => acknowledged > before[at]! + 20) ? true : null,
     );
+  };
+  for (let kill = 0; kill < howMany(3, 8, 8); kill++) {
+    await progress();
     const [victim] = cluster.ioProcesses('n1') as [number];
     cluster.killIoProcess('n1', victim);
     await waitFor('another process', () => {
@@ -59,6 +62,8 @@ it('only the clients of an I/O process notice that it is killed, again and again
       return pids.length === 2 && !pids.includes(victim) ? true : null;
     });
   }
+  // A client that stops with its last reply would not notice that its connection was lost.
+  await progress();
   await Promise.all(clients.map((client) => client.stop()));
   expect(lost()).toBeGreaterThan(0);
   expect(lost()).toBe(disconnected());

@@ -98,7 +98,8 @@ it.runIf(version !== null)(
       await expectSameKeys(own, theirs);
       return true;
     });
-    expect(await follower.dbsize()).toBeGreaterThan(0);
+    // Which databases have keys depends on the order of the last flushes and on expiry.
+    expect(await follower.info('keyspace')).toMatch(/^db\d+:keys=[1-9]/m);
     expect(await follower.replicaof('NO', 'ONE')).toBe('OK');
     expect(await follower.set('written', 'here')).toBe('OK');
     for (const each of [listener, own, theirs]) each.close();

@@ -37,6 +37,8 @@ describe.each(['leader', 'follower'])('a client that waits at the %s', (role) =>
     const at = role === 'leader' ? leader : follower;
     const first = open(at).command('BLPOP', 'k', '0');
     await blocked(at, 1);
+    // A follower counts the client before the leader knows it. This write follows its report.
+    await cluster.command(at, 'SET', 'reported', '1');
     const second = open(other).command('BLPOP', 'k', '0');
     await blocked(other, 1);
     await cluster.command(other, 'RPUSH', 'k', '1');

@@ -95,6 +95,8 @@ it('are not all checked for each entry', async () => {
     );
   const answers = others.map(wait);
   await areWaiting(others.length);
+  // Each new consumer is checked once, in order to create it, after it has begun to wait.
+  await expect.poll(() => writer.xinfo('CONSUMERS', 's', 'g')).toHaveLength(others.length);
   const finds = vi.spyOn((specByName('xreadgroup') as WriteSpec).waiting!.reads!, 'finds');
   for (const id of ['1-0', '2-0', '3-0']) await writer.xadd('s', id, 'f', 'v');
   await areWaiting(others.length - 3);
