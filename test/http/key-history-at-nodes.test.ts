@@ -19,7 +19,10 @@ async function send(id: string, method: string, path: string) {
 async function historyAt(id: string): Promise<KeyHistoryPage> {
   const { status, text } = await send(id, 'GET', '/v1/key-history/seen-by-all');
   expect([status, text]).toEqual([200, expect.any(String)]);
-  return JSON.parse(text);
+  const page: KeyHistoryPage = JSON.parse(text);
+  // Before the key was created, other test files may have flushed or swapped its database.
+  const changes = page.changes.filter(({ cause }) => cause !== 'flushed' && cause !== 'swapped');
+  return { ...page, changes };
 }
 
 const shown = ({ changes }: KeyHistoryPage) =>

@@ -3,8 +3,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { full } from '../full.js';
 import { browserProgram, closePages, startBrowser } from '../http/browser.js';
-import type { HttpCluster } from '../http/http-cluster.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
+import { type HttpCluster, startHttpCluster } from '../http/http-cluster.js';
 import { encode, RawClient } from '../server/harness.js';
 import { openConsole, pictures } from './console.js';
 
@@ -15,11 +14,12 @@ describe.runIf(browserProgram !== null)('in the console', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   beforeAll(async () => {
-    [nodes, browser] = await Promise.all([takeCluster(), startBrowser()]);
+    // Shared nodes would show the changes and the busiest keys of other test files too.
+    [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
   });
   afterAll(async () => {
     await closePages();
-    releaseCluster();
+    await nodes?.cluster.destroy();
   });
 
   /** Runs commands at n2, the node that no test stops. */

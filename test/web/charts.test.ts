@@ -6,8 +6,7 @@ import type { FigureName, MetricHistoryResponse } from '../../src/http/shapes/me
 import { summaryOf } from '../../web/pages/charts/summary.js';
 import { full } from '../full.js';
 import { browserProgram, closePages, startBrowser } from '../http/browser.js';
-import type { HttpCluster } from '../http/http-cluster.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
+import { type HttpCluster, startHttpCluster } from '../http/http-cluster.js';
 import { encode, RawClient } from '../server/harness.js';
 import { expectAccessible, looks, openConsole, picture } from './console.js';
 
@@ -39,7 +38,8 @@ describe.runIf(browserProgram !== null)('charts and clients', () => {
   }
 
   beforeAll(async () => {
-    [nodes, browser] = await Promise.all([takeCluster(), startBrowser()]);
+    // Shared nodes would show the minutes and the elections of other test files too.
+    [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
     leader = await nodes.cluster.ready();
     const busy = await connect(leader, tagged);
     work = setInterval(() => busy.send(`${encode('SET', 'k', 'v')}${encode('GET', 'k')}`), 50);
@@ -48,7 +48,7 @@ describe.runIf(browserProgram !== null)('charts and clients', () => {
     clearInterval(work);
     for (const client of clients) client.close();
     await closePages();
-    releaseCluster();
+    await nodes?.cluster.destroy();
   });
 
   const figure = (page: Page, title: string) =>

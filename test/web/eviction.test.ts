@@ -67,7 +67,8 @@ describe.runIf(browserProgram !== null)('in the console', () => {
       await field.fill('1 MB');
       await page.getByRole('button', { name: 'Set the limit' }).click();
       await page.getByText('The limit is 1.0 MB on all nodes.').waitFor();
-      await page.getByText(/^No evictions: 1\d(\.\d)?% of 1\.0 MB is used/).waitFor();
+      // The page says "now" if these nodes have just evicted keys for another test file.
+      await page.getByText(/^No evictions( now)?: 1\d(\.\d)?% of 1\.0 MB is used/).waitFor();
       expect(await command('CONFIG', 'GET', 'maxmemory')).toEqual(['maxmemory', '1048576']);
     });
 
