@@ -18,7 +18,8 @@ it.each(full ? [1, 2, 3, 4] : [1])(
     const random = new Prng();
     random.seed(seed);
     const below = (count: number) => random.next() % count;
-    const open = () => connect({ servers: cluster.urls });
+    // Commands wait for the restart of the only node, which takes long on a busy machine.
+    const open = () => connect({ servers: cluster.urls, commandOptions: { timeout: 60_000 } });
     const clients = await Promise.all([open(), open(), open()]);
     const managers = clients.map((client) => locks(client, { ttl: '1m' }));
     const [client] = clients;

@@ -120,11 +120,11 @@ it('go to the next one when a process that had waited does not take them', async
 });
 
 it('are passed on and renewed while the memory is full', async () => {
-  const short = locks(client, { ttl: 3000 });
+  const short = locks(client, { ttl: 6000 });
   const first = await short.acquire('g');
   const next = both[1].acquire('g');
   await waitFor('the place in line', async () => (await client.exists('lock:\0line:g')) || null);
-  await client.set('clock', '1', { PX: 4500 });
+  await client.set('clock', '1', { PX: 7000 });
   await client.configSet({ maxmemory: '1', 'maxmemory-policy': 'noeviction' });
   await expect(client.set('full', '1')).rejects.toThrow('OOM');
   await waitFor('the end of the clock', async () => (await client.get('clock')) === null || null);

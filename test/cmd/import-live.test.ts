@@ -241,8 +241,11 @@ describe.skipIf(version === null)('import of a running Redis', () => {
     await source.ask([['FUNCTION', 'LOAD', 'REPLACE', library('first')]]);
     const first = follow();
     await first.prints(/Complete: /);
-    // The progress cannot be stored for a while.
-    mkdirSync(path.join(dir, 'state.json.new'));
+    // The progress cannot be stored for a while. The import may be using this name just now.
+    await waitFor('a folder in the way', () => {
+      mkdirSync(path.join(dir, 'state.json.new'));
+      return true;
+    });
     await waitFor('the trouble', async () => {
       await run('SET late 1');
       return /progress cannot be stored: .*; trying again/.exec(first.text);

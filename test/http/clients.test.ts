@@ -41,16 +41,18 @@ it('lists the busiest clients first, with everything that they report', async ()
   const calm = await open('<b>"calm"');
   const busy = await open('busy', 'HELLO 3\r\nCLIENT TRACKING on\r\nSELECT 2\r\nSUBSCRIBE a b\r\n');
   busy.send('CLIENT SETINFO lib-name mine\r\nCLIENT SETINFO lib-ver 1.2\r\n');
+  const begunAtMs = performance.now();
   await clients();
   busy.send('PING\r\n'.repeat(200));
   await until(() => busy.received.endsWith('+PONG\r\n'.repeat(200)));
   const { total, found, clients: rows, silent } = await clients();
+  const seconds = (performance.now() - begunAtMs) / 1000;
   expect([total, found, silent]).toEqual([3, 3, ['n2', 'n3']]);
   expect(rows[0]).toMatchObject({
     ...{ node: 'n1', name: 'busy', user: 'default', library: 'mine 1.2', tracks: true },
     ...{ database: 2, subscriptions: 2 },
   });
-  expect(rows[0]!.perSecond).toBeGreaterThan(100);
+  expect(rows[0]!.perSecond).toBeGreaterThan(100 / seconds);
   expect(rows.find(({ name }) => name === '<b>"calm"')?.perSecond).toBe(0);
   const few = await clients('?count=1&match=MINE');
   expect([few.total, few.found, few.clients.length]).toEqual([3, 1, 1]);

@@ -132,10 +132,10 @@ describe.runIf(isInstalled && full)('nginx before three nodes', () => {
     };
     const work = Promise.all([reader(), reader(), reader(), writer('a'), writer('b')]);
     for (let kills = 0; kills < 2; kills++) await killLeader();
+    await waitFor('enough writes', () => written.size > 50 || null);
     isOver = true;
     await work;
     expect([...reads.keys()]).toEqual(['200 here']);
-    expect(written.size).toBeGreaterThan(50);
     for (const key of written)
       expect((await send('GET', `/v1/keys/${key}`)).body.toString()).toBe(key);
   });
@@ -195,11 +195,11 @@ describe.runIf(isInstalled && full)('nginx before three nodes', () => {
       }
     })();
     await killLeader();
+    await waitFor('enough writes', () => answered.length > 50 || null);
     isOver = true;
     await work;
     // One command at a time, on one connection.
     expect(failed).toBeLessThanOrEqual(1);
-    expect(answered.length).toBeGreaterThan(50);
     const values = await client.mget(answered.map((value) => `r-${value}`));
     expect(values).toEqual(answered.map(String));
     client.disconnect();

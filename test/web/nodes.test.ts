@@ -52,7 +52,8 @@ describe.runIf(browserProgram !== null)('the page Nodes', () => {
     await page.getByRole('heading', { name: 'any one node can fail' }).waitFor();
     await page.getByText('The cluster was created.').waitFor();
     await expect.poll(() => page.getByText(/^\d+% of a core/).count()).toBe(3);
-    expect(await page.getByText(/^[\d.]+ [KMGT]B of [\d.]+ [KMGT]B free$/).count()).toBe(3);
+    const disks = page.getByText(/^[\d.]+ [KMGT]B of [\d.]+ [KMGT]B free$/);
+    await expect.poll(() => disks.count()).toBe(3);
     await picture(page, `nodes-${width}-${theme}`);
     await expectAccessible(page);
     if (width === 'wide') {
