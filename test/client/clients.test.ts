@@ -3,15 +3,14 @@ import { Cluster, Redis } from 'ioredis';
 import { createClient, createClientPool, createCluster, createSentinel } from 'redis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect, nearCache, type RedisClient, replica } from '../../src/client/index.js';
-import { type TestCluster, waitFor } from '../cluster/harness.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
+import { TestCluster, waitFor } from '../cluster/harness.js';
 
 let cluster: TestCluster;
 beforeAll(async () => {
   // So that clients that know but one node can write there.
-  ({ cluster } = await takeCluster({ 'follower-writes': 'forward' }));
+  cluster = await TestCluster.start({ set: ['follower-writes=forward'] });
 });
-afterAll(releaseCluster);
+afterAll(() => cluster.destroy());
 
 interface Connected {
   readonly client: RedisClient;

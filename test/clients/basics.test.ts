@@ -2,19 +2,18 @@
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { TestCluster } from '../cluster/harness.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
+import { TestCluster } from '../cluster/harness.js';
 
 let cluster: TestCluster;
 let leader: string;
 let follower: string;
 
 beforeAll(async () => {
-  ({ cluster } = await takeCluster());
+  cluster = await TestCluster.start();
   leader = await cluster.leader();
   follower = (await cluster.followers())[0]!;
 });
-afterAll(releaseCluster);
+afterAll(() => cluster.destroy());
 
 describe.each([2, 3] as const)('ioredis, RESP%i', (protocol) => {
   it('runs commands at the leader', async () => {

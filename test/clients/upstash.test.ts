@@ -2,8 +2,7 @@
 import { Redis, type RedisConfigNodejs } from '@upstash/redis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { waitFor } from '../cluster/harness.js';
-import type { HttpCluster } from '../http/http-cluster.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
+import { type HttpCluster, startHttpCluster } from '../http/http-cluster.js';
 
 let world: HttpCluster;
 let others: readonly Redis[];
@@ -11,11 +10,11 @@ const at = (id: string, options: Partial<RedisConfigNodejs> = {}) =>
   new Redis({ url: world.urlOf(id), token: 'any', enableTelemetry: false, ...options });
 
 beforeAll(async () => {
-  world = await takeCluster();
+  world = await startHttpCluster();
   const leader = await world.cluster.leader();
   others = world.cluster.ids.filter((id) => id !== leader).map((id) => at(id));
 });
-afterAll(releaseCluster);
+afterAll(() => world.cluster.destroy());
 
 it('runs common commands through any node', async () => {
   const [redis] = others as [Redis];

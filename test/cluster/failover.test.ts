@@ -1,6 +1,5 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { full, howMany } from '../full.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
 import { defaultElections, TestCluster, waitFor } from './harness.js';
 import { missing, Writers } from './writers.js';
 
@@ -8,12 +7,12 @@ const kills = howMany(1, 10);
 
 let cluster: TestCluster;
 beforeAll(async () => {
-  ({ cluster } = await takeCluster());
+  cluster = await TestCluster.start();
 });
 afterEach(async () => {
   await cluster.command(await cluster.ready(), 'FLUSHALL');
 });
-afterAll(releaseCluster);
+afterAll(() => cluster?.destroy());
 
 describe('failover', () => {
   it(`requirements 27, 56: ${kills} kills of the leader lose no acknowledged write`, async () => {

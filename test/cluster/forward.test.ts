@@ -1,20 +1,18 @@
 /** `follower-writes forward`: a client that knows one address and never follows a MOVED. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { full } from '../full.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
-import { type TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from './harness.js';
 import { type Answer, PlainClient } from './plain-client.js';
 
 let cluster: TestCluster;
 const clients: PlainClient[] = [];
 beforeAll(async () => {
-  const settings = { 'follower-writes': 'forward', 'replica-reads': 'local' };
-  ({ cluster } = await takeCluster(settings));
+  cluster = await TestCluster.start({ set: ['follower-writes=forward', 'replica-reads=local'] });
 });
 afterEach(() => {
   for (const client of clients.splice(0)) client.close();
 });
-afterAll(releaseCluster);
+afterAll(() => cluster?.destroy());
 
 function clientAt(id: string): PlainClient {
   const client = new PlainClient([cluster.port(id)], cluster.port(id));

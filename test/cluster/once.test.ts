@@ -1,8 +1,7 @@
 /** TGCACHE ONCE over real processes: what was lost on its way is sent again, and done once. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { howMany } from '../full.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
-import { type TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from './harness.js';
 import { PlainClient } from './plain-client.js';
 import { RetryingClient } from './retrying-client.js';
 
@@ -11,9 +10,9 @@ const inFlight = 200;
 
 let cluster: TestCluster;
 beforeAll(async () => {
-  ({ cluster } = await takeCluster());
+  cluster = await TestCluster.start();
 });
-afterAll(releaseCluster);
+afterAll(() => cluster.destroy());
 
 async function newClient(): Promise<RetryingClient> {
   const session = await cluster.command(await cluster.leader(), 'TGCACHE', 'SESSION');

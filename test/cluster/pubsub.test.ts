@@ -1,18 +1,17 @@
 /** Messages between nodes, with ioredis. */
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
-import { type TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from './harness.js';
 
 let cluster: TestCluster;
 const clients: Redis[] = [];
 beforeAll(async () => {
-  ({ cluster } = await takeCluster());
+  cluster = await TestCluster.start();
 });
 afterEach(() => {
   for (const client of clients.splice(0)) client.disconnect();
 });
-afterAll(releaseCluster);
+afterAll(() => cluster?.destroy());
 
 function clientAt(id: string): Redis {
   const client = new Redis({ host: '127.0.0.1', port: cluster.port(id) });

@@ -6,7 +6,6 @@ import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../src/statemachine/prng.js';
 import { howMany } from '../full.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
 import { defaultElections, TestCluster } from './harness.js';
 
 const channel = 'news';
@@ -22,10 +21,11 @@ beforeAll(async () => {
   const prng = new Prng();
   prng.seed(1);
   for (let at = 0; at < noise.length; at += 4) noise.writeInt32LE(prng.next() | 0, at);
-  ({ cluster } = await takeCluster());
+  cluster = await TestCluster.start();
+  await cluster.leader();
 });
 
-afterAll(releaseCluster);
+afterAll(() => cluster.destroy());
 
 type Word = string | Buffer;
 
@@ -270,9 +270,9 @@ it('replies are correct and in order, however slowly clients read', async () => 
 // See `defaultElections`.
 describe('a long argument never costs the leader its place', { retry: 2 }, () => {
   beforeAll(async () => {
+    await cluster.destroy();
     cluster = await TestCluster.start({ set: [defaultElections] });
   });
-  afterAll(() => cluster.destroy());
 
   it('MONITOR shows it completely', async () => {
     const leader = await cluster.leader();

@@ -2,19 +2,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'tgcache';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
-import { type TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from './harness.js';
 import { PlainClient } from './plain-client.js';
 
 let cluster: TestCluster;
 const clients: PlainClient[] = [];
 
 beforeAll(async () => {
-  ({ cluster } = await takeCluster());
+  cluster = await TestCluster.start();
 });
-afterAll(() => {
+afterAll(async () => {
   for (const client of clients) client.close();
-  releaseCluster();
+  await cluster.destroy();
 });
 
 function open(id: string): PlainClient {

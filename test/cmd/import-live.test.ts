@@ -29,7 +29,7 @@ import { RedisProcess, redisVersion } from '../conformance/redis-process.js';
 import { type Command, RespPipe } from '../conformance/resp-pipe.js';
 import { expectSameKeys } from '../conformance/same-keys.js';
 import { full, howMany, undisturbed } from '../full.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
+import { startHttpCluster } from '../http/http-cluster.js';
 import { random } from '../statemachine/keyspace-helpers.js';
 import { call } from './call.js';
 
@@ -161,7 +161,7 @@ describe.skipIf(version === null)('import of a running Redis', () => {
     dir = mkdtempSync(path.join(tmpdir(), 'tgcache-live-'));
     const started = await Promise.all([
       RedisProcess.start([...atOnce, '--dir', dir]),
-      takeCluster(),
+      startHttpCluster(),
     ]);
     redis = started[0];
     cluster = started[1].cluster;
@@ -170,7 +170,7 @@ describe.skipIf(version === null)('import of a running Redis', () => {
   });
   afterAll(async () => {
     source?.close();
-    releaseCluster();
+    await cluster?.destroy();
     await redis?.stop();
     rmSync(dir, { recursive: true, force: true });
   });

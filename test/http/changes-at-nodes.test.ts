@@ -3,15 +3,14 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ChangesPart } from '../../src/http/shapes/changes.js';
 import { waitFor } from '../cluster/harness.js';
 import { type EventSource, listen } from './events.js';
-import type { HttpCluster } from './http-cluster.js';
-import { releaseCluster, takeCluster } from './shared-cluster.js';
+import { type HttpCluster, startHttpCluster } from './http-cluster.js';
 import { exchange } from './world.js';
 
 let world: HttpCluster;
 beforeAll(async () => {
-  world = await takeCluster();
+  world = await startHttpCluster();
 });
-afterAll(releaseCluster);
+afterAll(() => world.cluster.destroy());
 
 const until = (isSo: () => boolean) => waitFor('the changes', () => isSo() || null);
 

@@ -1,14 +1,13 @@
 /** Each node answers who changed a key, also if the client was that of another node. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { KeyHistoryPage } from '../../src/http/shapes/key-history.js';
-import type { HttpCluster } from './http-cluster.js';
-import { releaseCluster, takeCluster } from './shared-cluster.js';
+import { type HttpCluster, startHttpCluster } from './http-cluster.js';
 
 let world: HttpCluster;
 beforeAll(async () => {
-  world = await takeCluster();
+  world = await startHttpCluster();
 });
-afterAll(releaseCluster);
+afterAll(() => world.cluster.destroy());
 
 async function send(id: string, method: string, path: string) {
   const options = method === 'PUT' ? { body: 'x' } : {};
@@ -17,12 +16,9 @@ async function send(id: string, method: string, path: string) {
 }
 
 async function historyAt(id: string): Promise<KeyHistoryPage> {
-  const { status, text } = await send(id, 'GET', '/v1/key-history/seen-by-all');
+  const { status, text } = await send(id, 'GET', '/v1/key-history/k');
   expect([status, text]).toEqual([200, expect.any(String)]);
-  const page: KeyHistoryPage = JSON.parse(text);
-  // Before the key was created, other test files may have flushed or swapped its database.
-  const changes = page.changes.filter(({ cause }) => cause !== 'flushed' && cause !== 'swapped');
-  return { ...page, changes };
+  return JSON.parse(text);
 }
 
 const shown = ({ changes }: KeyHistoryPage) =>
@@ -31,9 +27,9 @@ const shown = ({ changes }: KeyHistoryPage) =>
 it('knows the clients of all nodes, and the changes after their node is lost', async () => {
   const leader = await world.cluster.leader();
   const [one, other] = world.cluster.nodes.map(({ id }) => id).filter((id) => id !== leader);
-  expect((await send(one!, 'PUT', '/v1/keys/seen-by-all')).status).toBe(204);
-  expect((await send(leader, 'PUT', '/v1/keys/seen-by-all')).status).toBe(204);
-  expect((await send(other!, 'DELETE', '/v1/keys/seen-by-all')).status).toBe(204);
+  expect((await send(one!, 'PUT', '/v1/keys/k')).status).toBe(204);
+  expect((await send(leader, 'PUT', '/v1/keys/k')).status).toBe(204);
+  expect((await send(other!, 'DELETE', '/v1/keys/k')).status).toBe(204);
   const expected = [
     ['deleted', 'del', other],
     ['overwritten', 'set', leader],

@@ -14,7 +14,6 @@ describe.runIf(browserProgram !== null)('in the console', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   beforeAll(async () => {
-    // Shared nodes would show the changes and the busiest keys of other test files too.
     [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
   });
   afterAll(async () => {

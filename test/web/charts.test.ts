@@ -38,7 +38,6 @@ describe.runIf(browserProgram !== null)('charts and clients', () => {
   }
 
   beforeAll(async () => {
-    // Shared nodes would show the minutes and the elections of other test files too.
     [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
     leader = await nodes.cluster.ready();
     const busy = await connect(leader, tagged);

@@ -3,8 +3,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { full } from '../full.js';
 import { browserProgram, closePages, startBrowser } from '../http/browser.js';
-import type { HttpCluster } from '../http/http-cluster.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
+import { type HttpCluster, startHttpCluster } from '../http/http-cluster.js';
 import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
 
 let nodes: HttpCluster;
@@ -36,11 +35,11 @@ const evil = '<img src=x onerror="document.title=1">\n\u202e';
 describe.runIf(browserProgram !== null)('in the console', () => {
   let open: ConsolePage;
   beforeAll(async () => {
-    [nodes, browser] = await Promise.all([takeCluster(), startBrowser()]);
+    [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
   });
   afterAll(async () => {
     await closePages();
-    releaseCluster();
+    await nodes?.cluster.destroy();
   });
 
   describe('the page Eviction', () => {
@@ -67,8 +66,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
       await field.fill('1 MB');
       await page.getByRole('button', { name: 'Set the limit' }).click();
       await page.getByText('The limit is 1.0 MB on all nodes.').waitFor();
-      // The page says "now" if these nodes have just evicted keys for another test file.
-      await page.getByText(/^No evictions( now)?: 1\d(\.\d)?% of 1\.0 MB is used/).waitFor();
+      await page.getByText(/^No evictions: 1\d(\.\d)?% of 1\.0 MB is used/).waitFor();
       expect(await command('CONFIG', 'GET', 'maxmemory')).toEqual(['maxmemory', '1048576']);
     });
 

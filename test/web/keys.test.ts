@@ -4,8 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
 import { browserProgram, closePages, startBrowser } from '../http/browser.js';
-import type { HttpCluster } from '../http/http-cluster.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
+import { type HttpCluster, startHttpCluster } from '../http/http-cluster.js';
 import { type HttpWorld, startHttp } from '../http/world.js';
 import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
 
@@ -44,14 +43,14 @@ describe.runIf(browserProgram !== null)('the page Keys', () => {
   };
 
   beforeAll(async () => {
-    [nodes, browser] = await Promise.all([takeCluster(), startBrowser()]);
+    [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
     [home] = (await nodes.cluster.followers()) as [string];
     open = await openConsole(browser, nodes.urlOf(home));
     page = open.page;
   });
   afterAll(async () => {
     await closePages();
-    releaseCluster();
+    await nodes?.cluster.destroy();
   });
 
   it('creates the first key', async () => {

@@ -3,8 +3,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { full } from '../full.js';
 import { browserProgram, closePages, startBrowser } from '../http/browser.js';
-import type { HttpCluster } from '../http/http-cluster.js';
-import { releaseCluster, takeCluster } from '../http/shared-cluster.js';
+import { type HttpCluster, startHttpCluster } from '../http/http-cluster.js';
 import { openConsole, pictures } from './console.js';
 
 if (browserProgram === null) console.warn('Chromium is not installed: skipped');
@@ -13,11 +12,11 @@ describe.runIf(browserProgram !== null)('the console', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   beforeAll(async () => {
-    [nodes, browser] = await Promise.all([takeCluster(), startBrowser()]);
+    [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
   });
   afterAll(async () => {
     await closePages();
-    releaseCluster();
+    await nodes?.cluster.destroy();
   });
 
   it('shows the leader on every page', async () => {
