@@ -22,8 +22,9 @@ interface ShutdownParts {
 }
 
 /**
- * Lets clients move to another node (maintenance.ts). Then stops accepting commands, waits at most
- * `drainMs` for the replies to pending ones, and closes all connections.
+ * Hands out no more jobs, and lets clients move to another node (maintenance.ts). Then stops
+ * accepting commands, waits at most `drainMs` for the replies to pending ones, and closes all
+ * connections.
  */
 export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<void> {
   const { clients, connections, maintenance } = parts;
@@ -32,7 +33,11 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   // Commands that waited for another leader are answered, because there is one.
   parts.clientScheduler.wakeParked();
   parts.tracking.leave();
-  for (const client of clients.values()) if (!maintenance.canLeave(client)) client.finish();
+  const dismiss = (client: Client) => {
+    if (!maintenance.canLeave(client)) client.finish();
+  };
+  await parts.waitingClients.dismissAll(dismiss, drainMs);
+  for (const client of clients.values()) dismiss(client);
   await maintenance.drain();
   parts.checks.stop();
   parts.stats.loopDelay.watch(false);

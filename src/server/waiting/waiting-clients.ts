@@ -93,6 +93,11 @@ const retryMs = 50;
 const lostElections = 1.5;
 /** Interval at which a node checks whether a reply has left, and all elements are settled. */
 const settlePauseMs = 5;
+/**
+ * A node that stops serves other connections so long after it has given an element to a worker.
+ * Celery, for example, records the job over a second connection, and drops it if that fails.
+ */
+const afterElementMs = 500;
 const unanswered =
   'UNCERTAIN this node cannot wait for the answer: send the command again with the same number';
 const noSpace = 'TRYAGAIN too many clients wait for elements; the command was not executed';
@@ -148,6 +153,10 @@ export class WaitingClients implements KeyListener {
   private servingSinceMs: number | null = null;
   /** Identifies the users with which the rights of all clients were last checked. */
   private usersMark = 0;
+  /** Monotonic time at which a client was last given an element that left its key. */
+  private lastElementMs = Number.NEGATIVE_INFINITY;
+  /** Called for each client that begins to wait. It is set when the node stops. */
+  private dismiss: ((client: Client) => void) | null = null;
 
   constructor(private readonly parts: WaitingClientsParts) {
     const { nodeId, group, clock } = parts;
@@ -194,6 +203,7 @@ export class WaitingClients implements KeyListener {
     const at = timeoutAt < 0 ? args.count + timeoutAt : timeoutAt;
     const ms = reads?.timeoutMs(args) ?? (timeoutIn(args, at) as number);
     const kept = args.clone();
+    this.dismiss?.(client);
     return whileWaiting(client, { clock, ms }, async (wait) => {
       const delayMs = Math.min(ms * latenessShare, latenessMsMax);
       const endWait = this.parts.waitedKeys.begin(spec, kept, client.database);
@@ -262,6 +272,7 @@ export class WaitingClients implements KeyListener {
     }
     replayAnswer(answer, client.reply);
     if (handed !== null) this.keep(client, handed);
+    if (mayReturn) this.lastElementMs = this.parts.clock.monotonicMs();
     this.settleWhenSent(client, wait);
   }
 
@@ -599,11 +610,26 @@ export class WaitingClients implements KeyListener {
    * Resolves when the log has everything about the elements of this process, at the latest after
    * `msMax`. Otherwise they would return although their clients have them.
    */
-  async settleAll(msMax: number): Promise<void> {
+  settleAll(msMax: number): Promise<void> {
+    const isOpen = () => this.isLogging || this.unsettled.size > 0 || this.restored.length > 0;
+    return this.waitWhile(isOpen, msMax);
+  }
+
+  /**
+   * Calls `dismiss` for each client that waits, now or later. Resolves when the workers have had
+   * the time to record their last jobs, at the latest after `msMax`.
+   */
+  dismissAll(dismiss: (client: Client) => void, msMax: number): Promise<void> {
+    this.dismiss = dismiss;
+    for (const { client } of [...this.waits.values()]) dismiss(client);
+    const isRecent = () => this.parts.clock.monotonicMs() - this.lastElementMs < afterElementMs;
+    return this.waitWhile(() => this.ending.size > 0 || isRecent(), msMax);
+  }
+
+  private async waitWhile(holds: () => boolean, msMax: number): Promise<void> {
     const { clock } = this.parts;
     const untilMs = clock.monotonicMs() + msMax;
-    const isOpen = () => this.isLogging || this.unsettled.size > 0 || this.restored.length > 0;
-    while (isOpen() && clock.monotonicMs() < untilMs) {
+    while (holds() && clock.monotonicMs() < untilMs) {
       await new Promise<void>((resolve) => clock.after(settlePauseMs, resolve));
     }
   }

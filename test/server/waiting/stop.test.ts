@@ -1,0 +1,31 @@
+/** A node that stops gives workers the time to record the jobs that they have just received. */
+import { Redis } from 'ioredis';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { SystemClock } from '../../../src/node/time/system-clock.js';
+import { startServer } from '../harness.js';
+
+it('ends the connections that wait for jobs before the others', async () => {
+  const { port, server } = await startServer();
+  const open = () => new Redis(port, { retryStrategy: null, protocol: 2 });
+  const [worker, idle, recorder] = [open(), open(), open()];
+  const nothing = idle.blpop('empty', 0);
+  await expect.poll(() => recorder.info('clients')).toContain('blocked_clients:1');
+  await recorder.rpush('jobs', 'last');
+  // The time for the records does not pass before the test is ready.
+  const nowMs = new SystemClock().monotonicMs();
+  const clock = vi.spyOn(SystemClock.prototype, 'monotonicMs').mockReturnValue(nowMs);
+  onTestFinished(() => clock.mockRestore());
+  expect(await worker.blpop('jobs', 0)).toEqual(['jobs', 'last']);
+
+  const stopped = server.stop(60_000);
+  expect(await nothing).toBe(null);
+  await expect.poll(() => idle.status).toBe('end');
+  expect(await recorder.hset('taken', 'last', 'worker')).toBe(1);
+  expect(await worker.blpop('jobs', 0)).toBe(null);
+  await expect.poll(() => worker.status).toBe('end');
+  expect(await recorder.hlen('taken')).toBe(1);
+
+  clock.mockRestore();
+  await stopped;
+  await expect.poll(() => recorder.status).toBe('end');
+});
