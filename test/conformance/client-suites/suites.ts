@@ -82,6 +82,14 @@ const jedis = {
   ],
 } as const;
 
+/** All tests of Redisson take hours. These are of its locks, its collections and its messages. */
+const redissonObjects = [
+  ...['AtomicLong', 'BitSet', 'BlockingDeque', 'BloomFilter', 'Bucket', 'Buckets'],
+  ...['ClientSideCaching', 'CountDownLatch', 'Deque', 'Function', 'Geo', 'HyperLogLog', 'Keys'],
+  ...['List', 'Lock', 'Map', 'Queue', 'RateLimiter', 'ScoredSortedSet', 'Script', 'Semaphore'],
+  ...['Set', 'SetMultimap', 'Stream', 'Topic'],
+];
+
 /** Runs the tests of a crate. */
 const forRust = ['node', path.join(hooks, 'cargo-suite.mjs')];
 const fred = {
@@ -195,6 +203,14 @@ export const clientSuites: readonly ClientSuite[] = [
     folder: '.',
     words: junit('-Dhost=127.0.0.1', '-Dport=6379'),
     tests: ['#integration', 'io.lettuce.core'],
+    env: {},
+    nodes: 3,
+  },
+  {
+    name: 'redisson',
+    folder: 'redisson',
+    words: junit(),
+    tests: redissonObjects.map((name) => `org.redisson.Redisson${name}Test`),
     env: {},
     nodes: 3,
   },

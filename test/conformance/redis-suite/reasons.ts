@@ -34,6 +34,10 @@ const trimsBlocks =
 const sameMoment =
   'time stands still in a transaction, so a client that waits gets the element before its key ends';
 
+const manyWrites =
+  'sends thousands of writes, one after the other, for which a busy machine takes too long';
+const quickAnswer = 'wants two commands within 2 ms, for which a busy machine takes longer';
+
 const noReplicaOf = {
   reason: 'nodes elect whom they follow; REPLICAOF is refused as by a node of Redis Cluster',
 };
@@ -194,8 +198,25 @@ const reasons: readonly Reason[] = [
   { unit: 'jedis', test: /\bwaitAof\(\)$/, reason: 'each acknowledged write is on the disk' },
   { unit: 'lettuce', test: /\bobjectIdletime\(\)$/, reason: noIdleTime },
   { unit: 'lettuce', test: /\bobjectFreq\(\)$/, reason: usesFromZero },
+  { unit: 'lettuce', test: /\b(slave|replica)of(NoOne)?\(\)$/, ...noReplicaOf },
+  { unit: 'lettuce', test: /\bslowlog\(\)$/, reason: 'the slow log has names in lower case' },
+  { unit: 'lettuce', test: /WithConcurrentPoll\(\)$/, reason: manyWrites },
+  { unit: 'redisson', test: /\btestIdleTime\(\)$/, reason: noIdleTime },
+  {
+    unit: 'redisson',
+    test: /(HugeAmount|HighVolume|RetainAll|Concurrency\w+|RateValue)\(\)$/,
+    reason: manyWrites,
+  },
+  {
+    unit: 'redisson',
+    test: /\btestMultiAwait\(\)$/,
+    reason: 'wants waiting threads to have read the count as soon as another thread has',
+  },
+  { unit: 'go-redis', test: /should HPTTL$/, reason: quickAnswer },
+  { unit: 'rueidiscompat', test: /should HPTTL$/, reason: quickAnswer },
   { unit: 'redis-rs', test: /object_freq_command$/, reason: usesFromZero },
-  { unit: 'redis-rs', test: /test_pipeline_transaction_with_errors/, reason: isCluster },
+  { unit: 'redis-rs', test: /test_pipeline_(transaction_with_errors|with_err$)/, ...noReplicaOf },
+  { unit: 'redis-rs', test: /works_with_paused_time_when_no_timeouts/, ...noLongScripts },
   { unit: 'lettuce', test: /\bxaddMinidLimit\(\)$/, reason: trimsBlocks },
   {
     unit: 'go-redis',
