@@ -106,6 +106,15 @@ function isNumbered({ attempt }: WaitingClient): boolean {
   return attempt !== noAttempt;
 }
 
+/**
+ * As in Redis, a client that has closed its side gets no reply, and its later commands do not run.
+ * ioredis then sends all of them again, where nil would end a wait that has no time-out.
+ */
+function replyNothing(client: Client): void {
+  if (client.hasLeft) client.finish();
+  else client.reply.nilArray();
+}
+
 export class WaitingClients implements KeyListener {
   readonly queue: WaitQueue;
   /** The name of this process in the state. */
@@ -222,7 +231,7 @@ export class WaitingClients implements KeyListener {
       if (found === null) {
         if (waiting.refusal !== null) client.reply.error(waiting.refusal);
         else if (isNumbered(waiting)) client.reply.error(unanswered);
-        else client.reply.nilArray();
+        else replyNothing(client);
       } else {
         this.parts.usage.served(client, spec, kept, waiting.servedMs);
         this.reply(waiting, found);
@@ -266,7 +275,7 @@ export class WaitingClients implements KeyListener {
     const refusal = isGone || !mayReturn ? null : client.denied(spec, args);
     if (isGone || refusal !== null) {
       this.settle('return', wait);
-      if (refusal === null) client.reply.nilArray();
+      if (refusal === null) replyNothing(client);
       else client.reply.error(refusal);
       return;
     }

@@ -36,6 +36,8 @@ const sameMoment =
 
 const manyWrites =
   'sends thousands of writes, one after the other, for which a busy machine takes too long';
+const moreInAclLog =
+  'the log also has CLIENT MAINT_NOTIFICATIONS, which redis-server 7.4 does not know';
 const quickAnswer = 'wants two commands within 2 ms, for which a busy machine takes longer';
 
 const noReplicaOf = {
@@ -218,11 +220,9 @@ const reasons: readonly Reason[] = [
   { unit: 'redis-rs', test: /test_pipeline_(transaction_with_errors|with_err$)/, ...noReplicaOf },
   { unit: 'redis-rs', test: /works_with_paused_time_when_no_timeouts/, ...noLongScripts },
   { unit: 'lettuce', test: /\bxaddMinidLimit\(\)$/, reason: trimsBlocks },
-  {
-    unit: 'go-redis',
-    test: /^ACL should ACL LOG$/,
-    reason: 'the log also has CLIENT MAINT_NOTIFICATIONS, which redis-server 7.4 does not know',
-  },
+  { unit: 'fred', test: /::should_fail_on_centralized_connect::/, reason: isCluster },
+  { unit: 'redis-py', test: /::test_acl_log$/, reason: moreInAclLog },
+  { unit: 'go-redis', test: /^ACL should ACL LOG$/, reason: moreInAclLog },
   {
     unit: 'go-redis',
     test: /^Commands server should Wait(AOF)?$/,
