@@ -3,7 +3,10 @@
 import asyncio
 
 import arq
+import redis
 from arq.connections import RedisSettings
+from redis.asyncio.retry import Retry
+from redis.backoff import ExponentialBackoff
 
 from job import URL, produce, run_job
 
@@ -18,6 +21,9 @@ async def run(_, name):
 class Worker:
     functions = [run]
     redis_settings = RedisSettings.from_dsn(URL)
+    # Without these, a worker ends when its connection breaks.
+    redis_settings.retry = Retry(ExponentialBackoff(), 10)
+    redis_settings.retry_on_error = [redis.ConnectionError]
 
 
 if __name__ == "__main__":

@@ -5,7 +5,8 @@ from dramatiq.brokers.redis import RedisBroker
 
 from job import URL, produce, run_job
 
-dramatiq.set_broker(RedisBroker(url=URL))
+# Without the option, a worker whose connection breaks keeps its delayed jobs until it ends.
+dramatiq.set_broker(RedisBroker(url=f"{URL}?retry_on_error=ConnectionError"))
 run = dramatiq.actor(run_job, min_backoff=500)
 
 if __name__ == "__main__":
