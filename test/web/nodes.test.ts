@@ -210,21 +210,22 @@ describe.runIf(browserProgram !== null)('the page Nodes', () => {
     await expectAccessible(page);
     await page.setViewportSize({ width: 390, height: 844 });
     await picture(page, 'leader-lost-phone');
+    // This page would go on asking the node, which may refuse pages of others after its restart.
+    await end(opened);
+
     // After its own restart, the node does not know since when the others are down.
-    await page.setViewportSize({ width: 1440, height: 900 });
     await cluster.kill(kept!);
     cluster.restart(kept!);
-    // The browser would load a page that failed again by itself, and so interrupt a second try.
-    const address = `${nodes.urlOf(kept!)}/#nodes`;
-    await waitFor('the restarted node', async () => (await fetch(address)).text());
-    await page.goto(address);
-    await rowOf(page, leader).getByText('time of the last contact unknown').waitFor();
-    await page.locator('.strip-text').filter({ hasText: 'No leader for at least' }).waitFor();
+    await waitFor('the restarted node', async () => (await fetch(nodes.urlOf(kept!))).text());
+    const again = await open(kept!);
+    const own = again.page;
+    await rowOf(own, leader).getByText('time of the last contact unknown').waitFor();
+    await own.locator('.strip-text').filter({ hasText: 'No leader for at least' }).waitFor();
     // A restarted node may lack the newest term, and does not know when its last one ended.
-    expect.soft(await page.locator('.history h3').first().textContent()).toMatch(/ led from /);
+    expect.soft(await own.locator('.history h3').first().textContent()).toMatch(/ led from /);
     for (const id of gone) cluster.restart(id);
-    await leads(page).waitFor();
-    await page.getByRole('heading', { name: 'No leader' }).waitFor({ state: 'detached' });
-    await end(opened);
+    await leads(own).waitFor();
+    await own.getByRole('heading', { name: 'No leader' }).waitFor({ state: 'detached' });
+    await end(again);
   });
 });
