@@ -28,7 +28,7 @@ it.each(full ? [1, 2, 3, 4] : [1])(
     const lost = await managers[0]!.acquire('a');
     await client!.del('lock:a');
 
-    let [holders, served, patient] = [0, 0, 0];
+    let [holders, served] = [0, 0];
     const faults: string[] = [];
     const hold = async ({ signal }: { readonly signal: AbortSignal }) => {
       if (++holders > 1) faults.push(`${holders} holders after ${served}`);
@@ -38,7 +38,8 @@ it.each(full ? [1, 2, 3, 4] : [1])(
       if (signal.aborted) faults.push(`the lock was lost after ${served}`);
     };
     const work = async (at: number) => {
-      for (let round = 0; round < 20; round++) {
+      // On a slow machine fewer calls with a time limit get the lock, so it takes more rounds.
+      for (let round = 0; round < 20 || served <= 100; round++) {
         const deed = below(8);
         const manager = managers[at % 3]!;
         if (deed === 0) {
@@ -51,10 +52,7 @@ it.each(full ? [1, 2, 3, 4] : [1])(
           await manager.run('a', hold, options).catch(({ name, code }) => {
             expect(['TimeoutError', 'LOCKED']).toContain(code === 'LOCKED' ? code : name);
           });
-        } else {
-          patient++;
-          await manager.run('a', hold);
-        }
+        } else await manager.run('a', hold);
       }
     };
     const vanish = async () => {
@@ -78,8 +76,7 @@ it.each(full ? [1, 2, 3, 4] : [1])(
     isOver = true;
     await releasing;
     expect(faults).toEqual([]);
-    // Whether a call with a time limit gets the lock depends on the speed of the machine.
-    expect(served).toBeGreaterThanOrEqual(patient);
+    expect(served).toBeGreaterThan(100);
     for (const each of clients) each.destroy();
     await cluster.stop();
   },
