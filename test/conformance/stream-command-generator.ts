@@ -142,10 +142,7 @@ export class StreamCommandGenerator {
     const limit = this.random(8) === 0 ? ['LIMIT', this.pick(counts)] : [];
     const more = [...limit, ...this.references(limit.length > 0)];
     if (this.random(3) > 0) return ['MAXLEN', ...mark, this.pick(counts), ...more];
-    // With ~, Redis keeps a block whose last entry is deleted and not older than the ID, though all
-    // other entries are. A node removes it, which ~ allows as well.
-    const id = mark[0] === '~' ? this.pick(['0', String(this.time + 1_000_000), 'x']) : this.id();
-    return this.random(2) === 0 ? ['minid', ...mark, id, ...more] : [];
+    return this.random(2) === 0 ? ['minid', ...mark, this.id(), ...more] : [];
   }
 
   private id(): string {
