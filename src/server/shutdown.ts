@@ -22,7 +22,7 @@ interface ShutdownParts {
 }
 
 /**
- * Hands out no more jobs, and lets clients move to another node (maintenance.ts). Then stops
+ * Ends the waits for jobs, and lets clients move to another node (maintenance.ts). Then stops
  * accepting commands, waits at most `drainMs` for the replies to pending ones, and closes all
  * connections.
  */
