@@ -54,7 +54,7 @@ export async function runSuite(
   };
   const server = await start(port);
   try {
-    await setUp(suite.setup ?? []);
+    for (const each of [port, ...(server.replicaPorts ?? [])]) await setUp(each, suite.setup ?? []);
     const output = await execute([...suite.words, ...suite.tests], folder, env, dir);
     const report = existsSync(files.report) ? readFileSync(files.report, 'utf8') : '';
     if (report === '' && leaves.length === 0) {
@@ -67,8 +67,8 @@ export async function runSuite(
   }
 }
 
-async function setUp(commands: readonly Command[]): Promise<void> {
-  const pipe = await RespPipe.open(port, 2);
+async function setUp(at: number, commands: readonly Command[]): Promise<void> {
+  const pipe = await RespPipe.open(at, 2);
   const replies = await pipe.ask(commands);
   pipe.close();
   const refused = replies.find(({ raw }) => raw.startsWith('-'));

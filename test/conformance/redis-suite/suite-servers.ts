@@ -8,6 +8,8 @@ import { RespPipe } from '../resp-pipe.js';
 
 export interface SuiteServer {
   readonly port: number;
+  /** Replicas of Redis, which get no users and settings from their master. */
+  readonly replicaPorts?: readonly number[];
   stop(): Promise<void>;
 }
 
@@ -54,17 +56,50 @@ export async function startRedis(at?: number, flags: readonly string[] = []): Pr
   };
 }
 
-/** A Redis Cluster of one node that serves all slots. */
+/** A Redis Cluster of the same shape as three nodes: a master of all slots, and two replicas. */
 export async function startRedisCluster(at: number): Promise<SuiteServer> {
-  const server = await startRedis(at, ['--cluster-enabled', 'yes']);
-  const pipe = await RespPipe.open(at, 2);
-  await pipe.ask([['CLUSTER', 'ADDSLOTSRANGE', '0', '16383']]);
-  await waitFor('the slots of redis-server', async () => {
-    const [info] = await pipe.ask([['CLUSTER', 'INFO']]);
-    return info!.raw.includes('cluster_state:ok') || null;
-  });
+  const [first, second, ...busPorts] = await freePorts(5);
+  const ports = [at, first!, second!];
+  const servers: SuiteServer[] = [];
+  for (const [nth, port] of ports.entries()) {
+    const flags = [
+      ...['--cluster-enabled', 'yes', '--cluster-port', String(busPorts[nth])],
+      ...['--repl-diskless-sync-delay', '0'],
+    ];
+    servers.push(await startRedis(port, flags));
+  }
+  await answerOf(at, 'CLUSTER', 'ADDSLOTSRANGE', '0', '16383');
+  const [, master] = (await answerOf(at, 'CLUSTER', 'MYID')).split('\r\n');
+  for (const port of ports.slice(1)) {
+    await answerOf(port, 'CLUSTER', 'MEET', '127.0.0.1', String(at), String(busPorts[0]));
+    await untilAnswer(port, ['CLUSTER', 'REPLICATE', master!], '+OK');
+    await untilAnswer(port, ['INFO', 'replication'], 'master_link_status:up');
+  }
+  // The map lists a replica only when it has copied something.
+  await answerOf(at, 'FLUSHALL');
+  for (const port of ports) {
+    await untilAnswer(port, ['CLUSTER', 'INFO'], 'cluster_state:ok');
+    for (const listed of ports) await untilAnswer(port, ['CLUSTER', 'SLOTS'], `:${listed}\r\n`);
+  }
+  return {
+    port: at,
+    replicaPorts: ports.slice(1),
+    stop: async () => {
+      for (const server of servers) await server.stop();
+    },
+  };
+}
+
+async function answerOf(port: number, ...command: string[]): Promise<string> {
+  const pipe = await RespPipe.open(port, 2);
+  const [reply] = await pipe.ask([command]);
   pipe.close();
-  return server;
+  return reply!.raw;
+}
+
+async function untilAnswer(port: number, command: string[], part: string): Promise<void> {
+  const hasPart = async () => (await answerOf(port, ...command)).includes(part) || null;
+  await waitFor(`${part.trim()} in the answer to ${command.join(' ')}`, hasPart, 60_000);
 }
 
 async function ended(child: ChildProcess): Promise<void> {
@@ -76,8 +111,5 @@ async function ended(child: ChildProcess): Promise<void> {
 
 /** Whether it has more databases than one, which most files of the suite ask for. */
 export async function hasDatabases(port: number): Promise<boolean> {
-  const pipe = await RespPipe.open(port, 2);
-  const [reply] = await pipe.ask([['SELECT', '9']]);
-  pipe.close();
-  return reply!.raw.startsWith('+');
+  return (await answerOf(port, 'SELECT', '9')).startsWith('+');
 }
