@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { throughElections } from '../cluster/elections.js';
+import { type Progress, throughElections } from '../cluster/elections.js';
 import { type TestCluster, waitFor } from '../cluster/harness.js';
 
 export interface StockClient {
@@ -34,6 +34,11 @@ class Load {
   readonly acknowledged = new Map<string, string>();
   readonly errors: string[] = [];
   readonly wrongReads: string[] = [];
+  /** What its user saw during each change. */
+  readonly seen: string[] = [];
+  private errorsBefore = 0;
+  private longestMs = 0;
+  private lastSuccessMs = performance.now();
   private running = true;
   private readonly loop: Promise<void>;
 
@@ -47,6 +52,16 @@ class Load {
   async stop(): Promise<void> {
     this.running = false;
     await this.loop;
+  }
+
+  /** Records the errors and the longest time without a success since the last call. */
+  note(change: string): void {
+    const errors = this.errors.slice(this.errorsBefore);
+    const kinds = new Set(errors.map((text) => text.replace(/\d+/g, 'N').slice(0, 100)));
+    const told = errors.length === 0 ? '' : `, ${errors.length} errors: ${[...kinds].join(' | ')}`;
+    this.seen.push(`${change}: ${Math.round(this.longestMs)} ms${told}`);
+    this.errorsBefore = this.errors.length;
+    this.longestMs = 0;
   }
 
   /** Returns the acknowledged writes that are missing now. */
@@ -85,6 +100,8 @@ class Load {
   private async attempt(run: () => Promise<unknown>): Promise<boolean> {
     try {
       await run();
+      this.longestMs = Math.max(this.longestMs, performance.now() - this.lastSuccessMs);
+      this.lastSuccessMs = performance.now();
       return true;
     } catch (error) {
       this.errors.push(textOf(error));
@@ -119,13 +136,15 @@ export class Fleet {
   }
 
   /** `change` happens while the clients write, and may wait for their progress. */
-  async through(change: (progress: () => Promise<void>) => Promise<void>): Promise<void> {
-    await change(() => this.progress());
+  async through(change: (progress: Progress) => Promise<void>): Promise<void> {
+    await change(async (after) => {
+      await this.progress();
+      for (const load of this.loads.values()) load.note(after);
+    });
     for (const load of this.loads.values()) await load.stop();
     await this.cluster.equalDigest();
     for (const [{ name }, load] of this.loads) {
-      const kinds = [...new Set(load.errors.map((text) => text.replace(/\d+/g, 'N').slice(0, 60)))];
-      console.log(`${name}: ${load.acknowledged.size} acknowledged; told: ${kinds.join(' | ')}`);
+      console.log([`${name}: ${load.acknowledged.size} acknowledged`, ...load.seen].join('\n  '));
     }
   }
 

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { throughElections, throughRestarts } from '../cluster/elections.js';
+import { type Progress, throughElections, throughRestarts } from '../cluster/elections.js';
 import { waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
 import { type Deployment, deploy, type Scheme } from './deployment.js';
@@ -48,9 +48,9 @@ async function throughAllChanges(
   });
   try {
     await fleet.through(async (writes) => {
-      const progress = async () => {
+      const progress: Progress = async (after) => {
         const before = [...done];
-        await writes();
+        await writes(after);
         const goOn = () => done.every((count, at) => count > before[at]! + 1) || null;
         await waitFor('all steps to succeed again', goOn, 120_000);
       };
@@ -92,13 +92,22 @@ describe.runIf(full).each(['redis', 'rediss'] as const)('with %s://', (scheme) =
 
     it.each(['jedis', 'lettuce', 'redisson'])('invalidates the cache of %s', expectFresh);
 
-    it('keeps texts of templates, sessions, @CachePut and RMap; RLock has one holder', async () => {
+    it('keeps all texts; RLock has one holder, and RRateLimiter keeps its limit', async () => {
       const tickets: string[] = [];
       const buy = async () => tickets.push(await program.ask('POST', '/ticket'));
-      const places = ['template', 'session', 'cacheable', 'map'];
+      // Each limiter gets eight requests, and may permit five.
+      const permits = new Map<number, number>();
+      let requests = 0;
+      const request = async () => {
+        const limiter = Math.floor(requests++ / 8);
+        const isPermitted = (await program.ask('POST', `/limited/${limiter}`)) === 'true';
+        if (isPermitted) permits.set(limiter, (permits.get(limiter) ?? 0) + 1);
+      };
+      const places = ['template', 'session', 'cacheable', 'map', 'jedis'];
       const kinds = places.map((place) => textsAt(program, place, anyError));
-      await throughAllChanges(nodes(), kinds, [buy, buy]);
+      await throughAllChanges(nodes(), kinds, [buy, buy, request]);
       expect(new Set(tickets).size).toBe(tickets.length);
+      expect(Math.max(...permits.values())).toBe(5);
     });
 
     it('invalidates the cache of jedis also after its node has restarted', () =>

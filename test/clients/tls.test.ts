@@ -186,7 +186,7 @@ describe.runIf(full)('stock clients with TLS', () => {
       const started = await Fleet.start(cluster, kinds);
       fleet = started;
       await started.through(async (progress) => {
-        await progress();
+        await progress('start');
         const killed = await cluster.leader();
         await cluster.kill(killed);
         await cluster.leader();
@@ -194,7 +194,7 @@ describe.runIf(full)('stock clients with TLS', () => {
         await cluster.ready();
         await cluster.changeLeader();
         await renewAll();
-        await progress();
+        await progress('kill');
       });
       for (const kind of kinds) await started.judge(kind);
     },

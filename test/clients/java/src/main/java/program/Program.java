@@ -32,11 +32,13 @@ import org.springframework.web.bind.annotation.PutMapping;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.ResponseStatus;
 import org.springframework.web.bind.annotation.RestController;
+import org.springframework.web.bind.annotation.RestControllerAdvice;
 
 /** A web service that keeps texts in tgcache, in the ways that Spring and Redisson offer. */
 @SpringBootApplication
 @EnableCaching
 @RestController
+@RestControllerAdvice
 public class Program {
   private final StringRedisTemplate redis;
   private final Prices prices;
