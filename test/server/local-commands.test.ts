@@ -47,6 +47,7 @@ describe('CLUSTER', () => {
     expect(await redis.cluster('KEYSLOT', 'foo{bar}')).toBe(5061);
     expect(await redis.cluster('KEYSLOT', '{}foo')).toBe(9500);
     expect(await redis.cluster('MYID')).toBe(sha1('n1'));
+    expect(await redis.cluster('SAVECONFIG')).toBe('OK');
   });
 
   it('keeps the last master, marked as failed, until another node leads', async () => {

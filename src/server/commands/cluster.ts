@@ -25,6 +25,11 @@ const shared = {
   flags: ['stale', 'loading'],
   since: '3.0.0',
 } as const;
+const forAdmins = {
+  ...shared,
+  acl: ['admin', 'slow', 'dangerous'],
+  flags: ['admin', ...shared.flags],
+} as const;
 
 export function clusterCommands(parts: ClusterCommandParts): LocalSpec[] {
   const plain = (name: string, summary: string, run: (reply: ReplySink) => void) =>
@@ -37,13 +42,7 @@ export function clusterCommands(parts: ClusterCommandParts): LocalSpec[] {
     local(
       name,
       3,
-      {
-        ...shared,
-        acl: ['admin', 'slow', 'dangerous'],
-        flags: ['admin', ...shared.flags],
-        summary: 'Lists the replicas of a master.',
-        syntax: 'node-id',
-      },
+      { ...forAdmins, summary: 'Lists the replicas of a master.', syntax: 'node-id' },
       (client, args, reply) => listReplicas(parts, seenBy(client, parts.group), args, reply),
     );
   return [
@@ -67,6 +66,16 @@ export function clusterCommands(parts: ClusterCommandParts): LocalSpec[] {
       map('slots', 'Returns which nodes hold which slots.', slotMap),
       plain('links', 'Returns links of a cluster bus, of which there is none.', (reply) =>
         reply.array(0),
+      ),
+      local(
+        'saveconfig',
+        2,
+        {
+          ...forAdmins,
+          flags: [...forAdmins.flags, 'no_async_loading'],
+          summary: 'Does nothing, because the members are always on the disk.',
+        },
+        (_client, _args, reply) => reply.ok(),
       ),
       replicasOf('replicas'),
       replicasOf('slaves'),

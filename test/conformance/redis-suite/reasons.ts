@@ -221,7 +221,31 @@ const reasons: readonly Reason[] = [
   { unit: 'redis-rs', test: /works_with_paused_time_when_no_timeouts/, ...noLongScripts },
   { unit: 'lettuce', test: /\bxaddMinidLimit\(\)$/, reason: trimsBlocks },
   { unit: 'fred', test: /::should_fail_on_centralized_connect::/, reason: isCluster },
-  { unit: 'redis-py', test: /::test_acl_log$/, reason: moreInAclLog },
+  { unit: 'redis-py', test: /::test_acl_log\b/, reason: moreInAclLog },
+  { unit: 'redis-py-cluster', test: /::test_acl_log\b/, reason: moreInAclLog },
+  {
+    unit: 'redis-py-cluster',
+    test: /_pubsub_(channels_merge|numsub)/,
+    reason: 'each node answers PUBSUB for the whole cluster, and the client adds up the answers',
+  },
+  {
+    unit: 'redis-py-cluster',
+    test: /_full_coverage_cluster_down_error/,
+    reason: 'takes slots away and gives them back; here all nodes have all keys',
+    refused: true,
+  },
+  { unit: 'jedis-cluster', test: /\btouch\(\)$/, reason: noIdleTime },
+  {
+    unit: 'fred-cluster',
+    test: /::should_fail_with_hashslot_error::/,
+    reason: 'wants a transaction on keys of different slots to fail; here it runs',
+  },
+  {
+    unit: 'go-redis-cluster',
+    test: /when using Script Exists$/,
+    reason: 'wants a script that was loaded at one node to be missing at the others',
+  },
+  { unit: 'go-redis-cluster', test: /CLUSTER LINKS$/, reason: 'there is no cluster bus to list' },
   { unit: 'go-redis', test: /^ACL should ACL LOG$/, reason: moreInAclLog },
   {
     unit: 'go-redis',
