@@ -20,6 +20,8 @@ export interface QueueLibrary {
   readonly kinds: readonly JobKind[];
   /** True if each job is for every worker. */
   readonly isBroadcast?: boolean;
+  /** True if its workers may end when a connection breaks, and must be started again. */
+  readonly needsSupervisor?: boolean;
   /** Packages that are installed into a temporary folder. */
   readonly npm?: readonly string[];
   readonly pip?: readonly string[];
@@ -92,6 +94,7 @@ export const libraries: readonly QueueLibrary[] = [
   {
     name: 'arq',
     kinds: usual,
+    needsSupervisor: true,
     pip: ['arq==0.28.0'],
     ...forPython('arq_jobs.py'),
     worker: ['python3', '-m', 'arq', 'arq_jobs.Worker'],

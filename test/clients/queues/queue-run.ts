@@ -56,7 +56,8 @@ class QueueRun {
     this.done = new DoneJobs(dir);
     this.workers = environments.map((env, at) => {
       const log = path.join(dir, `worker${at + 1}.log`);
-      return new WorkerProcess(worker, home, log, { ...process.env, ...env });
+      const place = { cwd: home, log, env: { ...process.env, ...env } };
+      return new WorkerProcess(worker, place, library.needsSupervisor === true);
     });
     this.producers = environments.map((env) => startClient(program, file, 'producer', [], env));
     this.runsPerJob = isBroadcast === true ? this.workers.length : 1;
@@ -84,7 +85,7 @@ class QueueRun {
       lost: [...acknowledged].filter((job) => this.isMissing(job)),
       ranTwice: [...acknowledged].filter((job) => done.runsOf(job) > this.runsPerJob).length,
       refused: this.refused,
-      endedWorkers: this.workers.filter(({ hasEnded }) => hasEnded).length,
+      endedWorkers: this.workers.reduce((sum, { ends }) => sum + ends, 0),
       isRepeating,
       survivesWorker: killsWorker ? await this.killWorker() : null,
     };

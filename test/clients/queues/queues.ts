@@ -1,7 +1,8 @@
 /**
  * `npm run queues`: the workers of several libraries run jobs on three nodes while the leader moves
  * and is killed, and while all nodes restart one by one. It prints how many acknowledged jobs were
- * lost or ran twice, and ends with exit code 1 if one was lost or a worker has ended.
+ * lost or ran twice, and ends with exit code 1 if one was lost, or if a worker has ended that
+ * needs no supervisor.
  *
  * Packages for Node.js and Python are installed into a temporary folder, which later runs use
  * again. Libraries for other languages are skipped if they are not installed.
@@ -107,7 +108,8 @@ async function tryLibrary(library: QueueLibrary): Promise<boolean> {
     return null;
   });
   if (result !== null) tell(name, result);
-  const isGood = result?.lost.length === 0 && result.endedWorkers === 0 && result.isRepeating;
+  const hasWorkers = library.needsSupervisor === true || result?.endedWorkers === 0;
+  const isGood = result?.lost.length === 0 && hasWorkers && result.isRepeating;
   if (isGood) rmSync(dir, { recursive: true, force: true });
   else console.log(`  logs: ${dir}`);
   return isGood;

@@ -8,18 +8,32 @@ process.on('exit', () => {
 });
 
 export class WorkerProcess {
-  private readonly child: ChildProcess;
+  /** How often it has ended by itself. */
+  ends = 0;
+  private child: ChildProcess;
 
-  constructor(words: readonly string[], cwd: string, log: string, env: NodeJS.ProcessEnv) {
-    const output = openSync(log, 'a');
-    const stdio: ['ignore', number, number] = ['ignore', output, output];
-    this.child = spawn(words[0]!, words.slice(1), { cwd, env, stdio, detached: true });
-    closeSync(output);
+  /** With `isSupervised` it is started again when it ends, as systemd would do. */
+  constructor(
+    private readonly words: readonly string[],
+    private readonly place: { cwd: string; log: string; env: NodeJS.ProcessEnv },
+    private readonly isSupervised: boolean,
+  ) {
+    this.child = this.start();
     alive.add(this);
   }
 
-  get hasEnded(): boolean {
-    return this.child.exitCode !== null || this.child.signalCode !== null;
+  private start(): ChildProcess {
+    const { words } = this;
+    const { cwd, log, env } = this.place;
+    const output = openSync(log, 'a');
+    const stdio: ['ignore', number, number] = ['ignore', output, output];
+    const child = spawn(words[0]!, words.slice(1), { cwd, env, stdio, detached: true });
+    closeSync(output);
+    return child.once('exit', () => {
+      if (!alive.has(this)) return;
+      this.ends++;
+      if (this.isSupervised) this.child = this.start();
+    });
   }
 
   /** Kills it and all processes that it has started. */

@@ -21,7 +21,8 @@ async def run(_, name):
 class Worker:
     functions = [run]
     redis_settings = RedisSettings.from_dsn(URL)
-    # Without these, a worker ends when its connection breaks.
+    # Without these, a worker ends whenever its connection breaks. With them, it only ends if that
+    # happens while it takes a job.
     redis_settings.retry = Retry(ExponentialBackoff(), 10)
     redis_settings.retry_on_error = [redis.ConnectionError]
 
