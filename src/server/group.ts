@@ -308,6 +308,8 @@ export interface Group {
    * given up this node.
    */
   readonly isCurrent: boolean;
+  /** Returns whether the applied state was certainly current at most `ms` ago. */
+  isFreshWithin(ms: number): boolean;
   /**
    * Called on the leader after each write that it is about to log, also for clients of other nodes.
    * Writes during the call follow directly in the same entry. Null if nothing is called.

@@ -42,6 +42,8 @@ export class LiveSettings {
   pubsubOutput!: OutputLimit;
   trackedKeysMax!: number;
   trackedBytesMax!: number;
+  /** The value of max-staleness-ms. */
+  stalenessMsMax!: number;
   /** Maximum number of entries in ACL LOG. */
   aclLogMax!: number;
   /** If true and no password is set, only clients on the same machine are accepted. */
@@ -87,6 +89,7 @@ export class LiveSettings {
     this.trackedKeysMax = Math.min(keysMax || limits.trackedKeysMax, limits.trackedKeysMax);
     const bytesMax = this.number('tracking-table-max-bytes');
     this.trackedBytesMax = bytesMax || heapBytesMax * limits.trackingHeapShare;
+    this.stalenessMsMax = this.number('max-staleness-ms');
     this.aclLogMax = this.number('acllog-max-len');
     this.protectedMode = this.text('protected-mode') !== 'no';
     this.certificateUserPart = this.text(

@@ -4,6 +4,7 @@ import type { Client } from './clients/client.js';
 import type { ClientScheduler } from './clients/client-scheduler.js';
 import type { Connections } from './clients/connections.js';
 import type { Maintenance } from './clients/maintenance.js';
+import type { Group } from './group.js';
 import type { ServerStats } from './metrics/stats.js';
 import type { PeriodicChecks } from './periodic-checks.js';
 import type { Tracking } from './pushes/tracking.js';
@@ -11,6 +12,7 @@ import type { WaitingClients } from './waiting/waiting-clients.js';
 
 interface ShutdownParts {
   readonly clients: ReadonlyMap<number, Client>;
+  readonly group: Pick<Group, 'isLeader'>;
   readonly connections: Connections;
   readonly clientScheduler: ClientScheduler;
   readonly maintenance: Maintenance;
@@ -33,14 +35,14 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   // Commands that waited for another leader are answered, because there is one.
   parts.clientScheduler.wakeParked();
   parts.tracking.leave();
+  maintenance.leave();
   const dismiss = (client: Client) => {
-    if (!maintenance.canLeave(client)) client.finish();
+    // A node that is still the leader has no other one to which a client could move.
+    if (parts.group.isLeader || !maintenance.canLeave(client)) client.finish();
   };
   await parts.waitingClients.dismissAll(dismiss, drainMs);
   for (const client of clients.values()) dismiss(client);
   await maintenance.drain();
-  parts.checks.stop();
-  parts.stats.loopDelay.watch(false);
   for (const client of clients.values()) client.finish();
   const cancel = parts.clock.after(drainMs, () => {
     for (const client of [...clients.values()]) client.close();
@@ -48,4 +50,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   await closed;
   cancel();
   await parts.waitingClients.settleAll(drainMs);
+  // Until here the checks end waits, and log again what has failed.
+  parts.checks.stop();
+  parts.stats.loopDelay.watch(false);
 }

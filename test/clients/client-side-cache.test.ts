@@ -11,7 +11,7 @@ import {
   createCluster,
   createSentinel,
 } from 'redis';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { throughElections } from '../cluster/elections.js';
 import { TestCluster, waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
@@ -207,5 +207,40 @@ describe.runIf(full)('the client-side cache of', () => {
 
   it('the same test detects a cache that ignores invalidations', async () => {
     expect((await readers.get('deaf')!.stale(last)).length).toBeGreaterThan(0);
+  });
+});
+
+describe.runIf(full)('node-redis, which moves to each new leader', () => {
+  afterAll(() => cluster?.destroy());
+
+  it('keeps no key in its cache that it read at the former one', async () => {
+    cluster = await TestCluster.start();
+    const url = `redis://127.0.0.1:${cluster.port(await cluster.leader())}`;
+    // A cache that is given as an object would be emptied by the client itself when it moves.
+    const client = await createClient({ url, clientSideCache: { ttl: 0 } }).connect();
+    onTestFinished(() => client.destroy());
+    const read: string[] = [];
+    let isReading = true;
+    const readOn = async () => {
+      while (isReading) {
+        const key = `key${read.length}`;
+        read.push(key);
+        await client.get(key);
+      }
+    };
+    const untilReadsAt = (id: string) =>
+      waitFor(`reads at ${id}`, async () => {
+        const stats = await cluster.info(id, 'stats');
+        return Number(stats.get('tracking_total_keys')) > 100 || null;
+      });
+    const reading = Promise.all(Array.from({ length: 10 }, readOn));
+    await untilReadsAt(await cluster.leader());
+    await untilReadsAt(await cluster.changeLeader());
+    isReading = false;
+    await reading;
+    await cluster.command(await cluster.leader(), 'MSET', ...read.flatMap((key) => [key, 'new']));
+    await client.ping();
+    const values = await Promise.all(read.map((key) => client.get(key)));
+    expect(read.filter((_, at) => values[at] !== 'new')).toEqual([]);
   });
 });

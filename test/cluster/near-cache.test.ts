@@ -224,4 +224,42 @@ describe('a near cache', () => {
     await waitFor('the invalidation', () => (cache.held.has('k1') ? null : true));
     await waitFor('the new value', async () => ((await cache.get('k1')) === 2 ? true : null));
   });
+
+  it.runIf(full)('with NOLOOP learns that its own write has evicted a key', async () => {
+    cluster = await TestCluster.start({ nodes: 1, set: ['maxkeys=1'] });
+    const cache = new NearCache(cluster.port('n1'));
+    await cache.start('NOLOOP');
+    await cache.command('SET', 'k1', '1');
+    expect(await cache.get('k1')).toBe(1);
+    for (let at = 2; at < 20; at++) await cache.command('SET', `k${at}`, '1');
+    expect(await cluster.command('n1', 'EXISTS', 'k1')).toBe(0);
+    expect(await staleEntries(cache, 'n1')).toEqual([]);
+  });
+
+  it.runIf(full).each([1, 3])('keeps its keys while %i nodes are idle', async (nodes) => {
+    cluster = await TestCluster.start({ nodes });
+    const readers = cluster.ids.map((id) => new NearCache(cluster.port(id)));
+    await cluster.command('n1', 'SET', 'k1', '1');
+    for (const reader of readers) {
+      await reader.start();
+      await reader.get('k1');
+    }
+    // The key expires after `max-staleness-ms` has passed.
+    await cluster.command('n1', 'SET', 'clock', '1', 'PX', '6000');
+    await waitFor('the expiry', async () => !(await cluster.command('n1', 'GET', 'clock')) || null);
+    expect(readers.filter(({ held }) => !held.has('k1'))).toEqual([]);
+  });
+
+  it.runIf(full).each(['leader', 'follower'])('is emptied at a %s that is alone', async (role) => {
+    cluster = await TestCluster.start({ set: ['max-staleness-ms=1000'] });
+    const leader = await cluster.leader();
+    const alone = role === 'leader' ? leader : (await cluster.followers())[0]!;
+    const cache = new NearCache(cluster.port(alone));
+    await cache.start();
+    await cluster.command(leader, 'SET', 'k1', '1');
+    expect(await cache.get('k1')).toBe(1);
+    for (const id of cluster.ids) if (id !== alone) cluster.pause(id);
+    await waitFor('the invalidation', () => cache.invalidations > 0 || null);
+    expect(cache.held.size).toBe(0);
+  });
 });

@@ -54,6 +54,7 @@ export class FakeGroup implements Group, SharedSettings, GroupReport {
   meter: ExecutionMeter | null = null;
   onLogging: Group['onLogging'] = null;
   isCurrent = true;
+  readonly isFreshWithin = () => this.isCurrent;
   snapshots = noSnapshots;
   /** Ids of other nodes that are not reachable. */
   readonly lost = new Set<string>();

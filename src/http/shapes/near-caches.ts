@@ -51,7 +51,7 @@ export interface ToldKey {
   /** Null means all keys. */
   readonly key: string | null;
   /**
-   * `forgotten` means that the node lacked the memory to remember which clients hold the key. Null
+   * `forgotten` means that the node no longer tracks the key, for example for lack of memory. Null
    * if the reason is not known.
    */
   readonly why: 'changed' | 'deleted' | 'expired' | 'evicted' | 'flushed' | 'forgotten' | null;

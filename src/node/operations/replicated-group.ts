@@ -294,7 +294,11 @@ export class ReplicatedGroup implements Group {
 
   get isCurrent(): boolean {
     if (this.isLeader) return !this.afterPause.isUnsure;
-    return this.options.freshness.isWithin(this.pauseMsMax);
+    return this.isFreshWithin(this.pauseMsMax);
+  }
+
+  isFreshWithin(ms: number): boolean {
+    return this.options.freshness.isWithin(ms);
   }
 
   set onLogging(run: Group['onLogging']) {

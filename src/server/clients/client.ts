@@ -313,6 +313,7 @@ export class Client implements Origin, Subscriber {
   /** Called when an asynchronous local command has finished. */
   done(): void {
     this.stall = null;
+    if (this.session.caching === 'next') this.endCaching();
     // The time that it has waited for the reply does not count towards `timeout`.
     this.lastActiveMs = Date.now();
     this.replies.end();
@@ -344,14 +345,14 @@ export class Client implements Origin, Subscriber {
     else if (nowMs - this.redirectedAtMs >= followMovedMsMax) this.finish();
   }
 
-  /**
-   * After TGCACHE FORWARD, a client sends failed commands again. Later commands must not overtake
-   * them, so the connection accepts no more.
-   */
   get isGone(): boolean {
     return this.hasLeft || this.closed;
   }
 
+  /**
+   * After TGCACHE FORWARD, a client sends failed commands again. Later commands must not overtake
+   * them, so the connection accepts no more.
+   */
   leaderLost(): void {
     if (this.session.goesToLeader) this.finish();
   }

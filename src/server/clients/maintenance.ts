@@ -37,7 +37,7 @@ export interface MaintenanceParts {
   readonly clients: ReadonlyMap<number, Client>;
   readonly tracking: {
     modeOf(client: Client): object | null;
-    notify(client: Client, keys: null, why: 'forgotten'): void;
+    invalidateAll(clients: Iterable<Client>): void;
   };
   readonly live: LiveSettings;
 }
@@ -83,7 +83,7 @@ export class Maintenance {
    * Called before each command. Returns an error if moving would lose the effect of the command.
    */
   before(client: Client, mode: MaintenanceMode, { kind, name }: ClientCommand): string | null {
-    const isNotified = mode.notifiedAtMs !== null;
+    const { isMoving } = client.session;
     const stays = lostByMoving.has(name);
     if (!mode.used && (stays || kind !== 'local')) {
       mode.used = true;
@@ -91,7 +91,7 @@ export class Maintenance {
       mode.notifiedAtMs = null;
       if (isRedisPy(client)) mode.setUp = this.setUpOf(client);
     }
-    return isNotified && stays ? movingText : null;
+    return isMoving && stays ? movingText : null;
   }
 
   turnOff(client: Client): void {
@@ -116,17 +116,19 @@ export class Maintenance {
   /** Called periodically. */
   tick(): void {
     if (this.leaving.size === 0) return;
-    const { group } = this.parts;
+    const { group, tracking } = this.parts;
+    const moves = new Map<Client, NodeAddress>();
     for (const client of this.leaving) {
       const leader = seenBy(client, group).leader();
       const mode = client.session.maintenance;
       if (mode === null) this.leaving.delete(client);
       else if (mode.notifiedAtMs !== null) this.checkTime(client, mode, mode.notifiedAtMs);
       else if (group.isLeader) this.leaving.delete(client);
-      else if (leader !== null && this.canMove(client, mode)) {
-        this.notify(client, mode, leader);
-      }
+      else if (leader !== null && this.canMove(client, mode)) moves.set(client, leader);
     }
+    // The next node does not know what they have cached, and they may stop reading at MOVING.
+    tracking.invalidateAll(moves.keys());
+    for (const [client, to] of moves) this.notify(client, client.session.maintenance!, to);
   }
 
   /** Returns whether the client can move to another node, now or soon. */
@@ -152,16 +154,18 @@ export class Maintenance {
     return !isRedisPy(client) || leader.port === selfNode(seen)?.port;
   }
 
-  /**
-   * Called when the node stops. Resolves when all clients that can move have moved, or when the
-   * time limit is reached.
-   */
-  async drain(): Promise<void> {
-    const { clock, group, clients } = this.parts;
+  /** Called when the node stops. From now on, all clients that can move are told to. */
+  leave(): void {
     this.draining = true;
-    for (const client of clients.values()) {
+    for (const client of this.parts.clients.values()) {
       if (this.canLeave(client)) this.leaving.add(client);
     }
+    this.tick();
+  }
+
+  /** Resolves when all clients that can move have moved, or when the time limit is reached. */
+  async drain(): Promise<void> {
+    const { clock, group } = this.parts;
     const begun = clock.monotonicMs();
     let leaderSeenMs = begun;
     while (this.leaving.size > 0 && !group.isLeader) {
@@ -239,9 +243,6 @@ export class Maintenance {
         else message.text(`${to.host}:${to.port}`);
       }),
     );
-    // The client will no longer receive invalidations through this connection, so it must discard
-    // its cached keys.
-    this.parts.tracking.notify(client, null, 'forgotten');
   }
 
   /**

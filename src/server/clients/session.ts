@@ -120,6 +120,11 @@ export class Session {
     this.login = login;
   }
 
+  /** Whether the client was told to move to another node. */
+  get isMoving(): boolean {
+    return this.maintenance !== null && this.maintenance.notifiedAtMs !== null;
+  }
+
   /** The user whose rights apply once the client is authenticated. */
   get user(): User {
     return this.login.user;

@@ -86,6 +86,18 @@ interface WaitingClient {
   readonly isEnding: boolean;
   /** True if the client sends no more commands. */
   readonly hasLeft: boolean;
+  readonly reply: ReplySink;
+  finish(): void;
+}
+
+/**
+ * Ends a wait that has found nothing. As in Redis, a client that has closed its side gets no reply,
+ * and its later commands do not run. ioredis then sends all of them again, where nil would end a
+ * wait that has no time-out.
+ */
+export function replyNothing(client: WaitingClient): void {
+  if (client.hasLeft) client.finish();
+  else client.reply.nilArray();
 }
 
 /** Blocks the client during `run`, which replies to its command. */

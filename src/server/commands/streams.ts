@@ -26,7 +26,7 @@ import { fromBegin, isLoading, placeOfId } from '../changes/feed-id.js';
 import type { FeedRead, FeedWanted } from '../changes/feed-read.js';
 import type { FeedReaders } from '../changes/feed-readers.js';
 import type { Client } from '../clients/client.js';
-import { whileWaiting } from '../clients/waiting.js';
+import { replyNothing, whileWaiting } from '../clients/waiting.js';
 import type { CommandTable } from '../command-table.js';
 import type { Group } from '../group.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
@@ -158,7 +158,7 @@ async function waitForEntries(
     // Many libraries stop reading after an error, so the client also waits for a leader.
     while (!(await group.catchUp())) {
       if (wait.isOver) {
-        if (!wait.hasFailed(client.reply)) client.reply.nilArray();
+        if (!wait.hasFailed(client.reply)) replyNothing(client);
         return;
       }
       await new Promise<void>((resolve) => clock.after(retryMs, resolve));
@@ -171,7 +171,7 @@ async function waitForEntries(
       if (denial !== null) reply.error(denial);
       else if (replyNews(group.keyspace(), slotOf, args, options, ids, reply)) return true;
       else if (!isOver) return false;
-      else reply.nilArray();
+      else replyNothing(client);
       return true;
     };
     if (replied(false)) return;

@@ -64,6 +64,17 @@ export class TrackingTable {
     return holdersIn(held);
   }
 
+  /** Removes the entries of these clients in one pass, and returns the keys of each. */
+  takeKeysOf(ids: readonly number[]): ReadonlyMap<number, readonly string[]> {
+    const taken = new Map<number, string[]>(ids.map((id) => [id, []]));
+    if (ids.length === 0) return taken;
+    for (const [key, held] of this.table) {
+      for (const id of holdersIn(held)) taken.get(id)?.push(key);
+      this.sweepKey(key, held, (id) => !taken.has(id));
+    }
+    return taken;
+  }
+
   /** Returns the holders of the key without removing it. */
   holders(key: string): Iterable<number> {
     return holdersIn(this.table.get(key));

@@ -4,8 +4,12 @@
  * changes are reported when they are applied at this node. So a client is notified of every change
  * after its read, whether the node is the leader or a follower. No push message overtakes a reply
  * that was made before it.
+ *
+ * Where the node may not be able to report the next change, the client must forget the key at once:
+ * when the client moves to another node, and when this node stops or is cut off from the others.
  */
 import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { encodePush } from '../../resp/push.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -39,14 +43,18 @@ export interface TrackingMode {
 
 export interface TrackingParts {
   readonly clients: ReadonlyMap<number, Client>;
-  readonly group: Pick<Group, 'applyingOrigin'>;
-  readonly live: Pick<LiveSettings, 'trackedKeysMax' | 'trackedBytesMax' | 'onRefresh'>;
+  readonly group: Pick<Group, 'applyingOrigin' | 'applyingCommand' | 'isFreshWithin'>;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly live: Pick<
+    LiveSettings,
+    'trackedKeysMax' | 'trackedBytesMax' | 'stalenessMsMax' | 'onRefresh'
+  >;
   readonly listeners: KeyListeners;
 }
 
 /**
- * `forgotten` means that the table had no capacity left to remember the holders. Null if the reason
- * is unknown.
+ * `forgotten` means that the node no longer tracks the key, for example because the table is full.
+ * Null if the reason is unknown.
  */
 export type InvalidationReason = 'changed' | Removal | 'flushed' | 'forgotten' | null;
 
@@ -77,6 +85,9 @@ export class Tracking implements KeyListener {
   private waiting: Change[] | null = null;
   /** Number of changes in `waiting` that are final. */
   private final = 0;
+  private isStopping = false;
+  /** Monotonic time before which no client has read a key that it may still hold. */
+  private heldSinceMs = 0;
 
   constructor(private readonly parts: TrackingParts) {
     parts.live.onRefresh(() => this.keepBound());
@@ -138,7 +149,9 @@ export class Tracking implements KeyListener {
     this.tracked.set(client.id, new TrackingState(mode));
     if (mode.broadcast) this.broadcasts.add(client.id, mode.prefixes);
     else client.tracker = new ClientTracker(this, client);
-    if (this.tracked.size === 1) this.parts.listeners.use(this, true);
+    if (this.tracked.size > 1) return;
+    this.heldSinceMs = this.parts.clock.monotonicMs();
+    this.parts.listeners.use(this, true);
   }
 
   /** Stops tracking. The entries of the client have no effect until they are removed. */
@@ -163,13 +176,37 @@ export class Tracking implements KeyListener {
    * cache without noticing that its connection was closed.
    */
   leave(): void {
-    for (const [client] of this.all()) this.notify(client, null, null);
+    this.isStopping = true;
+    this.invalidateAll(this.clientsOf(this.tracked.keys()));
   }
 
-  /** Registers keys that the client has just read. */
+  /**
+   * Makes these clients empty their caches. It names their keys where it can: after a message for
+   * all keys, node-redis misses the next invalidation of a key that it is just reading.
+   */
+  invalidateAll(clients: Iterable<Client>): void {
+    const ids: number[] = [];
+    for (const client of clients) {
+      const mode = this.modeOf(client);
+      if (mode === null) continue;
+      client.tracker ??= new ClientTracker(this, client);
+      // The table does not know all keys that these may hold.
+      if (mode.broadcast || mode.noLoop) this.notify(client, null, 'forgotten');
+      else ids.push(client.id);
+    }
+    for (const [id, keys] of this.table.takeKeysOf(ids)) {
+      if (keys.length > 0) this.notify(this.parts.clients.get(id)!, keys, 'forgotten');
+    }
+  }
+
+  /** Registers keys that the client has just read, or invalidates them if the client is leaving. */
   remember(client: Client, keys: readonly string[]): void {
-    for (const key of keys) this.table.add(key, client.id);
-    this.keepBound();
+    if (this.isStopping || client.session.isMoving) {
+      if (keys.length > 0) this.notify(client, keys, 'forgotten');
+    } else if (!this.modeOf(client)!.broadcast) {
+      for (const key of keys) this.table.add(key, client.id);
+      this.keepBound();
+    }
   }
 
   /** Sends an invalidation to one client, whether the keys are registered or not. */
@@ -249,13 +286,16 @@ export class Tracking implements KeyListener {
   }
 
   private notifyHolders(key: string, holders: Iterable<number>, why: InvalidationReason): void {
-    const own = this.parts.group.applyingOrigin;
+    const { applyingOrigin: own, applyingCommand } = this.parts.group;
+    const isWritten = why === 'changed' || why === 'deleted';
     for (const client of this.clientsOf(holders)) {
       const { broadcast, noLoop } = this.tracked.get(client.id)!.mode;
       // The client has changed to BCAST since it read the key, and is notified with all others of
       // the prefix.
       if (broadcast) continue;
-      if (client !== own || !noLoop) this.notify(client, [key], why);
+      if (client !== own || !noLoop || !isWritten) this.notify(client, [key], why);
+      // The reads of a transaction are registered before it, also those that follow this write.
+      else if (isExec(applyingCommand!)) this.table.add(key, client.id);
     }
   }
 
@@ -287,6 +327,20 @@ export class Tracking implements KeyListener {
   /** Called periodically. */
   tick(): void {
     this.table.sweep((id) => this.tracked.has(id));
+    if (this.tracked.size > 0) this.keepFresh();
+  }
+
+  /**
+   * A node that is cut off, or lags, does not learn of changes in time. Its clients must not hold a
+   * key for longer than `max-staleness-ms` then.
+   */
+  private keepFresh(): void {
+    const { clock, group, live } = this.parts;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.heldSinceMs < live.stalenessMsMax) return;
+    if (group.isFreshWithin(live.stalenessMsMax)) return;
+    this.heldSinceMs = nowMs;
+    this.invalidateAll(this.clientsOf(this.tracked.keys()));
   }
 }
 

@@ -28,7 +28,7 @@ import type { DatabaseEvent, KeyListener } from '../../statemachine/keyspace/key
 import { handOutSpec, settleSpec } from '../../statemachine/keyspace-commands.js';
 import { replayAnswer } from '../../statemachine/once/answers.js';
 import type { Client } from '../clients/client.js';
-import { whileWaiting } from '../clients/waiting.js';
+import { replyNothing, whileWaiting } from '../clients/waiting.js';
 import type { Group, GroupReport } from '../group.js';
 import { LogWriter } from '../links/log-writer.js';
 import type { LocalSpec } from '../local-spec.js';
@@ -104,15 +104,6 @@ const noSpace = 'TRYAGAIN too many clients wait for elements; the command was no
 
 function isNumbered({ attempt }: WaitingClient): boolean {
   return attempt !== noAttempt;
-}
-
-/**
- * As in Redis, a client that has closed its side gets no reply, and its later commands do not run.
- * ioredis then sends all of them again, where nil would end a wait that has no time-out.
- */
-function replyNothing(client: Client): void {
-  if (client.hasLeft) client.finish();
-  else client.reply.nilArray();
 }
 
 export class WaitingClients implements KeyListener {

@@ -200,10 +200,12 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
     await says('SUBSCRIBE c\r\n', '-TRYAGAIN the connection is moving');
   });
 
-  it('invalidates all cached keys of a client that moves', async () => {
+  it('invalidates the keys of a client that moves, also those that it reads later', async () => {
     await turnOn('CLIENT TRACKING ON\r\n');
     loseLeadership();
-    await hears('MOVING', movingTo, '>2\r\n$10\r\ninvalidate\r\n_\r\n');
+    const invalidated = (key: string) => `>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\n${key}\r\n`;
+    await hears(invalidated('k'), 'MOVING', movingTo);
+    await says('GET b\r\n', `_\r\n${invalidated('b')}`);
   });
 });
 

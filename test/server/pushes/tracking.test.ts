@@ -48,12 +48,44 @@ describe('CLIENT TRACKING', () => {
     await talk(reader, ['PING'], `${invalidated('k')}${invalidated('none')}+PONG\r\n`);
   });
 
+  /** Returns three clients that hold `k`. The node knows all keys only of the first. */
+  async function holders(): Promise<RawClient[]> {
+    const readers: RawClient[] = [];
+    for (const mode of [[], ['BCAST'], ['NOLOOP']]) {
+      const reader = await open();
+      await talk(reader, ['CLIENT', 'TRACKING', 'ON', ...mode], ok);
+      await talk(reader, ['GET', 'k'], '_\r\n');
+      readers.push(reader);
+    }
+    return readers;
+  }
+
+  async function expectEmptied(readers: readonly RawClient[]): Promise<void> {
+    for (const [at, reader] of readers.entries()) {
+      const message = at === 0 ? invalidated('k') : allInvalidated;
+      expect(await reader.take(message.length)).toBe(message);
+    }
+  }
+
   it('tells clients to empty their caches before it closes their connections', async () => {
-    const reader = await open();
-    await talk(reader, ['CLIENT', 'TRACKING', 'ON'], ok);
-    await talk(reader, ['GET', 'k'], '_\r\n');
+    const readers = await holders();
     await world.server.stop(1000);
-    expect(await reader.take(allInvalidated.length)).toBe(allInvalidated);
+    await expectEmptied(readers);
+  });
+
+  it('invalidates at once what clients read while the node stops', async () => {
+    const readers = await holders();
+    world.server.tracking.leave();
+    await expectEmptied(readers);
+    for (const reader of readers) await talk(reader, ['GET', 'b'], `_\r\n${invalidated('b')}`);
+  });
+
+  it('tells clients to empty their caches as long as the node is cut off', async () => {
+    const readers = await holders();
+    await talk(readers[0]!, ['CONFIG', 'SET', 'max-staleness-ms', '10'], ok);
+    world.group.isCurrent = false;
+    await expectEmptied(readers);
+    await talk(readers[0]!, ['GET', 'b'], `_\r\n${invalidated('b')}`);
   });
 
   it('tells of deletion, expiry, a new due time, renaming and flushing', async () => {
@@ -107,6 +139,15 @@ describe('CLIENT TRACKING', () => {
     await talk(client, ['GET', 'k'], bulk('1'));
     await talk(client, ['SET', 'k', '2'], ok);
     await talk(client, ['PING'], '+PONG\r\n');
+  });
+
+  it('NOLOOP: tracks a key that a transaction reads after it has changed it', async () => {
+    const [client, writer] = [await open(), await open()];
+    await talk(client, ['CLIENT', 'TRACKING', 'ON', 'NOLOOP'], ok);
+    client.send(encode('MULTI') + encode('SET', 'k', '1') + encode('GET', 'k'));
+    await talk(client, ['EXEC'], `${ok}+QUEUED\r\n+QUEUED\r\n*2\r\n${ok}${bulk('1')}`);
+    await talk(writer, ['SET', 'k', '2'], ok);
+    await talk(client, ['PING'], `${invalidated('k')}+PONG\r\n`);
   });
 
   it('registers what a transaction reads, and what it changes after reading', async () => {
@@ -177,6 +218,16 @@ describe('CLIENT TRACKING', () => {
     await client.until(() => client.received.endsWith('\r\n'));
     client.received = '';
     world.group.refusal = null;
+    await talk(client, ['GET', 'b'], '_\r\n');
+    await talk(writer, ['SET', 'b', '1'], ok);
+    await talk(client, ['PING'], `${invalidated('b')}+PONG\r\n`);
+  });
+
+  it('OPTOUT: CLIENT CACHING does not apply to the command after one that waits', async () => {
+    const [client, writer] = [await open(), await open()];
+    await talk(client, ['CLIENT', 'TRACKING', 'ON', 'OPTOUT'], ok);
+    await talk(client, ['CLIENT', 'CACHING', 'NO'], ok);
+    await talk(client, ['BLPOP', 'empty', '0.001'], '_\r\n');
     await talk(client, ['GET', 'b'], '_\r\n');
     await talk(writer, ['SET', 'b', '1'], ok);
     await talk(client, ['PING'], `${invalidated('b')}+PONG\r\n`);

@@ -2,7 +2,7 @@
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { SystemClock } from '../../../src/node/time/system-clock.js';
-import { startServer } from '../harness.js';
+import { RawClient, startServer } from '../harness.js';
 
 it('ends the connections that wait for jobs before the others', async () => {
   const { port, server } = await startServer();
@@ -28,4 +28,31 @@ it('ends the connections that wait for jobs before the others', async () => {
   clock.mockRestore();
   await stopped;
   await expect.poll(() => recorder.status).toBe('end');
+});
+
+it.each([
+  ['tells a worker to move', false, /MOVING/],
+  ['ends the wait of a worker that has no other node to move to', true, /_\r\n$/],
+])('%s before it closes other connections', async (_, isLeader, told) => {
+  const { port, server, group } = await startServer();
+  const recorder = new Redis(port, { retryStrategy: null, protocol: 2 });
+  const worker = await RawClient.open(port);
+  await recorder.rpush('jobs', 'last');
+  const nowMs = new SystemClock().monotonicMs();
+  const clock = vi.spyOn(SystemClock.prototype, 'monotonicMs').mockReturnValue(nowMs);
+  onTestFinished(() => clock.mockRestore());
+  worker.send('HELLO 3\r\nCLIENT MAINT_NOTIFICATIONS ON\r\nGET k\r\nBLPOP jobs 0\r\n');
+  await worker.until(() => worker.received.endsWith('last\r\n'));
+  worker.send('BLPOP jobs 0\r\n');
+  await expect.poll(() => recorder.info('clients')).toContain('blocked_clients:1');
+
+  group.isLeader = isLeader;
+  const stopped = server.stop(60_000);
+  await worker.until(() => told.test(worker.received));
+  group.isLeader = true;
+  expect(await recorder.hset('taken', 'last', 'worker')).toBe(1);
+
+  worker.close();
+  clock.mockRestore();
+  await stopped;
 });

@@ -118,13 +118,16 @@ describe('a client that waits', () => {
     expect(await worker.ask(encode('BLPOP', 'k', '0.000001'), job.length)).toBe(job);
   });
 
-  it('gets no reply after it has closed its side, and its later commands do not run', async () => {
-    worker.send(encode('SET', 'a', '1') + encode('BLPOP', 'k', '0') + encode('SET', 'b', '1'));
-    await until(() => blocked().length === 1);
-    worker.socket.end();
-    expect(await worker.rest()).toBe('+OK\r\n');
-    expect(await ask('EXISTS', 'a', 'b')).toBe(':1\r\n');
-  });
+  it.each([[['BLPOP', 'k', '0']], [['XREAD', 'BLOCK', '0', 'STREAMS', 'k', '$']]])(
+    'gets no reply to %s after it has closed its side, and its later commands do not run',
+    async (wait) => {
+      worker.send(encode('SET', 'a', '1') + encode(...wait) + encode('SET', 'b', '1'));
+      await until(() => blocked().length === 1);
+      worker.socket.end();
+      expect(await worker.rest()).toBe('+OK\r\n');
+      expect(await ask('EXISTS', 'a', 'b')).toBe(':1\r\n');
+    },
+  );
 
   it('costs no work while it does not read earlier replies', async () => {
     await ask('SET', 'long', 'x'.repeat(16 * 2 ** 20));
