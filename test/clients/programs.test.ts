@@ -14,7 +14,7 @@ import { full } from '../full.js';
 import { type Deployment, deploy, type Scheme } from './deployment.js';
 import { type ClientKind, Fleet } from './fleet.js';
 import { goKinds, hasGo } from './go-kinds.js';
-import { django, PackageLoad, redsync } from './package-loads.js';
+import { django, type PackageKind, PackageLoad, redsync } from './package-loads.js';
 import { axum, hasJava, hasRust, springBoot, textsAt, type WebProgram } from './web-programs.js';
 
 /** Runs a test with three nodes of its own. */
@@ -64,6 +64,26 @@ async function throughAllChanges(
     isRunning = false;
     await fleet.close();
   }
+}
+
+/** Repeats the steps of a package during all changes, while `kinds` write. */
+async function expectRightSteps(
+  nodes: Deployment,
+  kind: PackageKind,
+  kinds: readonly ClientKind[],
+): Promise<void> {
+  const load = new PackageLoad(kind, nodes.addresses, nodes.env);
+  try {
+    await throughAllChanges(nodes, kinds, load.steps);
+  } finally {
+    load.close();
+  }
+  expect(load.wrong).toEqual([]);
+}
+
+const hasDjango = django.program !== null;
+if (!hasDjango) {
+  console.log("Tests with Django's cache are skipped. To run them: pip install 'django>=4' redis");
 }
 
 /** The errors are those of the libraries, in many forms. */
@@ -132,20 +152,16 @@ describe.runIf(full).each(['redis', 'rediss'] as const)('with %s://', (scheme) =
     });
   });
 
-  describe.runIf(hasGo)("clients for Go, and Django's cache", () => {
+  describe.runIf(hasGo)('clients for Go', () => {
     const nodes = withNodes(scheme);
 
-    it('lose no acknowledged write, and redsync has one holder', async () => {
-      const { addresses, env } = nodes();
-      const installed = [redsync(), django].filter(({ program }) => program !== null);
-      const loads = installed.map((kind) => new PackageLoad(kind, addresses, env));
-      const steps = loads.flatMap((load) => load.steps);
-      try {
-        await throughAllChanges(nodes(), goKinds(nodes()), steps);
-      } finally {
-        for (const load of loads) load.close();
-      }
-      expect(loads.flatMap(({ wrong }) => wrong)).toEqual([]);
-    });
+    it('lose no acknowledged write, and redsync has one holder', () =>
+      expectRightSteps(nodes(), redsync(), goKinds(nodes())));
+  });
+
+  describe.runIf(hasDjango)("Django's cache", () => {
+    const nodes = withNodes(scheme);
+
+    it('returns what was stored last', () => expectRightSteps(nodes(), django, []));
   });
 });

@@ -37,7 +37,9 @@ const adapted = (text) =>
     // go-redis waits until its cluster has three shards with replicas.
     .replace(/len\(c\.(Masters|Slaves)\) < 3/g, 'len(c.$1) < 0')
     // rueidis divides commands on several keys as soon as a server is part of a cluster.
-    .replace(/(InitAddress: +\[\]string\{"127.0.0.1:6\d+"\},)/g, '$1 ForceSingleClient: true,');
+    .replace(/(InitAddress: +\[\]string\{"127.0.0.1:6\d+"\},)/g, '$1 ForceSingleClient: true,')
+    // Its test for clusters unsubscribes only at addresses that are in the map of the cluster.
+    .replace(/"127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"/g, '"127.0.0.1:6379"');
 
 for (const file of readdirSync('.').filter((name) => name.endsWith('_test.go'))) {
   const text = readFileSync(file, 'utf8');
@@ -64,7 +66,7 @@ if (first.startsWith('--ginkgo')) {
   for (const title of list) {
     const name = await begin(title);
     if (name === null) continue;
-    const { isGood, text } = run(program, `-test.run=^${title}$`);
+    const { isGood, text } = run(program, '-test.timeout=10m', `-test.run=^${title}$`);
     await end(name, isGood ? 'passed' : 'failed', isGood ? undefined : text.slice(-2000));
   }
 }

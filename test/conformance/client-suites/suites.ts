@@ -166,7 +166,6 @@ export const clientSuites: readonly ClientSuite[] = [
     env: {},
     nodes: 3,
     cluster: true,
-    otherPorts: [7001, 7002, 7003],
   },
   {
     name: 'rueidiscompat',
