@@ -432,7 +432,7 @@ const replicationRows: readonly Row[] = [
     name: 'max-staleness-ms',
     default: '5000',
     schema: time('ms', 10, 3_600_000),
-    doc: 'Maximum age of stale reads and client-side caches; keep it above three heartbeats.',
+    doc: 'Maximum age of stale reads and client-side caches; keep it above five heartbeats.',
   },
   {
     name: 'replace-after',

@@ -225,16 +225,19 @@ describe('a near cache', () => {
     await waitFor('the new value', async () => ((await cache.get('k1')) === 2 ? true : null));
   });
 
-  it.runIf(full)('with NOLOOP learns that its own write has evicted a key', async () => {
-    cluster = await TestCluster.start({ nodes: 1, set: ['maxkeys=1'] });
-    const cache = new NearCache(cluster.port('n1'));
-    await cache.start('NOLOOP');
-    await cache.command('SET', 'k1', '1');
-    expect(await cache.get('k1')).toBe(1);
-    for (let at = 2; at < 20; at++) await cache.command('SET', `k${at}`, '1');
-    expect(await cluster.command('n1', 'EXISTS', 'k1')).toBe(0);
-    expect(await staleEntries(cache, 'n1')).toEqual([]);
-  });
+  it.runIf(full).each(['NOLOOP', 'NOLOOP BCAST'])(
+    'with %s learns that its write has evicted a key',
+    async (mode) => {
+      cluster = await TestCluster.start({ nodes: 1, set: ['maxkeys=1'] });
+      const cache = new NearCache(cluster.port('n1'));
+      await cache.start(...mode.split(' '));
+      await cache.command('SET', 'k1', '1');
+      expect(await cache.get('k1')).toBe(1);
+      for (let at = 2; at < 20; at++) await cache.command('SET', `k${at}`, '1');
+      expect(await cluster.command('n1', 'EXISTS', 'k1')).toBe(0);
+      expect(await staleEntries(cache, 'n1')).toEqual([]);
+    },
+  );
 
   it.runIf(full).each([1, 3])('keeps its keys while %i nodes are idle', async (nodes) => {
     cluster = await TestCluster.start({ nodes });

@@ -170,8 +170,12 @@ async function waitForEntries(
       const denial = client.denied(spec, args);
       if (denial !== null) reply.error(denial);
       else if (replyNews(group.keyspace(), slotOf, args, options, ids, reply)) return true;
-      else if (!isOver) return false;
-      else replyNothing(client);
+      else if (isOver) replyNothing(client);
+      else {
+        // Nothing was written, so push messages need not wait for the reply.
+        client.replies.end();
+        return false;
+      }
       return true;
     };
     if (replied(false)) return;

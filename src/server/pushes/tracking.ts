@@ -75,6 +75,9 @@ type Change = {
   readonly why: InvalidationReason;
 } | null;
 
+/** NOLOOP only applies to these, and not to keys that expire or are evicted during a command. */
+const isWritten = (why: InvalidationReason) => why === 'changed' || why === 'deleted';
+
 const invalidateChannel = '__redis__:invalidate';
 
 export class Tracking implements KeyListener {
@@ -85,6 +88,8 @@ export class Tracking implements KeyListener {
   private waiting: Change[] | null = null;
   /** Number of changes in `waiting` that are final. */
   private final = 0;
+  /** True if a key has expired or was evicted during the current command. */
+  private hasUnwritten = false;
   private isStopping = false;
   /** Monotonic time before which no client has read a key that it may still hold. */
   private heldSinceMs = 0;
@@ -144,14 +149,17 @@ export class Tracking implements KeyListener {
     return this.tracked.get(client.id)?.redirectBroken ?? false;
   }
 
+  /** A client that tracks already remains the holder of its keys. */
   enable(client: Client, mode: TrackingMode): void {
-    this.disable(client);
+    if (this.tracked.size === 0) {
+      this.heldSinceMs = this.parts.clock.monotonicMs();
+      this.parts.listeners.use(this, true);
+    }
+    const before = this.modeOf(client);
+    if (before?.broadcast === true) this.broadcasts.remove(client.id, before.prefixes);
     this.tracked.set(client.id, new TrackingState(mode));
     if (mode.broadcast) this.broadcasts.add(client.id, mode.prefixes);
-    else client.tracker = new ClientTracker(this, client);
-    if (this.tracked.size > 1) return;
-    this.heldSinceMs = this.parts.clock.monotonicMs();
-    this.parts.listeners.use(this, true);
+    client.tracker = mode.broadcast ? null : new ClientTracker(this, client);
   }
 
   /** Stops tracking. The entries of the client have no effect until they are removed. */
@@ -185,17 +193,21 @@ export class Tracking implements KeyListener {
    * all keys, node-redis misses the next invalidation of a key that it is just reading.
    */
   invalidateAll(clients: Iterable<Client>): void {
+    const isTooLong = this.table.items > limits.namedInvalidationsMax;
     const ids: number[] = [];
     for (const client of clients) {
       const mode = this.modeOf(client);
       if (mode === null) continue;
       client.tracker ??= new ClientTracker(this, client);
-      // The table does not know all keys that these may hold.
-      if (mode.broadcast || mode.noLoop) this.notify(client, null, 'forgotten');
+      const hasUnknownKeys = mode.broadcast || mode.noLoop;
+      if (hasUnknownKeys || isTooLong) this.notify(client, null, 'forgotten');
       else ids.push(client.id);
     }
-    for (const [id, keys] of this.table.takeKeysOf(ids)) {
-      if (keys.length > 0) this.notify(this.parts.clients.get(id)!, keys, 'forgotten');
+    const taken = this.table.takeKeysOf(ids);
+    // A message may close its receiver, which may be one of the later clients.
+    for (const client of this.clientsOf(ids)) {
+      const keys = taken.get(client.id)!;
+      if (keys.length > 0) this.notify(client, keys, 'forgotten');
     }
   }
 
@@ -203,7 +215,7 @@ export class Tracking implements KeyListener {
   remember(client: Client, keys: readonly string[]): void {
     if (this.isStopping || client.session.isMoving) {
       if (keys.length > 0) this.notify(client, keys, 'forgotten');
-    } else if (!this.modeOf(client)!.broadcast) {
+    } else if (this.modeOf(client)?.broadcast === false) {
       for (const key of keys) this.table.add(key, client.id);
       this.keepBound();
     }
@@ -256,6 +268,7 @@ export class Tracking implements KeyListener {
   settled(): void {
     if (this.waiting !== null) this.release(this.waiting);
     for (const { to, keys } of this.broadcasts.take()) this.broadcast(to, keys);
+    this.hasUnwritten = false;
   }
 
   private release(changes: readonly Change[]): void {
@@ -270,7 +283,7 @@ export class Tracking implements KeyListener {
     const own = this.parts.group.applyingOrigin;
     for (const client of this.clientsOf(to)) {
       const { noLoop } = this.tracked.get(client.id)!.mode;
-      if (client !== own || !noLoop) this.notify(client, keys, null);
+      if (client !== own || !noLoop || this.hasUnwritten) this.notify(client, keys, null);
     }
   }
 
@@ -283,17 +296,17 @@ export class Tracking implements KeyListener {
   private notifyChange({ key, holders, why }: NonNullable<Change>): void {
     this.notifyHolders(key, holders, why);
     this.broadcasts.note(key);
+    this.hasUnwritten ||= !isWritten(why);
   }
 
   private notifyHolders(key: string, holders: Iterable<number>, why: InvalidationReason): void {
     const { applyingOrigin: own, applyingCommand } = this.parts.group;
-    const isWritten = why === 'changed' || why === 'deleted';
     for (const client of this.clientsOf(holders)) {
       const { broadcast, noLoop } = this.tracked.get(client.id)!.mode;
       // The client has changed to BCAST since it read the key, and is notified with all others of
       // the prefix.
       if (broadcast) continue;
-      if (client !== own || !noLoop || !isWritten) this.notify(client, [key], why);
+      if (client !== own || !noLoop || !isWritten(why)) this.notify(client, [key], why);
       // The reads of a transaction are registered before it, also those that follow this write.
       else if (isExec(applyingCommand!)) this.table.add(key, client.id);
     }

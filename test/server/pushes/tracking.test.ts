@@ -1,6 +1,7 @@
 /** CLIENT TRACKING at one server; test/cluster/near-cache.test.ts tests it with a cluster. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { encode, RawClient, startServer, type World } from '../harness.js';
+import { limits } from '../../../src/limits.js';
+import { encode, RawClient, startServer, until, type World } from '../harness.js';
 
 let world: World;
 const clients: RawClient[] = [];
@@ -86,6 +87,71 @@ describe('CLIENT TRACKING', () => {
     world.group.isCurrent = false;
     await expectEmptied(readers);
     await talk(readers[0]!, ['GET', 'b'], `_\r\n${invalidated('b')}`);
+  });
+
+  it('does not name the keys if very many are tracked', async () => {
+    const reader = await open();
+    await talk(reader, ['CLIENT', 'TRACKING', 'ON'], ok);
+    const keys = Array.from({ length: limits.namedInvalidationsMax + 1 }, (_, at) => `k${at}`);
+    reader.send(`*${keys.length + 1}\r\n${['EXISTS', ...keys].map(bulk).join('')}`);
+    await reader.take(':0\r\n'.length);
+    world.server.tracking.leave();
+    await talk(reader, ['PING'], `${allInvalidated}+PONG\r\n`);
+  });
+
+  describe('with a client that is closed for the size of an invalidation', () => {
+    const keys = Array.from({ length: 2000 }, (_, at) => `key${at}`);
+    beforeEach(async () => {
+      const limit = ['client-output-buffer-limit', 'normal 10000 0 0'];
+      await talk(await open(), ['CONFIG', 'SET', ...limit], ok);
+    });
+
+    it('completes its transaction', async () => {
+      const [client, other] = [await open(), await open()];
+      await talk(client, ['CONFIG', 'SET', 'tracking-table-max-keys', '10'], ok);
+      await talk(client, ['CLIENT', 'TRACKING', 'ON'], ok);
+      const commands = [['MULTI'], ['EXISTS', ...keys], ['GET', 'b'], ['SET', 'c', '1'], ['EXEC']];
+      client.send(commands.map((words) => encode(...words)).join(''));
+      await client.rest();
+      await talk(other, ['GET', 'c'], bulk('1'));
+    });
+
+    it('stops, also if that client receives the messages of another one', async () => {
+      const [reader, target] = [await open(), await open()];
+      const id = String(Math.max(...world.server.clients.keys()));
+      await talk(reader, ['CLIENT', 'TRACKING', 'ON', 'REDIRECT', id], ok);
+      await talk(reader, ['EXISTS', ...keys], ':0\r\n');
+      await talk(target, ['CLIENT', 'TRACKING', 'ON'], ok);
+      await talk(target, ['GET', 'k'], '_\r\n');
+      await world.server.stop(1000);
+      expect(await target.rest()).toBe('');
+    });
+  });
+
+  it('still tracks the keys of a client that turns tracking on again', async () => {
+    const [reader, writer] = [await open(), await open()];
+    await talk(reader, ['CLIENT', 'TRACKING', 'ON'], ok);
+    await talk(reader, ['GET', 'k'], '_\r\n');
+    await talk(reader, ['CLIENT', 'TRACKING', 'ON'], ok);
+    await talk(writer, ['SET', 'k', '1'], ok);
+    await talk(reader, ['PING'], `${invalidated('k')}+PONG\r\n`);
+  });
+
+  it.each([
+    [['BLPOP', 'empty', '0']],
+    [['XREAD', 'BLOCK', '0', 'STREAMS', 'empty', '$']],
+    [['XREAD', 'BLOCK', '0', 'STREAMS', 'tgcache:changes:other', '$']],
+    [['WAIT', '9', '0']],
+  ])('tells a client that waits in %s', async (wait) => {
+    const [reader, writer] = [await open(), await open()];
+    await talk(reader, ['CLIENT', 'TRACKING', 'ON'], ok);
+    await talk(reader, ['GET', 'k'], '_\r\n');
+    reader.send(encode(...wait));
+    await until(() => [...world.server.clients.values()].some(({ session }) => session.blocked));
+    // The wait has looked at its keys by the time of this answer.
+    await talk(writer, ['GET', 'k'], '_\r\n');
+    await talk(writer, ['SET', 'k', '1'], ok);
+    expect(await reader.take(invalidated('k').length)).toBe(invalidated('k'));
   });
 
   it('tells of deletion, expiry, a new due time, renaming and flushing', async () => {
