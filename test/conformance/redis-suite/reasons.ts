@@ -206,6 +206,11 @@ const reasons: readonly Reason[] = [
   { unit: 'redisson', test: /\btestIdleTime\(\)$/, reason: noIdleTime },
   {
     unit: 'redisson',
+    test: /\btestConcurrencyTryLockUnLock\(\)$/,
+    reason: 'runs 160,000 scripts, which takes longer than the 30 seconds that a test gets here',
+  },
+  {
+    unit: 'redisson',
     test: /(HugeAmount|HighVolume|RetainAll|Concurrency\w+|RateValue)\(\)$/,
     reason: manyWrites,
   },
