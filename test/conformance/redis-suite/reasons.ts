@@ -202,6 +202,11 @@ const reasons: readonly Reason[] = [
   { unit: 'lettuce', test: /\bobjectFreq\(\)$/, reason: usesFromZero },
   { unit: 'lettuce', test: /\b(slave|replica)of(NoOne)?\(\)$/, ...noReplicaOf },
   { unit: 'lettuce', test: /\bslowlog\(\)$/, reason: 'the slow log has names in lower case' },
+  {
+    unit: 'lettuce',
+    test: /\bshouldFailWith\w+AvailablePolicyWhen\w+\(\)$/,
+    reason: 'connects only to ports without a server, and gets one of two errors by chance',
+  },
   { unit: 'lettuce', test: /WithConcurrentPoll\(\)$/, reason: manyWrites },
   { unit: 'redisson', test: /\btestIdleTime\(\)$/, reason: noIdleTime },
   {
@@ -231,7 +236,7 @@ const reasons: readonly Reason[] = [
   {
     unit: 'redis-py-cluster',
     test: /_pubsub_(channels_merge|numsub)/,
-    reason: 'each node answers PUBSUB for the whole cluster, and the client adds up the answers',
+    reason: 'each node answers PUBSUB for the whole cluster, and the test adds up the answers',
   },
   {
     unit: 'redis-py-cluster',
