@@ -1,4 +1,5 @@
-/** A node that stops gives workers the time to record the jobs that they have just received. */
+/** A node that stops gives workers the time to record their jobs, and to move them. */
+import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { SystemClock } from '../../../src/node/time/system-clock.js';
@@ -55,4 +56,28 @@ it.each([
   worker.close();
   clock.mockRestore();
   await stopped;
+});
+
+it('closes a client that is at work when it pauses, and an idle one before that', async () => {
+  const { port, server } = await startServer();
+  const open = () => new Redis(port, { retryStrategy: null, protocol: 2 });
+  const [busy, idle] = [open(), open()];
+  await Promise.all([idle.ping(), busy.zadd('retry', 1, 'job')]);
+  // Only the test lets time pass.
+  const wallMs = Date.now();
+  const wall = vi.spyOn(Date, 'now').mockReturnValue(wallMs + 1000);
+  const nowMs = new SystemClock().monotonicMs();
+  const clock = vi.spyOn(SystemClock.prototype, 'monotonicMs').mockReturnValue(nowMs);
+  onTestFinished(() => {
+    wall.mockRestore();
+    clock.mockRestore();
+  });
+  expect(await busy.zrem('retry', 'job')).toBe(1);
+
+  const stopped = server.stop(60_000);
+  await once(idle, 'end');
+  expect(await busy.lpush('jobs', 'job')).toBe(1);
+
+  wall.mockReturnValue(wallMs + 2000);
+  await Promise.all([once(busy, 'end'), stopped]);
 });
