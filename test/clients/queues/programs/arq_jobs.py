@@ -20,6 +20,8 @@ async def run(_, name):
 
 class Worker:
     functions = [run]
+    # A job whose worker has ended waits so long. The test does not wait for the default of 300 s.
+    job_timeout = 20
     redis_settings = RedisSettings.from_dsn(URL)
     # Without these, a worker ends whenever its connection breaks. With them, it only ends if that
     # happens while it takes a job.
