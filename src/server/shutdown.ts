@@ -23,11 +23,10 @@ interface ShutdownParts {
   readonly waitingClients: WaitingClients;
 }
 
-/** A client that has sent and received nothing for so long has probably finished its task. */
+/** A client that has had no command running for so long has probably finished its task. */
 const pauseMs = 50;
 /** Clients that do not pause are closed after this time. */
 const busyMsMax = 500;
-const pollMs = 5;
 
 /**
  * Ends the waits for jobs, and lets clients move to another node (maintenance.ts). Then stops
@@ -66,23 +65,22 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
  * Sidekiq, for example, loses a job if its connection ends while it moves the job to a queue.
  */
 async function dismissAtPauses(
-  { clients, clock }: ShutdownParts,
+  { clients, clock, waitingClients }: ShutdownParts,
   dismiss: (client: Client) => void,
 ): Promise<void> {
   const untilMs = clock.monotonicMs() + busyMsMax;
-  const busy = new Set(clients.values());
-  for (;;) {
-    const isLate = clock.monotonicMs() >= untilMs;
-    const wallMs = Date.now();
-    for (const client of busy) {
-      // The time in which a client waits for a reply is no pause.
-      if (client.pending > 0) client.lastActiveMs = wallMs;
-      const isActive = wallMs - client.lastActiveMs < pauseMs;
-      if (isActive && !isLate && !client.isEnding) continue;
-      busy.delete(client);
-      dismiss(client);
-    }
-    if (busy.size === 0) return;
-    await new Promise<void>((resolve) => clock.after(pollMs, resolve));
+  // Subscribers stay as long as others may publish.
+  let busy = [...clients.values()].filter((client) => !client.listens && !client.isEnding);
+  while (busy.length > 0 && clock.monotonicMs() < untilMs) {
+    const before = busy.map((client) => (client.pending > 0 ? null : client.commands));
+    await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+    // A worker may have received another job meanwhile.
+    await waitingClients.dismissAll(dismiss, untilMs - clock.monotonicMs());
+    // Timers run before sockets are read, so after a stall a command may still be waiting there.
+    await new Promise<void>((resolve) => clock.nextIteration(resolve));
+    const paused = new Set(busy.filter((client, at) => client.commands === before[at]));
+    for (const client of paused) dismiss(client);
+    busy = busy.filter((client) => !paused.has(client) && !client.isEnding);
   }
+  for (const client of clients.values()) dismiss(client);
 }

@@ -58,26 +58,28 @@ it.each([
   await stopped;
 });
 
-it('closes a client that is at work when it pauses, and an idle one before that', async () => {
-  const { port, server } = await startServer();
+it('closes idle clients first, those at work when they pause, and then subscribers', async () => {
+  const { port, server, group } = await startServer();
   const open = () => new Redis(port, { retryStrategy: null, protocol: 2 });
-  const [busy, idle] = [open(), open()];
-  await Promise.all([idle.ping(), busy.zadd('retry', 1, 'job')]);
-  // Only the test lets time pass.
-  const wallMs = Date.now();
-  const wall = vi.spyOn(Date, 'now').mockReturnValue(wallMs + 1000);
+  const [busy, idle, subscriber] = [open(), open(), open()];
+  await Promise.all([idle.ping(), busy.zadd('retry', 1, 'job'), subscriber.subscribe('news')]);
+  // The time limit for clients that never pause is not reached.
   const nowMs = new SystemClock().monotonicMs();
   const clock = vi.spyOn(SystemClock.prototype, 'monotonicMs').mockReturnValue(nowMs);
-  onTestFinished(() => {
-    wall.mockRestore();
-    clock.mockRestore();
-  });
-  expect(await busy.zrem('retry', 'job')).toBe(1);
+  onTestFinished(() => clock.mockRestore());
+  const pending = () => Math.max(...[...server.clients.values()].map((client) => client.pending));
+  group.held = true;
+  const removed = busy.zrem('retry', 'job');
+  await expect.poll(pending).toBe(1);
 
   const stopped = server.stop(60_000);
   await once(idle, 'end');
-  expect(await busy.lpush('jobs', 'job')).toBe(1);
+  const pushed = busy.lpush('jobs', 'job');
+  await expect.poll(pending).toBe(2);
+  expect(subscriber.status).toBe('ready');
 
-  wall.mockReturnValue(wallMs + 2000);
-  await Promise.all([once(busy, 'end'), stopped]);
+  const ended = [once(busy, 'end'), once(subscriber, 'end')];
+  group.release();
+  expect(await Promise.all([removed, pushed])).toEqual([1, 1]);
+  await Promise.all([...ended, stopped]);
 });
