@@ -83,3 +83,14 @@ it('closes idle clients first, those at work when they pause, and then subscribe
   expect(await Promise.all([removed, pushed])).toEqual([1, 1]);
   await Promise.all([...ended, stopped]);
 });
+
+it('stops also if a write gets no answer, as when the leader is paused', async () => {
+  const { port, server, group } = await startServer();
+  const client = await RawClient.open(port);
+  group.held = true;
+  client.send('SET k 1\r\n');
+  await expect.poll(() => [...server.clients.values()][0]?.pending).toBe(1);
+  await server.stop(100);
+  // The outcome is unknown, so the client gets neither OK nor a refusal.
+  expect(await client.rest()).toBe('');
+});
