@@ -198,6 +198,7 @@ export class Tracking implements KeyListener {
     for (const client of clients) {
       const mode = this.modeOf(client);
       if (mode === null) continue;
+      // A client with BCAST has no tracker so far, but remember() must learn of its later reads.
       client.tracker ??= new ClientTracker(this, client);
       const hasUnknownKeys = mode.broadcast || mode.noLoop;
       if (hasUnknownKeys || isTooLong) this.notify(client, null, 'forgotten');

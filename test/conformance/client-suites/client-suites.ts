@@ -1,7 +1,7 @@
 /**
  * `npm run client-suites -- --ioredis DIR --node-redis DIR --redis-py DIR`: the functional tests of
- * these client libraries, test by test, against redis-server and then against a cluster of one
- * node; prints what `redis-suite` prints. A test counts when redis-server passes it and it sends
+ * these client libraries, test by test, against redis-server and then against one or three nodes;
+ * prints what `redis-suite` prints. A test counts when redis-server passes it and it sends
  * commands. The suites are no part of this project: DIR is the top of a client's source, with all
  * that its tests need.
  *
