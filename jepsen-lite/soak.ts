@@ -1,11 +1,13 @@
 /**
  * `npm run soak -- --minutes N`: runs jepsen-lite on clusters of three and five nodes, and in
- * parallel the simulator, and generated scripts and commands, compared with redis-server. With
- * `--rounds N` only jepsen-lite runs. Prints what was covered. Exit codes as those of `run`;
- * a seed that fails is a violation too.
+ * parallel the simulator, and generated scripts and commands, compared with redis-server. Prints
+ * what was covered. Then it runs the long tests, unless `--no-tests` is given. With `--rounds N`
+ * only jepsen-lite runs. Exit codes as those of `run`; a failed seed or test is a violation too.
  */
+import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import os from 'node:os';
+import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { above0 } from './check-command.js';
 import { exitCodeOf, Run } from './run.js';
@@ -19,6 +21,7 @@ interface Options extends Choices {
   readonly patient?: true;
   readonly dir?: string;
   readonly json?: string;
+  readonly tests: boolean;
 }
 
 /** The nodes of jepsen-lite must answer in time, so half of the cores are left to them. */
@@ -31,10 +34,25 @@ const program = new Command('soak')
   .option('--seed <N>', 'first seed of the simulator; choices of the nemeses', above0, 1)
   .option('--workers <N>', 'processes of the simulator', above0, workersUsual)
   .option('--patient', 'print durations without checking them')
+  .option('--no-tests', 'leave out test/soak and the long form of the other tests')
   .option('--dir <OUT>', 'keep all histories there')
   .option('--json <FILE>', 'write the statistics of each nemesis to this file');
 for (const option of choiceOptions()) program.addOption(option);
 program.parse();
+
+/**
+ * Runs test/soak, and all seeds and rounds of the other files that import test/full.ts. Returns
+ * whether all passed. Some need an idle machine, so nothing else runs meanwhile.
+ */
+function runLongTests(): boolean {
+  const cwd = fileURLToPath(new URL('../../', import.meta.url));
+  const env = { ...process.env, TESTS: 'full' };
+  const runs = [
+    ['run', '--project=soak'],
+    ['related', '--run', '--project=!soak', 'test/full.ts'],
+  ].map((args) => spawnSync('npx', ['vitest', ...args], { cwd, env, stdio: 'inherit' }));
+  return runs.every(({ status }) => status === 0);
+}
 
 async function soak(options: Options): Promise<0 | 1 | 2> {
   const { seed, workers, patient, dir = null, json } = options;
@@ -66,7 +84,8 @@ async function soak(options: Options): Promise<0 | 1 | 2> {
     const counts = Object.entries(covered).map(([what, count]) => `${Math.round(count)} ${what}`);
     say(`${name}: ${counts.join(', ')}`);
   }
-  return others.some(({ hasFailures }) => hasFailures) ? 1 : exitCodeOf(report);
+  const haveTestsFailed = options.tests && options.rounds === undefined && !runLongTests();
+  return haveTestsFailed || others.some(({ hasFailures }) => hasFailures) ? 1 : exitCodeOf(report);
 }
 
 endOnSignals();

@@ -2,7 +2,7 @@
 import { connect, type NearCache, nearCache } from 'tgcache';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { waitFor } from '../cluster/harness.js';
+import { waitFor } from '../system/harness.js';
 import { Cut } from './cut.js';
 
 let cluster: LocalCluster;

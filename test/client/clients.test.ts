@@ -3,7 +3,7 @@ import { Cluster, Redis } from 'ioredis';
 import { createClient, createClientPool, createCluster, createSentinel } from 'redis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { connect, nearCache, type RedisClient, replica } from '../../src/client/index.js';
-import { TestCluster, waitFor } from '../cluster/harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 let cluster: TestCluster;
 beforeAll(async () => {

@@ -4,8 +4,8 @@ import { RESP_TYPES, type RedisClientType, TimeoutError, WatchError } from 'redi
 import { connect, TgcacheError, UncertainError } from 'tgcache';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts, waitFor } from '../cluster/harness.js';
 import { full, howMany } from '../full.js';
+import { freePorts, waitFor } from '../system/harness.js';
 
 const rounds = howMany(1, 10, 3);
 const inFlight = 200;

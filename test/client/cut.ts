@@ -2,7 +2,7 @@
  * A relay in front of a node that loses its answers, like a network that breaks at a bad moment.
  */
 import net from 'node:net';
-import { freePorts } from '../cluster/harness.js';
+import { freePorts } from '../system/harness.js';
 
 export class Cut {
   /** True while the answers of the node are lost. */

@@ -8,8 +8,8 @@ import { connect, locks } from 'tgcache';
 import { startLocal } from 'tgcache/testing';
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/statemachine/prng.js';
-import { waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
+import { waitFor } from '../system/harness.js';
 
 it.each(full ? [1, 2, 3, 4] : [1])(
   'one lock has one holder, and everybody gets it (seed %i)',

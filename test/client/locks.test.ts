@@ -2,7 +2,7 @@
 import { connect, type Locks, locks } from 'tgcache';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { waitFor } from '../cluster/harness.js';
+import { waitFor } from '../system/harness.js';
 
 let cluster: LocalCluster;
 let client: Awaited<ReturnType<typeof connect>>;

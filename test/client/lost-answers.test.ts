@@ -6,7 +6,7 @@ import { createClient, RESP_TYPES, type RedisClientType } from 'redis';
 import { connect, nearCache, UncertainError } from 'tgcache';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { waitFor } from '../cluster/harness.js';
+import { waitFor } from '../system/harness.js';
 import { Cut } from './cut.js';
 
 let cluster: LocalCluster;

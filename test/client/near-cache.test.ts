@@ -7,7 +7,7 @@ import {
   nearCache,
   replica,
 } from '../../src/client/index.js';
-import { TestCluster, waitFor } from '../cluster/harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 type Client = ReturnType<typeof createClient>;
 let cluster: TestCluster;

@@ -5,8 +5,8 @@ import { createClient } from 'redis';
 import { connect, nearCache, type RedisClient, replica } from 'tgcache';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts, waitFor } from '../cluster/harness.js';
 import { howMany } from '../full.js';
+import { freePorts, waitFor } from '../system/harness.js';
 import { Cut } from './cut.js';
 
 const timeout = 3000;

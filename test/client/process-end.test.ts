@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { compiled } from '../../jepsen-lite/node-cluster.js';
-import { TestCluster } from '../cluster/harness.js';
+import { TestCluster } from '../system/harness.js';
 
 const run = promisify(execFile);
 let cluster: TestCluster;

@@ -2,7 +2,7 @@
 import { connect, rateLimit } from 'tgcache';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { waitFor } from '../cluster/harness.js';
+import { waitFor } from '../system/harness.js';
 
 let cluster: LocalCluster;
 const open = (preferred: string) => connect({ servers: cluster.urls, preferred });

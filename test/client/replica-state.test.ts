@@ -3,7 +3,7 @@
  */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Replica, type ReplicaOptions } from '../../src/client/replica/replica.js';
-import { waitFor } from '../cluster/harness.js';
+import { waitFor } from '../system/harness.js';
 import { ScriptedCluster } from './scripted-cluster.js';
 
 let cluster: ScriptedCluster;

@@ -4,8 +4,8 @@ import { createClient } from 'redis';
 import { connect, nearCache, type RedisClient, replica } from 'tgcache';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
+import { waitFor } from '../system/harness.js';
 
 let cluster: LocalCluster;
 const closers: (() => unknown)[] = [];

@@ -1,8 +1,8 @@
 /** Three nodes as programs in other processes reach them: in plain text, or with TLS. */
 import { execFileSync } from 'node:child_process';
 import path from 'node:path';
-import { freePorts, TestCluster } from '../cluster/harness.js';
 import { makeAuthority, writePem } from '../net/certificates.js';
+import { freePorts, TestCluster } from '../system/harness.js';
 import type { Address } from './process-client.js';
 
 export type Scheme = 'redis' | 'rediss';

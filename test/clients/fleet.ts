@@ -4,8 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
-import { type Progress, throughElections } from '../cluster/elections.js';
-import { type TestCluster, waitFor } from '../cluster/harness.js';
+import { type Progress, throughElections } from '../system/elections.js';
+import { type TestCluster, waitFor } from '../system/harness.js';
 
 export interface StockClient {
   /** Resolves when the write is acknowledged. */

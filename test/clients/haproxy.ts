@@ -2,7 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { freePorts, type TestCluster, waitFor } from '../cluster/harness.js';
+import { freePorts, type TestCluster, waitFor } from '../system/harness.js';
 
 export const isHaproxyInstalled = spawnSync('haproxy', ['-v']).status === 0;
 

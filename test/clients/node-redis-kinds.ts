@@ -1,6 +1,6 @@
 /** node-redis in each of its modes. */
 import { createClient, createCluster, createSentinel } from 'redis';
-import type { TestCluster } from '../cluster/harness.js';
+import type { TestCluster } from '../system/harness.js';
 import type { ClientKind, StockClient } from './fleet.js';
 
 /** TimeoutError: a command waited for longer than the client lets it. */

@@ -1,5 +1,5 @@
 /** redis-py, in a process of its own. */
-import type { CounterKind } from '../cluster/counting-clients.js';
+import type { CounterKind } from '../system/counting-clients.js';
 import type { ClientKind } from './fleet.js';
 import { type Address, programWith, startClient } from './process-client.js';
 

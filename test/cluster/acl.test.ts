@@ -1,8 +1,8 @@
 /** Users on every node: replicated, and enforced wherever a client comes, also in elections. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { full, howMany } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
-import { type Answer, PlainClient } from './plain-client.js';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { type Answer, PlainClient } from '../system/plain-client.js';
 
 let cluster: TestCluster;
 const clients: PlainClient[] = [];

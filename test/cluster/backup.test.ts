@@ -15,7 +15,7 @@ import { applyLog } from '../../src/node/restore/survivor.js';
 import { StateMachine } from '../../src/statemachine/state-machine.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { full } from '../full.js';
-import { program, TestCluster, waitFor } from './harness.js';
+import { program, TestCluster, waitFor } from '../system/harness.js';
 
 let cluster: TestCluster;
 let dir: string;

@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
 import { full, howMany } from '../full.js';
 import { generator } from '../raft/support.js';
-import { TestCluster, waitFor } from './harness.js';
-import { missing, Writers } from './writers.js';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { missing, Writers } from '../system/writers.js';
 
 const kills = howMany(10, 50);
 /** No machine may need longer from the start of a process until it follows or leads. */

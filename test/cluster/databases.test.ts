@@ -1,7 +1,7 @@
 /** Databases and keyspace notifications across nodes, with ioredis. */
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 let cluster: TestCluster;
 const clients: Redis[] = [];

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RespPipe } from '../conformance/resp-pipe.js';
 import { full, howMany, undisturbed } from '../full.js';
 import { largeChanges } from '../statemachine/large-changes.js';
-import { TestCluster } from './harness.js';
+import { TestCluster } from '../system/harness.js';
 
 const MiB = 1024 * 1024;
 const maxmemoryMb = 128;

@@ -1,7 +1,7 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { full, howMany } from '../full.js';
-import { defaultElections, TestCluster, waitFor } from './harness.js';
-import { missing, Writers } from './writers.js';
+import { defaultElections, TestCluster, waitFor } from '../system/harness.js';
+import { missing, Writers } from '../system/writers.js';
 
 const kills = howMany(1, 10);
 

@@ -2,8 +2,8 @@
 import { Cluster, Redis } from 'ioredis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { full } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
-import { PlainClient } from './plain-client.js';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { PlainClient } from '../system/plain-client.js';
 
 let cluster: TestCluster;
 const clients: Cluster[] = [];

@@ -1,8 +1,8 @@
 /** `follower-writes forward`: a client that knows one address and never follows a MOVED. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { full } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
-import { type Answer, PlainClient } from './plain-client.js';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { type Answer, PlainClient } from '../system/plain-client.js';
 
 let cluster: TestCluster;
 const clients: PlainClient[] = [];

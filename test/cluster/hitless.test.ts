@@ -6,8 +6,8 @@ import { createCluster } from 'redis';
 import { afterEach, describe, expect, it } from 'vitest';
 import { newPython, redisPyStock } from '../clients/redis-py-kinds.js';
 import { full, howMany } from '../full.js';
-import { CountingClients, ioredis, nodeRedis } from './counting-clients.js';
-import { TestCluster, waitFor } from './harness.js';
+import { CountingClients, ioredis, nodeRedis } from '../system/counting-clients.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 const transfers = howMany(2, 6);
 

@@ -4,7 +4,7 @@ import { Links } from '../../jepsen-lite/links.js';
 import { Relay } from '../../jepsen-lite/relay.js';
 import { Prng } from '../../src/statemachine/prng.js';
 import { full } from '../full.js';
-import { defaultElections, freePorts, TestCluster, waitFor } from './harness.js';
+import { defaultElections, freePorts, TestCluster, waitFor } from '../system/harness.js';
 
 let cluster: TestCluster;
 const relays: Relay[] = [];

@@ -4,7 +4,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { Crc64 } from '../../src/statemachine/bytes/crc64.js';
 import { RespPipe } from '../conformance/resp-pipe.js';
 import { full } from '../full.js';
-import { defaultElections, TestCluster, waitFor } from './harness.js';
+import { defaultElections, TestCluster, waitFor } from '../system/harness.js';
 
 const MiB = 1024 * 1024;
 

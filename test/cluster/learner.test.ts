@@ -1,7 +1,7 @@
 /** A learner in a distant region: it holds all data, answers reads there, and never gets a vote. */
 import { connect } from 'tgcache';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 let cluster: TestCluster;
 beforeAll(async () => {

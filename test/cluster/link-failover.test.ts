@@ -2,7 +2,7 @@
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { full, howMany } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 const set = ['follower-writes=forward', 'snapshot-threshold-bytes=1048576'];
 const clusters: TestCluster[] = [];

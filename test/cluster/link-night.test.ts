@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { call } from '../cmd/call.js';
 import { full } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 const names = ['eu', 'us', 'asia'] as const;
 type Name = (typeof names)[number];

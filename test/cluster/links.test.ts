@@ -10,7 +10,7 @@ import { Links } from '../../jepsen-lite/links.js';
 import { Relay } from '../../jepsen-lite/relay.js';
 import { Prng } from '../../src/statemachine/prng.js';
 import { full } from '../full.js';
-import { freePorts, program, TestCluster, waitFor } from './harness.js';
+import { freePorts, program, TestCluster, waitFor } from '../system/harness.js';
 
 const names = ['eu', 'us', 'asia'] as const;
 type Name = (typeof names)[number];

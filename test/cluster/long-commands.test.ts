@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { deletesAll } from '../../bench/long-commands.js';
 import { type Reply, RespPipe } from '../conformance/resp-pipe.js';
 import { undisturbed } from '../full.js';
-import { defaultElections, TestCluster } from './harness.js';
+import { defaultElections, TestCluster } from '../system/harness.js';
 
 const many = 100_000;
 const keys = Array.from({ length: many }, (_, at) => `key:${at}`);

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { afterEach, describe, expect, it } from 'vitest';
 import { full } from '../full.js';
-import { program, TestCluster, waitFor } from './harness.js';
-import { missing, Writers } from './writers.js';
+import { program, TestCluster, waitFor } from '../system/harness.js';
+import { missing, Writers } from '../system/writers.js';
 
 let cluster: TestCluster;
 afterEach(async () => {

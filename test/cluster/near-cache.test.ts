@@ -8,7 +8,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { encode } from '../../cmd/resp-client.js';
 import { type TextReply as Reply, readTexts } from '../../src/resp/reply.js';
 import { full, howMany } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 let cluster: TestCluster;
 const caches: NearCache[] = [];

@@ -1,7 +1,7 @@
 /** Nodes that come back with their data under other addresses, as pods do. */
 import { afterEach, expect, it } from 'vitest';
 import { full } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());

@@ -1,9 +1,9 @@
 /** TGCACHE ONCE over real processes: what was lost on its way is sent again, and done once. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { howMany } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
-import { PlainClient } from './plain-client.js';
-import { RetryingClient } from './retrying-client.js';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { PlainClient } from '../system/plain-client.js';
+import { RetryingClient } from '../system/retrying-client.js';
 
 const rounds = howMany(2, 10, 4);
 const inFlight = 200;

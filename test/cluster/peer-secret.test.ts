@@ -1,7 +1,7 @@
 /** Nodes of a cluster with a secret let in only those that know it. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { full } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 const secret = 'a secret of the cluster';
 let cluster: TestCluster;

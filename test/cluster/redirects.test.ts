@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ask } from '../../cmd/resp-client.js';
 import { full } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
+import { TestCluster, waitFor } from '../system/harness.js';
 
 let cluster: TestCluster;
 beforeAll(async () => {

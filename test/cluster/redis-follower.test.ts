@@ -11,7 +11,7 @@ import { type Command, RespPipe } from '../conformance/resp-pipe.js';
 import { expectSameKeys } from '../conformance/same-keys.js';
 import { howMany } from '../full.js';
 import { random } from '../statemachine/keyspace-helpers.js';
-import { freePorts, program, TestCluster, waitFor } from './harness.js';
+import { freePorts, program, TestCluster, waitFor } from '../system/harness.js';
 
 const version = redisVersion();
 if (version === null) console.warn('redis-follower: skipped, there is no redis-server');

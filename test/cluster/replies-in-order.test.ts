@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../src/statemachine/prng.js';
 import { howMany } from '../full.js';
-import { defaultElections, TestCluster } from './harness.js';
+import { defaultElections, TestCluster } from '../system/harness.js';
 
 const channel = 'news';
 const push = Buffer.from(`>3\r\n$7\r\nmessage\r\n$4\r\n${channel}\r\n$5\r\nhello\r\n`);

@@ -2,7 +2,7 @@
 import { startLocal } from 'tgcache/testing';
 import { expect, it } from 'vitest';
 import { full } from '../full.js';
-import { PlainClient } from './plain-client.js';
+import { PlainClient } from '../system/plain-client.js';
 
 it.runIf(full)('a password of ACL SETUSER replaces requirepass on all nodes for good', async () => {
   await using cluster = await startLocal({ nodes: 3, settings: { requirepass: 'old' } });

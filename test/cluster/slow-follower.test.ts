@@ -5,9 +5,9 @@ import { Relay } from '../../jepsen-lite/relay.js';
 import { limits } from '../../src/limits.js';
 import { Prng } from '../../src/statemachine/prng.js';
 import { full, howMany } from '../full.js';
-import { freePorts, TestCluster, waitFor } from './harness.js';
-import type { PlainClient } from './plain-client.js';
-import { clientOf } from './writers.js';
+import { freePorts, TestCluster, waitFor } from '../system/harness.js';
+import type { PlainClient } from '../system/plain-client.js';
+import { clientOf } from '../system/writers.js';
 
 const mib = 1024 * 1024;
 const value = 'x'.repeat(100_000);

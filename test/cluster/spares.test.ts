@@ -1,7 +1,7 @@
 /** A spare replaces a lost member while clients write, and the member returns as a spare. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster, waitFor } from './harness.js';
-import { missing, Writers } from './writers.js';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { missing, Writers } from '../system/writers.js';
 
 let cluster: TestCluster;
 beforeAll(async () => {

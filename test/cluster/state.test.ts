@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { full, howMany } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
-import { clientOf } from './writers.js';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { clientOf } from '../system/writers.js';
 
 let cluster: TestCluster;
 afterEach(async () => {

@@ -2,9 +2,9 @@
 import { connect } from 'tgcache';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { full } from '../full.js';
-import { TestCluster, waitFor } from './harness.js';
-import { NodeCertificates } from './node-certificates.js';
-import { Recorder } from './recorder.js';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { NodeCertificates } from '../system/node-certificates.js';
+import { Recorder } from '../system/recorder.js';
 
 type Mode = 'no' | 'optional' | 'yes';
 const ids = ['n1', 'n2', 'n3'];

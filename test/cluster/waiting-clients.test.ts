@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'tgcache';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster, waitFor } from './harness.js';
-import { PlainClient } from './plain-client.js';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { PlainClient } from '../system/plain-client.js';
 
 let cluster: TestCluster;
 const clients: PlainClient[] = [];

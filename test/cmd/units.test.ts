@@ -26,7 +26,7 @@ import { ask, parseInfo } from '../../cmd/resp-client.js';
 import { nextSteps } from '../../cmd/restore.js';
 import { clusterStatus, isReady, leaderOf, type NodeStatus } from '../../cmd/status.js';
 import { statusTable } from '../../cmd/status-table.js';
-import { waitFor } from '../cluster/harness.js';
+import { waitFor } from '../system/harness.js';
 
 let dir: string;
 beforeEach(() => {

@@ -1,6 +1,6 @@
 /** A redis-server with an empty keyspace on a free port, the oracle of the differential test. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { freePorts, waitFor } from '../cluster/harness.js';
+import { freePorts, waitFor } from '../system/harness.js';
 import { RespPipe } from './resp-pipe.js';
 
 /** Null when redis-server cannot be run here. */

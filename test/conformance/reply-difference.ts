@@ -1,5 +1,5 @@
 /** Gives the same commands to a redis-server and to a node, and looks where they part. */
-import type { TestCluster } from '../cluster/harness.js';
+import type { TestCluster } from '../system/harness.js';
 import type { RedisProcess } from './redis-process.js';
 import { ReplyComparison } from './reply-comparison.js';
 import { type Command, type Reply, RespPipe } from './resp-pipe.js';

@@ -1,8 +1,8 @@
 /** The busiest keys, merged over three nodes, for those who may read them. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { BusiestKeyPage } from '../../src/http/shapes/busiest-keys.js';
-import { waitFor } from '../cluster/harness.js';
-import { type HttpCluster, startHttpCluster } from './http-cluster.js';
+import { waitFor } from '../system/harness.js';
+import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
 
 let world: HttpCluster;
 beforeAll(async () => {

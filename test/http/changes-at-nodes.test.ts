@@ -1,9 +1,9 @@
 /** The stream of changes means the same at every node, so it outlives the one that was read. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ChangesPart } from '../../src/http/shapes/changes.js';
-import { waitFor } from '../cluster/harness.js';
+import { waitFor } from '../system/harness.js';
+import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
 import { type EventSource, listen } from './events.js';
-import { type HttpCluster, startHttpCluster } from './http-cluster.js';
 import { exchange } from './world.js';
 
 let world: HttpCluster;

@@ -6,10 +6,10 @@ import { once } from 'node:events';
 import http from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Jobs } from '../../src/http/shapes/jobs.js';
-import { defaultElections, waitFor } from '../cluster/harness.js';
-import { type Answer, PlainClient } from '../cluster/plain-client.js';
 import { full } from '../full.js';
-import { type HttpCluster, startHttpCluster } from './http-cluster.js';
+import { defaultElections, waitFor } from '../system/harness.js';
+import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
+import { type Answer, PlainClient } from '../system/plain-client.js';
 
 type Credential = 'password' | 'token' | 'cookie';
 const credentials: readonly Credential[] = ['password', 'token', 'cookie'];

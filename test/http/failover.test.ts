@@ -2,9 +2,9 @@
 import http from 'node:http';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Jobs } from '../../src/http/shapes/jobs.js';
-import { waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
-import { type HttpCluster, startHttpCluster } from './http-cluster.js';
+import { waitFor } from '../system/harness.js';
+import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
 import { exchange } from './world.js';
 
 let world: HttpCluster;

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { browserProgram, closePages, startBrowser } from './browser.js';
+import { browserProgram, closePages, startBrowser } from '../system/browser.js';
 import { type HttpWorld, startHttp } from './world.js';
 
 /** The globals of the page, which TypeScript does not know here. */

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { KeyFacts } from '../../src/http/shapes/key-facts.js';
 import type { WaitedKeyPage } from '../../src/http/shapes/waited-keys.js';
-import { waitFor } from '../cluster/harness.js';
+import { waitFor } from '../system/harness.js';
 import { type HttpWorld, startHttp } from './world.js';
 
 let world: HttpWorld;

@@ -1,7 +1,7 @@
 /** Each node answers who changed a key, also if the client was that of another node. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { KeyHistoryPage } from '../../src/http/shapes/key-history.js';
-import { type HttpCluster, startHttpCluster } from './http-cluster.js';
+import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
 
 let world: HttpCluster;
 beforeAll(async () => {

@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Leaders, LeaderTerm } from '../../src/http/shapes/leaders.js';
 import type { ClusterNodes } from '../../src/http/shapes/nodes.js';
-import { defaultElections, waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
-import { type HttpCluster, startHttpCluster } from './http-cluster.js';
+import { defaultElections, waitFor } from '../system/harness.js';
+import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
 
 let world: HttpCluster;
 beforeAll(async () => {

@@ -1,10 +1,10 @@
 /** The log as each of three real nodes shows it, while nodes pause, end and come. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { LogEntry, LogPage } from '../../src/http/shapes/log.js';
-import { defaultElections, waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
+import { defaultElections, waitFor } from '../system/harness.js';
+import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
 import { expectDescribed, operations } from './described-answers.js';
-import { type HttpCluster, startHttpCluster } from './http-cluster.js';
 import { exchange, type Sent } from './world.js';
 
 let world: HttpCluster;

@@ -6,9 +6,9 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts, waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
-import { type HttpCluster, startHttpCluster } from './http-cluster.js';
+import { freePorts, waitFor } from '../system/harness.js';
+import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
 import { exchange } from './world.js';
 
 const streamModule = '/usr/lib/nginx/modules/ngx_stream_module.so';

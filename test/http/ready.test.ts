@@ -2,9 +2,9 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { waitFor } from '../cluster/harness.js';
 import { full } from '../full.js';
-import { type HttpCluster, startHttpCluster } from './http-cluster.js';
+import { waitFor } from '../system/harness.js';
+import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
 
 let world: HttpCluster;
 beforeAll(async () => {

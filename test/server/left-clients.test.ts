@@ -3,7 +3,7 @@
  * again.
  */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { waitFor } from '../cluster/harness.js';
+import { waitFor } from '../system/harness.js';
 import { encode, RawClient, startServer, until, type World } from './harness.js';
 
 let world: World;

@@ -167,7 +167,7 @@ describe('a damaged data directory', () => {
     expect(await outcomeWith(first, readFileSync(path.join(dir, first)))).toBe(intact);
   });
 
-  /** For `npm run test:full`. */
+  /** For `npm run soak`. */
   const timeoutMs = 3_600_000;
 
   it(

@@ -2,8 +2,8 @@
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { throughElections, throughRestarts } from '../../cluster/elections.js';
-import { waitFor } from '../../cluster/harness.js';
+import { throughElections, throughRestarts } from '../../system/elections.js';
+import { waitFor } from '../../system/harness.js';
 import { type Deployment, deploy } from '../deployment.js';
 import { startClient } from '../process-client.js';
 import { DoneJobs, pollMs } from './done-jobs.js';

@@ -3,7 +3,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { freePorts, TestCluster, waitFor } from '../../cluster/harness.js';
+import { freePorts, TestCluster, waitFor } from '../../system/harness.js';
 import { RespPipe } from '../resp-pipe.js';
 
 export interface SuiteServer {

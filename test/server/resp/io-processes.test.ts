@@ -11,8 +11,8 @@ import { IoProcesses } from '../../../src/net/io/io-processes.js';
 import { RemoteSocket } from '../../../src/net/io/remote-socket.js';
 import type { RespListener } from '../../../src/server/resp/resp-listener.js';
 import type { Server } from '../../../src/server/server.js';
-import { waitFor } from '../../cluster/harness.js';
 import { makeAuthority, writePem } from '../../net/certificates.js';
+import { waitFor } from '../../system/harness.js';
 import { encode, RawClient, secureListener, startServer, until, type World } from '../harness.js';
 
 let world: World;

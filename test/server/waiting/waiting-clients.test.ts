@@ -10,7 +10,7 @@ import { answerOf } from '../../../src/server/other-nodes.js';
 import { waitingClients } from '../../../src/server/waiting/messages.js';
 import { noAttempt } from '../../../src/statemachine/handed-out/hand-out-commands.js';
 import { handOutSpec, settleSpec } from '../../../src/statemachine/keyspace-commands.js';
-import { waitFor } from '../../cluster/harness.js';
+import { waitFor } from '../../system/harness.js';
 import { encode, RawClient, startServer, until, type World } from '../harness.js';
 
 let world: World;

@@ -1,0 +1,240 @@
+/**
+ * What keeps a node from its data is told apart from damage: who deletes whole data after a full
+ * disk or a wrong owner, on one machine after the other, has lost everything.
+ */
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import {
+  chmodSync,
+  closeSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { Redis } from 'ioredis';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { diskTrouble, readFailed } from '../../../src/errors.js';
+import { DataDirectory } from '../../../src/storage/data-directory.js';
+import { append, range } from '../../conformance/log-store.js';
+import { freePorts, program, waitFor } from '../harness.js';
+
+/** A small disk of its own, seen by one process and gone with it. */
+const namespace = ['unshare', '--map-root-user', '--mount', 'bash', '-c'] as const;
+const mount = 'mount -t tmpfs -o size=24m tmpfs "$1"';
+const mayMount =
+  spawnSync(namespace[0], [...namespace.slice(1), mount, 'bash', tmpdir()]).status === 0;
+
+let root: string;
+let stored: string;
+let disk: string;
+const children: ChildProcess[] = [];
+
+beforeAll(async () => {
+  root = mkdtempSync(path.join(tmpdir(), 'tgcache-disk-'));
+  stored = path.join(root, 'stored');
+  disk = mkdtempSync(path.join(root, 'disk-'));
+  const directory = await DataDirectory.open(stored, { nodeId: 'n1', durability: 'fsync' });
+  const log = directory.logStore(1);
+  await log.load(1e6);
+  await log.write(append(range(1, 5, 1)));
+  await directory.close();
+});
+afterEach(() => {
+  for (const child of children.splice(0)) child.kill('SIGKILL');
+});
+afterAll(() => rmSync(root, { recursive: true, force: true }));
+
+/** The flags of a node that is alone, or whose two other members do not run. */
+async function flags(dir: string, members: 1 | 3): Promise<{ words: string[]; port: number }> {
+  const [port, peer, ...more] = (await freePorts(4)) as [number, number, number, number];
+  const others = more.map((other, at) => `,n${at + 2}=127.0.0.1:${other}`).slice(0, members - 1);
+  const words = [
+    ...['start', '--id', 'n1', '--data-dir', dir, '--http-listen', 'off'],
+    ...['--client-listen', `127.0.0.1:${port}`, '--peer-listen', `127.0.0.1:${peer}`],
+    ...['--initial-cluster', `n1=127.0.0.1:${peer}${others.join('')}`],
+    ...['--set', 'snapshot-threshold-bytes=1mb', '--set', 'loglevel=nothing'],
+  ];
+  return { words, port };
+}
+
+/** Resolves with exit code and what the node said. */
+function run(command: string, words: readonly string[]): Promise<{ code: unknown; said: string }> {
+  const child = spawn(command, words, { stdio: ['ignore', 'ignore', 'pipe'] });
+  children.push(child);
+  let said = '';
+  child.stderr.on('data', (text) => {
+    said += text;
+  });
+  return new Promise((resolve) => child.once('close', (code) => resolve({ code, said })));
+}
+
+/** The node with its directory on a disk of 24 MB; `before`: what happens there first. */
+function onSmallDisk(before: string, words: readonly string[]) {
+  const script = `${mount} && ${before}; exec "\${@:3}"`;
+  const given = ['bash', disk, stored, process.execPath, program, ...words];
+  return run(namespace[0], [...namespace.slice(1), script, ...given]);
+}
+
+describe.skipIf(!mayMount)('a full disk (where this user may mount a small one)', () => {
+  it('is reported at start, without advice to delete data', async () => {
+    const fill = 'cp -r "$2/." "$1" && dd if=/dev/zero of="$1/other" bs=64k 2> /dev/null';
+    const { words } = await flags(disk, 3);
+    const { code, said } = await onSmallDisk(fill, words);
+    expect(said).toMatch(/^tgcache-node: node n1 stops: .*No space left.* free some space/);
+    expect(said).not.toMatch(/delete|damage/);
+    expect(code).toBe(3);
+  });
+
+  it('is reported while the node runs', async () => {
+    const { words, port } = await flags(disk, 1);
+    const ended = onSmallDisk('true', words);
+    const client = new Redis({ port, maxRetriesPerRequest: null });
+    client.on('error', () => {});
+    const value = Buffer.alloc(1_000_000, 'x');
+    let written = 0;
+    let over = false;
+    const write = async () => {
+      // Refused until the node leads.
+      while (!over) await client.set(`k${written++}`, value).catch(() => {});
+    };
+    void write();
+    const { code, said } = await ended;
+    over = true;
+    client.disconnect();
+    expect(said).toMatch(/^tgcache-node: node n1 stops: .*No space left.* free some space/);
+    expect(said).not.toMatch(/delete|damage/);
+    expect([code, written > 5]).toEqual([3, true]);
+  });
+});
+
+it.skipIf(!existsSync('/dev/full'))('a log that has no room holds up nothing', async () => {
+  const { words, port } = await flags(mkdtempSync(path.join(root, 'mute-')), 1);
+  const full = openSync('/dev/full', 'w');
+  const given = [program, ...words, '--set', 'loglevel=debug'];
+  const child = spawn(process.execPath, given, { stdio: ['ignore', full, full] });
+  children.push(child);
+  closeSync(full);
+  const ended = new Promise((resolve) => child.once('exit', resolve));
+  const client = new Redis({ port, maxRetriesPerRequest: null });
+  client.on('error', () => {});
+  await waitFor('a write', () => client.set('key', 'value').catch(() => null));
+  client.disconnect();
+  child.kill('SIGTERM');
+  expect(await ended).toBe(0);
+});
+
+describe('errors of the operating system', () => {
+  const level = (text: string) =>
+    new Error('Database failed to open', {
+      cause: Object.assign(new Error(`IO error: /d/log/000003.log: ${text}`), {
+        code: 'LEVEL_IO_ERROR',
+      }),
+    });
+  const node = (code: string) => Object.assign(new Error(`${code}: x, open 'y'`), { code });
+
+  // Texts of glibc, musl and macOS.
+  it.each([
+    ['full', level('No space left on device')],
+    ['full', level('Disk quota exceeded')],
+    ['full', level('Disc quota exceeded')],
+    ['full', node('EDQUOT')],
+    ['read-only', level('Read-only file system')],
+    ['no-rights', node('EPERM')],
+    ['no-files', level('Too many open files in system')],
+    ['no-files', level('No file descriptors available')],
+    ['device', level('I/O error')],
+    ['device', node('EIO')],
+    [null, level('No such file or directory')],
+    [null, new Error('Corruption: bad entry in block')],
+  ])('%s: %s', (trouble, error) => {
+    expect(diskTrouble(error)).toBe(trouble);
+    const syscall = 'code' in error ? Object.assign(error, { syscall: 'open' }) : error;
+    expect(readFailed('/d', syscall).code).toBe(trouble === null ? 'CORRUPT' : 'STORAGE_FAILED');
+  });
+});
+
+describe('damage', () => {
+  /** A directory that lost a file. */
+  function damaged(): string {
+    const dir = mkdtempSync(path.join(root, 'damaged-'));
+    cpSync(stored, dir, { recursive: true });
+    rmSync(path.join(dir, 'identity'));
+    return dir;
+  }
+
+  it('of one of several members: it may be deleted while another one has a leader', async () => {
+    const dir = damaged();
+    const { code, said } = await run(process.execPath, [program, ...(await flags(dir, 3)).words]);
+    expect(said).toMatch(/Only when .*member list.* shows a leader, delete .* keep it/);
+    expect([code, said.includes(dir)]).toEqual([3, true]);
+  });
+
+  it('that looks like another version: both causes are named', async () => {
+    const dir = damaged();
+    const identity = readFileSync(path.join(stored, 'identity'));
+    identity[0]! ^= 1;
+    writeFileSync(path.join(dir, 'identity'), identity);
+    const { code, said } = await run(process.execPath, [program, ...(await flags(dir, 3)).words]);
+    expect(said).toMatch(/Another version wrote this: .* ever ran here, this is damage\. Check/);
+    expect(code).toBe(3);
+  });
+
+  it('of the only member: there is no advice to delete it', async () => {
+    const dir = damaged();
+    const { code, said } = await run(process.execPath, [program, ...(await flags(dir, 1)).words]);
+    expect(said).toContain(`Keep ${dir}`);
+    expect(said).not.toContain('delete');
+    expect(code).toBe(3);
+  });
+});
+
+describe('files of another owner', () => {
+  const asNobody = async (use: () => Promise<void>) => {
+    const isRoot = process.geteuid!() === 0;
+    // Nothing keeps root out.
+    if (isRoot) process.seteuid!(65534);
+    try {
+      await use();
+    } finally {
+      if (isRoot) process.seteuid!(0);
+    }
+  };
+
+  it('are named, and not reported as damage', async () => {
+    chmodSync(root, 0o755);
+    const names = ['.', ...readdirSync(stored, { recursive: true, encoding: 'utf8' })];
+    expect(names).toContain('log/CURRENT');
+    const refused: string[] = [];
+    for (const name of names.filter((each) => !/LOG/.test(each))) {
+      const dir = mkdtempSync(path.join(root, 'rights-'));
+      cpSync(stored, dir, { recursive: true });
+      for (const each of names) chmodSync(path.join(dir, each), 0o777);
+      chmodSync(path.join(dir, name), 0);
+      await asNobody(async () => {
+        const opening = DataDirectory.open(dir, { nodeId: 'n1', durability: 'os' }).then(
+          async (directory) => {
+            await directory.snapshotStore(1);
+            const log = directory.logStore(1);
+            await log.load(1e6).finally(() => directory.close());
+          },
+        );
+        await opening.then(
+          () => expect(name).toBe('opened all the same'),
+          (error) => {
+            expect(error).toMatchObject({ code: 'STORAGE_FAILED' });
+            expect(error.message).toContain(path.join(dir, name));
+            expect(error.message).toMatch(/permission denied/i);
+            refused.push(name);
+          },
+        );
+      });
+    }
+    expect(refused.length).toBeGreaterThan(8);
+  });
+});

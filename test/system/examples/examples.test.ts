@@ -1,0 +1,92 @@
+/** The examples do what their pages say, with three real nodes. */
+import { spawn, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { type LocalCluster, startLocal } from 'tgcache/testing';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { full } from '../../full.js';
+import { waitFor } from '../harness.js';
+import { Page } from './pages.js';
+
+const has = (program: string) => spawnSync(program, ['--version']).error === undefined;
+
+describe.runIf(full && has('curl'))('examples', () => {
+  let cluster: LocalCluster;
+  let dir: string;
+  let page: Page | null = null;
+  const ends: (() => void)[] = [];
+
+  beforeAll(async () => {
+    cluster = await startLocal({ nodes: 3 });
+  });
+  afterAll(() => cluster?.stop());
+  beforeEach(async () => {
+    await cluster.flush();
+    dir = mkdtempSync(path.join(tmpdir(), 'tgcache-example-'));
+  });
+  afterEach(async () => {
+    for (const end of ends.splice(0)) end();
+    await page?.end();
+    page = null;
+    rmSync(dir, { recursive: true, force: true });
+  });
+
+  async function started(name: string): Promise<Page> {
+    page = new Page(name, cluster.urls);
+    await page.start();
+    return page;
+  }
+
+  /** The nginx of the page. */
+  function startNginx(server: string): void {
+    const file = path.join(dir, 'nginx.conf');
+    const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'];
+    const paths = temporary.map((each) => `${each}_temp_path ${dir}/${each};`).join('\n');
+    const user = process.getuid?.() === 0 ? 'user root;' : '';
+    const main = `${user}\npid ${dir}/pid;\ndaemon off;\nevents {}`;
+    writeFileSync(file, `${main}\nhttp {\naccess_log off;\n${paths}\n${server}}`);
+    const child = spawn('nginx', ['-p', dir, '-e', `${dir}/log`, '-c', file], { stdio: 'ignore' });
+    ends.push(() => child.kill());
+  }
+
+  it.runIf(has('nginx'))(
+    'near-cache: two instances behind nginx, never a second behind',
+    async () => {
+      const shop = await started('near-cache');
+      startNginx(shop.file('nginx.conf'));
+      const url = `127.0.0.1:${shop.fitted('8080')}/prices/sofa`;
+      await waitFor('nginx', () => shop.shell(dir, `curl -sf ${url}`).catch(() => null));
+      await shop.follow(dir);
+      // Both have it in memory, then one of them changes it.
+      const read = async (port: string) =>
+        JSON.parse(await shop.shell(dir, `curl -s 127.0.0.1:${shop.fitted(port)}/prices/sofa`));
+      await Promise.all([read('3001'), read('3002')]);
+      const json = `-H 'content-type: application/json'`;
+      const change = `curl -s -X PUT ${json} -d '{"cents": 9}' ${url}`;
+      await shop.shell(dir, change);
+      await waitFor('the other instance', async () => {
+        const prices = await Promise.all([read('3001'), read('3002')]);
+        return prices.every(({ cents }) => cents === 9) || null;
+      });
+    },
+  );
+
+  it.runIf(has('redis-cli'))('feature-flags: a flag that somebody turns', async () => {
+    await (await started('feature-flags')).follow(dir);
+  });
+
+  it('sessions: they go on when the leader is lost', async () => {
+    const sessions = await started('sessions');
+    await sessions.follow(dir);
+    const lost = await cluster.leader();
+    await cluster.kill(lost);
+    const visit = sessions.fitted('curl -s -c cookies -b cookies 127.0.0.1:3001');
+    expect(await sessions.shell(dir, visit)).toBe('visit 3');
+    await cluster.restart(lost);
+  });
+
+  it('lock: a late holder is refused', async () => {
+    await (await started('lock')).follow(dir);
+  });
+});

@@ -1,0 +1,77 @@
+import { afterEach, describe, expect, it } from 'vitest';
+import { full } from '../../full.js';
+import { type TestCluster, waitFor } from '../harness.js';
+import { missing, Writers } from '../writers.js';
+import { type Release, releaseFolder } from './releases.js';
+import { VersionedCluster } from './versions.js';
+
+/** The releases with the level that each of them works at. */
+const releases: [Release, number][] = [
+  ['0.1.0', 1],
+  ['0.2.0', 3],
+  ['0.3.0', 4],
+];
+let cluster: VersionedCluster;
+afterEach(() => cluster.nodes.destroy());
+
+const loops =
+  "for n = 1, 1000 do redis.call('SET', KEYS[1], n) end return redis.status_reply('OK')";
+/** Nodes of release 0.3.0 forward these in another way than short commands. */
+const forwarded = [
+  ['SET', 'short', 'v'],
+  ['SET', 'long', 'x'.repeat(300_000)],
+  ['EVAL', loops, '1', 'slow'],
+];
+
+/** Sends writes through this follower, whose leader runs another version. */
+async function forwards(nodes: TestCluster, id: string): Promise<void> {
+  for (const command of forwarded) {
+    const answer = () => nodes.command(id, ...command).catch((error: Error) => error.message);
+    // A busy machine may lose its leader at any time.
+    await waitFor('a leader', async () => {
+      const reply = await answer();
+      if (!/^(TRYAGAIN|UNCERTAIN|CLUSTERDOWN)/.test(String(reply))) expect(reply).toBe('OK');
+      return reply === 'OK' || null;
+    });
+  }
+}
+
+const title = 'of release %s is upgraded under load and back, and loses no write';
+describe.runIf(full)('a cluster', () => {
+  it.for(releases)(title, { timeout: 300_000 }, async ([release, level], { skip }) => {
+    skip(releaseFolder(release) === null);
+    cluster = await VersionedCluster.start(release);
+    const { nodes } = cluster;
+    const writers = new Writers(nodes, 8);
+    const load = () => {
+      const before = writers.acknowledged.size;
+      return waitFor('load', () => writers.acknowledged.size > before + 500 || null);
+    };
+    await load();
+    await cluster.replace('n1', 'next');
+    await cluster.lead('n1');
+    await load();
+    const older = 'n2 runs an older version, n3 runs an older version';
+    await expect(nodes.command('n1', 'SHOUT', 'k', 'v')).rejects.toThrow(older);
+    if (release === '0.3.0') await forwards(nodes, 'n2');
+    await cluster.replace('n2', 'next');
+    await cluster.lead('n3');
+    if (release === '0.3.0') await forwards(nodes, 'n2');
+    await load();
+    await cluster.replace('n3', 'next');
+    await load();
+    // The way back, to a leader of the old release.
+    await cluster.replace('n2', release);
+    await cluster.lead('n2');
+    await load();
+    await cluster.replace('n2', 'next');
+    await writers.stop();
+    expect(await missing(nodes, writers.acknowledged)).toEqual([]);
+    await nodes.equalDigest();
+    await cluster.works(level);
+    expect(await nodes.command(await nodes.leader(), 'SHOUT', 'k', 'v')).toBe('OK');
+    await nodes.equalDigest();
+    await cluster.refusesToGoBack('n2', release);
+    await cluster.isNotTakenIn('n4', release);
+  });
+});

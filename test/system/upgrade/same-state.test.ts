@@ -1,0 +1,73 @@
+/**
+ * The digest of a node is a hash of its memory. While a member runs an older release, each entry
+ * must put every byte where that release puts it.
+ */
+import { createHash } from 'node:crypto';
+import { pathToFileURL } from 'node:url';
+import { expect, it } from 'vitest';
+import { nullSink } from '../../../src/resp/reply-sink.js';
+import type { StateMachine } from '../../../src/statemachine/state-machine.js';
+import { howMany } from '../../full.js';
+import { LogMaker } from '../../statemachine/log-maker.js';
+import { scriptLog } from '../../statemachine/script-log.js';
+import { type Release, releaseFolder } from './releases.js';
+
+/** The releases with the level that each of them works at. */
+const releases: [Release, number][] = [
+  ['0.1.0', 1],
+  ['0.2.0', 3],
+  ['0.3.0', 4],
+];
+const digestEvery = 50;
+
+async function machineOf(version: string): Promise<StateMachine> {
+  const file = pathToFileURL(`${version}/dist/src/statemachine/state-machine.js`).href;
+  const { StateMachine } = await import(file);
+  return new StateMachine();
+}
+
+function apply(machine: StateMachine, entry: Uint8Array): void {
+  const commands = machine.beginEntry(machine.appliedIndex + 1, entry);
+  for (let each = 0; each < commands; each++) machine.applyNext(nullSink);
+  machine.endEntry();
+}
+
+function digestOf(machine: StateMachine): string {
+  const hash = createHash('sha1');
+  const view = machine.openSnapshot();
+  for (let chunk = view.next(); chunk !== null; chunk = view.next()) hash.update(chunk);
+  view.close();
+  return hash.digest('hex');
+}
+
+const title = 'each entry changes the state as in release %s';
+it.for(releases)(title, async ([release, level], { skip }) => {
+  const folder = releaseFolder(release);
+  if (folder === null) return skip();
+  for (let seed = 1; seed <= howMany(1, 30); seed++) {
+    const maker = new LogMaker(level, seed, digestEvery);
+    maker.make();
+    const machine = await machineOf(folder);
+    const digests: string[] = [];
+    for (const entry of maker.machine.entries) {
+      apply(machine, entry);
+      if (machine.appliedIndex % digestEvery === 0) digests.push(digestOf(machine));
+    }
+    const differs = maker.digests.findIndex((digest, at) => digest !== digests[at]);
+    expect(differs, `seed ${seed}: the first ${digestEvery} entries with another state`).toBe(-1);
+    expect(digests.length).toBe(maker.digests.length);
+  }
+});
+
+/** Each script writes down what it saw, so the state tells of `arg` and of fractions too. */
+it('each script does the same as in release 0.2.0', async ({ skip }) => {
+  const folder = releaseFolder('0.2.0');
+  if (folder === null) return skip();
+  const { log, digests } = scriptLog(howMany(100, 3000), 3);
+  const machine = await machineOf(folder);
+  const there = log.map((entry) => {
+    apply(machine, entry);
+    return digestOf(machine);
+  });
+  expect(there.findIndex((digest, at) => digest !== digests[at])).toBe(-1);
+});

@@ -1,0 +1,190 @@
+/** The pages Charts and Clients, with real nodes and active clients. */
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { LeaderTerm } from '../../../src/http/shapes/leaders.js';
+import type { FigureName, MetricHistoryResponse } from '../../../src/http/shapes/metric-history.js';
+import { summaryOf } from '../../../web/pages/charts/summary.js';
+import { full } from '../../full.js';
+import { encode, RawClient } from '../../server/harness.js';
+import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { expectAccessible, looks, openConsole, picture } from './console.js';
+
+const tagged = '<b>"catalog"</b>';
+
+/** Returns the colour and the number of points of the first line. */
+async function firstLine(
+  page: Page,
+): Promise<{ readonly colour: string; readonly points: number }> {
+  const [colour, path] = (await page.evaluate(`(() => {
+    const line = document.querySelector('.plot path.a');
+    return [getComputedStyle(line).stroke, line.getAttribute('d')];
+  })()`)) as [string, string];
+  return { colour, points: path.split('L').length };
+}
+
+describe.runIf(browserProgram !== null)('charts and clients', () => {
+  let nodes: HttpCluster;
+  let browser: Browser;
+  let leader: string;
+  const clients: RawClient[] = [];
+  let work: NodeJS.Timeout;
+
+  async function connect(id: string, name: string): Promise<RawClient> {
+    const client = await RawClient.open(nodes.cluster.port(id));
+    await client.ask(encode('CLIENT', 'SETNAME', name), 5);
+    clients.push(client);
+    return client;
+  }
+
+  beforeAll(async () => {
+    [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
+    leader = await nodes.cluster.ready();
+    const busy = await connect(leader, tagged);
+    work = setInterval(() => busy.send(`${encode('SET', 'k', 'v')}${encode('GET', 'k')}`), 50);
+  });
+  afterAll(async () => {
+    clearInterval(work);
+    for (const client of clients) client.close();
+    await closePages();
+    await nodes?.cluster.destroy();
+  });
+
+  const figure = (page: Page, title: string) =>
+    page.getByRole('figure', { name: new RegExp(`^${title},`) });
+
+  it.runIf(full)('draws the activity of the nodes, the same time in all charts', async () => {
+    const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'charts');
+    // The nodes have just started, so all their data fits into this period.
+    const span = (name: string) => page.getByRole('button', { name, exact: true });
+    await expect.poll(() => span('5 min').getAttribute('aria-pressed')).toBe('true');
+    await figure(page, 'Operations').locator('b').getByText(/\d/).waitFor();
+    await figure(page, 'Hit ratio').getByText('100%').first().waitFor();
+    await page.locator('.plot').nth(5).waitFor();
+    const points = async () => (await firstLine(page)).points;
+    await expect.poll(points).toBeGreaterThan(1);
+    expect((await firstLine(page)).colour).toBe('rgb(7, 102, 124)');
+    await page.getByLabel('Switch theme').click();
+    await expect.poll(async () => (await firstLine(page)).colour).toBe('rgb(107, 203, 224)');
+    await figure(page, 'Memory').locator('.plot').hover();
+    await expect.poll(() => page.locator('.plot .cursor').count()).toBe(6);
+    expect(await page.locator('figcaption small').allInnerTexts()).toEqual(
+      new Array(6).fill(expect.stringMatching(/^at \d\d:\d\d:\d\d$/)),
+    );
+    await page.getByText('Show as table').click();
+    await page.getByRole('columnheader', { name: 'p99' }).waitFor();
+    await page.getByLabel('Node').selectOption('n2');
+    await figure(page, 'Operations').getByText('per second').waitFor();
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it.runIf(full)('does not count what the console reads itself', async () => {
+    const { cluster } = nodes;
+    // No test client reads at this node.
+    const quiet = cluster.ids.find((id) => id !== leader)!;
+    await nodes.run(leader, ['SET', 'seen', 'x']);
+    const counts = async () => {
+      const stats = String(await cluster.command(quiet, 'INFO', 'stats', 'commandstats'));
+      return stats.match(/^(keyspace_(hits|misses):\d+|cmdstat_get:calls=[1-9]\d*)/gm);
+    };
+    const before = await counts();
+    const place = 'keys?db=0&key=seen';
+    const { page, errors, close } = await openConsole(browser, nodes.urlOf(quiet), place);
+    for (let reads = 0; reads < 2; reads++) await page.waitForResponse(/v1\/keys\/seen/);
+    expect(await counts()).toEqual(before);
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it.runIf(full)('marks elections with the new leader', async () => {
+    const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'charts');
+    const next = await nodes.cluster.changeLeader();
+    await page.getByRole('link', { name: `${next} was elected` }).waitFor();
+    await page.locator('.events').getByText(`${next} elected`).waitFor();
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it('shows names and commands as text, and disconnects a client after confirmation', async () => {
+    // Only these commands count as slow, or others would soon displace them.
+    for (const id of nodes.cluster.ids) {
+      await nodes.run(id, ['CONFIG', 'SET', 'slowlog-log-slower-than', '1000000']);
+    }
+    const [quiet] = await nodes.cluster.followers();
+    const doomed = await connect(quiet!, 'doomed');
+    await doomed.ask(`CONFIG SET slowlog-log-slower-than 0\r\n${encode('ECHO', 'ok')}`, 13);
+    const turning = Buffer.from('<i>"x"\u202e').toString('latin1');
+    await doomed.ask(encode('ECHO', turning), 15);
+    await doomed.ask('CONFIG SET slowlog-log-slower-than 1000000\r\n', 5);
+    const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'clients');
+    await page.getByText(tagged, { exact: true }).waitFor();
+    await page.getByText('ECHO <i>"x"\\u202e').first().waitFor();
+    await page.getByLabel('Find a client').fill('doom');
+    await page.getByText(tagged, { exact: true }).waitFor({ state: 'detached' });
+    const end = page.getByRole('button', { name: 'Disconnect doomed 127.0.0.1' });
+    await end.click();
+    await page.getByRole('button', { name: 'Cancel' }).click();
+    await end.click();
+    await page.getByRole('button', { name: 'Disconnect', exact: true }).click();
+    await page.getByText('Done: disconnect doomed 127.0.0.1').waitFor();
+    await doomed.until(() => doomed.closed);
+    await page.getByText('No matching clients').waitFor();
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it.runIf(full).each(looks)('is accessible, $width $theme', async ({ width, theme }) => {
+    const look = { width, theme };
+    const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'charts', look);
+    await page.locator('.plot').nth(5).waitFor();
+    await picture(page, `charts-${width}-${theme}`);
+    await expectAccessible(page);
+    await page.evaluate("location.hash = 'clients'");
+    await page.getByText(tagged, { exact: true }).waitFor();
+    await picture(page, `clients-${width}-${theme}`);
+    await expectAccessible(page);
+    expect(errors).toEqual([]);
+    await close();
+  });
+});
+
+/** Sixty rows of five seconds. Values that are not given are 0. */
+function figuresWith(given: Partial<Record<FigureName, readonly (number | null)[]>>) {
+  const rows = 60;
+  const names: readonly FigureName[] = [
+    ...(['clients', 'hits', 'misses', 'evicted', 'loopLateMs', 'answerMostMs'] as const),
+    ...(['memoryBytes', 'memoryMaxBytes'] as const),
+  ];
+  const columns = Object.fromEntries(
+    names.map((name) => [name, given[name] ?? new Array(rows).fill(0)]),
+  ) as unknown as MetricHistoryResponse['columns'];
+  const times = Array.from({ length: rows }, (_, row) => 1e12 + row * 5000);
+  return { times, columns, nodes: ['n1'], silent: [] } satisfies MetricHistoryResponse;
+}
+
+it('calls a time good only if reads find their keys', () => {
+  const every = (value: number) => new Array(60).fill(value);
+  const says = (given: Parameters<typeof figuresWith>[0]) => summaryOf(figuresWith(given), [], 5);
+  expect(says({ hits: every(100) })).toBe('Last 5 minutes: no problems.');
+  expect(says({ hits: every(6), misses: every(994) })).toMatch(/only 0.6% of reads found a key/);
+  expect(says({ hits: every(6), misses: every(994), evicted: every(150), loopLateMs: every(300) }))
+    // Nothing hides behind another problem.
+    .toMatch(/45,000 keys evicted .*, and only 0.6% of reads .*; a node hung for 0.3 s/);
+  const full = { memoryBytes: every(100), memoryMaxBytes: every(100) };
+  expect(says(full)).toMatch(/^Last 5 minutes: memory was full from \d\d:\d\d\.$/);
+  expect(says({ ...full, evicted: every(1) })).toMatch(/minutes: 300 keys evicted/);
+  const clients = every(1).fill(null, 0, 50);
+  expect(says({ clients })).toMatch(/^Since \d\d:\d\d: no problems\.$/);
+  const figures = { ...figuresWith({}), silent: ['n2'] };
+  expect(summaryOf(figures, [], 5)).toMatch(/no problems at the nodes that respond/);
+});
+
+it('does not treat an unknown time without writes as zero', () => {
+  const term = (withoutWritesMs: number | null) => ({ withoutWritesMs }) as LeaderTerm;
+  const summary = (...ms: (number | null)[]) => {
+    return summaryOf(figuresWith({}), ms.map(term), 60);
+  };
+  expect(summary(1000, 200)).toContain('hour: 1.2 s without writes in 2 leader changes');
+  expect(summary(1200, null)).toContain('hour: at least 1.2 s without writes in 2 leader changes');
+});

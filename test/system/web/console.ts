@@ -1,0 +1,120 @@
+/**
+ * Opens the console in Chromium, with a real cluster or a single server. The tests check its texts,
+ * and save pictures of the pages in dist/pictures.
+ */
+import { mkdirSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Browser, Page } from 'playwright-core';
+import { expect } from 'vitest';
+import { full } from '../../full.js';
+
+const root = fileURLToPath(new URL('../../../', import.meta.url));
+const folder = path.join(root, 'dist', 'pictures');
+const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+
+export const widths = { wide: [1440, 900], phone: [390, 844] } as const;
+type Width = keyof typeof widths;
+type Theme = 'light' | 'dark';
+/** Both widths and both themes. They are independent, so two combinations show all of them. */
+export const looks: readonly { readonly width: Width; readonly theme: Theme }[] = full
+  ? [
+      { width: 'wide', theme: 'light' },
+      { width: 'phone', theme: 'dark' },
+    ]
+  : [{ width: 'wide', theme: 'dark' }];
+
+/** A page of the console, with the errors that it reported. Tests expect that there are none. */
+export interface ConsolePage {
+  readonly page: Page;
+  readonly errors: string[];
+  close(): Promise<void>;
+}
+
+/** A browser needs three times as long to open the console in a new page. */
+const unused: Page[] = [];
+
+/** `place` is the part of the address after #. */
+export async function openConsole(
+  browser: Browser,
+  url: string,
+  place = '',
+  { width = 'wide', theme = 'light' }: Partial<(typeof looks)[number]> = {},
+): Promise<ConsolePage> {
+  const [pixels, height] = widths[width];
+  let page = unused.pop();
+  while (page?.isClosed()) page = unused.pop();
+  page ??= await (await browser.newContext()).newPage();
+  await page.setViewportSize({ width: pixels, height });
+  await page.emulateMedia({ colorScheme: theme, reducedMotion: 'reduce' });
+  page.setDefaultTimeout(60_000);
+  const errors: string[] = [];
+  page.on('pageerror', (error) => errors.push(String(error)));
+  page.on('console', (message) => {
+    // Some tests provoke error responses and lost connections.
+    const isAnswer = /Failed to load resource/.test(message.text());
+    if (message.type() === 'error' && !isAnswer) errors.push(message.text());
+  });
+  await page.goto(`${url}/${place === '' ? '' : `#${place}`}`);
+  return { page, errors, close: () => empty(page) };
+}
+
+/** Makes a page as good as new, for the next test. */
+async function empty(page: Page): Promise<void> {
+  await page.evaluate('localStorage.clear(); sessionStorage.clear()');
+  await page.context().clearCookies();
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+  for (const event of ['pageerror', 'console']) page.removeAllListeners(event);
+  await page.goto('about:blank');
+  // Some lists pause under the mouse.
+  await page.mouse.move(0, 0);
+  unused.push(page);
+}
+
+/** Saves a picture as dist/pictures/NAME.png, in the longer modes of the tests. */
+export async function picture(page: Page, name: string): Promise<void> {
+  if (!full) return;
+  mkdirSync(folder, { recursive: true });
+  await page.screenshot({ path: path.join(folder, `${name}.png`) });
+}
+
+/**
+ * Takes a picture as the page is, and checks it on a phone in the dark theme. Call it once for each
+ * kind of layout, not in each test. The tests with `looks` check both themes.
+ */
+export async function pictures(page: Page, name: string): Promise<void> {
+  if (!full) return;
+  const before = page.viewportSize()!;
+  await picture(page, `${name}-wide-light`);
+  const [width, height] = widths.phone;
+  await page.setViewportSize({ width, height });
+  await page.emulateMedia({ colorScheme: 'dark' });
+  await picture(page, `${name}-phone-dark`);
+  await expectAccessible(page);
+  await page.emulateMedia({ colorScheme: 'light' });
+  await page.setViewportSize(before);
+}
+
+interface Violation {
+  readonly id: string;
+  readonly impact: string;
+  readonly nodes: readonly { readonly html: string }[];
+}
+
+/**
+ * Expects no serious problems for users of screen readers or the keyboard. This takes longer than
+ * most tests of a page, and so it is left to the longer modes of the tests.
+ */
+export async function expectAccessible(page: Page): Promise<void> {
+  if (!full) return;
+  if (!(await page.evaluate('"axe" in window'))) await page.evaluate(`(() => { ${axe} })()`);
+  const found = (await page.evaluate(
+    `window.axe.run(document, { resultTypes: ['violations'] })`,
+  )) as { violations: readonly Violation[] };
+  const serious = found.violations.filter(({ impact }) => /serious|critical/.test(impact));
+  const problems = serious.map(
+    ({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html).join(' ')}`,
+  );
+  expect(problems).toEqual([]);
+}

@@ -1,0 +1,232 @@
+/**
+ * Bulk actions: keys are counted, confirmed by their number, and changed by a job. Files are
+ * imported, and the page explains what it refuses.
+ */
+import { readFileSync } from 'node:fs';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { full } from '../../full.js';
+import { type HttpWorld, startHttp } from '../../http/world.js';
+import { expiry, moduleValue, rdb, string } from '../../rdb/made-files.js';
+import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { openConsole, pictures } from './console.js';
+
+if (browserProgram === null) console.warn('Chromium is not installed: skipped');
+
+describe.runIf(browserProgram !== null)('many keys', () => {
+  let world: HttpWorld;
+  let browser: Browser;
+  let url: string;
+  beforeAll(async () => {
+    [world, browser] = await Promise.all([startHttp(), startBrowser()]);
+    url = `http://127.0.0.1:${world.http.port}`;
+  });
+  afterAll(async () => {
+    await closePages();
+    await world?.stop();
+  });
+  beforeEach(async () => {
+    await run(['FLUSHALL']);
+    const set = Array.from({ length: 1200 }, (_, at) => ['SET', `session:${at}`, 'v', 'EX', '600']);
+    await run(...set, ['SET', 'other', 'v'], ['SET', 'session:<b>"\n\u202e', 'v']);
+  });
+
+  async function run(...commands: readonly string[][]): Promise<readonly { result: unknown }[]> {
+    const { status, body } = await world.send('POST', '/pipeline', {
+      body: JSON.stringify(commands),
+    });
+    expect(status).toBe(200);
+    return JSON.parse(body.toString());
+  }
+
+  const answer = async (...words: string[]) => (await run(words))[0]!.result;
+  const begin = (page: Page, verb: string) => page.getByRole('button', { name: verb, exact: true });
+
+  async function confirm(page: Page, keys: string): Promise<void> {
+    await page.getByLabel('Type the number of keys to confirm').fill(keys);
+  }
+
+  it('are deleted after their number was typed, except keys that were set later', async () => {
+    const { page, errors, close } = await openConsole(browser, url, 'keys?match=session:*');
+    await page.getByRole('link', { name: 'Actions…' }).click();
+    await page.getByText('1,201 keys counted. Nothing is changed yet.').waitFor();
+    await page.getByText('1,200 expire within 30 minutes').waitFor();
+    await page.getByText('Choose an action for these keys.').waitFor();
+    await page.getByLabel('Action').selectOption('Delete');
+    const button = begin(page, 'Delete 1,201 keys');
+    await confirm(page, '1200');
+    expect(await button.isDisabled()).toBe(true);
+    await answer('SET', 'session:7', 'new');
+    await confirm(page, '1,201');
+    await button.click();
+    const earlier = page.locator('.lines li').first();
+    await earlier.getByText('1 changed later and skipped').waitFor();
+    await page.getByRole('heading', { name: '1,200 of 1,200 keys deleted.' }).waitFor();
+    expect(await earlier.textContent()).toMatch(/^donesession:\* deleted.*1,200$/);
+    expect(await answer('GET', 'session:7')).toBe('new');
+    expect(await answer('DBSIZE')).toBe(2);
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it.runIf(full)('show nothing about jobs before the first response', async () => {
+    const { page, errors, close } = await openConsole(browser, url);
+    await page.getByText('Searched').waitFor();
+    let letGo = () => {};
+    const held = new Promise<void>((resolve) => {
+      letGo = resolve;
+    });
+    await page.route('**/v1/jobs', async (route) => {
+      await held;
+      await route.continue();
+    });
+    await page.goto(`${url}/#many`);
+    await page.getByRole('heading', { name: 'Select keys' }).waitFor();
+    expect(await page.getByText(/No job has/).count()).toBe(0);
+    letGo();
+    await page
+      .getByRole('heading', { name: /keys (deleted|changed)\.|No job has/ })
+      .first()
+      .waitFor();
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it.runIf(full)('get a TTL, which can be removed', async () => {
+    const { page, errors, close } = await openConsole(browser, url, 'many');
+    await page.getByLabel('Keys', { exact: true }).fill('session:1?');
+    await page.getByLabel('Action').selectOption('Set TTL');
+    await page.getByLabel('Keys', { exact: true }).press('Enter');
+    await page.getByLabel('TTL', { exact: true }).fill('2 h');
+    await confirm(page, '10');
+    await begin(page, 'Set the TTL of 10 keys').click();
+    await page.getByText('session:1? TTL set to 2 hours').waitFor();
+    expect(await answer('TTL', 'session:12')).toBeGreaterThan(7000);
+    await page.getByLabel('Action').selectOption('Remove TTL');
+    await page.getByRole('button', { name: 'Count' }).click();
+    await confirm(page, '10');
+    await begin(page, 'Remove the TTL of 10 keys').click();
+    await page.getByText('session:1? TTL removed').waitFor();
+    expect(await answer('TTL', 'session:12')).toBe(-1);
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it.runIf(full)('are exported as they are, and imported again', async () => {
+    const { page, errors, close } = await openConsole(browser, url, 'many?match=*b*&action=delete');
+    const link = page.getByRole('link', { name: 'Export them first' });
+    const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
+    const [line] = readFileSync(await download.path(), 'utf8')
+      .trimEnd()
+      .split('\n');
+    const key = encodeURIComponent('session:<b>"\n\u202e');
+    const about = { keyEncoding: 'percent', type: 'string', ttlMs: null };
+    expect(JSON.parse(line!)).toEqual({ key, ...about, value: 'v' });
+    await answer('DEL', 'session:<b>"\n\u202e');
+    await page.getByLabel('Action').selectOption('Import a file');
+    await page.getByLabel('File to import').setInputFiles(await download.path());
+    await page.locator('.ends').getByText('1', { exact: true }).waitFor();
+    expect(await answer('GET', 'session:<b>"\n\u202e')).toBe('v');
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it('are exported without those that the user may not dump, which the page says', async () => {
+    await run(['SADD', 'some tags', 'new'], ['ACL', 'SETUSER', 'default', '-dump']);
+    const { page, errors, close } = await openConsole(
+      browser,
+      url,
+      'many?match=*o*e*&action=export',
+    );
+    await page.getByText('1 key cannot be exported').waitFor();
+    const link = page.getByRole('link', { name: 'Export only the strings' });
+    const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
+    const lines = readFileSync(await download.path(), 'utf8')
+      .trimEnd()
+      .split('\n');
+    expect(lines.map((line) => JSON.parse(line).key)).toEqual(['other']);
+    await run(['ACL', 'SETUSER', 'default', '+@all']);
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it('are imported from a CSV file of a spreadsheet', async () => {
+    await answer('FLUSHALL');
+    const { page, errors, close } = await openConsole(browser, url);
+    await page.getByRole('link', { name: 'Import a file' }).click();
+    const file = page.getByLabel('File to import');
+    const send = (name: string, text: string) =>
+      file.setInputFiles({ name, mimeType: 'text/csv', buffer: Buffer.from(text, 'utf16le') });
+    await send('users.csv', '\ufeffkey\tvalue\tttlMs\r\nuser:1\tZoë\t\r\nuser:2\tBob\tsoon\r\n');
+    const result = page.getByRole('region', { name: 'users.csv' });
+    await result.getByText('ttlMs must be a whole number from 1 on').waitFor();
+    const refused = result.getByRole('row').filter({ hasText: 'ttlMs' });
+    expect(await refused.getByRole('cell').first().textContent()).toBe('3');
+    expect((await world.send('GET', '/v1/keys/user%3A1')).body.toString()).toBe('Zoë');
+    await pictures(page, 'import');
+    await send('empty.csv', 'key,value');
+    await page.getByText('The file contains no keys.').waitFor();
+    await send('names.csv', 'name,content\r\nuser:1,Zoë');
+    await page.getByText('nor a row that names the columns').waitFor();
+    // The columns have the wrong names, so the reason is the same for each line.
+    const wrong = Array.from({ length: 300 }, (_, at) => `user:${at},`);
+    await send('columns.csv', ['value,key', ...wrong].join('\n'));
+    await page.getByRole('row', { name: '2 and 299 more its key is missing' }).waitFor();
+    expect(await page.getByRole('row').count()).toBe(2);
+    const dump = rdb([...expiry(1), ...string('old', 'x')], moduleValue('doc'));
+    const type = 'application/octet-stream';
+    await file.setInputFiles({ name: 'dump.rdb', mimeType: type, buffer: dump });
+    await page.getByText('had expired before').waitFor();
+    await page.getByRole('row', { name: "2 'doc' is a value of the module" }).waitFor();
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it.runIf(full)('show how much of a large file was sent, while they are set', async () => {
+    const { page, errors, close } = await openConsole(browser, url, 'many?action=import');
+    const session = await page.context().newCDPSession(page);
+    await session.send('Network.emulateNetworkConditions', {
+      ...{ offline: false, latency: 0, downloadThroughput: -1, uploadThroughput: 400_000 },
+    });
+    const rows = Array.from({ length: 1000 }, (_, at) => `large:${at},${'x'.repeat(1000)}`);
+    const buffer = Buffer.from(['key,value', ...rows].join('\n'));
+    const file = { name: 'large.csv', mimeType: 'text/csv', buffer };
+    await page.getByLabel('File to import').setInputFiles(file);
+    await page.getByText(/^large\.csv: .* of 987 KB sent, [1-9]\d?%/).waitFor();
+    await page.getByRole('region', { name: 'large.csv' }).getByText('1,000').waitFor();
+    expect(await page.getByText(/of 987 KB sent/).count()).toBe(0);
+    await session.detach();
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  it.runIf(full)('are changed by a job that waits for a leader and can be stopped', async () => {
+    const place = 'many?match=session:*&action=delete';
+    const { page, errors, close } = await openConsole(browser, url, place);
+    await page.getByText('1,201 keys counted').waitFor();
+    await pictures(page, 'many-counted');
+    await confirm(page, '1201');
+    loseLeaderOnceBegun();
+    await begin(page, 'Delete 1,201 keys').click();
+    await page.getByRole('heading', { name: 'Running' }).waitFor();
+    await page.getByText('Waiting for a leader.').waitFor();
+    await page.getByRole('button', { name: 'Stop' }).click();
+    world.group.refusal = null;
+    world.group.changed();
+    await page.locator('.lines li').first().getByText('stopped').waitFor();
+    expect(await answer('DBSIZE')).toBeGreaterThan(2);
+    expect(errors).toEqual([]);
+    await close();
+  });
+
+  /** Removes the leader when the job starts, before it can finish. */
+  function loseLeaderOnceBegun(): void {
+    const { jobs } = world.server;
+    const beginJob = jobs.begin.bind(jobs);
+    vi.spyOn(jobs, 'begin').mockImplementationOnce((order, worker) => {
+      const report = beginJob(order, worker);
+      world.group.refusal = 'no-leader';
+      return report;
+    });
+  }
+});

@@ -1,0 +1,279 @@
+/** The members of hashes, sets, sorted sets and lists on the page Keys. */
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { full } from '../../full.js';
+import { type HttpWorld, startHttp } from '../../http/world.js';
+import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { type ConsolePage, openConsole, pictures } from './console.js';
+
+if (browserProgram === null) console.warn('Chromium is not installed: skipped');
+
+const rows = (page: Page) => page.locator('.items-table tbody tr');
+const row = (page: Page, text: string) => rows(page).filter({ hasText: text });
+const note = (page: Page, text: string) => page.locator('.toast', { hasText: text });
+const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
+
+describe.runIf(browserProgram !== null)('members of a key', () => {
+  let world: HttpWorld;
+  let browser: Browser;
+  let url: string;
+  let open: ConsolePage;
+  let page: Page;
+  beforeAll(async () => {
+    [world, browser] = await Promise.all([startHttp(), startBrowser()]);
+    url = `http://127.0.0.1:${world.http.port}`;
+  });
+  afterAll(async () => {
+    await closePages();
+    await world?.stop();
+  });
+  beforeEach(async () => {
+    await run('FLUSHALL');
+    await open?.close();
+  });
+
+  async function run(...words: string[]): Promise<unknown> {
+    const answer = await world.send('POST', '/', { body: JSON.stringify(words) });
+    const { result, error } = JSON.parse(answer.body.toString());
+    expect(error).toBeUndefined();
+    return result;
+  }
+
+  async function show(key: string): Promise<void> {
+    open = await openConsole(browser, url, `keys?${new URLSearchParams({ key })}`);
+    page = open.page;
+  }
+
+  /** Opens a member and replaces its text. */
+  async function edit(name: string, text: string): Promise<void> {
+    await button(page, name).click();
+    await page.getByRole('dialog').locator('[data-focus]').fill(text);
+  }
+
+  it('edits, adds and deletes fields of a hash, and undoes it', async () => {
+    await run('HSET', 'user', 'name', 'Zoë', 'plan', '{"seats":5,"tags":["a"]}', 'code', '1');
+    await run('HEXPIRE', 'user', '500', 'FIELDS', '1', 'code');
+    await show('user');
+    await page.getByText('3 fields').waitFor();
+    await pictures(page, 'keys-hash');
+    await button(page, 'plan').click();
+    const field = page.getByRole('dialog').getByLabel('Value');
+    expect(await field.inputValue()).toContain('\n  "seats": 5,\n');
+    await pictures(page, 'keys-field');
+    await field.fill((await field.inputValue()).replace('5', '7'));
+    await button(page, 'Save').click();
+    await row(page, '"seats":7').waitFor();
+    expect(await run('HGET', 'user', 'plan')).toBe('{"seats":7,"tags":["a"]}');
+    await note(page, 'Saved: plan in user').getByRole('button', { name: 'Undo' }).click();
+    await expect.poll(() => run('HGET', 'user', 'plan')).toBe('{"seats":5,"tags":["a"]}');
+
+    await button(page, 'Add field').click();
+    await page.getByLabel('Field', { exact: true }).fill('<b>new</b>');
+    await page.getByRole('textbox', { name: 'Value' }).fill('<i>text</i>');
+    await button(page, 'Add').click();
+    await row(page, '<b>new</b>').waitFor();
+    expect(await run('HGET', 'user', '<b>new</b>')).toBe('<i>text</i>');
+
+    await button(page, 'Delete code').click();
+    await expect.poll(() => run('HEXISTS', 'user', 'code')).toBe(0);
+    await note(page, 'Deleted: code in user').getByRole('button', { name: 'Undo' }).click();
+    await expect.poll(() => run('HGET', 'user', 'code')).toBe('1');
+    const [left] = (await run('HTTL', 'user', 'FIELDS', '1', 'code')) as [number];
+    expect(left).toBeGreaterThan(400);
+    expect(open.errors).toEqual([]);
+  });
+
+  it.runIf(full)('keeps, changes and removes the TTL of a field', async () => {
+    await run('HSET', 'h', 'f', 'a');
+    await run('HEXPIRE', 'h', '500', 'FIELDS', '1', 'f');
+    const ttl = async () => ((await run('HTTL', 'h', 'FIELDS', '1', 'f')) as [number])[0];
+    await show('h');
+    await edit('f', 'b');
+    await button(page, 'Save').click();
+    await expect.poll(() => run('HGET', 'h', 'f')).toBe('b');
+    expect(await ttl()).toBeGreaterThan(400);
+    await row(page, 'b').waitFor();
+    await button(page, 'f').click();
+    await page.getByLabel('TTL', { exact: true }).selectOption('new');
+    await page.getByLabel('TTL from now').fill('2 h');
+    await button(page, 'Save').click();
+    await expect.poll(ttl).toBeGreaterThan(7000);
+    await row(page, '1 h 59 m').waitFor();
+    await button(page, 'f').click();
+    await page.getByLabel('TTL', { exact: true }).selectOption('none');
+    await button(page, 'Save').click();
+    await expect.poll(ttl).toBe(-1);
+    expect(open.errors).toEqual([]);
+  });
+
+  it.runIf(full)('does not overwrite what another client changed in the meantime', async () => {
+    await run('HSET', 'h', 'f', 'a');
+    await show('h');
+    await edit('f', 'mine');
+    await run('HSET', 'h', 'f', 'theirs');
+    await button(page, 'Save').click();
+    await page.getByText('It was changed in the meantime, and is now: theirs.').waitFor();
+    expect(await run('HGET', 'h', 'f')).toBe('theirs');
+    await button(page, 'Save').click();
+    await expect.poll(() => run('HGET', 'h', 'f')).toBe('mine');
+    await run('HSET', 'h', 'f', 'later');
+    await note(page, 'Saved: f in h').getByRole('button', { name: 'Undo' }).click();
+    await note(page, 'Not undone').getByText('It has been changed by another client.').waitFor();
+    expect(await run('HGET', 'h', 'f')).toBe('later');
+    expect(open.errors).toEqual([]);
+  });
+
+  it.runIf(full)('changes a list only where the element still is', async () => {
+    await run('RPUSH', 'queue', 'a', 'b', 'a', 'c');
+    const elements = () => run('LRANGE', 'queue', '0', '-1');
+    await show('queue');
+    await page.getByText('4 elements').waitFor();
+    await button(page, 'Delete element 2').click();
+    await expect.poll(elements).toEqual(['a', 'b', 'c']);
+    await note(page, 'Deleted: element 2').getByRole('button', { name: 'Undo' }).click();
+    await expect.poll(elements).toEqual(['a', 'b', 'a', 'c']);
+    await edit('b', 'B');
+    await run('LPOP', 'queue');
+    await button(page, 'Save').click();
+    await page.getByText('Another element is at this index now.').waitFor();
+    expect(await elements()).toEqual(['b', 'a', 'c']);
+    await button(page, 'Cancel').click();
+    await button(page, 'Add element').click();
+    await page.getByLabel('Element', { exact: true }).fill('first');
+    await page.getByLabel('Place').selectOption('first');
+    await button(page, 'Add').click();
+    await expect.poll(elements).toEqual(['first', 'b', 'a', 'c']);
+    await note(page, 'Added: first').getByRole('button', { name: 'Undo' }).click();
+    await expect.poll(elements).toEqual(['b', 'a', 'c']);
+    expect(open.errors).toEqual([]);
+  });
+
+  it.runIf(full)('shows sorted sets by score, and changes scores and members', async () => {
+    await run('ZADD', 'scores', '2', 'two', '1.50', 'one', 'inf', 'top');
+    await show('scores');
+    await row(page, 'top').waitFor();
+    expect(await rows(page).locator('.open').allInnerTexts()).toEqual(['one', 'two', 'top']);
+    await edit('one', 'many');
+    await page.getByText('Enter a number, such as 1.5.').waitFor();
+    await page.getByRole('dialog').getByLabel('Score').fill('7');
+    await button(page, 'Save').click();
+    await expect.poll(() => run('ZSCORE', 'scores', 'one')).toBe('7');
+    await run('SADD', 'tags', 'red', 'blue');
+    await page.goto(`${url}/#keys?key=tags`);
+    await row(page, 'blue').waitFor();
+    await edit('blue', 'green');
+    await button(page, 'Save').click();
+    await expect.poll(() => run('SMISMEMBER', 'tags', 'blue', 'green')).toEqual([0, 1]);
+    await note(page, 'Saved: blue').getByRole('button', { name: 'Undo' }).click();
+    await expect.poll(() => run('SMISMEMBER', 'tags', 'blue', 'green')).toEqual([1, 0]);
+    expect(open.errors).toEqual([]);
+  });
+
+  it.runIf(full)('asks before it deletes a key with its last member, restores both', async () => {
+    await run('SADD', 'one', 'only');
+    await run('EXPIRE', 'one', '500');
+    await show('one');
+    await button(page, 'Delete only').click();
+    const dialog = page.getByRole('dialog', { name: 'Delete the last member and the key?' });
+    await dialog.waitFor();
+    expect(await dialog.getByRole('listitem').allInnerTexts()).toEqual(['one']);
+    await button(page, 'Delete').click();
+    await page.getByText('The key does not exist').waitFor();
+    await note(page, 'Deleted: only in one').getByRole('button', { name: 'Undo' }).click();
+    await row(page, 'only').waitFor();
+    expect(Number(await run('TTL', 'one'))).toBeGreaterThan(400);
+    expect(open.errors).toEqual([]);
+  });
+
+  it.runIf(full)('reads many members page by page, and finds some', async () => {
+    const fields = Array.from({ length: 1500 }, (_, at) => [`field:${at}`, `${at}`]).flat();
+    await run('HSET', 'many', ...fields);
+    await run('RPUSH', 'list', ...fields);
+    await show('many');
+    await page.getByText(/^1,500 fields, the first 1\d\d are shown$/).waitFor();
+    await button(page, 'Show more').click();
+    await expect.poll(() => rows(page).count()).toBeGreaterThan(1000);
+    await page.getByRole('searchbox', { name: 'Find fields' }).fill('field:149?');
+    await page.getByText('1,500 fields, 10 found').waitFor();
+    // The field with exactly this name comes first, before those that contain it.
+    await page.getByRole('searchbox', { name: 'Find fields' }).fill('field:7');
+    await page.getByText('1,500 fields, 111 found').waitFor();
+    await rows(page).first().getByText('field:7', { exact: true }).waitFor();
+    await page.goto(`${url}/#keys?key=list`);
+    await page.getByText('3,000 elements').waitFor();
+    await page.getByRole('searchbox', { name: 'Find elements' }).fill('d:1499');
+    await page.getByText('1 found').waitFor();
+    expect(await rows(page).allInnerTexts()).toEqual([expect.stringContaining('2998')]);
+    expect(open.errors).toEqual([]);
+  });
+
+  it.runIf(full)('edits bytes as hexadecimal, and opens long members whole', async () => {
+    await run('EVAL', "return redis.call('HSET', 'h', 'bytes', '\\255\\0')", '0');
+    await run('HSET', 'h', 'long', 'x'.repeat(100_000));
+    await show('h');
+    await button(page, 'bytes').click();
+    const bytes = page.getByLabel('Value, as hexadecimal bytes');
+    expect(await bytes.inputValue()).toBe('ff 00');
+    await bytes.fill('ff 01');
+    await button(page, 'Save').click();
+    const isSaved = "return redis.call('HGET', 'h', 'bytes') == '\\255\\1' and 1 or 0";
+    await expect.poll(() => run('EVAL', isSaved, '0')).toBe(1);
+    await button(page, 'long').click();
+    const field = page.getByRole('dialog').getByLabel('Value');
+    expect((await field.inputValue()).length).toBe(100_000);
+    expect(open.errors).toEqual([]);
+  });
+
+  it.runIf(full)('creates a key of each type, and keeps an existing one', async () => {
+    await show('none');
+    const samples = [
+      ['hash', { Field: 'f', Value: 'v' }],
+      ['set', { Member: 'm' }],
+      ['zset', { Member: 'm', Score: '1.5' }],
+      ['list', { Element: 'e' }],
+    ] as const;
+    const create = async (type: string, texts: Readonly<Record<string, string>>) => {
+      await button(page, 'New key').first().click();
+      const dialog = page.getByRole('dialog');
+      await dialog.getByLabel('Key', { exact: true }).fill(`new:${type}`);
+      await dialog.getByLabel('Type').selectOption(type);
+      for (const [label, text] of Object.entries(texts)) {
+        await dialog.getByLabel(label, { exact: true }).fill(text);
+      }
+      await dialog.getByLabel('TTL', { exact: true }).fill('2 h');
+      await button(page, 'Create').click();
+      await dialog.waitFor({ state: 'detached' });
+    };
+    for (const [type, texts] of samples) {
+      await create(type, texts);
+      await rows(page).first().waitFor();
+      expect(await run('TYPE', `new:${type}`)).toBe(type);
+      expect(Number(await run('TTL', `new:${type}`))).toBeGreaterThan(7000);
+    }
+    await create('hash', { Field: 'f', Value: 'other' });
+    await note(page, 'The key exists already.').waitFor();
+    expect(await run('HGET', 'new:hash', 'f')).toBe('v');
+    expect(open.errors).toEqual([]);
+  });
+
+  it.runIf(full)('says why members cannot be changed', async () => {
+    await run('HSET', 'h', 'f', 'a');
+    await show('h');
+    await row(page, 'a').waitFor();
+    await page.evaluate("sessionStorage.setItem('only-look', '1')");
+    await page.reload();
+    await page.locator('.value').getByText('Read-only mode is on.').waitFor();
+    await pictures(page, 'keys-hash-read-only');
+    expect(await button(page, 'Add field').isDisabled()).toBe(true);
+    await button(page, 'f').click();
+    const field = page.getByRole('dialog').getByLabel('Value');
+    expect(await field.getAttribute('readonly')).not.toBeNull();
+    await button(page, 'Close').click();
+    await page.evaluate("sessionStorage.removeItem('only-look')");
+    await run('ACL', 'SETUSER', 'default', '-hset');
+    await page.reload();
+    await page.getByText('Changes need permission to run HSET.').waitFor();
+    await run('ACL', 'SETUSER', 'default', '+hset');
+    expect(open.errors).toEqual([]);
+  });
+});

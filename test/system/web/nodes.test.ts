@@ -1,0 +1,231 @@
+/** The page Nodes, while a node joins, leads and is removed, and leaders are killed and paused. */
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { ClusterNodes } from '../../../src/http/shapes/nodes.js';
+import { full } from '../../full.js';
+import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { defaultElections, waitFor } from '../harness.js';
+import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
+
+if (browserProgram === null) console.warn('Chromium is not installed: skipped');
+
+describe.runIf(browserProgram !== null)('the page Nodes', () => {
+  let nodes: HttpCluster;
+  let browser: Browser;
+  beforeAll(async () => {
+    const set = [defaultElections, 'replica-reads=local', 'max-staleness-ms=600000'];
+    [nodes, browser] = await Promise.all([startHttpCluster(set), startBrowser()]);
+  });
+  afterAll(async () => {
+    await closePages();
+    await nodes?.cluster.destroy();
+  });
+
+  const open = (id: string, options = {}) =>
+    openConsole(browser, nodes.urlOf(id), 'nodes', options);
+  const rowOf = (page: Page, id: string) =>
+    page.getByRole('row').filter({ has: page.getByText(id, { exact: true }) });
+  const leads = (page: Page) => page.locator('.strip-text b').filter({ hasText: / leads/ });
+
+  /** Opens the page of the leader or of another node, and waits until it shows that leader. */
+  const openWithLeader = (at: 'leader' | 'follower') =>
+    waitFor('the leader on the page', async () => {
+      const leader = await nodes.cluster.leader();
+      const follower = nodes.cluster.ids.find((id) => id !== leader)!;
+      const opened = await open(at === 'leader' ? leader : follower);
+      await leads(opened.page).waitFor();
+      if ((await leads(opened.page).textContent()) === `${leader} leads`) return { leader, opened };
+      // An election came first.
+      await opened.close();
+      return null;
+    });
+
+  async function end({ errors, close }: ConsolePage): Promise<void> {
+    expect(errors).toEqual([]);
+    await close();
+  }
+
+  it.each(looks)('shows the state of the nodes: $width, $theme', async ({ theme, width }) => {
+    const opened = await open('n1', { theme, width });
+    const { page } = opened;
+    await page.getByRole('heading', { name: 'any one node can fail' }).waitFor();
+    await page.getByText('The cluster was created.').waitFor();
+    await expect.poll(() => page.getByText(/^\d+% of a core/).count()).toBe(3);
+    const disks = page.getByText(/^[\d.]+ [KMGT]B of [\d.]+ [KMGT]B free$/);
+    await expect.poll(() => disks.count()).toBe(3);
+    await picture(page, `nodes-${width}-${theme}`);
+    await expectAccessible(page);
+    if (width === 'wide') {
+      await page.getByRole('button', { name: 'Transfer…' }).click();
+      await picture(page, `nodes-hand-over-${theme}`);
+      await expectAccessible(page);
+    }
+    await end(opened);
+  });
+
+  it('leaves space for the column Log in windows of each width', async () => {
+    const opened = await open('n1');
+    const { page } = opened;
+    const column = page.getByRole('columnheader', { name: 'Log' });
+    for (const width of [768, 992, 1024, 1216, 1280, 1366]) {
+      await page.setViewportSize({ width, height: 900 });
+      expect((await column.boundingBox())?.width, `at ${width}`).toBeGreaterThan(100);
+    }
+    await end(opened);
+  });
+
+  it('calls nothing healthy or unchanged while no node responds', async () => {
+    const opened = await open('n1');
+    const { page } = opened;
+    const title = () => page.getByRole('heading', { level: 1 }).textContent();
+    await expect.poll(title).toMatch(/^Healthy/);
+    await page.context().setOffline(true);
+    try {
+      await page.getByRole('heading', { name: 'No node responds.' }).waitFor();
+      expect(await page.getByRole('alert').textContent()).toMatch('only at its own address');
+      expect(await title()).toBe('The state of the nodes is unknown.');
+      expect(await page.getByText('If a node fails now').count()).toBe(0);
+      await page.getByRole('link', { name: 'Changes' }).click();
+      await page.getByText('Disconnected.').waitFor();
+      expect(await title()).toBe('Changes');
+    } finally {
+      await page.context().setOffline(false);
+    }
+    await end(opened);
+  });
+
+  it('says when certificates expire', async () => {
+    const opened = await open('n1');
+    const { page } = opened;
+    const expiresAtMs = Date.now() + 5.5 * 86_400_000;
+    const certificate = { use: 'server', name: 'node', serial: '1', expiresAtMs, isDue: true };
+    await page.route('**/v1/cluster/nodes', async (route) => {
+      const response = await route.fetch();
+      const shape: ClusterNodes = await response.json();
+      const rows = shape.nodes.map((node) =>
+        node.id === 'n2' && node.says !== null
+          ? { ...node, says: { ...node.says, certificates: [certificate] } }
+          : node,
+      );
+      await route.fulfill({ response, json: { ...shape, nodes: rows } });
+    });
+    await page.getByRole('heading', { name: 'A certificate of n2 expires in 5 days.' }).waitFor();
+    await page.getByText(/^valid until \d+ [A-Z][a-z]+ \d{4}, [\d:]+, at n2$/).waitFor();
+    await end(opened);
+  });
+
+  it('adds a node, promotes it, makes it the leader and removes it', async () => {
+    const { cluster } = nodes;
+    const [follower] = await cluster.followers();
+    const opened = await open(follower!);
+    const { page } = opened;
+    const { peerAddress } = await cluster.place('n4', cluster.joining());
+    await page.getByRole('button', { name: 'Add a node' }).click();
+    expect(await page.getByLabel('Name, never used before').inputValue()).toBe('n4');
+    await page.getByLabel('Peer address').fill(peerAddress);
+    await page.getByLabel('Keep it as a learner').check();
+    await page.getByText(`--peer-listen ${peerAddress}`).waitFor();
+    await picture(page, 'nodes-add');
+    await page.getByRole('button', { name: 'Add n4' }).click();
+    await page.getByText('Done: add n4').waitFor();
+    await rowOf(page, 'n4').getByRole('button', { name: 'How to start it' }).click();
+    await page.getByText('--id n4').waitFor();
+    await page.getByRole('button', { name: 'Close' }).first().click();
+    cluster.restart('n4');
+    await rowOf(page, 'n4').getByRole('button', { name: 'Promote' }).click();
+    await page.getByText('Done: promote n4').waitFor();
+    const transfer = async () => {
+      await page.getByRole('button', { name: 'Transfer…' }).click();
+      await page.getByRole('radio', { name: 'n4' }).check();
+      const answer = page.waitForResponse(/v1\/cluster\/leader$/);
+      await page.getByRole('button', { name: 'Transfer to n4' }).click();
+      return (await answer).status();
+    };
+    // A transfer fails if an election comes first.
+    await expect.poll(transfer).toBe(204);
+    await leads(page).filter({ hasText: 'n4' }).waitFor();
+    await page.getByRole('heading', { name: 'n4 has led since' }).waitFor();
+    await page
+      .getByText(/No command failed|without writes/)
+      .first()
+      .waitFor();
+    await picture(page, 'nodes-four');
+    await page.getByRole('button', { name: 'Remove n4' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Remove n4' }).click();
+    await page.getByText('Done: remove n4').waitFor();
+    await rowOf(page, 'n4').waitFor({ state: 'detached' });
+    await cluster.ending('n4');
+    await cluster.drop('n4');
+    await end(opened);
+  });
+
+  it.runIf(full).each(['its own', "another node's"])(
+    'continues when the leader is killed, at %s page',
+    async (at) => {
+      const { cluster } = nodes;
+      const { leader, opened } = await openWithLeader(at === 'its own' ? 'leader' : 'follower');
+      const { page } = opened;
+      const since = performance.now();
+      await cluster.kill(leader);
+      await page.locator(`.peer.silent, .strip.none`).first().waitFor();
+      console.log(`seen at ${at} page after ${Math.round(performance.now() - since)} ms`);
+      await page.getByText(`${leader} did not respond for`).first().waitFor();
+      await page.getByText('without writes').first().waitFor();
+      await page.getByRole('heading', { name: `${leader} has been unreachable for` }).waitFor();
+      await picture(page, `nodes-leader-killed-${at === 'its own' ? 'own' : 'other'}`);
+      cluster.restart(leader);
+      await page.getByRole('heading', { name: 'any one node can fail' }).waitFor();
+      await end(opened);
+    },
+  );
+
+  it.runIf(full)('shows that a paused leader is unreachable', async () => {
+    const { cluster } = nodes;
+    const { leader, opened } = await openWithLeader('leader');
+    const { page } = opened;
+    const since = performance.now();
+    cluster.pause(leader);
+    await page.locator('.peer.silent').filter({ hasText: leader }).waitFor();
+    console.log(`a pause is seen after ${Math.round(performance.now() - since)} ms`);
+    await leads(page).filter({ hasNotText: leader }).waitFor();
+    cluster.resume(leader);
+    await page.getByRole('heading', { name: 'any one node can fail' }).waitFor();
+    await end(opened);
+  });
+
+  it.runIf(full)('names missing nodes without a majority, and continues with them', async () => {
+    const { cluster } = nodes;
+    const leader = await cluster.leader();
+    const [kept, ...others] = cluster.ids.filter((id) => id !== leader);
+    const gone = [leader, ...others];
+    const opened = await open(gone[0]!);
+    const { page } = opened;
+    await leads(page).waitFor();
+    await Promise.all(gone.map((id) => cluster.kill(id)));
+    await page.getByRole('heading', { name: 'No leader. Writes wait' }).waitFor();
+    await page.getByText('2 of 3 voters are needed').waitFor();
+    await page.getByText(`can still read from ${kept}`).waitFor();
+    await picture(page, 'leader-lost-wide');
+    await expectAccessible(page);
+    await page.setViewportSize({ width: 390, height: 844 });
+    await picture(page, 'leader-lost-phone');
+    // This page would go on asking the node, which may refuse pages of others after its restart.
+    await end(opened);
+
+    // After its own restart, the node does not know since when the others are down.
+    await cluster.kill(kept!);
+    cluster.restart(kept!);
+    await waitFor('the restarted node', async () => (await fetch(nodes.urlOf(kept!))).text());
+    const again = await open(kept!);
+    const own = again.page;
+    await rowOf(own, leader).getByText('time of the last contact unknown').waitFor();
+    await own.locator('.strip-text').filter({ hasText: 'No leader for at least' }).waitFor();
+    // A restarted node may lack the newest term, and does not know when its last one ended.
+    expect.soft(await own.locator('.history h3').first().textContent()).toMatch(/ led from /);
+    for (const id of gone) cluster.restart(id);
+    await leads(own).waitFor();
+    await own.getByRole('heading', { name: 'No leader' }).waitFor({ state: 'detached' });
+    await end(again);
+  });
+});
