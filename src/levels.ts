@@ -46,6 +46,13 @@ export const levels: readonly Level[] = [
       'FUNCTION LIST ignores the case of library names; ' +
       'streams; commands that wait for elements; keys that are never evicted',
   },
+  {
+    level: 6,
+    brought:
+      'a group or consumer called `streams` is not taken for the option of XREADGROUP, ' +
+      'in the rights of scripts and for the keys that are never evicted; ' +
+      'scans in scripts count as the steps of the COUNT that they really use',
+  },
 ];
 
 export const firstLevel = 1;

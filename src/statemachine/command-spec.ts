@@ -103,6 +103,11 @@ export interface KeySpec {
    * of other arguments (Redis: keyword).
    */
   readonly behind?: string;
+  /**
+   * An option before that word, and the number of names that follow it. A name may be any text, so
+   * the search for the word skips them.
+   */
+  readonly skipped?: { readonly option: string; readonly names: number };
   /** True if argument 1 is one more key, to which the command writes its result (ZUNIONSTORE). */
   readonly storesFirst?: true;
   /**

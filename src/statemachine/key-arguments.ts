@@ -3,13 +3,16 @@
  */
 import type { Args } from '../resp/args.js';
 import { parseInt64 } from './bytes/numbers.js';
-import type { KeyUse, SpecBase } from './command-spec.js';
+import type { KeySpec, KeyUse, SpecBase } from './command-spec.js';
 
 /** Returns the positions of the keys among the arguments; the command name has position 0. */
 export function keyPositions({ keys }: Pick<SpecBase, 'keys'>, args: Args): number[] {
   const { first, last, step } = keys;
   if (first === 0) return [];
-  if (keys.behind !== undefined) return positionsAfter(keys.behind, args);
+  if (keys.behind !== undefined) {
+    const found = keysAfterWord(keys, args, args.count);
+    return Array.from({ length: found.length }, (_, nth) => found.first + nth);
+  }
   const end = Math.min(last < 0 ? args.count + last : last, args.count - 1);
   const positions: number[] = keys.storesFirst ? [1] : [];
   const countMax = positions.length + countedKeys(keys.countAt, args);
@@ -22,24 +25,44 @@ export function keyPositions({ keys }: Pick<SpecBase, 'keys'>, args: Args): numb
   return positions;
 }
 
-function positionsAfter(word: string, args: Args): number[] {
+/** `count` is the number of all arguments. Half of those after the word are keys. */
+function keysAfterWord({ behind, skipped }: KeySpec, args: Args, count: number) {
   for (let index = 1; index < args.count; index++) {
-    if (!args.is(index, word)) continue;
-    const count = Math.floor((args.count - index - 1) / 2);
-    return Array.from({ length: count }, (_, nth) => index + 1 + nth);
+    if (args.is(index, behind!)) {
+      return { first: index + 1, length: Math.floor((count - index - 1) / 2) };
+    }
+    if (skipped !== undefined && args.is(index, skipped.option)) index += skipped.names;
   }
-  return [];
+  return { first: 0, length: 0 };
+}
+
+/** Members below this level take a name or a pattern for an option if it is the same word. */
+export const exactOptionsLevel = 6;
+
+/**
+ * Returns the command with the search for keys that all members use at this level. Use it where the
+ * keys decide the state or the reply of a logged command. All other code needs the real keys.
+ */
+export function withKeysOfLevel<Spec extends Pick<SpecBase, 'keys'>>(
+  spec: Spec,
+  level: number,
+): Spec {
+  if (level >= exactOptionsLevel || spec.keys.skipped === undefined) return spec;
+  const { skipped: _skipped, ...keys } = spec.keys;
+  return { ...spec, keys };
 }
 
 /**
  * Returns the number of keys. `count` is the number of all arguments; `args` may lack the last
  * ones.
  */
-export function keyCount(spec: Pick<SpecBase, 'keys'>, args: Args, count: number): number {
-  const { first, last, step, countAt, storesFirst = false } = spec.keys;
+export function keyCount({ keys }: Pick<SpecBase, 'keys'>, args: Args, count: number): number {
+  if (keys.behind !== undefined) return keysAfterWord(keys, args, count).length;
+  const { first, last, step, countAt, storesFirst = false } = keys;
   const end = Math.min(last < 0 ? count + last : last, count - 1);
   const found = Math.min(Math.floor((end - first) / step) + 1, countedKeys(countAt, args));
-  return Number(storesFirst) + found;
+  const stores = storesFirst || (keys.storedAt?.(args) ?? 0) > 0;
+  return Number(stores) + found;
 }
 
 /**

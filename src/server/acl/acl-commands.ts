@@ -46,7 +46,7 @@ export class AclCommands {
   private readonly byName = new Map<string, RuledCommand>();
   private readonly subcommands = new Map<string, RuledCommand[]>();
   /** The command whose rules apply, for each specification that was checked. */
-  private readonly ruledBy = new Map<RuledCommand, RuledCommand>();
+  private readonly ruledBy = new WeakMap<RuledCommand, RuledCommand>();
 
   constructor(specs: readonly ListedCommand[]) {
     for (const spec of specs) {

@@ -7,6 +7,7 @@
 import { TgError } from '../../errors.js';
 import type { Args } from '../../resp/args.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
+import { withKeysOfLevel } from '../../statemachine/key-arguments.js';
 import { scriptAsUser } from '../../statemachine/keyspace-commands.js';
 import type { Rights } from '../../statemachine/scripts/host.js';
 import type { AclCommands } from './acl-commands.js';
@@ -39,10 +40,12 @@ export function senderIn(text: string): Sender {
 }
 
 /**
+ * Keys are found as all members find them at this `level` of the cluster.
  * `onRefusal` is called when a command was denied, but not when a script only asks for its rights.
  */
 export function rightsOf(
   { userName, rules }: Sender,
+  level: number,
   commands: AclCommands,
   table: { named(name: string): CheckedSpec | null },
   onRefusal: (denial: Denial, spec: SpecBase, args: Args) => void,
@@ -52,14 +55,14 @@ export function rightsOf(
     refusal: (name, args) => {
       const spec = table.named(name);
       if (spec === null) return reasons.command;
-      const denial = user.check(spec, args);
+      const denial = user.check(withKeysOfLevel(spec, level), args);
       if (denial === null) return null;
       onRefusal(denial, spec, args);
       return reasons[denial.reason];
     },
     allows: (name, args) => {
       const spec = table.named(name);
-      return spec !== null && user.check(spec, args) === null;
+      return spec !== null && user.check(withKeysOfLevel(spec, level), args) === null;
     },
   };
 }

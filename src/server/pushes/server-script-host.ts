@@ -33,10 +33,10 @@ export class ServerScriptHost implements ScriptHost {
     private readonly log: (level: number, text: string) => void,
   ) {}
 
-  rightsOf(stored: string, isApplied: boolean): Rights {
+  rightsOf(stored: string, isApplied: boolean, level: number): Rights {
     const { acl, table } = this.server;
     const sender = senderIn(stored);
-    return rightsOf(sender, acl.commands, table, (denial, spec, args) =>
+    return rightsOf(sender, level, acl.commands, table, (denial, spec, args) =>
       acl.scriptDenied(sender, denial, spec, args, !isApplied),
     );
   }

@@ -215,7 +215,8 @@ function asUser(spec: KeyspaceSpec): KeyspaceSpec {
   const opcode = spec.opcode + asUserOpcodes;
   const within = (context: ReadContext, args: Args, run: (rest: Args) => void) => {
     const scripts = scriptsOf(context);
-    scripts.rights = scripts.host.rightsOf(args.text(args.count - 1), context.isApplied);
+    const stored = args.text(args.count - 1);
+    scripts.rights = scripts.host.rightsOf(stored, context.isApplied, context.level);
     try {
       run(withoutLast(args));
     } finally {

@@ -28,7 +28,7 @@ import { applyWrite } from '../apply-write.js';
 import type { ApplyContext, KeyspaceSpec, WriteSpec } from '../command-spec.js';
 import { blockingLevel } from '../commands/blocking.js';
 import { noCheck, noKeys, writeSpec } from '../commands/spec-helpers.js';
-import { keyPositions } from '../key-arguments.js';
+import { keyPositions, withKeysOfLevel } from '../key-arguments.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
 import { KEY_BYTES_MAX } from '../keyspace/record-table.js';
 import { homeRefusal } from '../links/home-rules.js';
@@ -142,7 +142,8 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   context.answerBytes = limits.handedAnswerBytes;
   applyWrite(context, spec, command, recorder);
   context.answerBytes = Number.POSITIVE_INFINITY;
-  for (const key of keyPositions(spec, command)) keyspace.keepWaitedFor(command.view(key));
+  const keys = keyPositions(withKeysOfLevel(spec, context.level), command);
+  for (const key of keys) keyspace.keepWaitedFor(command.view(key));
   return nothing.has(recorder.answer) ? null : recorder.answer;
 }
 

@@ -3,8 +3,10 @@
  * command takes as long as hundreds of operations of Lua, and its work depends on the command. So
  * an endless loop ends within seconds, and a script that scans millions of keys reaches its end.
  */
+
 import { limits } from '../../limits.js';
 import { isQuickCommand, type KeyspaceSpec } from '../command-spec.js';
+import { exactOptionsLevel } from '../key-arguments.js';
 import type { Machine } from '../lua/machine.js';
 import { ScriptEnd } from '../lua/value.js';
 import type { LuaSink } from './lua-reply.js';
@@ -26,7 +28,10 @@ const scans = new Set(['scan', 'hscan', 'sscan', 'zscan']);
 export class CallCosts {
   private stepsLeft = 0;
 
-  constructor(private readonly machine: Machine) {}
+  constructor(
+    private readonly machine: Machine,
+    private readonly level: number,
+  ) {}
 
   begin(): void {
     this.stepsLeft = limits.scriptCallStepsMax;
@@ -34,7 +39,7 @@ export class CallCosts {
 
   /** Call before a command runs. `spec` is null for commands that do not need the keyspace. */
   calling(spec: KeyspaceSpec | null, words: readonly string[], bytes: number): void {
-    this.took(stepsOf(spec, words) + Math.floor(bytes / givenBytesPerStep), 0);
+    this.took(stepsOf(spec, words, this.level) + Math.floor(bytes / givenBytesPerStep), 0);
   }
 
   /** Call with the reply of the command. */
@@ -50,16 +55,31 @@ export class CallCosts {
   }
 }
 
-function stepsOf(spec: KeyspaceSpec | null, words: readonly string[]): number {
+function stepsOf(spec: KeyspaceSpec | null, words: readonly string[], level: number): number {
   if (spec === null) return readSteps;
-  if (scans.has(spec.name)) return readSteps + visitedBy(words);
+  if (scans.has(spec.name)) return readSteps + visitedBy(spec.name, words, level);
   if (!isQuickCommand(spec)) return slowSteps;
   return spec.kind === 'write' ? writeSteps : readSteps;
 }
 
 /** Returns how many keys or members a scan visits at most. */
-function visitedBy(words: readonly string[]): number {
-  const option = words.findIndex((word, at) => at > 1 && word.toLowerCase() === 'count');
+function visitedBy(name: string, words: readonly string[], level: number): number {
+  const option =
+    level < exactOptionsLevel
+      ? words.findIndex((word, at) => at > 1 && word.toLowerCase() === 'count')
+      : countOptionIn(words, name === 'scan' ? 2 : 3);
   const count = option < 0 ? 0 : Number(words[option + 1]);
   return count > 0 ? Math.min(count, limits.scanSlotsMax) : 0;
+}
+
+/** Returns the position of the last option COUNT, which is the one that a scan uses, or -1. */
+function countOptionIn(words: readonly string[], first: number): number {
+  let found = -1;
+  for (let at = first; at < words.length; at++) {
+    const option = words[at]!.toLowerCase();
+    if (option === 'count') found = at;
+    // All other options have one value.
+    if (option !== 'novalues') at++;
+  }
+  return found;
 }

@@ -26,9 +26,10 @@ export interface ScriptMessage {
 export interface ScriptHost {
   /**
    * Returns the permissions from the additional last argument of users with restricted permissions.
-   * `isApplied` is true if all nodes execute the script, false if only this node does.
+   * `isApplied` is true if all nodes execute the script, false if only this node does. `level` is
+   * that of the cluster.
    */
-  rightsOf(stored: string, isApplied: boolean): Rights;
+  rightsOf(stored: string, isApplied: boolean, level: number): Rights;
   /** True if a client uses MONITOR, so that called() must be called. */
   readonly isWatched: boolean;
   /**

@@ -68,7 +68,7 @@ export class RedisLibrary {
 
   constructor(private readonly parts: RedisLibraryParts) {
     const { commands, machine } = parts;
-    this.costs = commands.level >= undoLevel ? new CallCosts(machine) : null;
+    this.costs = commands.level >= undoLevel ? new CallCosts(machine, commands.level) : null;
     define(machine, this.table, {
       call: (given) => this.call(given, true),
       pcall: (given) => this.call(given, false),

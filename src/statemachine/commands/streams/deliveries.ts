@@ -4,6 +4,7 @@ import type { ReplySink } from '../../../resp/reply-sink.js';
 import {
   type ApplyContext,
   fewArguments,
+  type KeySpec,
   type WaitingRead,
   type WriteSpec,
 } from '../../command-spec.js';
@@ -193,6 +194,14 @@ const reads: WaitingRead = {
   },
 };
 
+const keysOfGroupRead: KeySpec = {
+  first: 4,
+  last: -1,
+  step: 1,
+  behind: 'STREAMS',
+  skipped: { option: 'GROUP', names: 2 },
+};
+
 const xreadgroupSpec: WriteSpec = {
   ...writeSpec(
     390,
@@ -203,7 +212,7 @@ const xreadgroupSpec: WriteSpec = {
       level: streamLevel,
       acl: ['blocking'],
       flags: ['blocking', 'movablekeys'],
-      keys: withKeyUses({ first: 4, last: -1, step: 1, behind: 'STREAMS' }, 'RO access'),
+      keys: withKeyUses(keysOfGroupRead, 'RO access'),
       since: '5.0.0',
       complexity: 'O(N) with N returned entries.',
       summary: 'Delivers entries of streams to a consumer of a group; can wait for new ones.',

@@ -1,0 +1,41 @@
+/**
+ * Names and patterns that are the same word as an option. Below level 6 they have the effects that
+ * they have in release 0.4.0, so that its logs and its nodes reach the same state.
+ */
+import { afterEach, expect, it } from 'vitest';
+import { limits } from '../../src/limits.js';
+import { handOutSpec } from '../../src/statemachine/keyspace-commands.js';
+import { CommandMachine } from './command-machine.js';
+import { argsOf } from './words.js';
+
+const real = { ...limits };
+afterEach(() => void Object.assign(limits, real));
+
+const machineAt = (level: number) => new CommandMachine([['level', String(level)]]);
+
+it.each([
+  [5, ['STREAMS']],
+  [6, ['jobs']],
+])('at level %i a consumer called streams protects %j from eviction', (level, kept) => {
+  const machine = machineAt(level);
+  machine.runSub('xgroup|create', 'jobs', 'g', '0', 'MKSTREAM');
+  const read = 'xreadgroup GROUP g streams STREAMS jobs >'.split(' ');
+  machine.runArgs(handOutSpec.opcode, argsOf('hand-out', 'n1/a', '1', '0', '', '0', ...read));
+  const { names } = machine.machine.keyspace;
+  const isWaitedFor = (word: string) => names.isWaitedFor(Buffer.from(word), 0, word.length);
+  expect(read.filter(isWaitedFor)).toEqual(kept);
+});
+
+it.each([
+  'SCAN 0 MATCH count COUNT 5000',
+  'SCAN 0 COUNT 1 COUNT 5000',
+  'HSCAN count 0 NOVALUES MATCH count COUNT 5000',
+  'SSCAN k 0 MATCH count COUNT 5000',
+])('%s in a script counts as 5000 steps from level 6 on', (line) => {
+  Object.assign(limits, { scriptCallStepsMax: 4000 });
+  const run = (level: number, words: string) =>
+    machineAt(level).run('EVAL', 'return redis.call(unpack(ARGV))', '0', ...words.split(' '));
+  expect(run(5, line)).toMatch(/^\*2/);
+  expect(run(6, line)).toContain('too many steps');
+  expect(run(6, line.replace('5000', '3000'))).toMatch(/^\*2/);
+});
