@@ -51,7 +51,8 @@ export const levels: readonly Level[] = [
     brought:
       'a group or consumer called `streams` is not taken for the option of XREADGROUP, ' +
       'in the rights of scripts and for the keys that are never evicted; ' +
-      'scans in scripts count as the steps of the COUNT that they really use',
+      'scans in scripts count as the steps of the COUNT that they really use; ' +
+      'XREADGROUP is refused for streams whose home is another cluster',
   },
 ];
 

@@ -82,7 +82,8 @@ export function applyWrite(
 ): void {
   let error = spec.check(args, context.level);
   // Elements that return were written here already.
-  if (!context.returnsElements) error ??= homeRefusal(context.links.homes, spec, args);
+  if (!context.returnsElements)
+    error ??= homeRefusal(context.links.homes, spec, args, context.level);
   if (error !== null) return reply.error(error);
   const fits = context.level < refusedFromLevel || hasRoom(context, spec, args);
   if (!fits) return reply.error(largerThanMemory);

@@ -256,7 +256,7 @@ export function makeExecReadSpec(
 
 /** A transaction with a write for another cluster (links/homes.ts) is refused as a whole. */
 function refusalOfHomes(
-  { links: { homes } }: ApplyContext,
+  { links: { homes }, level }: ApplyContext,
   args: Args,
   commandOf: (opcode: number) => KeyspaceSpec,
 ): string | null {
@@ -264,7 +264,7 @@ function refusalOfHomes(
   let refusal: string | null = null;
   forEachQueued(args, (opcode, queued) => {
     const spec = commandOf(opcode);
-    if (spec.kind === 'write') refusal ??= homeRefusal(homes, spec, queued);
+    if (spec.kind === 'write') refusal ??= homeRefusal(homes, spec, queued, level);
   });
   return refusal;
 }

@@ -39,3 +39,24 @@ it.each([
   expect(run(6, line)).toContain('too many steps');
   expect(run(6, line.replace('5000', '3000'))).toMatch(/^\*2/);
 });
+
+it.each([
+  [5, /^\*1/],
+  [6, /^-NOTHOME .* 'eu'/],
+])('at level %i XREADGROUP of a stream with another home replies %s', (level, reply) => {
+  for (const consumer of ['w', 'streams']) {
+    const machine = machineAt(level);
+    for (const key of ['jobs', 'own']) {
+      machine.run('XADD', key, '1-1', 'f', 'v');
+      machine.runSub('xgroup|create', key, 'g', '0');
+    }
+    const { links } = machine.machine;
+    links.set('link-name', 'us');
+    links.set('link-home:jobs', JSON.stringify({ home: 'eu', epoch: 1, via: [] }));
+    const read = (key: string) =>
+      machine.run('XREADGROUP', 'GROUP', 'g', consumer, 'STREAMS', key, '>');
+    expect(read('jobs')).toMatch(reply);
+    expect(read('own')).toMatch(/^\*1/);
+    expect(machine.run('XREAD', 'STREAMS', 'jobs', '0')).toMatch(/^\*1/);
+  }
+});

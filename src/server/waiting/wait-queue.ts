@@ -196,7 +196,8 @@ export class WaitQueue implements KeyListener {
   /** Returns true if the client gets the error NOTHOME, which its command returns. */
   private isRefusedHere(queued: QueuedWait): boolean {
     const { spec, args, keys, servedBy } = queued;
-    if (homeRefusal(this.parts.group.homes, spec, args) === null) return false;
+    const { homes, level } = this.parts.group;
+    if (homeRefusal(homes, spec, args, level) === null) return false;
     // If the log does not take it, the next tick tries again.
     if (servedBy !== null || !this.serve(queued, keys[0]!, false)) this.elsewhere = null;
     return true;

@@ -179,7 +179,8 @@ function putBack(context: ApplyContext, handed: Handed, find: FindSpec): void {
   if (undo === 'zadd') elements.unshift('NX');
   const argsWith = (name: string) => new ScriptArgs().of([undo, name, ...elements]);
   const renamed = (name: string) => `returned:${name}`.slice(0, KEY_BYTES_MAX);
-  const isElsewhere = homeRefusal(context.links.homes, spec, argsWith(key!)) !== null;
+  const isElsewhere =
+    homeRefusal(context.links.homes, spec, argsWith(key!), context.level) !== null;
   const recorder = new AnswerRecorder();
   context.database = database;
   context.returnsElements = true;

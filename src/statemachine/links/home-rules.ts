@@ -1,15 +1,24 @@
 /** Finds out whether a command writes keys under linked prefixes (homes.ts). */
+import { newestLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
-import type { SpecBase } from '../command-spec.js';
+import type { SpecBase, WriteSpec } from '../command-spec.js';
 import { keyPositions, useOfKey } from '../key-arguments.js';
 import { encodePrefix, type Homes, type LinkedPrefix, startsWith } from './homes.js';
 
 /** Commands that change databases as a whole. */
 const wholeDatabases: ReadonlySet<string> = new Set(['flushall', 'flushdb', 'swapdb']);
 
+/** Members below this level let XREADGROUP change the groups of a stream with another home. */
+const groupReadLevel = 6;
+
 /** Returns the error for a write of keys whose home is another cluster, or null. */
-export function homeRefusal({ elsewhere }: Homes, spec: SpecBase, args: Args): string | null {
-  const found = writtenOf(elsewhere, spec, args);
+export function homeRefusal(
+  { elsewhere }: Homes,
+  spec: SpecBase,
+  args: Args,
+  level: number,
+): string | null {
+  const found = writtenOf(elsewhere, spec, args, level);
   return found === undefined ? null : notHome(found);
 }
 
@@ -18,7 +27,7 @@ export function mayWriteCopied({ here }: Homes, spec: SpecBase, args: Args): boo
   if (here.length === 0) return false;
   // A script and a transaction may write any key.
   const mayWriteAny = spec.group === 'scripting' || spec.group === 'transactions';
-  return mayWriteAny || writtenOf(here, spec, args) !== undefined;
+  return mayWriteAny || writtenOf(here, spec, args, newestLevel()) !== undefined;
 }
 
 /** Returns the first of these prefixes with a key that the command writes. */
@@ -26,12 +35,16 @@ function writtenOf(
   prefixes: readonly LinkedPrefix[],
   spec: SpecBase,
   args: Args,
+  level: number,
 ): LinkedPrefix | undefined {
   if (prefixes.length === 0 || wholeDatabases.has(spec.name)) return prefixes[0];
   // The commands of a script are checked one by one.
   if (spec.group === 'scripting' || spec.keys.first === 0) return undefined;
+  // As in Redis, XREADGROUP needs only the permission to read, although it changes the group.
+  const changesGroup =
+    level >= groupReadLevel && (spec as Partial<WriteSpec>).waiting?.reads !== undefined;
   for (const [nth, index] of keyPositions(spec, args).entries()) {
-    if (useOfKey(spec, args, nth).startsWith('RO')) continue;
+    if (!changesGroup && useOfKey(spec, args, nth).startsWith('RO')) continue;
     const [start, end] = [args.start(index), args.end(index)];
     const found = prefixes.find(({ prefix }) => startsWith(args.bytes, start, end, prefix));
     if (found !== undefined) return found;

@@ -1,4 +1,4 @@
-/** A group or a consumer may be called like the option after which the keys of XREADGROUP follow. */
+/** A group or a consumer may be called like the option STREAMS of XREADGROUP. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { AclWorld, ask, plain } from '../acl-world.js';
 import { until } from '../harness.js';
@@ -16,6 +16,8 @@ afterEach(() => acl.stop());
 const noKey = '-NOPERM No permissions to access a key';
 const entryOf = (key: string, id = '1-1') => `[[${key} [[${id} [f v]]]]]`;
 const foreign = 'XREADGROUP GROUP g streams streams billing >';
+const untilBlocked = () =>
+  until(() => [...acl.world.server.clients.values()].some((each) => each.session.blocked));
 const setLevel = (level: number) => {
   acl.world.group.machine.keyspace.level = level;
 };
@@ -36,7 +38,7 @@ describe.each([5, 6])('at level %i', (level) => {
     const read = `XREADGROUP GROUP ${names} BLOCK 0 STREAMS shop >`;
     expect(await ask(worker, read)).toEqual([entryOf('shop')]);
     const woken = ask(worker, read);
-    await until(() => [...acl.world.server.clients.values()].some((each) => each.session.blocked));
+    await untilBlocked();
     await ask(acl.admin, 'XADD shop 2-1 f v');
     expect(await woken).toEqual([entryOf('shop', '2-1')]);
   });
@@ -52,4 +54,18 @@ it.each([
   const scripts = ['acl_check_cmd', 'call'].map((name) => `return redis.${name}(unpack(ARGV))`);
   const replies = await user.ask(scripts.map((text) => ['EVAL', text, '0', ...foreign.split(' ')]));
   expect(replies.map(plain)).toEqual([may, read]);
+});
+
+it('a worker gets NOTHOME when the home of its stream moves, and afterwards', async () => {
+  const read = 'XREADGROUP GROUP g streams BLOCK 0 STREAMS shop >';
+  const worker = await acl.open();
+  expect(await ask(worker, read)).toEqual([entryOf('shop')]);
+  const ended = ask(worker, read);
+  await untilBlocked();
+  const { links } = acl.world.group.machine;
+  links.set('link-name', 'us');
+  links.set('link-home:shop', JSON.stringify({ home: 'eu', epoch: 1, via: [] }));
+  const notHome = [expect.stringMatching(/^-NOTHOME .* 'eu'/)];
+  expect(await ended).toEqual(notHome);
+  expect(await ask(worker, read)).toEqual(notHome);
 });
