@@ -223,10 +223,11 @@ export interface Clock {
    */
   elapsedMs(): number;
   /**
-   * Calls `run` about every `periodMs`, and only once after a pause. Returns a function that stops
-   * it.
+   * Calls `run` about every `periodMs`, and only once after a pause. Returns a function after which
+   * `run` is never called.
    */
   every(periodMs: number, run: () => void): () => void;
+  /** Calls `run` once after `delayMs`. Returns a function after which `run` is never called. */
   after(delayMs: number, run: () => void): () => void;
   /** True if this process has recently had little processor time left. */
   readonly isBusy: boolean;
@@ -237,4 +238,11 @@ export interface Clock {
   endOfIteration(run: () => void, stage?: IterationStage): void;
   /** Calls `run` once, after sockets were served. */
   nextIteration(run: () => void): void;
+}
+
+/** The source of random values. Those of a real node are fit for secrets. */
+export interface Chance {
+  /** Returns an integer in [0, bound). The maximum of `bound` is 2^32. */
+  below(bound: number): number;
+  bytes(count: number): Buffer;
 }

@@ -421,6 +421,18 @@ describe('pure folders', () => {
     expect(pure.flatMap((file) => complaints(file, find))).toEqual([]);
   });
 
+  it('are joined by server/ and http/ in taking clock, timers and chance as arguments', () => {
+    const ofProcess = /^(Date\.now|Math\.random|performance\.now|process\.hrtime|new Date\(\))$/;
+    const functions = /^(set(Timeout|Interval|Immediate)|random(Bytes|Fill|Int|UUID))$/;
+    const find = (node: ts.Node): string | null => {
+      const isUse = ts.isPropertyAccessExpression(node) || ts.isNewExpression(node);
+      if (isUse && ofProcess.test(node.getText())) return node.getText();
+      return ts.isIdentifier(node) && functions.test(node.text) ? node.text : null;
+    };
+    const files = inFolder('src/server', 'src/http');
+    expect(files.flatMap((file) => complaints(file, find))).toEqual([]);
+  });
+
   it('keep no state in modules', () => {
     const wrong = pure.flatMap(({ name, tree }) =>
       tree.statements

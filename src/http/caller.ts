@@ -84,7 +84,7 @@ export class Caller implements ClientLink {
     return new Promise((resolve) => {
       const { isEnding, isAuthenticated } = this.client;
       if (isEnding) return resolve(new Error(isAuthenticated ? notTaken : loggedOut));
-      this.client.lastActiveMs = Date.now();
+      this.client.markActive();
       if (this.isIdle) this.replyBytes = 0;
       this.asked.push({ resolve, pieces });
       this.commands.push(command);
@@ -133,7 +133,7 @@ export class Caller implements ClientLink {
     const late = output.nextLate;
     if (client.closed || late === null || pieces?.isFull === true) return false;
     // A client that reads a long reply slowly is not idle.
-    client.lastActiveMs = Date.now();
+    client.markActive();
     const isWhole = late.next(piece);
     const made = piece.takeParts();
     if (pieces === null) this.read(made);

@@ -1,6 +1,8 @@
 /** Reads the bodies of HTTP requests, and builds commands from them. */
+
 import type { IncomingMessage } from 'node:http';
 import { limits } from '../limits.js';
+import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
 import { bytesOf, gapBytes, putAll, type Word } from '../resp/words.js';
 import type { Caller } from './caller.js';
@@ -19,18 +21,20 @@ interface Sender {
 }
 
 /** Throws HttpError 408 if the next part of a body does not arrive in time. */
-function inTime<T>(part: Promise<T>): Promise<T> {
+function inTime<T>(part: Promise<T>, clock: Pick<Clock, 'after'>): Promise<T> {
   return new Promise((resolve, reject) => {
     const text = `nothing of the body came for ${limits.httpIdleMsMax / 1000} s`;
     const late = () => reject(new HttpError(408, text, { connection: 'close' }));
-    const timer = setTimeout(late, limits.httpIdleMsMax);
-    part.then(resolve, reject).finally(() => clearTimeout(timer));
+    const cancel = clock.after(limits.httpIdleMsMax, late);
+    part.then(resolve, reject).finally(cancel);
   });
 }
 
 /** Reads request bodies and bounds the memory that they use together. */
 export class Bodies {
   private bytesHeld = 0;
+
+  constructor(private readonly clock: Pick<Clock, 'after'>) {}
 
   /** Yields the parts of a body as they arrive. Throws HttpError 408 if no more arrive. */
   async *parts({ request, caller }: Sender): AsyncGenerator<Buffer> {
@@ -40,11 +44,11 @@ export class Bodies {
     try {
       for (;;) {
         isWaiting = true;
-        const { value, done } = await inTime(parts.next());
+        const { value, done } = await inTime(parts.next(), this.clock);
         isWaiting = false;
         if (done === true) return;
         // A client that sends a long body slowly is not idle.
-        caller.client.lastActiveMs = Date.now();
+        caller.client.markActive();
         yield value;
       }
     } finally {

@@ -11,7 +11,7 @@ import {
 import type { Socket } from 'node:net';
 import { limits } from '../limits.js';
 import { withoutMapping } from '../net/host-port.js';
-import { Listener } from '../net/sockets.js';
+import { Listener, type Network } from '../net/sockets.js';
 import { isEncrypted, tlsAtPlainPort, tlsFirstByte } from '../net/tls/is-encrypted.js';
 import type { RefusalLog } from '../net/tls/refusal-log.js';
 import type { ServerTls } from '../net/tls/server-tls.js';
@@ -35,6 +35,8 @@ import { routes } from './routes.js';
 const httpLeaveMsMax = 1000;
 
 export interface HttpListenerOptions {
+  /** If absent, the network of the machine is used. */
+  readonly network?: Network;
   readonly host: string;
   /** The port to listen on. 0 means any free port, which HttpListener.port then returns. */
   readonly port: number;
@@ -78,7 +80,7 @@ export class HttpListener implements ClientListener {
   private readonly listener: Listener;
   private readonly connections = new Map<Socket, Connection>();
   private readonly router = new Router(routes);
-  private readonly bodies = new Bodies();
+  private readonly bodies: Bodies;
   private readonly access: Access;
   /** Requests that send their body only after the answer 100 Continue. */
   private readonly asksFirst = new WeakSet<IncomingMessage>();
@@ -93,6 +95,7 @@ export class HttpListener implements ClientListener {
     private readonly server: Server,
     private readonly options: HttpListenerOptions,
   ) {
+    this.bodies = new Bodies(server.clock);
     this.access = new Access(server, new Set(options.names));
     this.http.on('checkContinue', (request, response) => {
       this.asksFirst.add(request);
@@ -100,6 +103,7 @@ export class HttpListener implements ClientListener {
     });
     this.http.on('clientError', (error, socket) => this.refuseUnread(error, socket as Socket));
     this.listener = new Listener({
+      network: options.network,
       buffer: null,
       allowHalfOpen: true,
       keepAlive: false,

@@ -10,7 +10,7 @@
  * A browser does not send these cookies when a link of another site opens the console. A third one
  * is sent then. It only shows which page may be served (routes/web-files.ts), and logs nobody in.
  */
-import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
+import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isEncrypted } from '../net/tls/is-encrypted.js';
 import type { Login } from '../server/acl/login.js';
@@ -19,7 +19,7 @@ import type { Server } from '../server/server.js';
 import { busy } from './http-error.js';
 
 /** The parts of the server that logins use. */
-export type LoginParts = Pick<Server, 'acl' | 'sharedSettings' | 'clock' | 'report'>;
+export type LoginParts = Pick<Server, 'acl' | 'sharedSettings' | 'chance' | 'clock' | 'report'>;
 
 const cookieName = 'tgcache-login';
 const ownName = ({ report }: LoginParts) => `${cookieName}-${report.clusterId ?? ''}`;
@@ -103,11 +103,11 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
 }
 
 /** Returns the signing key. The first login creates it. */
-async function keyOf({ acl, sharedSettings }: LoginParts): Promise<string> {
+async function keyOf({ acl, chance, sharedSettings }: LoginParts): Promise<string> {
   const keyNow = () => sharedSettings.clusterSetting(keyName);
   const known = keyNow();
   if (known !== null) return known;
-  const newKey = [keyName, randomBytes(32).toString('base64url')] as const;
+  const newKey = [keyName, chance.bytes(32).toString('base64url')] as const;
   await acl.share(() => (keyNow() === null ? [newKey] : []));
   // Another node may have stored its key first.
   const made = keyNow();

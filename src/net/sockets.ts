@@ -3,7 +3,7 @@
  * outgoing ones. Clients, HTTP and peers share the options that are set here. Callers need not know
  * whether their sockets are encrypted. The modules of TLS (tls/) are only loaded if they are used.
  */
-import { connect, createServer, type Server, type Socket } from 'node:net';
+import { connect, createServer, type Server, type ServerOpts, type Socket } from 'node:net';
 import { type HostPort, withoutMapping } from './host-port.js';
 import type { IoProcesses } from './io/io-processes.js';
 import { intoBuffer, type ReadBuffer, type Receive } from './read-into.js';
@@ -16,7 +16,17 @@ import type { OnReady, ServerTls } from './tls/server-tls.js';
 /** Small writes are sent at once, and idle connections are probed after ten seconds. */
 const kernelOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 10_000 };
 
+/** What creates sockets. The simulator has a network of its own. */
+export interface Network {
+  createServer(options: ServerOpts, accept: (socket: Socket) => void): Server;
+  readonly connect: Connect;
+}
+
+export const systemNetwork: Network = { createServer, connect };
+
 export interface ListenerOptions {
+  /** If absent, the network of the machine is used. */
+  readonly network?: Network | undefined;
   /** The buffer into which the connections read, or null if the caller reads from them. */
   readonly buffer: ReadBuffer | null;
   /** Whether a client that has closed its side can still receive answers. */
@@ -55,7 +65,14 @@ export class Listener {
   private closing: Promise<void> | null = null;
 
   constructor(private readonly options: ListenerOptions) {
-    const { allowHalfOpen, keepAlive, buffer, tls = null, ioProcesses } = options;
+    const {
+      allowHalfOpen,
+      keepAlive,
+      buffer,
+      tls = null,
+      ioProcesses,
+      network = systemNetwork,
+    } = options;
     const onReady: OnReady = (socket, first) => {
       socket.allowHalfOpen = allowHalfOpen;
       this.accept(socket, first);
@@ -64,11 +81,12 @@ export class Listener {
     const kept = { ...kernelOptions, keepAlive };
     this.server =
       tls === null
-        ? createServer({ ...kept, allowHalfOpen, pauseOnConnect: buffer !== null }, (socket) =>
-            this.accept(socket, null),
+        ? network.createServer(
+            { ...kept, allowHalfOpen, pauseOnConnect: buffer !== null },
+            (socket) => this.accept(socket, null),
           )
         : // A client that leaves during the handshake needs no answer.
-          createServer({ ...kept, allowHalfOpen: false, pauseOnConnect: true }, (raw) => {
+          network.createServer({ ...kept, allowHalfOpen: false, pauseOnConnect: true }, (raw) => {
             if (ioProcesses?.secure(raw, tls, onReady) !== true) tls.take(raw, onReady);
           });
   }

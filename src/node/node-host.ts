@@ -12,6 +12,7 @@ import type { GroupId, NodeId } from '../raft/types.js';
 import { spareNodesSetting } from '../server/spare-nodes.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { DataDirectory } from '../storage/data-directory.js';
+import type { ClientServer, NodeHooks } from './client-server.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
 import { clockSlewMaxMs } from './consensus/wall-correction.js';
 import { LogOpener } from './log-opener.js';
@@ -27,12 +28,7 @@ import { PeerManager } from './members/peer-manager.js';
 import { Questions } from './members/questions.js';
 import { RemovalDetector } from './members/removal-detector.js';
 import { Spares } from './members/spares.js';
-import {
-  type ClientServer,
-  type NodeAdapters,
-  type NodeHooks,
-  realAdapters,
-} from './node-adapters.js';
+import { type NodeAdapters, realAdapters } from './node-adapters.js';
 import { NodeParts } from './node-parts.js';
 import { PeerEvents } from './peer-events.js';
 import { keepReleasedMemory } from './released-memory.js';
@@ -98,7 +94,7 @@ export class NodeHost implements RunningNode {
   private readonly logClock: LogClock;
   private readonly directory: NodeAdapters['directory'];
   private readonly transport: NodeAdapters['transport'];
-  private readonly server: ClientServer;
+  readonly server: ClientServer;
   private readonly random: (bound: number) => number;
   readonly parts: NodeParts;
   private readonly view: ClusterView;
@@ -124,10 +120,10 @@ export class NodeHost implements RunningNode {
     private readonly hooks: NodeHooks,
     adapters: NodeAdapters,
   ) {
-    const { clock, random, directory } = adapters;
+    const { clock, chance, directory } = adapters;
     const { id, settings, peerAdvertise } = config;
     this.clock = clock;
-    this.random = random;
+    this.random = (bound) => chance.below(bound);
     this.directory = directory;
     this.transport = adapters.transport;
     this.wallClocks = this.makeWallClocks();
@@ -159,7 +155,7 @@ export class NodeHost implements RunningNode {
     this.parts = new NodeParts({
       ...{ self: id, clusterId, clock, settings },
       logClock: this.logClock,
-      randomU32: () => random(2 ** 32),
+      randomU32: () => chance.below(2 ** 32),
       view: this.view,
       level: this.level,
       sendApplication,

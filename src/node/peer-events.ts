@@ -5,6 +5,7 @@ import type { Logger } from '../log.js';
 import type { Clock, PeerHello, TransportHandler } from '../ports.js';
 import type { Message } from '../raft/messages.js';
 import type { GroupId, NodeId, SnapshotMeta, Term } from '../raft/types.js';
+import type { ClientServer } from './client-server.js';
 import type { ChangeSignal } from './consensus/change-signal.js';
 import type { LogRunner } from './log-runner.js';
 import type { Broadcast } from './members/broadcast.js';
@@ -12,7 +13,6 @@ import type { ClusterView } from './members/cluster-view.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
 import type { PeerManager } from './members/peer-manager.js';
 import type { Questions } from './members/questions.js';
-import type { ClientServer } from './node-adapters.js';
 import type { WallClocks } from './time/wall-clocks.js';
 
 export interface PeerEventsOptions {

@@ -7,7 +7,9 @@
  * A session belongs to a user: its name ends in a mark that is derived from the name of the user.
  * The mark is checked here, so the log does not need to know the user.
  */
-import { createHash, randomBytes } from 'node:crypto';
+
+import { createHash } from 'node:crypto';
+import type { Chance } from '../ports.js';
 import type { Args } from '../resp/args.js';
 import { parseInt64 } from '../statemachine/bytes/numbers.js';
 import { unknownSession } from '../statemachine/once/sessions.js';
@@ -42,8 +44,8 @@ function markOf(user: User): string {
 }
 
 /** Returns a random secret that only this user can use. */
-export function newSecret(user: User): string {
-  return randomBytes(secretBytes).toString('base64url') + markOf(user);
+export function newSecret(user: User, chance: Chance): string {
+  return chance.bytes(secretBytes).toString('base64url') + markOf(user);
 }
 
 /** Points `attempt` and `command` to the two parts of the arguments. */

@@ -2,7 +2,7 @@
  * Creates the parts that serve the clients of a node, each after the parts that it uses. Every part
  * names what it uses in an interface in its own file.
  */
-import type { ChangeFiles, Clock } from '../ports.js';
+import type { Chance, ChangeFiles, Clock } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
 import { keyspaceSpecs } from '../statemachine/keyspace-commands.js';
 import { Acl } from './acl/acl.js';
@@ -69,6 +69,7 @@ export interface ServerOptions {
   readonly membership: Membership;
   readonly settings: SettingsAccess;
   readonly clock: Clock;
+  readonly chance: Chance;
   /** Returns the space on the disk with the data of the node. */
   readonly readDisk: () => Promise<DiskSpace | null>;
   /** Called when a client has sent SHUTDOWN. */
@@ -151,7 +152,7 @@ function createBasics(options: ServerOptions) {
     clients,
     live: new LiveSettings(settings),
     clientScheduler: new ClientScheduler(clock),
-    senders: new Senders(options.nodeId),
+    senders: new Senders(options.nodeId, options.chance),
     /**
      * Shared by the clients of all listeners, so that together they stay within the time budget of
      * an event loop iteration.
@@ -168,11 +169,11 @@ function createBasics(options: ServerOptions) {
 }
 
 function createMetrics(basics: Basics) {
-  const stats = new ServerStats();
+  const stats = new ServerStats(basics.clock);
   const slowLog = new SlowLog(basics.live);
   const latency = new LatencyEvents();
-  const answerTimes = new ResponseTimes();
-  const keyUses = new KeyUses(basics.clock);
+  const answerTimes = new ResponseTimes(basics.clock);
+  const keyUses = new KeyUses(basics.clock, () => basics.chance.below(2 ** 32) / 2 ** 32);
   const usage = new UsageMeter({ ...basics, stats, slowLog, latency, keyUses });
   return {
     ...{ stats, slowLog, latency, answerTimes, keyUses, usage },
@@ -258,7 +259,7 @@ function createCommands(early: EarlyParts) {
       },
     }),
   ]);
-  const describe = (client: Client) => describeClient(client, early.tracking);
+  const describe = (client: Client) => describeClient(client, early.tracking, early.clock.wallMs());
   const acl = new Acl({ ...early, table, describe });
   const changes = new ChangeFeed({ ...early, table, acl });
   const dispatcher = new Dispatcher({ ...early, table, acl });

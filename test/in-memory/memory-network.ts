@@ -124,6 +124,12 @@ export class MemoryNetwork {
     return this.#nodes.get(node) ?? null;
   }
 
+  /** Returns the running node whose peer port has this address, or null if there is none. */
+  idAt(address: string): NodeId | null {
+    const nodes = [...this.#nodes.values()];
+    return nodes.find(({ handler }) => handler?.hello().peerAddress === address)?.nodeId ?? null;
+  }
+
   /** For MemoryTransport. */
   connectedTo(node: NodeId): NodeId[] {
     return [...this.#nodes.keys()].filter((other) => this.connected(node, other));

@@ -1,4 +1,5 @@
 /** A server on a free port with a FakeGroup, and raw clients that read replies as text. */
+import { randomBytes, randomInt } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { IoProcesses } from '../../src/net/io/io-processes.js';
 import { respRefusal } from '../../src/net/refuse.js';
@@ -66,6 +67,7 @@ export async function startServer(
     membership,
     settings: new RedisSettings(settings),
     clock: new SystemClock(),
+    chance: { below: (bound) => randomInt(bound), bytes: (count) => randomBytes(count) },
     readDisk: async () => ({ freeBytes: 3 * 2 ** 30, totalBytes: 2 ** 32 }),
     onShutdown: () => {
       world.shutdowns++;

@@ -18,7 +18,7 @@ const asked: string[] = [];
 beforeAll(async () => {
   [first, second] = await Promise.all([startServer(), startServer()]);
   const { group, server } = second;
-  senders = new Senders('n2');
+  senders = new Senders('n2', { below: () => 1000 });
   keyHistory = new KeyHistory({
     nodeId: 'n2',
     group,

@@ -2,7 +2,6 @@
  * Makes every source of time, timers and randomness of the process throw while a simulation runs,
  * because code that uses one could not be replayed. It is installed for one simulation at a time.
  */
-import { epochMs } from './sim-clock.js';
 
 interface Source {
   readonly owner: object;
@@ -27,28 +26,6 @@ export function forbidRealTime(): () => void {
   };
 }
 
-/**
- * For simulations that include the server for clients, whose statistics read these clocks: they
- * show virtual time. The only timer of the server measures delays of the event loop, which a
- * simulation does not have, so it never ends.
- */
-export function useVirtualTime(
-  scheduler: { readonly now: number; after(delayMs: number, run: () => void): void },
-  random: (bound: number) => number,
-): () => void {
-  const values: readonly (readonly [object, string, unknown])[] = [
-    [Math, 'random', () => random(2 ** 30) / 2 ** 30],
-    [Date, 'now', () => Math.floor(epochMs + scheduler.now)],
-    [performance, 'now', () => scheduler.now],
-    [globalThis, 'setTimeout', () => ({})],
-    [globalThis, 'setImmediate', (run: () => void) => scheduler.after(0, run)],
-  ];
-  const restore = values.map(([owner, name, value]) => replace({ owner, name }, value));
-  return () => {
-    for (const back of restore) back();
-  };
-}
-
 function forbid(source: Source): () => void {
   const refuse = () => {
     throw new Error(`${source.name} was used inside a simulation`);
@@ -56,7 +33,8 @@ function forbid(source: Source): () => void {
   return replace(source, Object.assign(refuse, { bigint: refuse }));
 }
 
-function replace({ owner, name }: Source, value: unknown): () => void {
+/** Returns a function that restores the property. */
+export function replace({ owner, name }: Source, value: unknown): () => void {
   const before = Object.getOwnPropertyDescriptor(owner, name);
   Object.defineProperty(owner, name, { value, configurable: true, writable: true });
   return () => {

@@ -34,10 +34,14 @@ export const epochMs = 1_700_000_000_000;
 export class SimClock implements Clock {
   private readonly queue = new IterationQueue();
 
-  constructor(private readonly host: IterationHost) {}
+  constructor(
+    private readonly host: IterationHost,
+    /** The process. What is left of its code after its end schedules nothing in the next one. */
+    private readonly life: { readonly alive: boolean },
+  ) {}
 
   wallMs(): number {
-    return epochMs + this.host.now * this.host.rate + this.host.wallOffsetMs;
+    return Math.floor(epochMs + this.host.now * this.host.rate + this.host.wallOffsetMs);
   }
 
   monotonicMs(): number {
@@ -54,12 +58,14 @@ export class SimClock implements Clock {
     let due = this.host.now + period;
     const fire = () => {
       if (ended) return;
-      this.endOfIteration(run);
+      this.endOfIteration(() => {
+        if (!ended) run();
+      });
       // Several periods that end during a pause count as one.
       due = Math.max(due + period, this.host.now + period / 2);
-      this.host.after(due - this.host.now, fire);
+      this.schedule(due - this.host.now, fire);
     };
-    this.host.after(period, fire);
+    this.schedule(period, fire);
     return () => {
       ended = true;
     };
@@ -67,10 +73,10 @@ export class SimClock implements Clock {
 
   after(delayMs: number, run: () => void): () => void {
     let ended = false;
-    this.host.after(delayMs / this.host.rate, () => {
+    this.schedule(delayMs / this.host.rate, () => {
       if (ended) return;
       this.endOfIteration(() => {
-        run();
+        if (!ended) run();
         this.host.settled();
       });
     });
@@ -86,10 +92,20 @@ export class SimClock implements Clock {
 
   endOfIteration(run: () => void, stage: IterationStage = 'work'): void {
     if (!this.queue.push(run, stage)) return;
-    this.host.after(this.host.iterationMs(), () => this.queue.run());
+    this.schedule(this.host.iterationMs(), () => {
+      this.queue.run();
+      this.host.settled();
+    });
   }
 
   nextIteration(run: () => void): void {
-    this.host.after(this.host.iterationMs(), run);
+    this.schedule(this.host.iterationMs(), () => {
+      run();
+      this.host.settled();
+    });
+  }
+
+  private schedule(delayMs: number, run: () => void): void {
+    if (this.life.alive) this.host.after(delayMs, run);
   }
 }

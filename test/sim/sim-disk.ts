@@ -47,6 +47,8 @@ export class SimDisk {
   /** The files of the log of changed keys, which are never synced. */
   readonly changeFiles = new Map<number, Buffer>();
   operations = 0;
+  /** The writes that are due while the disk hangs. Null while it works. */
+  private held: (() => void)[] | null = null;
   private readonly pending: Record<Database, Pending[]> = { log: [], snapshots: [], identity: [] };
   private readonly freeAt: Record<Database, number> = { log: 0, snapshots: 0, identity: 0 };
 
@@ -67,13 +69,31 @@ export class SimDisk {
     const due = Math.max(this.freeAt[database], scheduler.now) + this.delay();
     this.freeAt[database] = due;
     return new Promise<T>((resolve, reject) => {
-      scheduler.at(due, () => {
+      this.whenDue(due, () => {
         if (!life.alive) return;
         this.pending[database] = this.pending[database].filter((one) => one !== pending);
         const done = this.performed(perform);
         this.step();
         this.settle(life, done, resolve, reject);
       });
+    });
+  }
+
+  /** No write completes until release() is called. */
+  hold(): void {
+    this.held ??= [];
+  }
+
+  release(): void {
+    const { held } = this;
+    this.held = null;
+    for (const run of held ?? []) run();
+  }
+
+  private whenDue(due: number, run: () => void): void {
+    this.scheduler.at(due, () => {
+      if (this.held === null) run();
+      else this.held.push(run);
     });
   }
 

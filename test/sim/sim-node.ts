@@ -5,30 +5,32 @@
  */
 
 import { TgError } from '../../src/errors.js';
+import type { HttpListener } from '../../src/http/http-listener.js';
 import { newestLevel } from '../../src/levels.js';
 import type { Logger } from '../../src/log.js';
-import type { ClientServer, NodeAdapters, NodeServices } from '../../src/node/node-adapters.js';
+import { formatHostPort } from '../../src/net/host-port.js';
+import {
+  type ClientServer,
+  createClientServer,
+  type NodeHooks,
+  type NodeServices,
+} from '../../src/node/client-server.js';
+import type { NodeAdapters } from '../../src/node/node-adapters.js';
 import { NodeHost } from '../../src/node/node-host.js';
 import type { NodeParts } from '../../src/node/node-parts.js';
-import type { Clock, PeerHello, TransportHandler } from '../../src/ports.js';
+import type { Chance, Clock, PeerHello, TransportHandler } from '../../src/ports.js';
 import type { Message } from '../../src/raft/messages.js';
 import type { RaftCore } from '../../src/raft/raft.js';
 import type { GroupId, NodeId } from '../../src/raft/types.js';
 import type { Membership } from '../../src/server/membership.js';
+import type { Server } from '../../src/server/server.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
 import type { MemoryNetwork } from '../in-memory/memory-network.js';
 import { MemoryTransport } from '../in-memory/memory-transport.js';
 import type { Scheduler } from './scheduler.js';
 import { SimClock } from './sim-clock.js';
-import { type Life, SimDisk, SimLogStore, SimSnapshotStore } from './sim-disk.js';
-
-/** A running process of a node, as its server for clients sees it. */
-export interface SimProcess {
-  readonly config: NodeConfig;
-  readonly clock: Clock;
-  readonly disk: SimDisk;
-  readonly life: Life;
-}
+import { type Life, SimChangeFiles, SimDisk, SimLogStore, SimSnapshotStore } from './sim-disk.js';
+import type { Endpoint, Wires } from './wires.js';
 
 export interface SimNodeOptions {
   readonly scheduler: Scheduler;
@@ -41,10 +43,14 @@ export interface SimNodeOptions {
   readonly reaches: (from: NodeId, to: NodeId) => boolean;
   /** Called after each event of a node. */
   readonly onStep: (node: SimNode) => void;
-  /** Creates the server for clients. If absent, clients call the group directly. */
-  readonly server?: (services: NodeServices, process: SimProcess) => ClientServer;
-  /** Called when a process has ended. */
-  readonly onEnd?: (life: Life) => void;
+  /** The network of clients and the place of the node in it. If absent, it has no server. */
+  readonly clients?: { readonly wires: Wires; readonly region: string };
+  /** Needed if the configuration has an HTTP port. */
+  readonly Http?: typeof HttpListener;
+  /** If absent, the log is ignored. */
+  readonly logger?: Logger;
+  /** Called when the process has ended by itself, after a fault of its disk or its removal. */
+  readonly onFailed?: (error: TgError) => void;
 }
 
 interface LifeState extends Life {
@@ -58,7 +64,7 @@ interface LifeState extends Life {
 class SimTransport extends MemoryTransport {
   constructor(
     nodeId: NodeId,
-    network: MemoryNetwork,
+    private readonly network: MemoryNetwork,
     private readonly life: LifeState,
     private readonly reaches: SimNodeOptions['reaches'],
     private readonly whenFree: (run: () => void) => void,
@@ -67,7 +73,7 @@ class SimTransport extends MemoryTransport {
   }
 
   override async introduce(address: string): Promise<PeerHello> {
-    const id = address.slice(0, address.indexOf(':'));
+    const id = this.network.idAt(address) ?? address;
     if (!this.reaches(this.nodeId, id)) throw new Error(`no way to ${id}`);
     return super.introduce(id);
   }
@@ -107,6 +113,7 @@ export class SimNode {
   lives = 0;
   private life: LifeState = { alive: false, enter: () => {} };
   private transport: SimTransport | null = null;
+  private endpoint: Endpoint | null = null;
   private starting: Promise<void> = Promise.resolve();
   private backlog: (() => void)[] = [];
   /** The time until which the present work keeps the process busy. */
@@ -209,24 +216,22 @@ export class SimNode {
     const config = this.options.config(this.id);
     const whenFree = (run: () => void) => this.whenFree(life, run);
     this.transport = new SimTransport(this.id, network, life, this.options.reaches, whenFree);
-    const clock = new SimClock(this);
+    const clock = new SimClock(this, life);
+    const chance = chanceOf(random);
+    const logger = this.options.logger ?? silent;
+    const hooks = { logger, configFile: null, onShutdownCommand: () => this.stopGently() };
     const adapters: NodeAdapters = {
       level: this.level,
       clock,
-      random,
+      chance,
       directory: this.directory(life),
       transport: this.gated(this.transport),
       server: (services) => {
         this.membership = services.membership;
-        const { disk } = this;
-        return this.options.server?.(services, { config, clock, disk, life }) ?? noServer;
+        return this.createServer(config, hooks, services, { clock, chance });
       },
     };
-    const host = new NodeHost(
-      config,
-      { logger: silent, configFile: null, onShutdownCommand: () => {} },
-      adapters,
-    );
+    const host = new NodeHost(config, hooks, adapters);
     this.host = host;
     this.parts = host.parts;
     const ended = (error: unknown) => {
@@ -238,11 +243,39 @@ export class SimNode {
     scheduler.settled();
   }
 
+  private createServer(
+    config: NodeConfig,
+    hooks: NodeHooks,
+    services: NodeServices,
+    machine: { readonly clock: Clock; readonly chance: Chance },
+  ): ClientServer {
+    const { clients, Http = null } = this.options;
+    if (clients === undefined) return noServer;
+    const { wires, region } = clients;
+    const { life, disk } = this;
+    this.endpoint = { region, enter: (run) => life.enter(run) };
+    wires.locate(formatHostPort(config.clientListen), region);
+    if (config.httpListen !== null) wires.locate(formatHostPort(config.httpListen), region);
+    return createClientServer(config, hooks, services, {
+      ...{ ...machine, Http, ioProcesses: null },
+      network: wires.networkOf(this.endpoint),
+      changeFiles: new SimChangeFiles(disk, life),
+      readDisk: async () => ({ freeBytes: 3 * 2 ** 30, totalBytes: 2 ** 32 }),
+      tls: () => null,
+      loadCredentials: () => Promise.reject(new Error('simulated nodes have no TLS')),
+    });
+  }
+
+  /** The server for clients. Null while the process does not run. */
+  get server(): Server | null {
+    return this.host?.server.parts ?? null;
+  }
+
   /** Kills the process. With `powerLoss` the machine loses power too. */
   crash(powerLoss: boolean): void {
     if (!this.life.alive) return;
     this.life.alive = false;
-    this.options.onEnd?.(this.life);
+    if (this.endpoint !== null) this.options.clients?.wires.ended(this.endpoint);
     this.busyUntil = 0;
     this.host = null;
     this.parts = null;
@@ -311,7 +344,8 @@ export class SimNode {
     const code = error instanceof TgError ? error.code : null;
     const damage = this.disk.flipped && (code === 'CORRUPT' || code === 'UNKNOWN_FORMAT');
     const expected = code === 'STORAGE_FAILED' || code === 'REMOVED' || damage;
-    if (!expected) this.options.scheduler.fail(error);
+    if (expected) this.options.onFailed?.(error as TgError);
+    else this.options.scheduler.fail(error);
     if (damage) this.wipe();
     else this.crash(false);
   }
@@ -377,7 +411,15 @@ export class SimNode {
   }
 }
 
+function chanceOf(random: (bound: number) => number): Chance {
+  return {
+    below: random,
+    bytes: (count) => Buffer.from(Array.from({ length: count }, () => random(256))),
+  };
+}
+
 const noServer: ClientServer = {
+  parts: null as unknown as Server,
   start: async () => {},
   stop: async () => {},
   deliver: () => {},
@@ -386,4 +428,10 @@ const noServer: ClientServer = {
 
 const quiet = () => {};
 /** Ignores the log of a node, because a failing seed is replayed instead. */
-export const silent = { info: quiet, warn: quiet, error: quiet, debug: quiet } as unknown as Logger;
+const silent = {
+  trace: quiet,
+  info: quiet,
+  warn: quiet,
+  error: quiet,
+  debug: quiet,
+} as unknown as Logger;

@@ -3,8 +3,10 @@
  * event is the log position up to which everything was sent, so a client that sends it continues
  * there at any node.
  */
+
 import type { ServerResponse } from 'node:http';
 import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
 import {
   type Change,
   type Position,
@@ -60,13 +62,14 @@ class EventStream implements ChangeConsumer {
   private kept: readonly Change[] = [];
   private skipped = 0;
   private hasEnded = false;
-  private readonly timers: NodeJS.Timeout[] = [];
+  private readonly cancels: (() => void)[] = [];
   /** Called when the stream has sent its last event. */
   onEnd: () => void = () => {};
 
   constructor(
     private readonly response: ServerResponse,
     private readonly feed: ChangeFeed,
+    private readonly clock: Pick<Clock, 'after' | 'every'>,
     private readonly newest: number | null,
   ) {}
 
@@ -80,9 +83,9 @@ class EventStream implements ChangeConsumer {
     beginStream(response, 'text/event-stream');
     response.on('drain', () => this.feed.resume(reader));
     this.sendPosition(positionText(from));
-    this.timers.push(setInterval(() => this.sendPosition(), aliveMs));
+    this.cancels.push(this.clock.every(aliveMs, () => this.sendPosition()));
     if (this.newest !== null)
-      this.timers.push(setInterval(() => this.sendKept(), newestIntervalMs));
+      this.cancels.push(this.clock.every(newestIntervalMs, () => this.sendKept()));
   }
 
   /**
@@ -126,13 +129,13 @@ class EventStream implements ChangeConsumer {
   }
 
   close(): void {
-    for (const timer of this.timers) clearInterval(timer);
+    for (const cancel of this.cancels) cancel();
     if (this.reader !== null) this.feed.leave(this.reader);
     if (this.response.destroyed) return;
     this.response.end();
     // A client that has not read the answer by now may never do so.
-    const given = setTimeout(() => this.response.destroy(), limits.lingerMsMax);
-    this.response.once('close', () => clearTimeout(given));
+    const cancel = this.clock.after(limits.lingerMsMax, () => this.response.destroy());
+    this.response.once('close', cancel);
   }
 }
 
@@ -170,7 +173,7 @@ async function giveChanges(exchange: Exchange): Promise<void> {
   const [wanted, after] = [wantedIn(exchange), positionOf(exchange)];
   // A HEAD request would wait forever, because it gets no events.
   if (request.method === 'HEAD') return sendNoContent(response);
-  const stream = new EventStream(response, changes, wanted.newest);
+  const stream = new EventStream(response, changes, exchange.server.clock, wanted.newest);
   const over = new Promise<void>((resolve) => {
     response.once('close', resolve);
     caller.onClose = resolve;

@@ -28,7 +28,7 @@ import { conditionFailed, databaseParameter, select } from './keys.js';
 async function countKeys(exchange: Exchange): Promise<void> {
   const { response, server } = exchange;
   await select(exchange);
-  const figures = new KeyStats();
+  const figures = new KeyStats(server.chance);
   const isLeftOut = undumpable(exchange);
   let [until, notExportable]: [string | null, number] = [null, 0];
   const counted = await runKeyScan(exchange, (keyspace, slot) => {

@@ -42,7 +42,7 @@ async function importKeys(exchange: Exchange): Promise<void> {
       databaseOf: (found) => found || database,
       isWanted: () => true,
       takesFunctions: true,
-      nowMs: Date.now,
+      nowMs: () => server.clock.wallMs(),
     });
     sendJson(response, 200, await sender.end());
   } catch (error) {

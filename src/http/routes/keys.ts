@@ -85,8 +85,8 @@ class ValueToResponse implements PieceTaker {
 }
 
 /** Returns the TTL headers: `expires` in seconds, and `ttl-ms` for clients that need it exactly. */
-function ttlHeaders(ttlMs: number): OutgoingHttpHeaders {
-  return ttlMs < 0 ? {} : { 'ttl-ms': ttlMs, expires: new Date(Date.now() + ttlMs).toUTCString() };
+function ttlHeaders(ttlMs: number, nowMs: number): OutgoingHttpHeaders {
+  return ttlMs < 0 ? {} : { 'ttl-ms': ttlMs, expires: new Date(nowMs + ttlMs).toUTCString() };
 }
 
 /**
@@ -137,7 +137,7 @@ async function getKey(exchange: Exchange): Promise<void> {
     throw error;
   }
   if (version) headers.etag = tagOf(version);
-  Object.assign(headers, ttlHeaders(ttlMs));
+  Object.assign(headers, ttlHeaders(ttlMs, exchange.server.clock.wallMs()));
   if (version === null && match !== undefined) throw noVersion();
   if (version && !isMatched(version, request.headers)) throw hasChanged();
   if (version && isExcluded(version, request.headers)) {

@@ -68,9 +68,9 @@ async function subscribe(exchange: Exchange, command: string): Promise<void> {
   beginStream(response, 'text/event-stream');
   for (const each of [first, ...early]) send(each);
   caller.onPush = send;
-  const alive = setInterval(() => response.write(':\n\n'), aliveMs);
+  const endKeepAlive = exchange.server.clock.every(aliveMs, () => response.write(':\n\n'));
   await over;
-  clearInterval(alive);
+  endKeepAlive();
   response.end();
 }
 

@@ -20,7 +20,7 @@ export interface LinkLogin {
 
 export interface LinkConnectionParts {
   readonly clock: Pick<Clock, 'after'>;
-  /** Opens connections without TLS. Absent unless the network is simulated. */
+  /** Opens connections without TLS. If absent, the network of the machine is used. */
   readonly connect?: Connect;
 }
 

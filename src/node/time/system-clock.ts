@@ -39,6 +39,7 @@ export class SystemClock implements Clock {
   every(periodMs: number, run: () => void): () => void {
     let asked = false;
     const atEnd = () => {
+      if (!asked) return;
       asked = false;
       run();
     };
@@ -48,16 +49,25 @@ export class SystemClock implements Clock {
       asked = true;
       this.endOfIteration(atEnd);
     }, periodMs);
-    return () => clearInterval(timer);
+    return () => {
+      asked = false;
+      clearInterval(timer);
+    };
   }
 
   after(delayMs: number, run: () => void): () => void {
     const dueMs = this.monotonicMs() + delayMs;
+    let isCancelled = false;
     const timer = setTimeout(() => {
       this.load.timerFired(dueMs);
-      this.endOfIteration(run);
+      this.endOfIteration(() => {
+        if (!isCancelled) run();
+      });
     }, delayMs);
-    return () => clearTimeout(timer);
+    return () => {
+      isCancelled = true;
+      clearTimeout(timer);
+    };
   }
 
   get isBusy(): boolean {

@@ -8,7 +8,7 @@
  */
 
 import { limits } from '../../limits.js';
-import type { Clock } from '../../ports.js';
+import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { fullName } from '../../statemachine/command-spec.js';
 import { specByOpcode } from '../../statemachine/keyspace-commands.js';
@@ -50,6 +50,7 @@ export type LoginGap = 'loading' | 'no-leader';
 export type Verdict = 'wait' | { readonly error: string } | null;
 
 export interface AclParts {
+  readonly chance: Chance;
   readonly nodeId: string;
   readonly group: Group;
   readonly sharedSettings: SharedSettings;
@@ -93,7 +94,7 @@ export class Acl {
     this.log = new AclLog(() => live.aclLogMax);
     this.commands = new AclCommands(table.all);
     this.changes = new AclChanges(sharedSettings);
-    this.tokens = new Tokens(sharedSettings);
+    this.tokens = new Tokens(sharedSettings, parts.chance);
     this.logouts = new Logouts(sharedSettings);
     this.defaultUser = storedUser('default', defaultRules, this.commands);
     this.users.set('default', this.defaultUser);

@@ -1,5 +1,7 @@
 /** Hashes and compares passwords. As in Redis, they are stored as SHA-256 in hexadecimal. */
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
+
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { Chance } from '../../ports.js';
 
 /** `password` is latin1 text, with one character per byte. */
 export function hashPassword(password: string): string {
@@ -21,9 +23,10 @@ export function isOneOf(hash: string, hashes: readonly string[]): boolean {
 /**
  * Returns a random password with enough hexadecimal digits for `bits` (Redis: getRandomHexChars).
  */
-export function randomPassword(bits: number): string {
+export function randomPassword(bits: number, chance: Chance): string {
   const digits = Math.ceil(bits / 4);
-  return randomBytes(Math.ceil(digits / 2))
+  return chance
+    .bytes(Math.ceil(digits / 2))
     .toString('hex')
     .slice(0, digits);
 }

@@ -2,8 +2,9 @@
  * Access tokens, with which programs log in as a user without a password. They are stored as shared
  * settings in the log, so that all nodes know them. Only the hash of a token is stored.
  */
-import { randomBytes } from 'node:crypto';
+
 import { limits } from '../../limits.js';
+import type { Chance } from '../../ports.js';
 import type { SettingPairs, SharedSettings } from '../group.js';
 import { hashPassword, isOneOf } from './passwords.js';
 
@@ -20,6 +21,7 @@ export interface Token {
 export class Tokens {
   constructor(
     private readonly settings: Pick<SharedSettings, 'clusterSetting' | 'clusterSettings'>,
+    private readonly chance: Chance,
   ) {}
 
   /** All tokens, oldest first. */
@@ -41,8 +43,8 @@ export class Tokens {
     if (this.all.length >= limits.tokensMax) {
       return `ERR the maximum of ${limits.tokensMax} tokens is reached: revoke some first`;
     }
-    const id = randomBytes(6).toString('hex');
-    const token = `${id}_${randomBytes(24).toString('base64url')}`;
+    const id = this.chance.bytes(6).toString('hex');
+    const token = `${id}_${this.chance.bytes(24).toString('base64url')}`;
     const text = [user, hashPassword(token), nowMs].join(separator);
     return { pairs: [[prefix + id, text]], token };
   }

@@ -7,8 +7,10 @@
  * Commands run one after the other. While a command is stalled, the link delivers no other one, so
  * its arguments remain valid.
  */
+
 import { limits } from '../../limits.js';
 import { withoutMapping } from '../../net/host-port.js';
+import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplyMemory } from '../../resp/reply-memory.js';
@@ -92,6 +94,7 @@ export interface Endpoints {
 
 /** The parts of the server that a client uses. */
 export interface ClientParts {
+  readonly clock: Pick<Clock, 'wallMs'>;
   readonly group: Pick<Group, 'write' | 'read' | 'defer' | 'leader'>;
   readonly dispatcher: { dispatch(client: Client, args: Args): Stall | null };
   readonly clientScheduler: { flushSoon(client: Client): void };
@@ -124,8 +127,8 @@ export class Client implements Origin, Subscriber {
   tracker: ReadTracker | null = null;
   readonly session: Session;
   readonly subscriptions = new Subscriptions();
-  readonly openedAtMs = Date.now();
-  lastActiveMs = this.openedAtMs;
+  readonly openedAtMs: number;
+  lastActiveMs: number;
   lastSpec: SpecBase | null = null;
   /** Number of commands that the client has sent. */
   commands = 0;
@@ -169,6 +172,8 @@ export class Client implements Origin, Subscriber {
     private readonly link: ClientLink,
     private readonly parts: ClientParts,
   ) {
+    this.openedAtMs = parts.clock.wallMs();
+    this.lastActiveMs = this.openedAtMs;
     this.host = withoutMapping(ends.remoteAddress ?? '');
     this.address = shown(ends.remoteAddress, ends.remotePort);
     this.localAddress = shown(ends.localAddress, ends.localPort);
@@ -310,12 +315,17 @@ export class Client implements Origin, Subscriber {
     if (this.pending > 0) this.pendingBytes += this.args.byteLength;
   }
 
+  /** Records that the client is not idle, so that `timeout` does not close it. */
+  markActive(): void {
+    this.lastActiveMs = this.parts.clock.wallMs();
+  }
+
   /** Called when an asynchronous local command has finished. */
   done(): void {
     this.stall = null;
     if (this.session.caching === 'next') this.endCaching();
     // The time that it has waited for the reply does not count towards `timeout`.
-    this.lastActiveMs = Date.now();
+    this.markActive();
     this.replies.end();
     this.scheduleFlush();
   }

@@ -130,7 +130,7 @@ export class Connections {
   }
 
   private closeIdle(): void {
-    const before = Date.now() - this.parts.live.idleMsMax;
+    const before = this.parts.clock.wallMs() - this.parts.live.idleMsMax;
     for (const client of [...this.parts.clients.values()]) {
       const { pending, stall, listens } = client;
       const waits = pending > 0 || (stall !== null && stall !== 'unread') || listens;

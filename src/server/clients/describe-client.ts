@@ -11,10 +11,9 @@ interface TrackingModes {
   isRedirectBroken(client: Client): boolean;
 }
 
-export function describeClient(client: Client, tracking: TrackingModes): string {
+export function describeClient(client: Client, tracking: TrackingModes, nowMs: number): string {
   const { session, subscriptions, lastSpec, unreadBytes } = client;
-  const now = Date.now();
-  const seconds = (since: number) => Math.floor((now - since) / 1000);
+  const seconds = (since: number) => Math.floor((nowMs - since) / 1000);
   const flag = (is: boolean, letter: string) => (is ? letter : '');
   const mode = tracking.modeOf(client);
   const flags =

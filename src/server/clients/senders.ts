@@ -4,8 +4,9 @@
  * means the same user. Numbers begin at random, so those from before a restart are not mistaken for
  * new ones.
  */
-import { randomInt } from 'node:crypto';
+
 import { limits } from '../../limits.js';
+import type { Chance } from '../../ports.js';
 import type { Client } from './client.js';
 
 /** A client as it was when it sent a command. */
@@ -33,9 +34,14 @@ export class Senders {
   private readonly known = new Map<number, Sender>();
   /** Clients of other nodes, by node and number. */
   private readonly others = new Map<string, Sender>();
-  private last = randomInt(1, numberEnd);
+  private last: number;
 
-  constructor(private readonly nodeId: string) {}
+  constructor(
+    private readonly nodeId: string,
+    chance: Pick<Chance, 'below'>,
+  ) {
+    this.last = chance.below(numberEnd);
+  }
 
   /** Returns the number of a new sender, from 1 on. */
   add(client: Client): number {

@@ -1,6 +1,6 @@
 /** ACL and its subcommands, which manage users and their rights (src/server/acl). */
 
-import type { Clock } from '../../ports.js';
+import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import {
   doubleOf,
@@ -32,6 +32,7 @@ import { changeRefusal } from '../refusals.js';
 
 /** The parts of the server that these commands use. */
 export interface AclCommandParts {
+  readonly chance: Chance;
   readonly group: Group;
   readonly clock: Clock;
   readonly table: CommandTable;
@@ -84,7 +85,7 @@ function readingCommands(parts: AclCommandParts): LocalSpec[] {
       'genpass',
       -2,
       { ...shared, summary: 'Generates a random password.', syntax: '[bits]' },
-      (_client, args, reply) => genpass(args, reply),
+      (_client, args, reply) => genpass(parts, args, reply),
     ),
     local(
       'getuser',
@@ -180,7 +181,7 @@ function cat(parts: AclCommandParts, args: Args, reply: ReplySink): void {
   writeValue(reply, found.map(fullName));
 }
 
-function genpass(args: Args, reply: ReplySink): void {
+function genpass({ chance }: AclCommandParts, args: Args, reply: ReplySink): void {
   if (args.count > 3) return reply.error(wrongSubcommand('acl', args));
   const given = args.count === 3 ? args.text(2) : String(genpassBits);
   if (!/^-?\d{1,15}$/.test(given)) {
@@ -193,7 +194,7 @@ function genpass(args: Args, reply: ReplySink): void {
         `number up to ${genpassBitsMax}`,
     );
   }
-  reply.text(randomPassword(bits));
+  reply.text(randomPassword(bits, chance));
 }
 
 function getUser(parts: AclCommandParts, args: Args, reply: ReplySink): void {

@@ -1,6 +1,7 @@
 /**
  * CLIENT KILL, PAUSE, UNPAUSE, REPLY and UNBLOCK, with which a client controls others of its node.
  */
+import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Acl } from '../acl/acl.js';
@@ -10,6 +11,7 @@ import { type LocalSpec, local } from '../local-spec.js';
 
 /** The parts of the server that these commands use. */
 export interface ClientControlParts {
+  readonly clock: Pick<Clock, 'wallMs'>;
   readonly clients: ReadonlyMap<number, Client>;
   readonly acl: Acl;
   readonly pause: ClientPause;
@@ -174,7 +176,7 @@ function killFilter(parts: ClientControlParts, args: Args, at: number): Matches 
   if (args.is(at, 'MAXAGE')) {
     if (!/^-?\d{1,15}$/.test(value)) return 'ERR maxage is not an integer or out of range';
     if (Number(value) <= 0) return 'ERR maxage should be greater than 0';
-    return ({ openedAtMs }) => Date.now() - openedAtMs >= Number(value) * 1000;
+    return ({ openedAtMs }) => parts.clock.wallMs() - openedAtMs >= Number(value) * 1000;
   }
   return syntaxError;
 }

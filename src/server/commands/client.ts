@@ -50,7 +50,7 @@ export function clientCommands(parts: ClientCommandParts): LocalSpec[] {
         setInfo,
       ),
       local('info', 2, { summary: 'Describes this connection.' }, (client, _args, reply) =>
-        reply.verbatim('txt', `${describeClient(client, parts.tracking)}\n`),
+        reply.verbatim('txt', `${describeClient(client, parts.tracking, parts.clock.wallMs())}\n`),
       ),
       local(
         'list',
@@ -126,6 +126,8 @@ function list(parts: ClientCommandParts, args: Args, reply: ReplySink): void {
   }
   reply.verbatim(
     'txt',
-    chosen.map((client) => `${describeClient(client, parts.tracking)}\n`).join(''),
+    chosen
+      .map((client) => `${describeClient(client, parts.tracking, parts.clock.wallMs())}\n`)
+      .join(''),
   );
 }

@@ -123,7 +123,7 @@ const KiB = 1024;
 const keyOverheadBytes = 56;
 
 function server(parts: InfoCommandParts): Fields {
-  const uptime = Math.floor((Date.now() - parts.stats.startedAtMs) / 1000);
+  const uptime = Math.floor((parts.clock.wallMs() - parts.stats.startedAtMs) / 1000);
   return [
     ['redis_version', redisVersion],
     ['redis_git_sha1', '00000000'],

@@ -1,5 +1,7 @@
 /** TGCACHE SESSION, and the specification of TGCACHE ONCE, which the dispatcher implements. */
+
 import { assert } from '../../errors.js';
+import type { Chance } from '../../ports.js';
 import { attemptLevel } from '../../statemachine/command-spec.js';
 import { openSessionSpec } from '../../statemachine/once/open-session.js';
 import type { Dispatcher } from '../dispatcher.js';
@@ -8,6 +10,7 @@ import { newSecret } from '../once.js';
 
 /** The parts of the server that these commands use. */
 export interface OnceCommandParts {
+  readonly chance: Chance;
   readonly dispatcher: Dispatcher;
 }
 
@@ -27,7 +30,7 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
         summary: openSessionSpec.summary,
       },
       (client, given) => {
-        const args = given.with(newSecret(client.user));
+        const args = given.with(newSecret(client.user, parts.chance));
         return parts.dispatcher.execute(client, openSessionSpec, args) ?? undefined;
       },
     ),

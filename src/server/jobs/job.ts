@@ -109,7 +109,7 @@ export class Job {
    * many keys is not idle.
    */
   private readonly isOverMeanwhile = (): boolean => {
-    this.worker.client.lastActiveMs = Date.now();
+    this.worker.client.markActive();
     return this.isOver;
   };
 

@@ -1,4 +1,5 @@
 /** Statistics of many keys, shown before a job changes all of them. */
+import type { Chance } from '../../ports.js';
 import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
 
 const samplesMax = 5;
@@ -19,6 +20,8 @@ export class KeyStats {
   readonly samples: Uint8Array[] = [];
   private sampled = 0;
 
+  constructor(private readonly chance: Chance) {}
+
   add(keyspace: StreamedView, slot: number): void {
     this.keys++;
     this.bytes += keyspace.charge(slot);
@@ -28,7 +31,7 @@ export class KeyStats {
     if (uses === null) this.usedMost = null;
     else if (uses >= usedMost && this.usedMost !== null) this.usedMost++;
     if (keyspace.keyLength(slot) > sampleBytesMax) return;
-    const place = Math.floor(Math.random() * ++this.sampled);
+    const place = this.chance.below(++this.sampled);
     if (this.samples.length < samplesMax) this.samples.push(keyOf(keyspace, slot));
     else if (place < samplesMax) this.samples[place] = keyOf(keyspace, slot);
   }

@@ -64,7 +64,8 @@ export class KeyUses {
 
   constructor(
     private readonly clock: Pick<Clock, 'monotonicMs'>,
-    private readonly random: () => number = Math.random,
+    /** Returns a number in [0, 1). */
+    private readonly random: () => number,
   ) {
     this.steppedAtMs = clock.monotonicMs();
   }

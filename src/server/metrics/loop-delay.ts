@@ -2,19 +2,26 @@
  * Measures how late the event loop runs its timers. It measures only while there are commands,
  * because a 10 ms timer would be a large part of the load of an idle node.
  */
+
 import { createHistogram } from 'node:perf_hooks';
+import type { Clock } from '../../ports.js';
 
 const sampleMs = 10;
 
 export class LoopDelay {
   private readonly histogram = createHistogram();
-  private timer: NodeJS.Timeout | null = null;
+  /** Stops the timer. Null while nothing is measured. */
+  private cancel: (() => void) | null = null;
+  private sampledAtMs = 0;
   private worstMs = 0;
 
+  constructor(private readonly clock: Pick<Clock, 'every' | 'monotonicMs'>) {}
+
   watch(on: boolean): void {
-    if (on === (this.timer !== null)) return;
-    if (on) this.next();
-    else this.end();
+    if (on === (this.cancel !== null)) return;
+    this.cancel?.();
+    this.sampledAtMs = this.clock.monotonicMs();
+    this.cancel = on ? this.clock.every(sampleMs, () => this.sample()) : null;
   }
 
   /** Delays in milliseconds since the last reset. */
@@ -35,18 +42,11 @@ export class LoopDelay {
     this.histogram.reset();
   }
 
-  private next(): void {
-    const dueMs = performance.now() + sampleMs;
-    this.timer = setTimeout(() => {
-      const lateMs = performance.now() - dueMs;
-      this.histogram.record(Math.max(1, Math.round(lateMs * 1e6)));
-      if (lateMs > this.worstMs) this.worstMs = lateMs;
-      this.next();
-    }, sampleMs);
-  }
-
-  private end(): void {
-    clearTimeout(this.timer!);
-    this.timer = null;
+  private sample(): void {
+    const nowMs = this.clock.monotonicMs();
+    const lateMs = nowMs - this.sampledAtMs - sampleMs;
+    this.sampledAtMs = nowMs;
+    this.histogram.record(Math.max(1, Math.round(lateMs * 1e6)));
+    if (lateMs > this.worstMs) this.worstMs = lateMs;
   }
 }

@@ -2,6 +2,7 @@
  * Measures the response times of Redis clients, from the arrival of a command to its reply. Reading
  * the clock for each command would cost too much, so only one command is measured at a time.
  */
+import type { Clock } from '../../ports.js';
 import { LatencyHistogram } from '../latency-histogram.js';
 
 export interface ResponseTimePercentiles {
@@ -18,10 +19,12 @@ export class ResponseTimes {
   /** Whether the current measurement had already started at the previous call of take(). */
   private isOld = false;
 
+  constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
+
   asked(client: object): void {
     if (this.client !== null) return;
     this.client = client;
-    this.askedMs = performance.now();
+    this.askedMs = this.clock.monotonicMs();
     this.isOld = false;
   }
 
@@ -36,7 +39,7 @@ export class ResponseTimes {
   answered(client: object): void {
     if (this.client !== client) return;
     this.client = null;
-    this.histogram.note((performance.now() - this.askedMs) * 1000, 1);
+    this.histogram.note((this.clock.monotonicMs() - this.askedMs) * 1000, 1);
   }
 
   /** Returns the response times since the previous call. */

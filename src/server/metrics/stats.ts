@@ -1,4 +1,5 @@
 /** Counters for INFO. */
+import type { Clock } from '../../ports.js';
 import { LoopDelay } from './loop-delay.js';
 import { usedBytes } from './memory.js';
 
@@ -15,7 +16,7 @@ interface Sample {
 }
 
 export class ServerStats {
-  readonly startedAtMs = Date.now();
+  readonly startedAtMs: number;
   connections = 0;
   rejectedConnections = 0;
   commands = 0;
@@ -24,7 +25,7 @@ export class ServerStats {
   errors = 0;
   /** Number of errors by code, for INFO errorstats. */
   readonly errorsByCode = new Map<string, number>();
-  readonly loopDelay = new LoopDelay();
+  readonly loopDelay: LoopDelay;
   /** Memory used by the engine in bytes, at start and at most. */
   readonly startupBytes = usedBytes();
   peakBytes = this.startupBytes;
@@ -35,6 +36,11 @@ export class ServerStats {
   writes = 0;
   private samplesTaken = 0;
   private readonly samples: Sample[] = [];
+
+  constructor(clock: Pick<Clock, 'every' | 'monotonicMs' | 'wallMs'>) {
+    this.startedAtMs = clock.wallMs();
+    this.loopDelay = new LoopDelay(clock);
+  }
 
   /** `text` begins with the error code, as in "ERR syntax error". */
   noteError(text: string): void {

@@ -127,7 +127,7 @@ export class UsageMeter implements ExecutionMeter {
     usage.calls++;
     this.current = usage;
     this.errorsBefore = this.stats.errors;
-    return this.weightOf(usage, args) === 0 ? untimed : performance.now();
+    return this.weightOf(usage, args) === 0 ? untimed : this.parts.clock.monotonicMs();
   }
 
   /** For a command that did nothing and will be called again, and for reads of the console. */
@@ -142,7 +142,7 @@ export class UsageMeter implements ExecutionMeter {
     else if (keyUses.isSampled()) keyUses.add(origin, spec, args, origin.database);
     if (begun === untimed) return;
     if (!this.bySpec.has(spec)) this.countAgain(spec);
-    const ms = performance.now() - begun;
+    const ms = this.parts.clock.monotonicMs() - begun;
     const { current } = this;
     const weight = this.weightOf(current, args);
     current.note(ms, weight);

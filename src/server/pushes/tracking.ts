@@ -44,7 +44,7 @@ export interface TrackingMode {
 export interface TrackingParts {
   readonly clients: ReadonlyMap<number, Client>;
   readonly group: Pick<Group, 'applyingOrigin' | 'applyingCommand' | 'isFreshWithin'>;
-  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   readonly live: Pick<
     LiveSettings,
     'trackedKeysMax' | 'trackedBytesMax' | 'stalenessMsMax' | 'onRefresh'
@@ -226,7 +226,7 @@ export class Tracking implements KeyListener {
   notify(client: Client, keys: readonly string[] | null, why: InvalidationReason): void {
     const state = this.tracked.get(client.id);
     if (state === undefined) return;
-    state.note(keys, why);
+    state.note(keys, why, this.parts.clock.wallMs());
     const { redirect } = state.mode;
     if (redirect === 0) return send(client, keys);
     const target = this.parts.clients.get(redirect);
@@ -367,9 +367,8 @@ class TrackingState {
 
   constructor(readonly mode: TrackingMode) {}
 
-  note(keys: readonly string[] | null, why: InvalidationReason): void {
+  note(keys: readonly string[] | null, why: InvalidationReason, atMs: number): void {
     this.sent += keys?.length ?? 1;
-    const atMs = Date.now();
     for (const key of keys?.slice(-lastInvalidationsMax) ?? [null]) {
       if (key !== null && key.length > limits.invalidatedKeyBytesMax) continue;
       this.lastSent.push({ key, why, atMs });

@@ -34,14 +34,14 @@ export class KeepAlive {
   }
 
   /** Probes some of the idle connections, so that each one is checked once per period. */
-  check(): void {
+  check(wallMs: number): void {
     const { connections, periodMs, lookMs } = this.options;
     for (const socket of this.probed) this.begin(socket);
     this.probed = [];
     if (periodMs() === 0) return;
     const slots = Math.round(periodMs() / lookMs);
     const slot = this.checks++ % slots;
-    const idleSince = Date.now() - periodMs() / 2;
+    const idleSince = wallMs - periodMs() / 2;
     for (const { client, socket } of connections) {
       if (client.id % slots !== slot || client.lastActiveMs > idleSince) continue;
       socket.setKeepAlive(true, atOnceMs);

@@ -8,11 +8,13 @@
  * they need less memory than their replies. If the buffer is full, they are executed anyway, until
  * the unread replies reach their own limit.
  */
+
 import type { Socket } from 'node:net';
 import { limits } from '../../limits.js';
 import type { RemoteSocket } from '../../net/io/remote-socket.js';
 import { type CertificateUsers, certificateUsers } from '../../net/tls/certificate-user.js';
 import { partsAfter, writeNow } from '../../net/write-now.js';
+import type { Clock } from '../../ports.js';
 import type { ReplyMemory } from '../../resp/reply-memory.js';
 import { ReplyPiece } from '../../resp/reply-piece.js';
 import { RequestParser } from '../../resp/request-parser.js';
@@ -37,6 +39,7 @@ const connectionCommandsPerIterationMax = 4096;
 
 /** The parts of the server that a connection uses. */
 export interface RespConnectionParts {
+  readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration' | 'wallMs'>;
   readonly connections: Pick<Connections, 'admit'>;
   readonly live: Pick<LiveSettings, 'bulkBytesMax' | 'queryBytesMax' | 'certificateUserPart'>;
   readonly stats: Pick<ServerStats, 'inputBytes' | 'reads' | 'outputBytes' | 'writes'>;
@@ -105,7 +108,7 @@ export class RespConnection implements ClientLink {
     const { stats } = this.server;
     stats.inputBytes += bytes.length;
     stats.reads++;
-    client.lastActiveMs = Date.now();
+    client.markActive();
     if (client.isEnding) return;
     if (client.stall === null) client.parkedUntilMs = 0;
     if (this.held.byteLength > 0 || !client.isReady) return this.hold(bytes);
@@ -125,7 +128,7 @@ export class RespConnection implements ClientLink {
   private rest(): void {
     this.commandsAtRest = this.client.commands;
     this.socket.pause();
-    setImmediate(() => {
+    this.server.clock.nextIteration(() => {
       if (!this.inputPaused) this.socket.resume();
     });
   }
@@ -272,7 +275,7 @@ export class RespConnection implements ClientLink {
   }
 
   private onDrain(): void {
-    this.client.lastActiveMs = Date.now();
+    this.client.markActive();
     this.client.scheduleFlush();
   }
 
@@ -324,7 +327,7 @@ export class RespConnection implements ClientLink {
     const { client, socket } = this;
     if (!this.endsBroken || client.hasLeft) socket.destroySoon();
     else if (!this.lingers) {
-      client.lastActiveMs = Date.now();
+      client.markActive();
       this.lingersSinceMs = client.lastActiveMs;
       socket.end();
       socket.resume();
@@ -339,7 +342,7 @@ export class RespConnection implements ClientLink {
   private checkEnd(): void {
     const { client } = this;
     if (!this.lingers) return;
-    const now = Date.now();
+    const now = this.server.clock.wallMs();
     const isSilent = now - client.lastActiveMs > lingerSilenceMsMax;
     if (isSilent || now - this.lingersSinceMs > limits.lingerMsMax) client.close();
   }

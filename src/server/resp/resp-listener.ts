@@ -3,11 +3,10 @@ import type { Socket } from 'node:net';
 import { limits } from '../../limits.js';
 import type { IoProcesses } from '../../net/io/io-processes.js';
 import { ReadBuffer, type Receive } from '../../net/read-into.js';
-import { Listener } from '../../net/sockets.js';
+import { Listener, type Network } from '../../net/sockets.js';
 import { isCertified } from '../../net/tls/is-encrypted.js';
 import type { RefusalLog } from '../../net/tls/refusal-log.js';
 import type { ServerTls } from '../../net/tls/server-tls.js';
-import type { Clock } from '../../ports.js';
 import type { ClientListener, Connections } from '../clients/connections.js';
 import type { LiveSettings } from '../live-settings.js';
 import { checkIntervalMs } from '../periodic-checks.js';
@@ -15,6 +14,8 @@ import { KeepAlive } from './keep-alive.js';
 import { RespConnection, type RespConnectionParts } from './resp-connection.js';
 
 export interface RespListenerOptions {
+  /** If absent, the network of the machine is used. */
+  readonly network?: Network;
   readonly host: string;
   /** 0 selects any free port; see RespListener.port. */
   readonly port: number;
@@ -34,7 +35,6 @@ interface RespListenerParts extends RespConnectionParts {
   readonly connections: Connections;
   readonly stats: RespConnectionParts['stats'] & { rejectedConnections: number };
   readonly live: LiveSettings;
-  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly listensAt: { host: string; port: number; tlsPort: number };
 }
 
@@ -54,6 +54,7 @@ export class RespListener implements ClientListener {
       lookMs: checkIntervalMs,
     });
     this.listener = new Listener({
+      network: options.network,
       buffer: new ReadBuffer(limits.clientReadBytes),
       allowHalfOpen: true,
       // KeepAlive configures it.
@@ -110,7 +111,7 @@ export class RespListener implements ClientListener {
   }
 
   check(): void {
-    this.keepAlive.check();
+    this.keepAlive.check(this.server.clock.wallMs());
     const now = this.server.clock.monotonicMs();
     for (const connection of this.connections) connection.check(now);
   }

@@ -4,9 +4,8 @@
  * applies that command. The element then stays in a table of the state until this node has logged
  * that the reply has left. So it returns to its key if the client, this node or the leader is lost.
  */
-import { randomBytes } from 'node:crypto';
 import { limits } from '../../limits.js';
-import type { Clock } from '../../ports.js';
+import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { commandOfAll, type Word } from '../../resp/words.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
@@ -44,6 +43,7 @@ export interface WaitingClientsParts {
   readonly group: Group;
   readonly report: Pick<GroupReport, 'raftInfo'>;
   readonly clock: Clock;
+  readonly chance: Chance;
   readonly settings: SettingsAccess;
   readonly listeners: KeyListeners;
   readonly others: OtherNodes;
@@ -160,7 +160,7 @@ export class WaitingClients implements KeyListener {
 
   constructor(private readonly parts: WaitingClientsParts) {
     const { nodeId, group, clock } = parts;
-    this.owner = processName(nodeId, randomBytes(6).toString('hex'));
+    this.owner = processName(nodeId, parts.chance.bytes(6).toString('hex'));
     this.queue = new WaitQueue(parts);
     this.writer = new LogWriter(group, clock);
     group.onChange(() => this.leaderMayHaveChanged());

@@ -29,7 +29,7 @@ class World {
   }
 
   check(times: number): void {
-    for (let at = 0; at < times; at++) this.keepAlive.check();
+    for (let at = 0; at < times; at++) this.keepAlive.check(Date.now());
   }
 }
 

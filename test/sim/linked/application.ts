@@ -2,8 +2,8 @@
 import { LinkConnection } from '../../../src/node/links/link-connection.js';
 import type { Reply } from '../../../src/resp/reply.js';
 import { SimFailure } from '../failure.js';
+import type { Endpoint, Wires } from '../wires.js';
 import type { Region } from './region.js';
-import type { Endpoint, Wires } from './wires.js';
 
 /** The errors after which a command certainly had no effect. */
 const refusals = /^(TRYAGAIN|MOVED|CLUSTERDOWN|LOADING|OOM|NOTHOME|ERR unknown command)/;
@@ -72,7 +72,7 @@ export class Application {
     this.next = this.random(nodes.length);
     const clock = { after: (ms: number, run: () => void) => this.after(ms, run) };
     const { endpoint, wires } = this;
-    const parts = { clock, connect: wires.connect(endpoint) };
+    const parts = { clock, connect: wires.networkOf(endpoint).connect };
     const address = { host: nodes[this.next]!.id, port: 2 };
     this.connection = LinkConnection.open(address, null, parts);
     return this.connection;

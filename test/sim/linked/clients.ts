@@ -1,11 +1,11 @@
 /** Clients that write linked keys at their home, and clients that read them anywhere. */
 import type { Reply } from '../../../src/resp/reply.js';
 import { SimFailure } from '../failure.js';
+import type { Wires } from '../wires.js';
 import { Application, checkRefusal } from './application.js';
 import type { LinkedPrefix } from './prefix.js';
 import type { Region } from './region.js';
 import { kinds, Register } from './register.js';
-import type { Wires } from './wires.js';
 
 export interface ClientWorld {
   readonly wires: Wires;

@@ -4,15 +4,15 @@
  * keys, with everything that a home has acknowledged.
  */
 import { SimFailure } from '../failure.js';
-import { forbidRealTime, useVirtualTime } from '../guard.js';
+import { forbidRealTime } from '../guard.js';
 import { stream, useLimits } from '../profile.js';
 import { Scheduler } from '../scheduler.js';
+import { Wires } from '../wires.js';
 import { Reader, textsOf, Writer } from './clients.js';
 import { type LinkedFault, type LinkedProfile, linkedProfileOf } from './linked-profile.js';
 import { Operator } from './operator.js';
 import { LinkedPrefix } from './prefix.js';
 import { Region } from './region.js';
-import { Wires } from './wires.js';
 
 export interface LinkedReport {
   readonly seed: number;
@@ -48,13 +48,11 @@ export async function simulateLinks(
   const faults = profile.faults.filter(({ number }) => !without.has(number));
   const scheduler = new Scheduler(stepsMax);
   const restoreTime = forbidRealTime();
-  const restoreClocks = useVirtualTime(scheduler, stream(seed, 31));
   const restoreLimits = useLimits(profile.limits);
   try {
     return await new LinkedSimulation(profile, scheduler).run(faults);
   } finally {
     restoreLimits();
-    restoreClocks();
     restoreTime();
   }
 }

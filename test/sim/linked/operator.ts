@@ -1,11 +1,11 @@
 /** Sets up the links, and strikes with the faults of a seed: also what operators do with links. */
 import { SimFailure } from '../failure.js';
 import type { SimNode } from '../sim-node.js';
+import type { Wires } from '../wires.js';
 import { Application, checkRefusal, type Outcome } from './application.js';
 import type { LinkedFault } from './linked-profile.js';
 import type { LinkedPrefix } from './prefix.js';
 import type { Region } from './region.js';
-import type { Wires } from './wires.js';
 
 export interface OperatorWorld {
   readonly wires: Wires;

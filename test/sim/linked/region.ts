@@ -14,9 +14,8 @@ import { nodeConfig, TinySettings } from '../node-config.js';
 import { stream } from '../profile.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimNode } from '../sim-node.js';
+import type { Wires } from '../wires.js';
 import type { LinkedProfile } from './linked-profile.js';
-import { LinkedServers } from './linked-server.js';
-import type { Wires } from './wires.js';
 
 /** States are hashed and logs compared seldom, as the other simulator does that often. */
 const digestEvery = 50;
@@ -43,7 +42,6 @@ export class Region {
   private newestIndex = 0;
   private readonly invariants: Invariants;
   private readonly nemesis: Nemesis;
-  private readonly servers: LinkedServers;
 
   constructor(private readonly options: RegionOptions) {
     const { name, number, profile, scheduler, wires } = options;
@@ -58,7 +56,6 @@ export class Region {
       false,
     );
     this.network.delayMaxMs = 2;
-    this.servers = new LinkedServers(name, wires);
     const ids = Array.from({ length: profile.sizes[number]! }, (_, at) => `${name}${at + 1}`);
     this.nodes = ids.map(
       (id, at) =>
@@ -78,8 +75,7 @@ export class Region {
           diskMs: 1,
           reaches: (from, to) => !this.network.isCut(from, to) && !this.network.isCut(to, from),
           onStep: (node) => this.checked(() => this.check(node)),
-          server: (services, process) => this.servers.create(services, process),
-          onEnd: (life) => this.servers.ended(life),
+          clients: { wires, region: name },
         }),
     );
     this.invariants = new Invariants(this.nodes, digestEvery, matchEvery);
@@ -127,7 +123,9 @@ export class Region {
   describe(): string {
     const machine = this.nodes.map((node) => node.parts?.state.machine).find((each) => each);
     const settings = machine?.clusterSettings('link').map((pair) => pair.join('=')) ?? [];
-    const statuses = this.servers.statuses.map((status) => JSON.stringify(status));
+    const statuses = this.nodes
+      .flatMap(({ server }) => server?.linkClients.statuses ?? [])
+      .map((status) => JSON.stringify(status));
     return [this.name, ...settings.sort(), ...statuses].join('\n  ');
   }
 

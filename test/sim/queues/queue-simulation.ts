@@ -5,14 +5,14 @@
  */
 import { type Disturbance, JobHistory } from '../../../jepsen-lite/job-history.js';
 import { SimFailure } from '../failure.js';
-import { forbidRealTime, useVirtualTime } from '../guard.js';
+import { forbidRealTime } from '../guard.js';
 import { Application } from '../linked/application.js';
 import type { LinkedProfile } from '../linked/linked-profile.js';
 import { Region } from '../linked/region.js';
-import { Wires } from '../linked/wires.js';
 import { stream, useLimits } from '../profile.js';
 import { Scheduler } from '../scheduler.js';
 import type { SimNode } from '../sim-node.js';
+import { Wires } from '../wires.js';
 
 export const queueFaults = [
   ...(['crash', 'crash', 'stop', 'pause', 'isolate', 'replace-leader'] as const),
@@ -84,13 +84,11 @@ export async function simulateQueues(
   const faults = profile.faults.filter(({ number }) => !without.has(number));
   const scheduler = new Scheduler(stepsMax);
   const restoreTime = forbidRealTime();
-  const restoreClocks = useVirtualTime(scheduler, stream(seed, 61));
   const restoreLimits = useLimits(profile.linked.limits);
   try {
     return await new QueueSimulation(profile, scheduler).run(faults);
   } finally {
     restoreLimits();
-    restoreClocks();
     restoreTime();
   }
 }
