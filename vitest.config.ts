@@ -17,7 +17,7 @@ const soak = ['test/soak/**/*.test.ts'];
  * The other files share processes, and so load all modules once, not once per file. What a test
  * replaces in them is restored after its file (test/restore.ts).
  */
-const shared = { isolate: false, setupFiles: ['test/restore.ts'] };
+const shared = { isolate: false, setupFiles: ['test/restore.ts', 'test/scenario/hooks.ts'] };
 
 /** Returns the options of a tier whose files run one at a time, after those of earlier tiers. */
 const oneAtATime = (groupOrder: number) => ({ ...shared, maxWorkers: 1, sequence: { groupOrder } });
@@ -39,6 +39,8 @@ export default defineConfig({
     hookTimeout: 180_000,
     expect: { poll: { timeout: 60_000 } },
     maxWorkers: 2,
+    // Each file of the source is compiled once, not once in each run.
+    experimental: { fsModuleCache: true },
     projects: [
       {
         name: 'quick',

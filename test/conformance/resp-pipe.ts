@@ -57,8 +57,12 @@ export class RespPipe {
     });
   }
 
-  static async open(port: number, protocol: 2 | 3): Promise<RespPipe> {
-    const socket = connect({ port, host: '127.0.0.1', noDelay: true });
+  static open(port: number, protocol: 2 | 3): Promise<RespPipe> {
+    return RespPipe.on(connect({ port, host: '127.0.0.1', noDelay: true }), protocol);
+  }
+
+  /** Resolves when the socket is connected and speaks the protocol. */
+  static async on(socket: Socket, protocol: 2 | 3): Promise<RespPipe> {
     await new Promise<void>((resolve, reject) => {
       socket.once('connect', resolve);
       socket.once('error', reject);

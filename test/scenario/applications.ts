@@ -1,0 +1,112 @@
+/**
+ * Lets the client library and other packages take part in a scenario. Nodes get their clock and
+ * network as arguments, but applications use those of the process, so these are replaced.
+ */
+import net, { type TcpNetConnectOpts } from 'node:net';
+import timers from 'node:timers/promises';
+import { onTestFinished, TestRunner } from 'vitest';
+import { replace } from '../sim/guard.js';
+import { stream } from '../sim/profile.js';
+import type { Scheduler } from '../sim/scheduler.js';
+import { epochMs } from '../sim/sim-clock.js';
+import { scenario } from './scenario.js';
+
+/** Node.js takes longer delays as 1 ms. */
+const delayMsMax = 2 ** 31 - 1;
+
+class VirtualTimer {
+  private starts = 0;
+
+  constructor(
+    private readonly scheduler: Scheduler,
+    private readonly run: () => void,
+    private readonly delayMs: number,
+    private readonly repeats: boolean,
+  ) {
+    this.refresh();
+  }
+
+  refresh(): this {
+    const start = ++this.starts;
+    this.scheduler.after(this.delayMs, () => {
+      if (start !== this.starts) return;
+      if (this.repeats) this.refresh();
+      this.run();
+      this.scheduler.settled();
+    });
+    return this;
+  }
+
+  cancel(): void {
+    this.starts++;
+  }
+
+  ref(): this {
+    return this;
+  }
+
+  unref(): this {
+    return this;
+  }
+}
+
+function virtualTimers(scheduler: Scheduler) {
+  type Run = (...args: unknown[]) => void;
+  const start =
+    (repeats: boolean) =>
+    (run: Run, ms = 0, ...args: unknown[]) =>
+      new VirtualTimer(
+        scheduler,
+        () => run(...args),
+        ms >= 1 && ms <= delayMsMax ? ms : 1,
+        repeats,
+      );
+  const clear = (real: (timer: never) => void) => (timer: unknown) =>
+    timer instanceof VirtualTimer ? timer.cancel() : real(timer as never);
+  return {
+    setTimeout: start(false),
+    setInterval: start(true),
+    setImmediate: (run: Run, ...args: unknown[]) =>
+      new VirtualTimer(scheduler, () => run(...args), 0, false),
+    clearTimeout: clear(clearTimeout),
+    clearInterval: clear(clearInterval),
+    clearImmediate: clear(clearImmediate),
+  };
+}
+
+/**
+ * From now on the timers, clocks, chance and sockets of this process are those of the scenario. In
+ * a test that lasts until its end. `beforeAll` must return the result, which undoes it.
+ */
+export function hostApplications(): () => void {
+  const { scheduler, network } = scenario();
+  const virtual = virtualTimers(scheduler);
+  const random = stream(1, 0);
+  const connect = (options: TcpNetConnectOpts | number, host = '127.0.0.1') => {
+    const given = typeof options === 'number' ? { port: options, host } : options;
+    return network.connect(given.host === 'localhost' ? { ...given, host } : given);
+  };
+  const sleep = (ms: number, value: unknown) =>
+    new Promise((resolve) => virtual.setTimeout(resolve, ms, value));
+  const timeoutSignal = (ms: number) => {
+    const controller = new AbortController();
+    virtual.setTimeout(() => controller.abort(new DOMException('too late', 'TimeoutError')), ms);
+    return controller.signal;
+  };
+  const values: (readonly [object, string, unknown])[] = [
+    ...Object.entries(virtual).map(([name, value]) => [globalThis, name, value] as const),
+    [timers, 'setTimeout', sleep],
+    [AbortSignal, 'timeout', timeoutSignal],
+    [Date, 'now', () => Math.floor(epochMs + scheduler.now)],
+    [performance, 'now', () => scheduler.now],
+    [Math, 'random', () => random(2 ** 32) / 2 ** 32],
+    [net, 'connect', connect],
+    [net, 'createConnection', connect],
+  ];
+  const restore = values.map(([owner, name, value]) => replace({ owner, name }, value));
+  const undo = () => {
+    for (const back of restore.splice(0)) back();
+  };
+  if (TestRunner.getCurrentTest() !== undefined) onTestFinished(undo);
+  return undo;
+}
