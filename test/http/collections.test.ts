@@ -172,8 +172,8 @@ it('are what GET of a key returns', async () => {
   const ann = { authorization: `Basic ${Buffer.from('ann:pw').toString('base64')}` };
   const refused = await world.send('GET', '/v1/keys/scores', { headers: ann });
   expect([refused.status, refused.body.toString()]).toEqual([
-    409,
-    expect.stringMatching('WRONGTYPE'),
+    403,
+    expect.stringMatching('NOPERM .* DUMP'),
   ]);
 });
 

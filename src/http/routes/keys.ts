@@ -20,6 +20,12 @@ export const noSuchKey = () => new HttpError(404, 'no such key');
 const hasChanged = () => new HttpError(412, 'precondition failed; nothing was done');
 const noVersion = () =>
   new HttpError(403, 'NOPERM this condition requires permission to run WATCH on the key');
+const noDump = () =>
+  new HttpError(
+    403,
+    'NOPERM a value that is not a string requires permission to run DUMP on the key; ' +
+      'add +dump to the user, or send a command of its type to POST /',
+  );
 export const databaseParameter: Parameter = {
   name: 'db',
   type: 'integer',
@@ -162,13 +168,13 @@ const isWrongType = (reply: Reply): reply is Error =>
 
 /**
  * Returns a value that is no string as JSON, or null if the key no longer exists. Throws `refusal`
- * if the client accepts only bytes, or if the user may not dump it.
+ * if the client accepts only bytes, and HttpError 403 if the user may not dump it.
  */
 async function collectionAt(exchange: Exchange, refusal: Error): Promise<Buffer | null> {
   const { caller, named, request, server } = exchange;
+  if (request.headers.accept === bytesType) throwIfError(refusal);
   const command = commandOf('DUMP', named.key!);
-  const mayDump = caller.client.user.check(server.table.named('dump')!, command) === null;
-  if (!mayDump || request.headers.accept === bytesType) throwIfError(refusal);
+  if (caller.client.user.check(server.table.named('dump')!, command) !== null) throw noDump();
   const payload = throwIfError(await caller.ask(command)) as Buffer | null;
   if (payload === null) return null;
   const isLong = payload.length > jsonBytesMax;
@@ -334,8 +340,9 @@ export const keyRoutes: readonly Route[] = [
     answers: {
       200: 'The value. `ETag` is its version, `Ttl-Ms` its TTL.',
       304: 'The key still has a version that `If-None-Match` names.',
+      403: 'The user has no permission, or not for DUMP, which other types than strings need.',
       404: 'There is no such key.',
-      409: 'The value is not a string, and the user may not run DUMP or accepts only bytes.',
+      409: 'The value is not a string, and the client accepts only bytes.',
       412: 'The condition in `If-Match` does not hold.',
       ...conditionFailed,
     },
