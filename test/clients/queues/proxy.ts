@@ -12,12 +12,12 @@ interface Address {
 }
 
 /** Connections go to the first of `nodes` that answers PING. Returns HOST:PORT. */
-export async function startProxy(nodes: readonly Address[], port = 0): Promise<string> {
+export async function startProxy(nodes: readonly Address[]): Promise<string> {
   const server = createServer((client) => {
     client.on('error', () => client.destroy());
     join(client, nodes);
   });
-  await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   server.unref();
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }

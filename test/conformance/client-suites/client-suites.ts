@@ -13,7 +13,6 @@ import { networkInterfaces } from 'node:os';
 import path from 'node:path';
 import { Command, Option } from 'commander';
 import { endOnSignals } from '../../../jepsen-lite/run-command.js';
-import { startProxy } from '../../clients/queues/proxy.js';
 import { compare, type UnitResult } from '../redis-suite/comparison.js';
 import {
   startCluster,
@@ -76,8 +75,6 @@ async function resultOf(suite: ClientSuite, folder: string): Promise<UnitResult>
 endOnSignals();
 const results: UnitResult[] = [];
 for (const { suite, folder } of given) {
-  const server = { host: '127.0.0.1', port: 6379 };
-  for (const port of suite.otherPorts ?? []) await startProxy([server], port);
   const result = await resultOf(suite, folder);
   tellUnit(result);
   results.push(result);

@@ -13,7 +13,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Verdict } from '../redis-suite/suite-events.js';
 import type { SuiteServer } from '../redis-suite/suite-servers.js';
-import { type Command, RespPipe } from '../resp-pipe.js';
 import type { ClientSuite } from './suites.js';
 
 /** Where all suites look for their server. */
@@ -54,7 +53,6 @@ export async function runSuite(
   };
   const server = await start(port);
   try {
-    for (const each of [port, ...(server.replicaPorts ?? [])]) await setUp(each, suite.setup ?? []);
     const output = await execute([...suite.words, ...suite.tests], folder, env, dir);
     const report = existsSync(files.report) ? readFileSync(files.report, 'utf8') : '';
     if (report === '' && leaves.length === 0) {
@@ -65,14 +63,6 @@ export async function runSuite(
     await server.stop();
     rmSync(dir, { recursive: true, force: true });
   }
-}
-
-async function setUp(at: number, commands: readonly Command[]): Promise<void> {
-  const pipe = await RespPipe.open(at, 2);
-  const replies = await pipe.ask(commands);
-  pipe.close();
-  const refused = replies.find(({ raw }) => raw.startsWith('-'));
-  if (refused !== undefined) throw new Error(`the server is not set up: ${refused.raw}`);
 }
 
 /** Resolves with the end of what it printed, however it ends: tests may fail. */

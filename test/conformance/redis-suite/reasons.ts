@@ -20,7 +20,6 @@ const otherSettings = {
   refused: true,
 } as const;
 const noIdleTime = 'TLRU keeps no time of the last use of a key';
-const usesFromZero = 'uses are counted from 0 and not from 5';
 const isCluster = 'a node is part of a cluster and says so, whoever asks';
 const noLongScripts = {
   reason: 'a script ends by itself after so many steps, so none runs until somebody kills it',
@@ -34,11 +33,8 @@ const trimsBlocks =
 const sameMoment =
   'time stands still in a transaction, so a client that waits gets the element before its key ends';
 
-const manyWrites =
-  'sends thousands of writes, one after the other, for which a busy machine takes too long';
 const moreInAclLog =
   'the log also has CLIENT MAINT_NOTIFICATIONS, which redis-server 7.4 does not know';
-const quickAnswer = 'wants two commands within 2 ms, for which a busy machine takes longer';
 
 const noReplicaOf = {
   reason: 'nodes elect whom they follow; REPLICAOF is refused as by a node of Redis Cluster',
@@ -70,11 +66,6 @@ const reasons: readonly Reason[] = [
   {
     unit: 'unit/type/stream',
     test: /^XADD with (MAXLEN option and the '~' argument|LIMIT)|^XTRIM with (MAXLEN option|LIMIT)/,
-    reason: trimsBlocks,
-  },
-  {
-    unit: 'bullmq',
-    test: /should trim events so its length is at least the threshold$/,
     reason: trimsBlocks,
   },
   {
@@ -195,42 +186,6 @@ const reasons: readonly Reason[] = [
   { unit: 'redis-py', test: /test_readonly_invalid_cluster_state/, reason: isCluster },
   { unit: 'redis-py', test: /::test_replicaof$/, ...noReplicaOf },
   { unit: 'redis-py', test: /::test_object(\[|$)/, reason: noIdleTime },
-  { unit: 'jedis', test: /\b(touch|testObjectIdletime)\(\)$/, reason: noIdleTime },
-  { unit: 'jedis', test: /\bcommandDocs\(\)$/, reason: 'wants the text that Redis has there' },
-  { unit: 'jedis', test: /\bwaitAof\(\)$/, reason: 'each acknowledged write is on the disk' },
-  { unit: 'lettuce', test: /\bobjectIdletime\(\)$/, reason: noIdleTime },
-  { unit: 'lettuce', test: /\bobjectFreq\(\)$/, reason: usesFromZero },
-  { unit: 'lettuce', test: /\b(slave|replica)of(NoOne)?\(\)$/, ...noReplicaOf },
-  { unit: 'lettuce', test: /\bslowlog\(\)$/, reason: 'the slow log has names in lower case' },
-  {
-    unit: 'lettuce',
-    test: /\bshouldFailWith\w+AvailablePolicyWhen\w+\(\)$/,
-    reason: 'connects only to ports without a server, and gets one of two errors by chance',
-  },
-  { unit: 'lettuce', test: /WithConcurrentPoll\(\)$/, reason: manyWrites },
-  { unit: 'redisson', test: /\btestIdleTime\(\)$/, reason: noIdleTime },
-  {
-    unit: 'redisson',
-    test: /\btestConcurrencyTryLockUnLock\(\)$/,
-    reason: 'runs 160,000 scripts, which takes longer than the 30 seconds that a test gets here',
-  },
-  {
-    unit: 'redisson',
-    test: /(HugeAmount|HighVolume|RetainAll|Concurrency\w+|RateValue)\(\)$/,
-    reason: manyWrites,
-  },
-  {
-    unit: 'redisson',
-    test: /\btestMultiAwait\(\)$/,
-    reason: 'wants waiting threads to have read the count as soon as another thread has',
-  },
-  { unit: 'go-redis', test: /should HPTTL$/, reason: quickAnswer },
-  { unit: 'rueidiscompat', test: /should HPTTL$/, reason: quickAnswer },
-  { unit: 'redis-rs', test: /object_freq_command$/, reason: usesFromZero },
-  { unit: 'redis-rs', test: /test_pipeline_(transaction_with_errors|with_err$)/, ...noReplicaOf },
-  { unit: 'redis-rs', test: /works_with_paused_time_when_no_timeouts/, ...noLongScripts },
-  { unit: 'lettuce', test: /\bxaddMinidLimit\(\)$/, reason: trimsBlocks },
-  { unit: 'fred', test: /::should_fail_on_centralized_connect::/, reason: isCluster },
   { unit: 'redis-py', test: /::test_acl_log\b/, reason: moreInAclLog },
   { unit: 'redis-py-cluster', test: /::test_acl_log\b/, reason: moreInAclLog },
   {
@@ -244,43 +199,6 @@ const reasons: readonly Reason[] = [
     reason: 'takes slots away and gives them back; here all nodes have all keys',
     refused: true,
   },
-  { unit: 'jedis-cluster', test: /\btouch\(\)$/, reason: noIdleTime },
-  {
-    unit: 'fred-cluster',
-    test: /::should_fail_with_hashslot_error::/,
-    reason: 'wants a transaction on keys of different slots to fail; here it runs',
-  },
-  {
-    unit: 'go-redis-cluster',
-    test: /when using Script Exists$/,
-    reason: 'wants a script that was loaded at one node to be missing at the others',
-  },
-  { unit: 'go-redis-cluster', test: /CLUSTER LINKS$/, reason: 'there is no cluster bus to list' },
-  { unit: 'go-redis', test: /^ACL should ACL LOG$/, reason: moreInAclLog },
-  {
-    unit: 'go-redis',
-    test: /^Commands server should Wait(AOF)?$/,
-    reason: 'wants a server without replicas',
-  },
-  { unit: 'go-redis', test: /^Commands server should (Slave|Replica)Of$/, ...noReplicaOf },
-  {
-    unit: 'go-redis',
-    test: /should DebugObject$/,
-    reason: 'DEBUG OBJECT returns the length of the value, not that of its form in an RDB file',
-  },
-  { unit: 'go-redis', test: /should Migrate$/, ...noMigration },
-  { unit: 'go-redis', test: /^Commands keys should Object$/, reason: noIdleTime },
-  {
-    unit: 'go-redis',
-    test: /should fail module loadex$/,
-    reason: 'there are no modules',
-    refused: true,
-  },
-  { unit: 'go-redis', test: /Functions Shows function stats$/, ...noLongScripts },
-  { unit: 'rueidiscompat', test: /should Migrate$/, ...noMigration },
-  { unit: 'rueidiscompat', test: /ReadOnly & ReadWrite$/, reason: isCluster },
-  { unit: 'rueidiscompat', test: /keys should Object$/, reason: noIdleTime },
-  { unit: 'rueidiscompat', test: /Functions Shows function stats$/, ...noLongScripts },
 ];
 
 /** Null: nothing explains it. */

@@ -8,8 +8,6 @@ import { RespPipe } from '../resp-pipe.js';
 
 export interface SuiteServer {
   readonly port: number;
-  /** Replicas of Redis, which get no users and settings from their master. */
-  readonly replicaPorts?: readonly number[];
   stop(): Promise<void>;
 }
 
@@ -83,7 +81,6 @@ export async function startRedisCluster(at: number): Promise<SuiteServer> {
   }
   return {
     port: at,
-    replicaPorts: ports.slice(1),
     stop: async () => {
       for (const server of servers) await server.stop();
     },
