@@ -7,7 +7,8 @@ import { defineConfig } from 'vitest/config';
 /** Tests that replace whole modules, so each of these files has a process of its own. */
 const apart = [
   'test/settings/replace-file.test.ts',
-  'test/storage/{disk-space,files,journal-growth,journaled-log,long-journal,write-path}.test.ts',
+  'test/storage/{disk-space,files,owner,write-path}.test.ts',
+  'test/storage/{journal-growth,journaled-log,long-journal}.test.ts',
 ];
 /** They forbid the use of clocks and timers, so nothing else runs in the processes they share. */
 const simulations = ['test/sim/**/*.test.ts'];

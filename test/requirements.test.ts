@@ -72,28 +72,31 @@ const table = new Map<number, Row>(
 );
 const quoted = (text: string) => [...text.matchAll(/`([^`]+)`/g)].map(([, name]) => name!);
 
+/** Returns what is wrong with the row of this requirement. */
+function faultsOf(number: number): string[] {
+  const { code, test } = table.get(number)!;
+  const isNamed = [...shown.values()].some((numbers) => numbers.includes(number));
+  const exists = (name: string) =>
+    [`src/${name}.ts`, `${name}.ts`, `src/${name}`, name].some((each) =>
+      existsSync(path.join(root, each)),
+    );
+  const faults = [
+    ...(isNamed || notOffered.test(code) ? [] : ['no test names it, and the table has no reason']),
+    ...quoted(test).flatMap((name) =>
+      shown.get(`test/${name}`)?.includes(number) ? [] : [`test/${name} does not name it`],
+    ),
+    ...quoted(code).flatMap((name) => (exists(name) ? [] : [`${name} does not exist`])),
+  ];
+  return faults.map((fault) => `requirement ${number}: ${fault}`);
+}
+
 describe('requirements', () => {
   it('are all in the table, once, in order, each in words of its own', () => {
     expect([...table.keys()]).toEqual(requirements);
     expect(new Set([...table.values()].map(({ asked }) => asked)).size).toBe(requirements.length);
   });
 
-  it.each(requirements)('%i is named by a test, or the table says why not', (number) => {
-    const tests = [...shown].filter(([, numbers]) => numbers.includes(number));
-    if (tests.length === 0) expect(table.get(number)!.code).toMatch(notOffered);
-  });
-
-  it.each(requirements)('%i: the tests in the table show it, the code is there', (number) => {
-    const { code, test } = table.get(number)!;
-    for (const name of quoted(test)) {
-      expect(shown.get(`test/${name}`), `test/${name}`).toContain(number);
-    }
-    for (const name of quoted(code)) {
-      const places = [`src/${name}.ts`, `${name}.ts`, `src/${name}`, name];
-      expect(
-        places.filter((each) => existsSync(path.join(root, each))),
-        name,
-      ).not.toEqual([]);
-    }
+  it('are named by the tests that the table lists, and their code is there', () => {
+    expect(requirements.flatMap(faultsOf)).toEqual([]);
   });
 });

@@ -1,10 +1,10 @@
 /** HAProxy in front of a cluster: with its stock redis check, and one that finds the leader. */
-import { spawn, spawnSync } from 'node:child_process';
+
+import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { freePorts, type TestCluster, waitFor } from '../system/harness.js';
-
-export const isHaproxyInstalled = spawnSync('haproxy', ['-v']).status === 0;
+import { needs } from '../system/tools.js';
 
 export interface Haproxy {
   /** Port of the frontend that leads to the leader. */
@@ -77,6 +77,7 @@ export async function startHaproxy(
   cluster: TestCluster,
   tls: HaproxyTls | null = null,
 ): Promise<Haproxy> {
+  needs('haproxy');
   const ports = await freePorts(3);
   const [leaderPort, anyPort, statsPort] = ports as [number, number, number];
   const file = path.join(cluster.dir, 'haproxy.cfg');

@@ -2,9 +2,8 @@
  * Packages in processes of their own that keep sorted sets and sets: each repeats a step whose
  * result is known.
  */
-import { goProgram, hasGo } from './go-kinds.js';
-import { programWith, startClient } from './process-client.js';
-import { withModule } from './redis-py-kinds.js';
+import { goProgram, needs, pipPython, python, type Tool } from '../system/tools.js';
+import { startClient } from './process-client.js';
 
 type Ask = (...words: string[]) => Promise<string | null>;
 /** Returns what is wrong, or null. `user` is the number of the process, `nth` that of the step. */
@@ -12,8 +11,8 @@ type Step = (ask: Ask, user: number, nth: number) => Promise<string | null>;
 
 export interface PackageKind {
   readonly name: string;
-  /** Null if the package is not installed. */
-  readonly program: string | null;
+  readonly tools: readonly Tool[];
+  readonly program: string;
   readonly script: string;
   readonly mode: string;
   /** Number of processes. */
@@ -27,7 +26,8 @@ let holders = 0;
 
 const semaphore: PackageKind = {
   name: 'redis-semaphore',
-  program: programWith([process.execPath], ['-e', "require.resolve('redis-semaphore')"]),
+  tools: [],
+  program: process.execPath,
   script: 'semaphore_client.mjs',
   mode: String(places),
   users: 4,
@@ -41,13 +41,10 @@ const semaphore: PackageKind = {
   },
 };
 
-const laravelPackages = ['Cache', 'Redis'].map(
-  (name) => `require 'Illuminate/${name}/autoload.php';`,
-);
-
 const tags: PackageKind = {
   name: "Laravel's cache tags",
-  program: programWith(['php'], ['-r', `new Redis; ${laravelPackages.join(' ')}`]),
+  tools: ['phpredis', 'laravel'],
+  program: 'php',
   script: 'php_client.php',
   mode: 'tags',
   users: 2,
@@ -65,7 +62,8 @@ const tags: PackageKind = {
 
 const celery: PackageKind = {
   name: "Celery's results",
-  program: withModule('celery, redis'),
+  tools: ['celery'],
+  program: python,
   script: 'celery_client.py',
   mode: 'sentinel',
   users: 1,
@@ -79,7 +77,8 @@ export function redsync(): PackageKind {
   const counts = new Set<string | null>();
   return {
     name: 'redsync',
-    program: hasGo ? goProgram : null,
+    tools: ['go-program'],
+    program: goProgram,
     script: 'go/main.go',
     mode: 'redsync',
     users: 3,
@@ -94,7 +93,8 @@ export function redsync(): PackageKind {
 
 export const django: PackageKind = {
   name: "Django's cache",
-  program: withModule('django.core.cache.backends.redis, redis'),
+  tools: ['django'],
+  program: pipPython,
   script: 'django_cache_client.py',
   mode: 'cache',
   users: 3,
@@ -106,7 +106,7 @@ export const django: PackageKind = {
   },
 };
 
-export const packageKinds: readonly PackageKind[] = [semaphore, tags, celery, django];
+export const packageKinds: readonly PackageKind[] = [semaphore, tags, celery];
 
 /** The steps of all processes of a package. */
 export class PackageLoad {
@@ -122,11 +122,12 @@ export class PackageLoad {
     addresses: Parameters<typeof startClient>[3],
     env = {},
   ) {
-    const { program, script, mode, users, step } = kind;
+    const { tools, program, script, mode, users, step } = kind;
+    needs(...tools);
     this.clients = Array.from({ length: users }, (_, user) => {
       const at = user % addresses.length;
       const own = [...addresses.slice(at), ...addresses.slice(0, at)];
-      return startClient(program!, script, mode, own, env);
+      return startClient(program, script, mode, own, env);
     });
     this.steps = this.clients.map(({ ask }, user) => {
       let nth = 0;

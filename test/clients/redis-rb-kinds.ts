@@ -1,8 +1,12 @@
 /** redis-rb, the client of Rails and Sidekiq. */
+import { needs } from '../system/tools.js';
 import type { ClientKind } from './fleet.js';
-import { programWith, startClient } from './process-client.js';
+import { type Address, startClient } from './process-client.js';
 
-export const ruby = programWith(['ruby'], ['-rredis', '-e', '0']);
+function start(mode: string, addresses: readonly Address[]) {
+  needs('redis-rb');
+  return startClient('ruby', 'redis_rb_client.rb', mode, addresses);
+}
 
 const documented = 'UNCERTAIN|TRYAGAIN|CLUSTERDOWN|LOADING';
 const lost = 'CannotConnectError|ConnectionError|TimeoutError|Cluster::InitialSetupError';
@@ -12,12 +16,12 @@ const mayFail = new RegExp(`^(Redis::(${lost})|Errno::\\w+): |: (${documented}) 
 
 export const redisRbCluster: ClientKind = {
   name: 'redis-rb with cluster',
-  connect: (cluster) => startClient(ruby!, 'redis_rb_client.rb', 'cluster', cluster.addresses),
+  connect: (cluster) => start('cluster', cluster.addresses),
   mayFail,
 };
 
 export const redisRbSentinel: ClientKind = {
   name: 'redis-rb with sentinels',
-  connect: (cluster) => startClient(ruby!, 'redis_rb_client.rb', 'sentinel', cluster.addresses),
+  connect: (cluster) => start('sentinel', cluster.addresses),
   mayFail,
 };

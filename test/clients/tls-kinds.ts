@@ -1,14 +1,16 @@
 /** Stock clients with TLS and client certificates. */
+
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
+import { needs } from '../system/tools.js';
 import type { ClientKind, StockClient } from './fleet.js';
 import { ioredisCluster, ioredisPlain, ioredisSentinel } from './ioredis-kinds.js';
 import { nodeRedisCluster, nodeRedisPlain } from './node-redis-kinds.js';
-import { python, redisPyCluster, redisPyPlain, redisPyWithTls } from './redis-py-kinds.js';
+import { redisPyCluster, redisPyPlain, redisPyWithTls } from './redis-py-kinds.js';
 
 /** Paths of PEM files. */
 export interface ClientFiles {
@@ -166,10 +168,11 @@ function programKinds({ files, portOf, httpsPortOf }: TlsPorts): readonly Client
 }
 
 export function kindsWithTls(ports: TlsPorts): ClientKind[] {
+  needs('redis-cli', 'curl');
   const kinds = [
     ...ioredisKinds(ports),
     ...nodeRedisKinds(ports),
-    ...(python === null ? [] : redisPyKinds(ports)),
+    ...redisPyKinds(ports),
     ...programKinds(ports),
   ];
   return kinds.map((kind) => ({ ...kind, name: `${kind.name} with TLS` }));

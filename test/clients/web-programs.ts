@@ -1,28 +1,11 @@
 /** The web services in `java` and `rust`, and a user of them. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
+import { javaProgram, needs, rustProgram } from '../system/tools.js';
 import { type Deployment, javaTrust, urlsOf } from './deployment.js';
 import type { ClientKind } from './fleet.js';
-
-const pathOf = (file: string) => fileURLToPath(new URL(file, import.meta.url));
-const javaProgram = pathOf('java/target/program.jar');
-const rustProgram = pathOf('rust/target/debug/program');
-
-function isBuilt(file: string, language: string, command: string): boolean {
-  if (existsSync(file)) return true;
-  console.log(`Tests with ${language} are skipped. To run them: ${command}`);
-  return false;
-}
-
-export const hasJava = isBuilt(javaProgram, 'Java', 'mvn -q -f test/clients/java package');
-export const hasRust = isBuilt(
-  rustProgram,
-  'Rust',
-  'cargo build --manifest-path test/clients/rust/Cargo.toml',
-);
 
 export class WebProgram {
   private cookie = '';
@@ -69,6 +52,7 @@ export class WebProgram {
 }
 
 export function springBoot(deployment: Deployment): Promise<WebProgram> {
+  needs('java-program');
   const nodes = deployment.addresses.map(({ host, port }) => `${host}:${port}`);
   return WebProgram.start('java', [
     ...javaTrust(deployment),
@@ -78,8 +62,10 @@ export function springBoot(deployment: Deployment): Promise<WebProgram> {
   ]);
 }
 
-export const axum = (deployment: Deployment): Promise<WebProgram> =>
-  WebProgram.start(rustProgram, urlsOf(deployment), deployment.env);
+export function axum(deployment: Deployment): Promise<WebProgram> {
+  needs('rust-program');
+  return WebProgram.start(rustProgram, urlsOf(deployment), deployment.env);
+}
 
 /** Texts that the program keeps at this path. `mayFail` is as in ClientKind. */
 export const textsAt = (program: WebProgram, place: string, mayFail: RegExp): ClientKind => ({

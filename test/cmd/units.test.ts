@@ -2,7 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
-import { networkInterfaces, tmpdir } from 'node:os';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -293,10 +293,6 @@ describe('node processes', () => {
   });
 });
 
-const hasIpv6 = Object.values(networkInterfaces())
-  .flat()
-  .some((each) => each?.address === '::1');
-
 const follower: NodeStatus = {
   node: 'n1',
   address: '127.0.0.1:7001',
@@ -398,7 +394,7 @@ describe('the client', () => {
     server.close();
   });
 
-  it.runIf(hasIpv6)('follows MOVED to an IPv6 address without brackets', async () => {
+  it('follows MOVED to an IPv6 address without brackets', async () => {
     const listen = (host: string, answer: () => string) => {
       const server = net.createServer((socket) => socket.on('data', () => socket.write(answer())));
       return new Promise<{ server: net.Server; port: number }>((resolve) => {
@@ -407,8 +403,12 @@ describe('the client', () => {
         );
       });
     };
-    const leader = await listen('::1', () => '+here\r\n');
-    const follower = await listen('127.0.0.1', () => `-MOVED 0 ::1:${leader.port}\r\n`);
+    // This IPv6 address works on machines without an IPv6 network too.
+    const leader = await listen('127.0.0.1', () => '+here\r\n');
+    const follower = await listen(
+      '127.0.0.1',
+      () => `-MOVED 0 ::ffff:127.0.0.1:${leader.port}\r\n`,
+    );
     const addresses = [{ host: '127.0.0.1', port: follower.port }];
     const question = { addresses, password: '', command: ['TGCACHE'], withinMs: 30_000 };
     expect(await askLeader(question)).toBe('here');

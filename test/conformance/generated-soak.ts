@@ -20,11 +20,6 @@ async function main(): Promise<void> {
     },
   });
   const version = redisVersion();
-  if (version === null) {
-    console.log('there is no redis-server to compare with');
-    console.log('{}');
-    return;
-  }
   const first = Number(values['first-seed']);
   const most = Number(values.number);
   const until = performance.now() + Number(values.minutes) * 60_000;

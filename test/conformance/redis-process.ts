@@ -1,12 +1,13 @@
 /** A redis-server with an empty keyspace on a free port, the oracle of the differential test. */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { freePorts, waitFor } from '../system/harness.js';
+import { needs } from '../system/tools.js';
 import { RespPipe } from './resp-pipe.js';
 
-/** Null when redis-server cannot be run here. */
-export function redisVersion(): string | null {
-  const { status, stdout } = spawnSync('redis-server', ['--version'], { encoding: 'utf8' });
-  return status === 0 ? (/v=(\S+)/.exec(stdout)?.[1] ?? null) : null;
+export function redisVersion(): string {
+  needs('redis-server');
+  return /v=(\S+)/.exec(execFileSync('redis-server', ['--version'], { encoding: 'utf8' }))![1]!;
 }
 
 export class RedisProcess {
@@ -17,6 +18,7 @@ export class RedisProcess {
 
   /** Resolves when it accepts connections. Without a port it gets a free one. */
   static async start(more: readonly string[] = [], givenPort?: number): Promise<RedisProcess> {
+    needs('redis-server');
     const port = givenPort ?? (await freePorts(1))[0]!;
     const flags = ['--port', String(port), '--bind', '127.0.0.1'];
     // DUMP as tgcache writes it.

@@ -14,7 +14,6 @@ import { connectWithTls } from '../../src/net/tls/client-tls.js';
 import { Credentials } from '../../src/net/tls/credentials.js';
 import { RefusalLog } from '../../src/net/tls/refusal-log.js';
 import { type ClientCertificates, ServerTls } from '../../src/net/tls/server-tls.js';
-import { ioProcessCount } from '../server/harness.js';
 import {
   makeAuthority,
   type TestAuthority,
@@ -33,6 +32,8 @@ let acceptsPlainText: boolean;
 let lines: string[];
 let credentials: Credentials;
 let listener: Listener;
+/** Number of I/O processes; docs/developing.md explains the switch. */
+const ioProcessCount = Number(process.env.IO_PROCESSES ?? 0);
 let ioProcesses: IoProcesses | null = null;
 const opened: Socket[] = [];
 
@@ -68,6 +69,10 @@ beforeEach(async () => {
   acceptsPlainText = false;
   lines = [];
   credentials = new Credentials({ settings, logger });
+  await listen(ioProcesses);
+});
+
+async function listen(ioProcesses: IoProcesses | null): Promise<void> {
   listener = new Listener({
     buffer: new ReadBuffer(64 * 1024),
     allowHalfOpen: true,
@@ -91,7 +96,8 @@ beforeEach(async () => {
     }),
   });
   await listener.start('127.0.0.1', 0);
-});
+}
+
 afterEach(async () => {
   for (const socket of opened.splice(0)) socket.destroy();
   await listener.closeNow();
@@ -193,7 +199,10 @@ describe('clients', () => {
     expect(await say(ada)).toBe('echo hello');
   });
 
-  it.skipIf(ioProcessCount > 0)('begin few handshakes per event loop iteration', async () => {
+  it('begin few handshakes per event loop iteration', async () => {
+    // The handshakes are counted in this process.
+    await listener.closeNow();
+    await listen(null);
     let most = 0;
     let begun = 0;
     let isRunning = true;

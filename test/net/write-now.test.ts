@@ -39,7 +39,7 @@ describe('writeNow', () => {
     expect((await read(13)).toString()).toBe('one two three');
   });
 
-  it.runIf(process.platform !== 'win32')('sends nothing before what waits', async () => {
+  it('sends nothing before what waits', async () => {
     const part = Buffer.alloc(1_000_000, 'a');
     let total = 0;
     for (let sent = part.length; sent === part.length; total += sent)

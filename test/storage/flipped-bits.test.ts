@@ -22,7 +22,7 @@ import type { Entry, LogIndex, SnapshotMeta, Term } from '../../src/raft/types.j
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import { append, appendOnly, entryAt, metaAt } from '../conformance/log-store.js';
-import { full, howMany } from '../full.js';
+import { howMany } from '../full.js';
 import { generator } from '../raft/support.js';
 import { memoryDir } from './memory-dir.js';
 
@@ -210,7 +210,7 @@ function recordsOf(bytes: Buffer): number[] {
 }
 
 describe('a stopped node with a flipped bit', () => {
-  /** In full: each record of LevelDB's logs and of the journal; places anywhere in the others. */
+  /** Places in the records of LevelDB's logs and of the journal, and anywhere in other files. */
   function placesIn(name: string, bytes: Buffer, random: (bound: number) => number): number[] {
     let records = Array.from({ length: flipsPerFile }, () => random(bytes.length));
     if (name.startsWith('journal')) {
@@ -218,7 +218,7 @@ describe('a stopped node with a flipped bit', () => {
       records = blocks.map((at) => at + random(60));
     } else if (/MANIFEST|\.log$/.test(name)) {
       const heads = recordsOf(bytes);
-      const some = heads.filter(() => full || random(heads.length) < flipsPerFile);
+      const some = heads.filter(() => random(heads.length) < howMany(flipsPerFile, heads.length));
       records = some.flatMap((at) => [at + 4 + random(2), at + 7 + random(20)]);
     }
     return records.filter((at) => at < bytes.length);
@@ -258,8 +258,7 @@ describe('a stopped node with a flipped bit', () => {
           if (found === 'whole') tried.whole++;
           else tried.refused++;
           // LevelDB has mended what it could: that must not hide it.
-          if (full)
-            expect(['whole', ...refusals], `${what}, again`).toContain(await history.found(copy));
+          expect(['whole', ...refusals], `${what}, again`).toContain(await history.found(copy));
         }
       }
       expect(tried.refused).toBeGreaterThan(10);

@@ -1,5 +1,5 @@
 /** A directory whose contents are replaced: what is deleted, who owns it, and who may use it. */
-import { chownSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { DataDirectory } from '../../src/storage/data-directory.js';
@@ -7,7 +7,6 @@ import {
   beginRebuild,
   deleteContents,
   endRebuild,
-  giveToOwner,
   refuseRunning,
 } from '../../src/storage/rebuild.js';
 import { memoryDir } from './memory-dir.js';
@@ -55,14 +54,4 @@ it('no node starts until the new contents are complete', async () => {
   await opened.close();
   await endRebuild(dir);
   await (await filled()).close();
-});
-
-it.runIf(process.getuid?.() === 0)('gives what root has written to the owner', async () => {
-  await (await filled()).close();
-  chownSync(dir, 4711, 4712);
-  await giveToOwner(dir);
-  const files = readdirSync(dir, { recursive: true, encoding: 'utf8' });
-  expect(files).toContain(path.join('log', 'CURRENT'));
-  const owners = files.map((name) => statSync(path.join(dir, name)).uid);
-  expect(new Set(owners)).toEqual(new Set([4711]));
 });

@@ -1,6 +1,8 @@
 /** Debian's Chromium, for tests of what pages can do. */
+
 import { existsSync } from 'node:fs';
 import { type Browser, chromium } from 'playwright-core';
+import { notInstalled } from './tools.js';
 
 const programs = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 export const browserProgram = programs.find((program) => existsSync(program)) ?? null;
@@ -15,8 +17,9 @@ const forget = () => {
 
 export function startBrowser(): Promise<Browser> {
   if (running !== null) return running;
+  if (browserProgram === null) throw notInstalled('Chromium', 'apt-get install chromium');
   running = chromium.launch({
-    executablePath: browserProgram!,
+    executablePath: browserProgram,
     // Its sandbox needs a user of its own, which containers seldom have.
     args: ['--no-sandbox', '--disable-dev-shm-usage'],
     // A busy machine needs long for the first start.

@@ -13,7 +13,7 @@ it('no released name of a setting, route, field, metric, command or export is go
   for (const [list, names] of Object.entries(present)) {
     expect(names.length, `names found in the list ${list}`).toBeGreaterThan(5);
   }
-  if (process.env.REWRITE === '1') writeFileSync(file, `${JSON.stringify(present, null, 1)}\n`);
+  if (process.env.REWRITE === '1') writeFileSync(file, `${JSON.stringify(present, null, 2)}\n`);
   const released = JSON.parse(readFileSync(file, 'utf8'));
   expect(missingNames(released, present)).toEqual([]);
 });

@@ -9,8 +9,7 @@
  *   whose name begins with `failing` must fail at the first attempt. At the first attempt of the
  *   job `killing`, the worker must kill itself.
  */
-import { goProgram, hasGo } from '../go-kinds.js';
-import { programWith } from '../process-client.js';
+import { goProgram, type Tool } from '../../system/tools.js';
 
 /** The name of a job begins with its kind. */
 type JobKind = 'plain' | 'delayed' | 'failing' | 'prioritised' | 'repeated';
@@ -20,13 +19,13 @@ export interface QueueLibrary {
   readonly kinds: readonly JobKind[];
   /** True if each job is for every worker. */
   readonly isBroadcast?: boolean;
-  /** True if its workers may end when a connection breaks, and must be started again. */
-  readonly needsSupervisor?: boolean;
+  /** Why its workers may end; they are then started again. With other libraries that is a fault. */
+  readonly endsBecause?: string;
   /** Packages that are installed into a temporary folder. */
   readonly npm?: readonly string[];
   readonly pip?: readonly string[];
-  /** False if the language, or a package that is not installed by this tool, is missing. */
-  readonly isInstalled: boolean;
+  /** The language, and packages that must be installed before the run. */
+  readonly tools: readonly Tool[];
   readonly program: string;
   readonly script: string;
   /** The command that starts a worker, if it is not the script. */
@@ -38,23 +37,13 @@ function forNode(name: string, npm: readonly string[], kinds: readonly JobKind[]
     name,
     kinds,
     npm,
-    isInstalled: true,
+    tools: [],
     program: process.execPath,
     script: `${name}.mjs`,
   };
 }
 
-function forPython(script: string) {
-  return {
-    isInstalled: programWith(['python3'], ['-m', 'pip', '--version']) !== null,
-    program: 'python3',
-    script,
-  };
-}
-
-const laravelPackages = ['Queue', 'Redis', 'Events'].map(
-  (name) => `require 'Illuminate/${name}/autoload.php';`,
-);
+const forPython = (script: string) => ({ tools: ['pip'], program: 'python3', script }) as const;
 
 const all: readonly JobKind[] = ['plain', 'delayed', 'failing', 'prioritised', 'repeated'];
 const usual: readonly JobKind[] = ['plain', 'delayed', 'failing'];
@@ -65,7 +54,7 @@ export const libraries: readonly QueueLibrary[] = [
   {
     name: 'sidekiq',
     kinds: usual,
-    isInstalled: programWith(['ruby'], ['-rsidekiq', '-e', '0']) !== null,
+    tools: ['sidekiq'],
     program: 'ruby',
     script: 'sidekiq_jobs.rb',
     worker: ['sidekiq', '-r', './sidekiq_jobs.rb'],
@@ -94,7 +83,7 @@ export const libraries: readonly QueueLibrary[] = [
   {
     name: 'arq',
     kinds: usual,
-    needsSupervisor: true,
+    endsBecause: 'a worker ends if its connection breaks while it watches a job, also with Redis',
     pip: ['arq==0.28.0'],
     ...forPython('arq_jobs.py'),
     worker: ['python3', '-m', 'arq', 'arq_jobs.Worker'],
@@ -102,14 +91,14 @@ export const libraries: readonly QueueLibrary[] = [
   {
     name: 'asynq',
     kinds: usual,
-    isInstalled: hasGo,
+    tools: ['go-program'],
     program: goProgram,
     script: 'asynq.go',
   },
   {
     name: 'laravel',
     kinds: usual,
-    isInstalled: programWith(['php'], ['-r', laravelPackages.join(' ')]) !== null,
+    tools: ['phpredis', 'laravel-queue'],
     program: 'php',
     script: 'laravel_jobs.php',
   },

@@ -57,7 +57,7 @@ class QueueRun {
     this.workers = environments.map((env, at) => {
       const log = path.join(dir, `worker${at + 1}.log`);
       const place = { cwd: home, log, env: { ...process.env, ...env } };
-      return new WorkerProcess(worker, place, library.needsSupervisor === true);
+      return new WorkerProcess(worker, place, library.endsBecause !== undefined);
     });
     this.producers = environments.map((env) => startClient(program, file, 'producer', [], env));
     this.runsPerJob = isBroadcast === true ? this.workers.length : 1;

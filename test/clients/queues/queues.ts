@@ -1,12 +1,13 @@
 /**
  * `npm run queues`: the workers of several libraries run jobs on three nodes while the leader moves
  * and is killed, and while all nodes restart one by one. It prints how many acknowledged jobs were
- * lost or ran twice, and ends with exit code 1 if one was lost, or if a worker has ended that
- * needs no supervisor.
+ * lost or ran twice, and ends with exit code 1 if one was lost, or if a worker has ended and
+ * libraries.ts gives no reason for that.
  *
  * Packages for Node.js and Python are installed into a temporary folder, which later runs use
- * again. Libraries for other languages are skipped if they are not installed.
+ * again. A library for another language fails if it is not installed.
  */
+
 import { spawnSync } from 'node:child_process';
 import {
   cpSync,
@@ -22,6 +23,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { endOnSignals } from '../../../jepsen-lite/run-command.js';
+import { needs } from '../../system/tools.js';
 import { libraries, type QueueLibrary } from './libraries.js';
 import { type QueueResult, runQueue } from './queue-run.js';
 
@@ -51,11 +53,9 @@ const programs = path
   .join(path.dirname(fileURLToPath(import.meta.url)), 'programs')
   .replace(`${path.sep}dist${path.sep}`, path.sep);
 
-/**
- * Returns the folder with the programs and the packages of a library, or null after an error of npm
- * or pip, which they have printed.
- */
-function install({ name, npm = [], pip = [] }: QueueLibrary): string | null {
+/** Returns the folder with the programs and the packages of a library. */
+function install({ name, tools, npm = [], pip = [] }: QueueLibrary): string {
+  needs(...tools);
   const home = path.join(packages, name);
   mkdirSync(home, { recursive: true });
   cpSync(programs, home, { recursive: true });
@@ -68,7 +68,7 @@ function install({ name, npm = [], pip = [] }: QueueLibrary): string | null {
     (npm.length === 0 ||
       run('npm', 'install', '--no-audit', '--no-fund', '--prefix', home, ...npm)) &&
     (pip.length === 0 || run('python3', '-m', 'pip', 'install', '-q', '--target', home, ...pip));
-  if (!isReady) return null;
+  if (!isReady) throw new Error(`${wanted} could not be installed`);
   writeFileSync(list, wanted);
   return home;
 }
@@ -90,26 +90,19 @@ function tell(name: string, result: QueueResult): void {
 
 /** Returns false if something was wrong. */
 async function tryLibrary(library: QueueLibrary): Promise<boolean> {
-  const { name } = library;
-  if (!library.isInstalled) {
-    console.log(`${name}: skipped, because ${library.program} does not have it`);
-    return true;
-  }
+  const { name, endsBecause } = library;
   const home = install(library);
-  if (home === null) {
-    console.log(`${name}: skipped, because its packages could not be installed`);
-    return true;
-  }
   const dir = mkdtempSync(path.join(tmpdir(), `tgcache-${name}-`));
   const killsWorker = killWorker === true && library.isBroadcast !== true;
   const options = { jobs, killsWorker, isDirect: direct === true, hasTls: tls === true, home, dir };
   const result = await runQueue(library, options).catch((error: unknown) => {
-    console.log(`${name}: ${error}`);
-    return null;
+    throw new Error(`${error}\n  logs: ${dir}`);
   });
-  if (result !== null) tell(name, result);
-  const hasWorkers = library.needsSupervisor === true || result?.endedWorkers === 0;
-  const isGood = result?.lost.length === 0 && hasWorkers && result.isRepeating;
+  tell(name, result);
+  const { lost, endedWorkers, isRepeating } = result;
+  if (endedWorkers > 0) console.log(`  ${endsBecause ?? 'no worker of this library may end'}`);
+  const hasWorkers = endedWorkers === 0 || endsBecause !== undefined;
+  const isGood = lost.length === 0 && hasWorkers && isRepeating;
   if (isGood) rmSync(dir, { recursive: true, force: true });
   else console.log(`  logs: ${dir}`);
   return isGood;
@@ -117,6 +110,10 @@ async function tryLibrary(library: QueueLibrary): Promise<boolean> {
 
 endOnSignals();
 for (const library of libraries.filter(({ name }) => names.includes(name))) {
-  if (!(await tryLibrary(library))) process.exitCode = 1;
+  const isGood = await tryLibrary(library).catch((error: Error) => {
+    console.log(`${library.name}: ${error.message}`);
+    return false;
+  });
+  if (!isGood) process.exitCode = 1;
 }
 process.exit();

@@ -1,11 +1,15 @@
 /** Commands that followers of release 0.3.0 forward, with the bytes that these write. */
+
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ByteReader, GrowingWriter } from '../../../src/codec/byte-cursor.js';
+import { firstLevel } from '../../../src/levels.js';
 import { limits } from '../../../src/limits.js';
 import { OlderFollowers } from '../../../src/node/operations/older-followers.js';
-import { commandCode } from '../../../src/statemachine/batch-format.js';
+import type { Args } from '../../../src/resp/args.js';
+import type { Group, Origin, Refusal, SessionReadSpec } from '../../../src/server/group.js';
+import { BatchWriter, commandCode } from '../../../src/statemachine/batch-format.js';
+import type { KeyspaceSpec } from '../../../src/statemachine/command-spec.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
-import { FakeGroup } from '../../server/fake-group.js';
 import { specOf } from '../../statemachine/words.js';
 import { FakeClock } from '../fake-clock.js';
 import { leaderGroup } from '../leader-group.js';
@@ -57,13 +61,65 @@ class Follower {
   }
 }
 
+/** Runs operations on a state machine in their order, each an event loop iteration later. */
+class QueueGroup {
+  readonly machine = new StateMachine();
+  readonly level = firstLevel;
+  refusal: Refusal | null = null;
+  writes = 0;
+  readonly keyspace = () => this.machine.keyspace;
+
+  write(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
+    const writer = new BatchWriter();
+    writer.begin();
+    writer.append(spec.opcode, args, origin.database);
+    return this.queueUnlessRefused(origin, () => {
+      this.writes++;
+      this.machine.beginEntry(this.machine.appliedIndex + 1, writer.finish(1, 1));
+      this.machine.applyNext(origin.reply);
+      this.machine.endEntry();
+    });
+  }
+
+  read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
+    if (spec.kind !== 'read') throw new Error(`${spec.name} is no read`);
+    const copy = args.clone();
+    return this.queueUnlessRefused(origin, () => {
+      spec.read(
+        this.machine.readContext(1, () => 1, true, origin.database),
+        copy,
+        origin.reply,
+      );
+    });
+  }
+
+  defer(origin: Origin, bytes: Uint8Array): void {
+    const copy = new Uint8Array(bytes);
+    this.queue(origin, () => origin.reply.raw(copy));
+  }
+
+  private queueUnlessRefused(origin: Origin, answer: () => void): Refusal | null {
+    if (this.refusal === null) this.queue(origin, answer);
+    return this.refusal;
+  }
+
+  private queue(origin: Origin, answer: () => void): void {
+    origin.pending++;
+    setImmediate(() => {
+      origin.pending--;
+      answer();
+      origin.answered();
+    });
+  }
+}
+
 /** Waits for the answers of the group, which arrive some iterations later. */
 const iterations = async () => {
   for (let count = 0; count < 4; count++) await new Promise((resolve) => setImmediate(resolve));
 };
 
 let clock: FakeClock;
-let group: FakeGroup;
+let group: QueueGroup;
 let older: OlderFollowers;
 let follower: Follower;
 let hasRoom: boolean;
@@ -73,14 +129,14 @@ let users: { mark: number };
 
 beforeEach(() => {
   clock = new FakeClock();
-  group = new FakeGroup();
+  group = new QueueGroup();
   follower = new Follower();
   hasRoom = true;
   sent = [];
   isHeld = false;
   users = { mark: 7 };
   older = new OlderFollowers({
-    ...{ group, clock, users, state: group },
+    ...{ group: group as unknown as Group, clock, users, state: group },
     isHeld: () => isHeld,
     send: (_to, ...parts) => hasRoom && sent.push(Buffer.concat(parts)) > 0,
   });

@@ -1,26 +1,59 @@
 /** A node writes backups when they are due, and keeps the newest ones. */
+
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { openBackupPlace } from '../../../src/node/snapshots/backup-place.js';
 import { BackupSchedule } from '../../../src/node/snapshots/backup-schedule.js';
+import type { GroupReport, OpenBackup } from '../../../src/server/group.js';
 import { Settings } from '../../../src/settings/settings.js';
-import { FakeGroup } from '../../server/fake-group.js';
-import { until } from '../../server/harness.js';
 import { memoryDir } from '../../storage/memory-dir.js';
 import { FakeClock } from '../fake-clock.js';
+
+/** What the schedule asks of a node that is alone and has no keys. */
+class Source {
+  usedBytes = 0;
+  catchUps = 0;
+  /** If false, no snapshot can be written for a backup. */
+  backupsWork = true;
+  readonly nodes = () => [];
+  readonly clusterSetting = () => null;
+  readonly changeSettings = async () => null;
+
+  async catchUp(): Promise<boolean> {
+    this.catchUps++;
+    return true;
+  }
+
+  keyspaceInfo() {
+    return { usedBytes: this.usedBytes } as ReturnType<GroupReport['keyspaceInfo']>;
+  }
+
+  async openBackup(): Promise<OpenBackup | null> {
+    if (!this.backupsWork) return null;
+    async function* pieces() {
+      yield Buffer.from('a backup');
+    }
+    return { index: 1, bytes: 8, takenAtMs: clock.wallMs(), pieces: pieces(), close: () => {} };
+  }
+}
+
+/** Checks the condition once per event loop iteration. */
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
+}
 
 const hourMs = 3_600_000;
 let dir: string;
 let schedule: BackupSchedule;
 let clock: FakeClock;
-let group: FakeGroup;
+let group: Source;
 const logged: string[] = [];
 
 beforeEach(() => {
   dir = mkdtempSync(path.join(memoryDir, 'tgcache-schedule-'));
   clock = new FakeClock();
-  group = new FakeGroup();
+  group = new Source();
   logged.length = 0;
   begin();
 });
@@ -35,7 +68,7 @@ function begin(): void {
   const log = (_: object, text: string) => logged.push(text);
   schedule = new BackupSchedule({
     ...{ nodeId: 'n1', dataDir: dir, settings: new Settings(settings), clock },
-    ...{ group, report: group, sharedSettings: group },
+    ...{ group, report: group, sharedSettings: group as never },
     logger: { info: log, warn: log } as never,
   });
   schedule.start();
@@ -60,13 +93,8 @@ it('writes one at once, the next when it is due, and deletes the oldest', async 
   writeFileSync(path.join(dir, 'tgcache-n1-2020-01-01T00-00-00Z.backup.7.part'), 'interrupted');
   const unfinished = 'tgcache-n1-b-2020-01-01T00-00-00Z.backup.7.part';
   writeFileSync(path.join(dir, unfinished), 'another node writes this one');
-  const takeAt = (ms: number) => {
-    const open = group.openBackup.bind(group);
-    group.openBackup = async () => ({ ...(await open())!, takenAtMs: ms });
-  };
   const times: string[] = [];
   for (let nth = 0; nth < 3; nth++) {
-    takeAt(clock.wallMs());
     times.push(new Date(clock.wallMs()).toISOString().slice(0, 19).replaceAll(':', '-'));
     await logs('wrote a backup');
     clock.pass(hourMs);
@@ -82,15 +110,13 @@ it('writes one at once, the next when it is due, and deletes the oldest', async 
 it('deletes old ones on a full disk, writes no snapshot there, and reports it once', async () => {
   const old = ['2020', '2021', '2022'].map((year) => `tgcache-n1-${year}-01-01T00-00-00Z.backup`);
   for (const name of old) writeFileSync(path.join(dir, name), '');
-  let usedBytes = 1e15;
-  const { keyspaceInfo } = group;
-  group.keyspaceInfo = () => ({ ...keyspaceInfo.call(group), usedBytes });
+  group.usedBytes = 1e15;
   const openBackup = vi.spyOn(group, 'openBackup');
   await logs('a backup could not be written');
   expect(names()).toEqual(old.slice(1));
 
   // The errors of the next attempts name another size.
-  usedBytes *= 2;
+  group.usedBytes *= 2;
   const attempts = group.catchUps;
   await until(() => {
     clock.turn();
@@ -100,7 +126,7 @@ it('deletes old ones on a full disk, writes no snapshot there, and reports it on
   expect(openBackup).not.toHaveBeenCalled();
   expect(schedule.ageMs).toBe(clock.wallMs() - Date.parse('2022-01-01'));
 
-  usedBytes = 0;
+  group.usedBytes = 0;
   await logs('wrote a backup');
   expect(schedule.ageMs).toBeLessThan(hourMs);
 });

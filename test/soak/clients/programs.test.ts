@@ -10,17 +10,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Deployment, deploy, type Scheme } from '../../clients/deployment.js';
 import { type ClientKind, Fleet } from '../../clients/fleet.js';
-import { goKinds, hasGo } from '../../clients/go-kinds.js';
+import { goKinds } from '../../clients/go-kinds.js';
 import { django, type PackageKind, PackageLoad, redsync } from '../../clients/package-loads.js';
-import {
-  axum,
-  hasJava,
-  hasRust,
-  springBoot,
-  textsAt,
-  type WebProgram,
-} from '../../clients/web-programs.js';
-import { full } from '../../full.js';
+import { axum, springBoot, textsAt, type WebProgram } from '../../clients/web-programs.js';
 import { type Progress, throughElections, throughRestarts } from '../../system/elections.js';
 import { waitFor } from '../../system/harness.js';
 
@@ -88,16 +80,11 @@ async function expectRightSteps(
   expect(load.wrong).toEqual([]);
 }
 
-const hasDjango = django.program !== null;
-if (!hasDjango) {
-  console.log("Tests with Django's cache are skipped. To run them: pip install 'django>=4' redis");
-}
-
 /** The errors are those of the libraries, in many forms. */
 const anyError = /^/;
 
-describe.runIf(full).each(['redis', 'rediss'] as const)('with %s://', (scheme) => {
-  describe.runIf(hasJava)('Spring Boot and Redisson', () => {
+describe.each(['redis', 'rediss'] as const)('with %s://', (scheme) => {
+  describe('Spring Boot and Redisson', () => {
     const nodes = withNodes(scheme);
     let program: WebProgram;
     beforeAll(async () => {
@@ -147,7 +134,7 @@ describe.runIf(full).each(['redis', 'rediss'] as const)('with %s://', (scheme) =
     });
   });
 
-  describe.runIf(hasRust)('a web service in Rust', () => {
+  describe('a web service in Rust', () => {
     const nodes = withNodes(scheme);
     let program: WebProgram;
     afterAll(() => program?.stop());
@@ -159,14 +146,14 @@ describe.runIf(full).each(['redis', 'rediss'] as const)('with %s://', (scheme) =
     });
   });
 
-  describe.runIf(hasGo)('clients for Go', () => {
+  describe('clients for Go', () => {
     const nodes = withNodes(scheme);
 
     it('lose no acknowledged write, and redsync has one holder', () =>
       expectRightSteps(nodes(), redsync(), goKinds(nodes())));
   });
 
-  describe.runIf(hasDjango)("Django's cache", () => {
+  describe("Django's cache", () => {
     const nodes = withNodes(scheme);
 
     it('returns what was stored last', () => expectRightSteps(nodes(), django, []));

@@ -2,7 +2,6 @@
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { type Entry, entriesIn } from '../../server/changes/feed-entry.js';
 import { TestCluster, waitFor } from '../harness.js';
 
@@ -21,7 +20,7 @@ afterAll(async () => {
   await cluster.destroy();
 });
 
-describe.runIf(full)('reads the keys and their changes at a follower', () => {
+describe('reads the keys and their changes at a follower', () => {
   it.each([2, 3] as const)('ioredis, RESP%i', async (protocol) => {
     await writer.set('n:io', 'x');
     const [follower] = (await cluster.followers()) as [string];
@@ -95,7 +94,7 @@ class Follower {
   }
 }
 
-it.runIf(full)('reads each change once when its node ends, pauses without a leader', async () => {
+it('reads each change once when its node ends, pauses without a leader', async () => {
   const leader = await cluster.leader();
   const followers = cluster.ids.filter((id) => id !== leader);
   const follower = new Follower([leader, ...followers]);

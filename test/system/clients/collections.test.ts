@@ -9,18 +9,17 @@ import { Redis as Upstash } from '@upstash/redis';
 import { Cluster } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { PackageLoad, packageKinds } from '../../clients/package-loads.js';
-import { programWith } from '../../clients/process-client.js';
-import { full } from '../../full.js';
 import { throughElections } from '../elections.js';
 import { waitFor } from '../harness.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { needs } from '../tools.js';
 
 const points = 60;
 const togetherMax = 4;
 const patienceMs = 60_000;
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-describe.runIf(full)('collections while the leader is killed and changed', () => {
+describe('collections while the leader is killed and changed', () => {
   let world: HttpCluster;
   let client: Cluster;
   let letIn = 0;
@@ -68,10 +67,7 @@ describe.runIf(full)('collections while the leader is killed and changed', () =>
       await client.rpush('queue', `${at}:${next}`);
       answeredElements.add(`${at}:${next}`);
     };
-    for (const kind of packageKinds) {
-      if (kind.program === null) console.warn(`${kind.name}: not installed, skipped`);
-      else loads.push(new PackageLoad(kind, world.cluster.addresses));
-    }
+    for (const kind of packageKinds) loads.push(new PackageLoad(kind, world.cluster.addresses));
     const loops = Array.from({ length: togetherMax }, (_, at) => [
       loop(limit),
       loop(session(at)),
@@ -112,7 +108,7 @@ describe.runIf(full)('collections while the leader is killed and changed', () =>
 
   it.each(packageKinds)('$name never gives a wrong answer', ({ name }) => {
     const load = loads.find(({ kind }) => kind.name === name);
-    expect(load?.wrong ?? []).toEqual([]);
+    expect(load!.wrong).toEqual([]);
   });
 
   it('sessions in hashes have each acknowledged field', async () => {
@@ -138,16 +134,15 @@ describe.runIf(full)('collections while the leader is killed and changed', () =>
     }
   });
 
-  it('redis-cli finds the biggest keys of each type', async ({ skip }) => {
-    const program = programWith(['redis-cli'], ['--version']);
-    if (program === null) return skip('redis-cli is not installed');
+  it('redis-cli finds the biggest keys of each type', async () => {
+    needs('redis-cli');
     // More than the packages have.
     const members = Array.from({ length: 50 }, (_, at) => at);
     await client.sadd('tags', ...members);
     await client.zadd('scores', ...members.flatMap((member) => [member, member]));
     const port = String(client.nodes('master')[0]!.options.port);
     const ask = async (flag: string) =>
-      (await promisify(execFile)(program, ['-p', port, flag])).stdout.replace(/\\?"/g, '');
+      (await promisify(execFile)('redis-cli', ['-p', port, flag])).stdout.replace(/\\?"/g, '');
     const biggest = await ask('--bigkeys');
     expect(biggest).toMatch(/Biggest +list found 'queue' has \d+ items/);
     expect(biggest).toMatch(/Biggest +set found 'tags' has 50 members/);

@@ -3,7 +3,6 @@
  * sends to a server without modules, in its order, and what it makes of the replies.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { TestCluster } from '../harness.js';
 
 let cluster: TestCluster;
@@ -135,7 +134,7 @@ const roles: [string, () => Promise<string>][] = [
   ['a follower', async () => (await cluster.followers())[0]!],
 ];
 
-describe.runIf(full).each(roles)('redis_exporter at %s', (_role, find) => {
+describe.each(roles)('redis_exporter at %s', (_role, find) => {
   it('receives an answer to every command of a scrape', async () => {
     const id = await find();
     for (const command of scrape) {
@@ -162,7 +161,7 @@ describe.runIf(full).each(roles)('redis_exporter at %s', (_role, find) => {
   });
 });
 
-describe.runIf(full)('redis_exporter', () => {
+describe('redis_exporter', () => {
   it('inspects keys at the leader', async () => {
     const leader = await cluster.leader();
     const answers: unknown[] = [];

@@ -1,11 +1,8 @@
 /** `follower-writes auto`: stock clients continue at the node to which they are connected. */
 import { createClient } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { php, phpredis } from '../../clients/php-kinds.js';
-import { full } from '../../full.js';
+import { phpredis } from '../../clients/php-kinds.js';
 import { TestCluster, waitFor } from '../harness.js';
-
-if (php === null) console.warn('phpredis is not installed: skipped');
 
 let cluster: TestCluster;
 beforeAll(async () => {
@@ -13,7 +10,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
-it.runIf(full)('node-redis continues at each node after a restart of all of them', async () => {
+it('node-redis continues at each node after a restart of all of them', async () => {
   const clients = cluster.ids.map((id) => {
     const client = createClient({ socket: cluster.address(id), RESP: 3 });
     client.on('error', () => {});
@@ -33,7 +30,7 @@ it.runIf(full)('node-redis continues at each node after a restart of all of them
   }
 });
 
-describe.runIf(full && php !== null)('phpredis with a connection for each write', () => {
+describe('phpredis with a connection for each write', () => {
   it('is served by a former leader permanently, in addition to a RedisCluster', async () => {
     const beside = phpredis('cluster', cluster.addresses);
     expect(await beside.set('beside', '0')).toBe('1');

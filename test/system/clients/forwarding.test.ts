@@ -18,8 +18,7 @@ import {
 import { Fleet } from '../../clients/fleet.js';
 import { ioredisPlain, ioredisSentinel } from '../../clients/ioredis-kinds.js';
 import { nodeRedisPlain } from '../../clients/node-redis-kinds.js';
-import { python, redisPyPlain, redisPySentinel } from '../../clients/redis-py-kinds.js';
-import { full } from '../../full.js';
+import { redisPyPlain, redisPySentinel } from '../../clients/redis-py-kinds.js';
 import { TestCluster } from '../harness.js';
 
 const kinds = [
@@ -30,12 +29,13 @@ const kinds = [
   cacheManager,
   unstorage,
   ioredisSentinel,
-  ...(python === null ? [] : [redisPyPlain, redisPySentinel]),
+  redisPyPlain,
+  redisPySentinel,
 ];
 
 const modes = ['auto', 'forward'];
 
-describe.runIf(full).each(modes)('follower-writes %s, the leader killed and changed', (mode) => {
+describe.each(modes)('follower-writes %s, the leader killed and changed', (mode) => {
   let cluster: TestCluster;
   let fleet: Fleet;
 

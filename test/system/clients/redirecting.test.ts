@@ -4,7 +4,7 @@
  */
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { type ClientKind, Fleet } from '../../clients/fleet.js';
-import { type Haproxy, isHaproxyInstalled, startHaproxy } from '../../clients/haproxy.js';
+import { type Haproxy, startHaproxy } from '../../clients/haproxy.js';
 import {
   ioredisAt,
   ioredisCluster,
@@ -18,12 +18,9 @@ import {
   nodeRedisClusterReplicas,
   nodeRedisSentinel,
 } from '../../clients/node-redis-kinds.js';
-import { python, redisPyCluster, redisPySentinel } from '../../clients/redis-py-kinds.js';
-import { redisRbCluster, redisRbSentinel, ruby } from '../../clients/redis-rb-kinds.js';
-import { full } from '../../full.js';
+import { redisPyCluster, redisPySentinel } from '../../clients/redis-py-kinds.js';
+import { redisRbCluster, redisRbSentinel } from '../../clients/redis-rb-kinds.js';
 import { TestCluster, waitFor } from '../harness.js';
-
-if (!isHaproxyInstalled) console.warn('HAProxy is not installed: skipped');
 
 let haproxy: Haproxy | null = null;
 const throughHaproxy: ClientKind = {
@@ -46,20 +43,22 @@ const kinds = [
   nodeRedisCluster,
   nodeRedisClusterReplicas,
   nodeRedisSentinel,
-  ...(python === null ? [] : [redisPyCluster, throughSentinel(redisPySentinel)]),
-  ...(ruby === null ? [] : [redisRbCluster, throughSentinel(redisRbSentinel)]),
-  ...(isHaproxyInstalled ? [throughHaproxy] : []),
+  redisPyCluster,
+  throughSentinel(redisPySentinel),
+  redisRbCluster,
+  throughSentinel(redisRbSentinel),
+  throughHaproxy,
 ];
 
 const modes = ['auto', 'redirect'];
 
-describe.runIf(full).each(modes)('follower-writes %s, the leader killed and changed', (mode) => {
+describe.each(modes)('follower-writes %s, the leader killed and changed', (mode) => {
   let cluster: TestCluster;
   let fleet: Fleet;
 
   beforeAll(async () => {
     cluster = await TestCluster.start({ set: [`follower-writes=${mode}`] });
-    if (isHaproxyInstalled) haproxy = await startHaproxy(cluster);
+    haproxy = await startHaproxy(cluster);
     fleet = await Fleet.start(cluster, kinds);
     await fleet.throughElections();
   }, 240_000);
@@ -73,7 +72,7 @@ describe.runIf(full).each(modes)('follower-writes %s, the leader killed and chan
     fleet.judge(kind),
   );
 
-  it.runIf(isHaproxyInstalled)("HAProxy's checks find the leader, and every node", async () => {
+  it("HAProxy's checks find the leader, and every node", async () => {
     const leader = await cluster.leader();
     const finds = (backend: 'leader' | 'any', ids: readonly string[]) =>
       waitFor(`HAProxy to find ${ids}`, async () =>

@@ -3,43 +3,32 @@
  * limiter, PHP's sessions with locking, and redis-cli --eval. Their counts and limits must hold
  * while the leader is killed and changed.
  */
+
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { php } from '../../clients/php-kinds.js';
-import { type Address, programWith, startClient } from '../../clients/process-client.js';
-import { withModule } from '../../clients/redis-py-kinds.js';
-import { full } from '../../full.js';
+import { type Address, startClient } from '../../clients/process-client.js';
 import { throughElections } from '../elections.js';
 import { TestCluster, waitFor } from '../harness.js';
+import { needs, python } from '../tools.js';
 
 const key = 'shared';
 const points = 60;
 const patienceMs = 60_000;
-
-const python = withModule('django_redis');
-const packages = ['Cache', 'Redis'].map((name) => `require 'Illuminate/${name}/autoload.php';`);
-const laravel = php && programWith([php], ['-r', packages.join(' ')]);
-const redisCli = programWith(['redis-cli'], ['--version']);
 
 /** Does its work once and gives what it was told; rejects when nobody knows. */
 type Step = () => Promise<string | null>;
 
 interface Sender {
   readonly name: string;
-  /** Null: it is not installed. */
-  readonly program: string | null;
   /** `addresses`: of all nodes; who knows one alone takes the first. */
-  readonly connect: (
-    program: string,
-    addresses: readonly Address[],
-  ) => { step: Step; close(): unknown };
+  readonly connect: (addresses: readonly Address[]) => { step: Step; close(): unknown };
 }
 
 function phpSender(mode: string, words: readonly string[]): Sender['connect'] {
-  return (program, addresses) => {
-    const { ask, close } = startClient(program, 'php_client.php', mode, addresses);
+  return (addresses) => {
+    const { ask, close } = startClient('php', 'php_client.php', mode, addresses);
     return { step: () => ask(...words), close };
   };
 }
@@ -48,38 +37,34 @@ function phpSender(mode: string, words: readonly string[]): Sender['connect'] {
  * It takes any error for a number that is too large, and then reads and writes, which would lose
  * what others add. Through Sentinel it loses its connection instead, as with Redis.
  */
-const django = (program: string, addresses: readonly Address[]) =>
-  startClient(program, 'django_redis_client.py', 'sentinel', addresses);
+const django = (addresses: readonly Address[]) =>
+  startClient(python, 'django_redis_client.py', 'sentinel', addresses);
 
 const djangoIncr: Sender = {
   name: "django-redis' incr",
-  program: python,
-  connect: (program, addresses) => {
-    const { ask, close } = django(program, addresses);
+  connect: (addresses) => {
+    const { ask, close } = django(addresses);
     return { step: () => ask('INCR', key), close };
   },
 };
 
 const sessions: Sender = {
   name: 'PHP sessions with locking',
-  program: php,
   connect: phpSender('session', [key]),
 };
 
 const limiter: Sender = {
   name: "Laravel's limiter",
-  program: laravel,
   connect: phpSender('limiter', ['user', String(points)]),
 };
 
 const evalFile: Sender = {
   name: 'redis-cli --eval',
-  program: redisCli,
-  connect: (program, [address]) => {
+  connect: ([address]) => {
     const file = fileURLToPath(new URL('../../clients/add.lua', import.meta.url));
     const words = ['-p', String(address!.port), '--eval', file, 'by-redis-cli', ',', '1'];
     const step = async () => {
-      const { stdout, stderr } = await promisify(execFile)(program, words);
+      const { stdout, stderr } = await promisify(execFile)('redis-cli', words);
       const count = stdout.trim();
       if (!/^\d+$/.test(count)) throw new Error(`${count}${stderr}`);
       return count;
@@ -88,10 +73,7 @@ const evalFile: Sender = {
   },
 };
 
-const senders = [djangoIncr, sessions, limiter, evalFile].filter(({ name, program }) => {
-  if (program === null) console.warn(`${name}: not installed, skipped`);
-  return program !== null;
-});
+const senders = [djangoIncr, sessions, limiter, evalFile];
 
 /** What was sent with one of them, from every node. */
 class Tally {
@@ -102,9 +84,9 @@ class Tally {
   private readonly clients: ReturnType<Sender['connect']>[];
   private isRunning = true;
 
-  constructor({ program, connect }: Sender, addresses: readonly Address[]) {
+  constructor({ connect }: Sender, addresses: readonly Address[]) {
     this.clients = addresses.map((_, at) =>
-      connect(program!, [...addresses.slice(at), ...addresses.slice(0, at)]),
+      connect([...addresses.slice(at), ...addresses.slice(0, at)]),
     );
     this.loops = this.clients.map(({ step }) => this.repeat(step));
   }
@@ -132,14 +114,15 @@ class Tally {
   }
 }
 
-describe.runIf(full)('scripts of other languages while the leader is killed and changed', () => {
+describe('scripts of other languages while the leader is killed and changed', () => {
   let cluster: TestCluster;
   const tallies = new Map<Sender, Tally>();
 
   beforeAll(async () => {
+    needs('django-redis', 'phpredis', 'laravel', 'redis-cli');
     // Plain clients know one node, and follow no redirect.
     cluster = await TestCluster.start({ set: ['follower-writes=forward'] });
-    if (python !== null) await withDjango((ask) => ask('ADD', key));
+    await withDjango((ask) => ask('ADD', key));
     for (const sender of senders) tallies.set(sender, new Tally(sender, cluster.addresses));
     await throughElections(cluster, progress);
     for (const tally of tallies.values()) await tally.stop();
@@ -150,7 +133,7 @@ describe.runIf(full)('scripts of other languages while the leader is killed and 
   });
 
   async function withDjango<T>(run: (ask: ReturnType<typeof django>['ask']) => T): Promise<T> {
-    const { ask, close } = django(python!, cluster.addresses);
+    const { ask, close } = django(cluster.addresses);
     try {
       return await run(ask);
     } finally {
@@ -181,7 +164,7 @@ describe.runIf(full)('scripts of other languages while the leader is killed and 
     expect(count).toBeLessThanOrEqual(tried);
   }
 
-  it.runIf(python !== null)("django-redis' incr loses none", async () => {
+  it("django-redis' incr loses none", async () => {
     await withDjango(async (ask) => {
       holds(djangoIncr, Number(await ask('GET', key)));
       await ask('ADD', 'together');
@@ -190,14 +173,14 @@ describe.runIf(full)('scripts of other languages while the leader is killed and 
     });
   });
 
-  it.runIf(php !== null)('PHP sessions with locking lose no write', async () => {
-    const { step, close } = sessions.connect(php!, cluster.addresses);
+  it('PHP sessions with locking lose no write', async () => {
+    const { step, close } = sessions.connect(cluster.addresses);
     const last = Number(await step());
     close();
     holds(sessions, last - 1);
   });
 
-  it.runIf(laravel !== null)("Laravel's limiter lets no more pass than it should", () => {
+  it("Laravel's limiter lets no more pass than it should", () => {
     const { told } = tallies.get(limiter)!;
     const letIn = told.filter((answer) => answer === 'in').length;
     // It reads the count first and adds to it later, so the other senders may pass in between. And
@@ -213,7 +196,7 @@ describe.runIf(full)('scripts of other languages while the leader is killed and 
     expect(errors.filter((text) => /\b(ERR|NOSCRIPT|WRONGTYPE|MOVED) /.test(text))).toEqual([]);
   });
 
-  it.runIf(redisCli !== null)('redis-cli --eval loses none', async () => {
+  it('redis-cli --eval loses none', async () => {
     const leader = await cluster.leader();
     holds(evalFile, Number(await cluster.command(leader, 'GET', 'by-redis-cli')));
   });

@@ -12,11 +12,10 @@ import { RedisStore } from 'rate-limit-redis';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import Redlock from 'redlock';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { python } from '../../clients/redis-py-kinds.js';
-import { full } from '../../full.js';
 import { throughElections } from '../elections.js';
 import { waitFor } from '../harness.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { needs, python } from '../tools.js';
 
 const points = 60;
 const lifeMs = 600_000;
@@ -74,7 +73,7 @@ const limiters: readonly Limiter[] = [
   })),
 ];
 
-describe.runIf(full)('scripts while the leader is killed and changed', () => {
+describe('scripts while the leader is killed and changed', () => {
   let world: HttpCluster;
   let client: Cluster;
   const letIn = new Map<string, number>();
@@ -151,10 +150,11 @@ describe.runIf(full)('scripts while the leader is killed and changed', () => {
     expect(count).toBeLessThanOrEqual(added.locks);
   });
 
-  it.runIf(python !== null)("redis-py's Lock lets one in at a time", async () => {
+  it("redis-py's Lock lets one in at a time", async () => {
+    needs('redis-py');
     const port = world.cluster.port(await world.cluster.leader());
     const file = fileURLToPath(new URL('../../clients/redis_py_lock.py', import.meta.url));
-    const { stdout } = await promisify(execFile)(python!, [file, String(port)]);
+    const { stdout } = await promisify(execFile)(python, [file, String(port)]);
     expect(stdout.trim()).toBe('200 of 200');
   });
 });

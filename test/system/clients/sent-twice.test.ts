@@ -8,7 +8,6 @@ import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Address } from '../../clients/process-client.js';
-import { full } from '../../full.js';
 import { freePorts, TestCluster, waitFor } from '../harness.js';
 
 const commands = 50;
@@ -98,7 +97,7 @@ async function upstash(options: { retry?: false }): Promise<Counter> {
   return { increase: (key) => client.incr(key), close: () => {} };
 }
 
-it.runIf(full).each([
+it.each([
   ['ioredis Cluster', () => ioredisCluster({}), 2],
   ['ioredis Cluster as advised', () => ioredisCluster({ retryDelayOnFailover: 0 }), 1],
   ['ioredis Redis', () => ioredis({}), 2],

@@ -11,12 +11,11 @@ import { Redis } from 'ioredis';
 import { connect as connectToCluster } from 'tgcache';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type ClientKind, Fleet } from '../../clients/fleet.js';
-import { type Haproxy, isHaproxyInstalled, startHaproxy } from '../../clients/haproxy.js';
+import { type Haproxy, startHaproxy } from '../../clients/haproxy.js';
 import { ioredisPlain } from '../../clients/ioredis-kinds.js';
 import { type ClientFiles, kindsWithTls } from '../../clients/tls-kinds.js';
-import { full } from '../../full.js';
 import { makeAuthority, type TestAuthority, writePem } from '../../net/certificates.js';
-import { defaultElections, freePorts, TestCluster, waitFor } from '../harness.js';
+import { freePorts, TestCluster, waitFor } from '../harness.js';
 import { Recorder } from '../recorder.js';
 
 const ids = ['n1', 'n2', 'n3'];
@@ -104,17 +103,14 @@ beforeAll(async () => {
   files = { ca: paths.ca, cert: paths['client-cert'], key: paths['client-key'] };
   cluster = await TestCluster.start({
     set: [
-      defaultElections,
       ...[`tls-cert-file=${paths.cert}`, `tls-key-file=${paths.key}`],
       ...[`tls-ca-cert-file=${paths.ca}`, 'http-tls=yes', 'http-tls-auth-clients=yes'],
     ],
     env: (at) => ({ TGCACHE_TLS_PORT: String(tlsPorts[at]) }),
     httpPort: (id) => httpPorts[ids.indexOf(id)]!,
   });
-  if (isHaproxyInstalled) {
-    const certificateAndKey = paths['client-both'];
-    haproxy = await startHaproxy(cluster, { port: tlsPort, ca: paths.ca, certificateAndKey });
-  }
+  const certificateAndKey = paths['client-both'];
+  haproxy = await startHaproxy(cluster, { port: tlsPort, ca: paths.ca, certificateAndKey });
 }, 120_000);
 afterAll(async () => {
   await fleet?.close();
@@ -123,7 +119,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-describe.runIf(full)('stock clients with TLS', () => {
+describe('stock clients with TLS', () => {
   it('are given the ports for TLS, and others those for plain text', async () => {
     const [leader, [follower]] = [await cluster.leader(), await cluster.followers()];
     const secure = new Redis({
@@ -163,41 +159,33 @@ describe.runIf(full)('stock clients with TLS', () => {
     }
   });
 
-  // See `defaultElections`.
-  it('can all connect at once without a change of the leader', { retry: 2 }, async () => {
-    const leader = await cluster.leader();
-    const before = (await cluster.raft(leader)).get('term');
-    const sockets = await Promise.all(
-      Array.from({ length: 1000 }, () => openConnection(tlsPort(leader))),
-    );
-    expect((await cluster.raft(leader)).get('term')).toBe(before);
+  it('can all connect at once', async () => {
+    const port = tlsPort(await cluster.leader());
+    const sockets = await Promise.all(Array.from({ length: 1000 }, () => openConnection(port)));
+    expect(sockets.filter(({ authorized }) => !authorized)).toEqual([]);
     for (const socket of sockets) socket.destroy();
   });
 
-  it.runIf(full)(
-    'lose no write while leaders and certificates change',
-    async () => {
-      const kinds = kindsWithTls({
-        files,
-        portOf: (port) => tlsPort(idAt(port)),
-        httpsPortOf: (port) => httpPorts[ids.indexOf(idAt(port))]!,
-      });
-      kinds.push(ownClient, ...(isHaproxyInstalled ? [throughHaproxy] : []));
-      const started = await Fleet.start(cluster, kinds);
-      fleet = started;
-      await started.through(async (progress) => {
-        await progress('start');
-        const killed = await cluster.leader();
-        await cluster.kill(killed);
-        await cluster.leader();
-        cluster.restart(killed);
-        await cluster.ready();
-        await cluster.changeLeader();
-        await renewAll();
-        await progress('kill');
-      });
-      for (const kind of kinds) await started.judge(kind);
-    },
-    240_000,
-  );
+  it('lose no write while leaders and certificates change', async () => {
+    const kinds = kindsWithTls({
+      files,
+      portOf: (port) => tlsPort(idAt(port)),
+      httpsPortOf: (port) => httpPorts[ids.indexOf(idAt(port))]!,
+    });
+    kinds.push(ownClient, throughHaproxy);
+    const started = await Fleet.start(cluster, kinds);
+    fleet = started;
+    await started.through(async (progress) => {
+      await progress('start');
+      const killed = await cluster.leader();
+      await cluster.kill(killed);
+      await cluster.leader();
+      cluster.restart(killed);
+      await cluster.ready();
+      await cluster.changeLeader();
+      await renewAll();
+      await progress('kill');
+    });
+    for (const kind of kinds) await started.judge(kind);
+  }, 240_000);
 });

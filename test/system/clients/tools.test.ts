@@ -1,11 +1,14 @@
 /** redis-cli, redis-benchmark and the commands of redis_exporter, at every node. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { TestCluster, waitFor } from '../harness.js';
+import { needs } from '../tools.js';
+
+beforeAll(() => needs('redis-cli', 'redis-benchmark'));
 
 let cluster: TestCluster;
 let leader: string;
@@ -17,11 +20,6 @@ beforeAll(async () => {
   follower = (await cluster.followers())[0]!;
 });
 afterAll(() => cluster.destroy());
-
-const isInstalled = (tool: string) => spawnSync(tool, ['--version']).status === 0;
-for (const tool of ['redis-cli', 'redis-benchmark']) {
-  if (!isInstalled(tool)) console.warn(`${tool} is not installed: skipped`);
-}
 
 interface Ended {
   readonly code: number | null;
@@ -48,7 +46,7 @@ function fine({ code, text }: Ended): string {
   return text;
 }
 
-describe.runIf(full && isInstalled('redis-cli'))('redis-cli', () => {
+describe('redis-cli', () => {
   it('writes through a follower, also with -c', () => {
     expect(fine(cli(follower, 'SET', 'cli', 'plain'))).toMatch(/^OK/);
     expect(fine(cli(leader, 'GET', 'cli')).trim()).toBe('plain');
@@ -114,7 +112,7 @@ describe.runIf(full && isInstalled('redis-cli'))('redis-cli', () => {
   });
 });
 
-describe.runIf(full && isInstalled('redis-benchmark'))('redis-benchmark', () => {
+describe('redis-benchmark', () => {
   const load = ['-t', 'set,get', '--csv', '-n', '2000', '-c', '20', '-r', '1000', '-d', '100'];
   const benchmark = (id: string, ...words: string[]) =>
     fine(run('redis-benchmark', ['-p', String(cluster.port(id)), ...load, ...words]));
@@ -125,29 +123,26 @@ describe.runIf(full && isInstalled('redis-benchmark'))('redis-benchmark', () => 
     expect(text).toMatch(/"GET","\d+/);
   });
 
-  it.runIf(full)(
-    'work through a follower that forwards, during a change of the leader',
-    async () => {
-      await cluster.command(follower, 'CONFIG', 'SET', 'follower-writes', 'forward');
-      const port = String(cluster.port(follower));
-      const child = spawn('redis-benchmark', ['-p', port, ...load, '-n', '10000']);
-      const ended = Promise.all([once(child, 'exit'), text(child.stdout), text(child.stderr)]);
-      const processed = async () =>
-        Number((await cluster.info(follower, 'stats')).get('total_commands_processed'));
-      const before = await processed();
-      await waitFor('the first writes', async () => (await processed()) > before + 500 || null);
-      const other = cluster.ids.find((id) => id !== leader && id !== follower)!;
-      await cluster.changeLeader(other);
-      const [[code], , complaints] = await ended;
-      // It ends at the first error of any kind.
-      expect(complaints).toMatch(/^(Error from server: (TRYAGAIN|UNCERTAIN|CLUSTERDOWN) .*\n)?$/);
-      expect(code).toBe(complaints === '' ? 0 : 1);
-      leader = await cluster.ready();
-      expect(benchmark(follower)).toMatch(/"SET","\d+/);
-    },
-  );
+  it('work through a follower that forwards, during a change of the leader', async () => {
+    await cluster.command(follower, 'CONFIG', 'SET', 'follower-writes', 'forward');
+    const port = String(cluster.port(follower));
+    const child = spawn('redis-benchmark', ['-p', port, ...load, '-n', '10000']);
+    const ended = Promise.all([once(child, 'exit'), text(child.stdout), text(child.stderr)]);
+    const processed = async () =>
+      Number((await cluster.info(follower, 'stats')).get('total_commands_processed'));
+    const before = await processed();
+    await waitFor('the first writes', async () => (await processed()) > before + 500 || null);
+    const other = cluster.ids.find((id) => id !== leader && id !== follower)!;
+    await cluster.changeLeader(other);
+    const [[code], , complaints] = await ended;
+    // It ends at the first error of any kind.
+    expect(complaints).toMatch(/^(Error from server: (TRYAGAIN|UNCERTAIN|CLUSTERDOWN) .*\n)?$/);
+    expect(code).toBe(complaints === '' ? 0 : 1);
+    leader = await cluster.ready();
+    expect(benchmark(follower)).toMatch(/"SET","\d+/);
+  });
 });
 
-it.runIf(full)('leaves all nodes with the same state', async () => {
+it('leaves all nodes with the same state', async () => {
   expect(await cluster.equalDigest()).toMatch(/\S/);
 });

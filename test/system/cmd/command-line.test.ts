@@ -1,16 +1,17 @@
 /** The program as operators and scripts call it: messages, exit codes, signals, clusters. */
+
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { settingsTable } from '../../../src/settings/settings-table.js';
 import { call } from '../../cmd/call.js';
-import { full } from '../../full.js';
 import { AclWorld } from '../../server/acl-world.js';
 import { freeBasePort, freePorts, program, waitFor } from '../harness.js';
+import { needs } from '../tools.js';
 
 const home = process.cwd();
 const dirs: string[] = [];
@@ -33,9 +34,7 @@ function run(...words: string[]) {
 }
 
 /** `script` of util-linux; the one of macOS takes other arguments. */
-const hasTerminals = spawnSync('script', ['--version']).status === 0;
 const inTerminal = (words: readonly string[]) => ['script', '-qefc', words.join(' '), '/dev/null'];
-const hasRedisCli = spawnSync('redis-cli', ['--version']).status === 0;
 
 describe('refusals: one line, exit code 2', () => {
   it.each([
@@ -209,6 +208,7 @@ describe('a cluster', () => {
   const at = () => ['--dir', clusterDir];
   const cluster = (name: string, ...words: string[]) => call('cluster', name, ...words, ...at());
 
+  beforeAll(() => needs('script', 'redis-cli'));
   beforeEach(async () => {
     // Where `cluster start` puts it without --dir.
     clusterDir = path.join(dir, 'tgcache-data');
@@ -280,7 +280,7 @@ describe('a cluster', () => {
       error: expect.stringMatching(/^.*; to start it: .* cluster start --dir/),
     });
     const detached = [process.execPath, program, 'cluster', 'start', '--detach'];
-    const [file, ...words] = hasTerminals ? inTerminal(detached) : detached;
+    const [file, ...words] = inTerminal(detached);
     const resumed = spawnSync(file!, words, { cwd: dir, encoding: 'utf8' });
     expect(resumed.stdout).toMatch(/Resuming a cluster of 3 nodes[\s\S]*n1 +removed/);
     expect(resumed.status).toBe(0);
@@ -303,7 +303,6 @@ describe('a cluster', () => {
     expect(lines).toMatch(/cluster kill n1\n[\s\S]*get greeting\n/);
     for (const line of lines.trimEnd().split('\n')) {
       const command = line.replace('dist/cmd/tgcache-node.js', program);
-      if (line.startsWith('redis-cli') && !hasRedisCli) continue;
       const {
         status: code,
         stdout,
@@ -316,7 +315,7 @@ describe('a cluster', () => {
     }
   }
 
-  it.runIf(full && hasTerminals)('a terminal that closes stops the nodes', async () => {
+  it('a terminal that closes stops the nodes', async () => {
     const seen = await foreground(['--nodes', '1'], inTerminal);
     // Its end takes the terminal away.
     seen.child.kill('SIGKILL');
@@ -327,19 +326,16 @@ describe('a cluster', () => {
     expect(readFileSync(path.join(clusterDir, 'n1', 'node.log'), 'utf8')).toContain('"stopped"');
   });
 
-  it.runIf(full)(
-    'a killed supervisor leaves the nodes; all restart, at once or in turn',
-    async () => {
-      const first = await foreground();
-      first.child.kill('SIGKILL');
+  it('a killed supervisor leaves the nodes; all restart, at once or in turn', async () => {
+    const first = await foreground();
+    first.child.kill('SIGKILL');
+    expect((await status()).leader).not.toBeNull();
+    for (const words of [['--rolling'], []]) {
+      expect(run('cluster', 'restart', ...words)).toMatchObject({ code: 0, error: '' });
       expect((await status()).leader).not.toBeNull();
-      for (const words of [['--rolling'], []]) {
-        expect(run('cluster', 'restart', ...words)).toMatchObject({ code: 0, error: '' });
-        expect((await status()).leader).not.toBeNull();
-      }
-      expect((await cluster('stop')).code).toBe(0);
-    },
-  );
+    }
+    expect((await cluster('stop')).code).toBe(0);
+  });
 
   const start = (...words: string[]) => run('cluster', 'start', '--detach', ...words);
   const startNew = () => start('--base-port', `${basePort}`, '--nodes', '2');
@@ -351,7 +347,7 @@ describe('a cluster', () => {
     return () => server.close();
   }
 
-  it.runIf(full)('refuses a port in use before any node starts, with advice', async () => {
+  it('refuses a port in use before any node starts, with advice', async () => {
     const leave = await occupy(basePort + 10_001);
     const { code, error } = startNew();
     expect(error).toContain(`127.0.0.1:${basePort + 10_001} (peer port of n2) is in use`);
@@ -368,7 +364,7 @@ describe('a cluster', () => {
     expect(resumed.error).toContain('start another cluster with --dir and --base-port');
   });
 
-  it.runIf(full)('reports why a node serves HTTP at another port, and keeps it', async () => {
+  it('reports why a node serves HTTP at another port, and keeps it', async () => {
     const usual = basePort + 1000;
     const leave = await occupy(usual);
     const first = startNew();

@@ -2,12 +2,12 @@
  * What keeps a node from its data is told apart from damage: who deletes whole data after a full
  * disk or a wrong owner, on one machine after the other, has lost everything.
  */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+
+import { type ChildProcess, spawn } from 'node:child_process';
 import {
   chmodSync,
   closeSync,
   cpSync,
-  existsSync,
   mkdtempSync,
   openSync,
   readdirSync,
@@ -23,12 +23,11 @@ import { diskTrouble, readFailed } from '../../../src/errors.js';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
 import { append, range } from '../../conformance/log-store.js';
 import { freePorts, program, waitFor } from '../harness.js';
+import { needs } from '../tools.js';
 
 /** A small disk of its own, seen by one process and gone with it. */
 const namespace = ['unshare', '--map-root-user', '--mount', 'bash', '-c'] as const;
 const mount = 'mount -t tmpfs -o size=24m tmpfs "$1"';
-const mayMount =
-  spawnSync(namespace[0], [...namespace.slice(1), mount, 'bash', tmpdir()]).status === 0;
 
 let root: string;
 let stored: string;
@@ -81,7 +80,9 @@ function onSmallDisk(before: string, words: readonly string[]) {
   return run(namespace[0], [...namespace.slice(1), script, ...given]);
 }
 
-describe.skipIf(!mayMount)('a full disk (where this user may mount a small one)', () => {
+describe('a full disk', () => {
+  beforeAll(() => needs('user namespaces'));
+
   it('is reported at start, without advice to delete data', async () => {
     const fill = 'cp -r "$2/." "$1" && dd if=/dev/zero of="$1/other" bs=64k 2> /dev/null';
     const { words } = await flags(disk, 3);
@@ -113,7 +114,7 @@ describe.skipIf(!mayMount)('a full disk (where this user may mount a small one)'
   });
 });
 
-it.skipIf(!existsSync('/dev/full'))('a log that has no room holds up nothing', async () => {
+it('a log that has no room holds up nothing', async () => {
   const { words, port } = await flags(mkdtempSync(path.join(root, 'mute-')), 1);
   const full = openSync('/dev/full', 'w');
   const given = [program, ...words, '--set', 'loglevel=debug'];

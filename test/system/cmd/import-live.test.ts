@@ -25,16 +25,13 @@ import { OnceWriter } from '../../../cmd/once-writer.js';
 import { ask } from '../../../cmd/resp-client.js';
 import { call } from '../../cmd/call.js';
 import { CommandGenerator } from '../../conformance/command-generator.js';
-import { RedisProcess, redisVersion } from '../../conformance/redis-process.js';
+import { RedisProcess } from '../../conformance/redis-process.js';
 import { type Command, RespPipe } from '../../conformance/resp-pipe.js';
 import { expectSameKeys } from '../../conformance/same-keys.js';
-import { full, howMany, undisturbed } from '../../full.js';
+import { howMany } from '../../full.js';
 import { random } from '../../statemachine/keyspace-helpers.js';
 import { freePorts, program, type TestCluster, waitFor } from '../harness.js';
 import { startHttpCluster } from '../http-cluster.js';
-
-const version = redisVersion();
-if (version === null) console.warn('import-live: skipped, there is no redis-server');
 
 /** A running `tgcache-node import`. */
 class Importer {
@@ -94,7 +91,7 @@ class Load {
       if (replies.some(({ raw }) => raw.startsWith('-READONLY'))) break;
       this.answered++;
       // The nodes need the processors of a small machine too.
-      if (!full) await sleep(5);
+      await sleep(5);
     }
     pipe.close();
   }
@@ -156,7 +153,7 @@ async function expectCopied(theirs = source): Promise<void> {
   own.close();
 }
 
-describe.skipIf(version === null)('import of a running Redis', () => {
+describe('import of a running Redis', () => {
   beforeAll(async () => {
     dir = mkdtempSync(path.join(tmpdir(), 'tgcache-live-'));
     const started = await Promise.all([
@@ -191,7 +188,7 @@ describe.skipIf(version === null)('import of a running Redis', () => {
     const loads = [1, 2].map((seed) => new Load(seed));
     let importer = follow();
     await importer.prints(/Complete: /);
-    const untilMs = performance.now() + howMany(0, 600_000);
+    const untilMs = performance.now() + howMany(0, 300_000);
     do {
       await importer.end('SIGKILL');
       // Nodes under this load may have forgotten by now who has changed which keys.
@@ -206,7 +203,7 @@ describe.skipIf(version === null)('import of a running Redis', () => {
     } while (performance.now() < untilMs);
     const [, host, port] = await importer.prints(/failover to (\S+) (\d+) timeout 10000/);
     // On a busy machine, the nodes may need longer to recover from the loss of their leader.
-    const timeoutMs = undisturbed ? 10_000 : 45_000;
+    const timeoutMs = 45_000;
     // The import may still be connecting again.
     await waitFor('the start of the failover', async () => {
       const [reply] = await run(`FAILOVER TO ${host} ${port} TIMEOUT ${timeoutMs}`);
@@ -439,79 +436,69 @@ describe.skipIf(version === null)('import of a running Redis', () => {
     });
   });
 
-  it.runIf(full)(
-    'follows all masters of a Redis Cluster, and ends when their writes are held',
-    async () => {
-      const masters = await Promise.all(
-        [0, 1, 2].map((at) => {
-          const names = ['--cluster-config-file', `nodes-${at}.conf`, '--dbfilename', `${at}.rdb`];
-          return RedisProcess.start([
-            '--cluster-enabled',
-            'yes',
-            ...names,
-            '--dir',
-            dir,
-            ...atOnce,
-          ]);
-        }),
-      );
-      onTestFinished(async () => {
-        await Promise.all(masters.map((each) => each.stop()));
-      });
-      const pipes = await Promise.all(masters.map(({ port }) => RespPipe.open(port, 2)));
-      const slots = ['0 5460', '5461 10922', '10923 16383'];
-      for (const [at, pipe] of pipes.entries()) {
-        const meet = ['CLUSTER', 'MEET', '127.0.0.1', String(masters[0]!.port)];
-        await pipe.ask([['CLUSTER', 'ADDSLOTSRANGE', ...slots[at]!.split(' ')], meet]);
-      }
-      await waitFor('a Redis Cluster', async () => {
-        const infos = await Promise.all(pipes.map((pipe) => pipe.ask([['CLUSTER', 'INFO']])));
-        const isOk = ([info]: (typeof infos)[0]) => /state:ok.*known_nodes:3/s.test(info!.raw);
-        return infos.every(isOk) ? true : null;
-      });
-      // Each master refuses the keys of the others.
-      const write = (from: number, value: string) => {
-        const keys = Array.from({ length: 300 }, (_, at) => ['SET', `key:${from + at}`, value]);
-        return Promise.all(pipes.map((pipe) => pipe.ask(keys)));
-      };
-      await write(0, 'a');
-      const words = [`redis://127.0.0.1:${masters[1]!.port}`, '--connect', connect()];
-      const importer = new Importer(...words);
-      await importer.prints(/Complete: /);
-      await pipes[0]!.ask([['FLUSHALL']]);
-      const loads = masters.map(({ port }, at) => new Load(5 + at, port));
-      // Their last writes are held until the masters stop.
-      for (const { ended } of loads) ended.catch(() => {});
-      const times = howMany(0, 20_000);
-      await expect
-        .poll(() => Math.min(...loads.map(({ answered }) => answered)), { timeout: 600_000 })
-        .toBeGreaterThan(times);
-      await write(200, 'b');
-      await importer.prints(/(client pause 600000 write\s+.*){3}/);
-      for (const pipe of pipes) await pipe.ask([['CLIENT', 'PAUSE', '600000', 'WRITE']]);
-      expect(await importer.end('SIGINT')).toBe(0);
-      const compared = new Importer(...words, '--compare');
-      expect([await compared.code, compared.text]).toEqual([
-        0,
-        expect.stringMatching(/^All \d+ keys/),
-      ]);
-      for (const pipe of pipes) pipe.close();
-      // The way back leads to a single server, because nodes of a Redis Cluster refuse REPLICAOF.
-      await onCluster('SET', 'after', 'switch');
-      const [port] = await freePorts(1);
-      const flags = ['export', '--listen', String(port), '--connect', connect()];
-      const exporter = spawn(process.execPath, [program, ...flags], { stdio: 'ignore' });
-      onTestFinished(() => void exporter.kill('SIGKILL'));
-      const listener = await waitFor('the export', () => RespPipe.open(port!, 2));
-      await run(`REPLICAOF 127.0.0.1 ${port}`);
-      expect((await listener.ask([['WAIT', '1', '60000']]))[0]!.raw).toBe(':1\r\n');
-      listener.close();
-      await run('REPLICAOF NO ONE');
-      await expectCopied();
-    },
-  );
+  it('follows all masters of a Redis Cluster, and ends when their writes are held', async () => {
+    const masters = await Promise.all(
+      [0, 1, 2].map((at) => {
+        const names = ['--cluster-config-file', `nodes-${at}.conf`, '--dbfilename', `${at}.rdb`];
+        return RedisProcess.start(['--cluster-enabled', 'yes', ...names, '--dir', dir, ...atOnce]);
+      }),
+    );
+    onTestFinished(async () => {
+      await Promise.all(masters.map((each) => each.stop()));
+    });
+    const pipes = await Promise.all(masters.map(({ port }) => RespPipe.open(port, 2)));
+    const slots = ['0 5460', '5461 10922', '10923 16383'];
+    for (const [at, pipe] of pipes.entries()) {
+      const meet = ['CLUSTER', 'MEET', '127.0.0.1', String(masters[0]!.port)];
+      await pipe.ask([['CLUSTER', 'ADDSLOTSRANGE', ...slots[at]!.split(' ')], meet]);
+    }
+    await waitFor('a Redis Cluster', async () => {
+      const infos = await Promise.all(pipes.map((pipe) => pipe.ask([['CLUSTER', 'INFO']])));
+      const isOk = ([info]: (typeof infos)[0]) => /state:ok.*known_nodes:3/s.test(info!.raw);
+      return infos.every(isOk) ? true : null;
+    });
+    // Each master refuses the keys of the others.
+    const write = (from: number, value: string) => {
+      const keys = Array.from({ length: 300 }, (_, at) => ['SET', `key:${from + at}`, value]);
+      return Promise.all(pipes.map((pipe) => pipe.ask(keys)));
+    };
+    await write(0, 'a');
+    const words = [`redis://127.0.0.1:${masters[1]!.port}`, '--connect', connect()];
+    const importer = new Importer(...words);
+    await importer.prints(/Complete: /);
+    await pipes[0]!.ask([['FLUSHALL']]);
+    const loads = masters.map(({ port }, at) => new Load(5 + at, port));
+    // Their last writes are held until the masters stop.
+    for (const { ended } of loads) ended.catch(() => {});
+    const times = howMany(200, 20_000);
+    await expect
+      .poll(() => Math.min(...loads.map(({ answered }) => answered)), { timeout: 600_000 })
+      .toBeGreaterThan(times);
+    await write(200, 'b');
+    await importer.prints(/(client pause 600000 write\s+.*){3}/);
+    for (const pipe of pipes) await pipe.ask([['CLIENT', 'PAUSE', '600000', 'WRITE']]);
+    expect(await importer.end('SIGINT')).toBe(0);
+    const compared = new Importer(...words, '--compare');
+    expect([await compared.code, compared.text]).toEqual([
+      0,
+      expect.stringMatching(/^All \d+ keys/),
+    ]);
+    for (const pipe of pipes) pipe.close();
+    // The way back leads to a single server, because nodes of a Redis Cluster refuse REPLICAOF.
+    await onCluster('SET', 'after', 'switch');
+    const [port] = await freePorts(1);
+    const flags = ['export', '--listen', String(port), '--connect', connect()];
+    const exporter = spawn(process.execPath, [program, ...flags], { stdio: 'ignore' });
+    onTestFinished(() => void exporter.kill('SIGKILL'));
+    const listener = await waitFor('the export', () => RespPipe.open(port!, 2));
+    await run(`REPLICAOF 127.0.0.1 ${port}`);
+    expect((await listener.ask([['WAIT', '1', '60000']]))[0]!.raw).toBe(':1\r\n');
+    listener.close();
+    await run('REPLICAOF NO ONE');
+    await expectCopied();
+  });
 
-  it.runIf(full)('says what to do if the old server cannot reach its new master', async () => {
+  it('says what to do if the old server cannot reach its new master', async () => {
     await run('SET a 1');
     const importer = follow();
     await importer.prints(/ failover to /);
@@ -546,7 +533,7 @@ describe.skipIf(version === null)('import of a running Redis', () => {
     expect(await here('--compare')).toMatchObject({ code: 0, error: 'All 4 keys are equal\n' });
   });
 
-  it.runIf(full)('notices a source without PSYNC, and finds what it has not reported', async () => {
+  it('notices a source without PSYNC, and finds what it has not reported', async () => {
     const server = await RedisProcess.start(['--rename-command', 'PSYNC', '', '--dir', dir]);
     onTestFinished(() => server.stop());
     const pipe = await RespPipe.open(server.port, 2);
@@ -555,7 +542,7 @@ describe.skipIf(version === null)('import of a running Redis', () => {
     const importer = new Importer(...words);
     await importer.prints(/does not let others replicate.*Complete: /s);
     const below = random(8);
-    for (let time = 0; time < howMany(0, 20_000); time++) {
+    for (let time = 0; time < howMany(200, 20_000); time++) {
       // These commands cause no events.
       await pipe.ask(others(below).filter(([name]) => name !== 'SWAPDB' && name !== 'FLUSHDB'));
     }

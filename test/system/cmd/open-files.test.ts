@@ -1,4 +1,5 @@
 /** A node that may open few files: it takes fewer clients, and lives on when none are left. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -6,6 +7,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { freePorts, program, waitFor } from '../harness.js';
+import { needs } from '../tools.js';
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-files-'));
 const ends: (() => void)[] = [];
@@ -108,24 +110,20 @@ it.each(['Redis clients first', 'HTTP clients first'])(
   },
 );
 
-const canLower = process.platform === 'linux' && spawnSync('prlimit', ['--version']).status === 0;
-
-it.skipIf(!canLower)(
-  'a limit that falls below the number of open files does not end the node',
-  async () => {
-    const node = await startNode('lowered', 1024);
-    const pid = node.child.pid!;
-    const first = open(node.port);
-    expect(await ask(first, 'PING')).toBe('+PONG\r\n');
-    const openFiles = readdirSync(`/proc/${pid}/fd`).length;
-    expect(spawnSync('prlimit', ['--pid', `${pid}`, `--nofile=${openFiles + 5}:`]).status).toBe(0);
-    const others = Array.from({ length: 20 }, () => open(node.port));
-    // Those that find no descriptor are closed.
-    await waitFor('a refusal', () => (others.some((other) => other.closed) ? true : null));
-    for (const line of ['INFO', 'MEMORY STATS', 'MEMORY MALLOC-STATS', 'MEMORY DOCTOR']) {
-      expect(await ask(first, line)).toMatch(/^[$*]/);
-    }
-    expect(await ask(first, 'SET k v')).toBe('+OK\r\n');
-    expect(node.child.exitCode).toBeNull();
-  },
-);
+it('a limit that falls below the number of open files does not end the node', async () => {
+  needs('prlimit');
+  const node = await startNode('lowered', 1024);
+  const pid = node.child.pid!;
+  const first = open(node.port);
+  expect(await ask(first, 'PING')).toBe('+PONG\r\n');
+  const openFiles = readdirSync(`/proc/${pid}/fd`).length;
+  expect(spawnSync('prlimit', ['--pid', `${pid}`, `--nofile=${openFiles + 5}:`]).status).toBe(0);
+  const others = Array.from({ length: 20 }, () => open(node.port));
+  // Those that find no descriptor are closed.
+  await waitFor('a refusal', () => (others.some((other) => other.closed) ? true : null));
+  for (const line of ['INFO', 'MEMORY STATS', 'MEMORY MALLOC-STATS', 'MEMORY DOCTOR']) {
+    expect(await ask(first, line)).toMatch(/^[$*]/);
+  }
+  expect(await ask(first, 'SET k v')).toBe('+OK\r\n');
+  expect(node.child.exitCode).toBeNull();
+});

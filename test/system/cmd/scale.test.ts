@@ -6,7 +6,6 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { LocalCluster } from '../../../cmd/local-cluster.js';
-import { full } from '../../full.js';
 import { freeBasePort, program } from '../harness.js';
 import { PlainClient } from '../plain-client.js';
 
@@ -96,7 +95,7 @@ it('adds nodes with new ids, removes stopped nodes first, and continues after a 
   expect(await writer.missing()).toEqual([]);
 });
 
-it.runIf(full)('loses nothing from 5 nodes to 3, also when the leader goes', async () => {
+it('loses nothing from 5 nodes to 3, also when the leader goes', async () => {
   const writer = new Writer();
   expect(await cluster('scale', '5')).toMatchObject({ code: 0 });
   const leads = await member('transfer-leader', 'n6');

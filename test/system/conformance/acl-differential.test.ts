@@ -3,13 +3,10 @@
  * described, refused and enforced. Known differences of versions are named here.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RedisProcess, redisVersion } from '../../conformance/redis-process.js';
+import { RedisProcess } from '../../conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../conformance/resp-pipe.js';
 import { startServer, type World } from '../../server/harness.js';
 import { random } from '../../statemachine/keyspace-helpers.js';
-
-const version = redisVersion();
-if (version === null) console.warn('acl-differential: skipped, there is no redis-server');
 
 function text(reply: Reply): string {
   if (reply.elements !== null) return reply.elements.map(text).join(' ');
@@ -113,7 +110,7 @@ function plain(reply: Reply): string {
 /** DEBUG is a container here. */
 const otherwise: readonly string[] = ['debug'];
 
-describe.runIf(version !== null)('beside redis-server', () => {
+describe('beside redis-server', () => {
   let redis: RedisProcess;
   let world: World;
   let theirs: RespPipe;

@@ -1,17 +1,12 @@
 /**
  * Compares which commands are refused to users with narrow rights: here and by redis-server, by ACL
- * DRYRUN, alone, in transactions, in scripts and over HTTP. The long mode asks the leader and a
- * follower of a real cluster too.
+ * DRYRUN, alone, in transactions, in scripts and over HTTP. It asks the leader and a follower.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RedisProcess, redisVersion } from '../../conformance/redis-process.js';
+import { RedisProcess } from '../../conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../conformance/resp-pipe.js';
-import { full, howMany } from '../../full.js';
-import { exchange, startHttp } from '../../http/world.js';
+import { exchange } from '../../http/world.js';
 import { startHttpCluster } from '../http-cluster.js';
-
-const version = redisVersion();
-if (version === null) console.warn('acl-refusals: skipped, there is no redis-server');
 
 const users: Readonly<Record<string, string>> = {
   reader: '~a:* +@read +eval +multi +exec',
@@ -152,7 +147,7 @@ function arities([reply]: readonly Reply[], found = new Map<string, number>()) {
   return found;
 }
 
-describe.runIf(version !== null)('the refusals of redis-server', () => {
+describe('the refusals of redis-server', () => {
   let redis: RedisProcess;
   let stop: () => Promise<void> = async () => {};
   let places: readonly Place[];
@@ -168,21 +163,15 @@ describe.runIf(version !== null)('the refusals of redis-server', () => {
 
   beforeAll(async () => {
     redis = await RedisProcess.start();
-    if (full) {
-      const nodes = await startHttpCluster();
-      stop = () => nodes.cluster.destroy();
-      const { cluster } = nodes;
-      const [leader, [follower]] = [await cluster.leader(), await cluster.followers()];
-      places = [leader, follower!].map((id, at) => ({
-        name: at === 0 ? 'the leader' : 'a follower',
-        port: cluster.port(id),
-        httpPort: Number(new URL(nodes.urlOf(id)).port),
-      }));
-    } else {
-      const world = await startHttp();
-      stop = world.stop;
-      places = [{ name: 'a node', port: world.port, httpPort: world.http.port }];
-    }
+    const nodes = await startHttpCluster();
+    stop = () => nodes.cluster.destroy();
+    const { cluster } = nodes;
+    const [leader, [follower]] = [await cluster.leader(), await cluster.followers()];
+    places = [leader, follower!].map((id, at) => ({
+      name: at === 0 ? 'the leader' : 'a follower',
+      port: cluster.port(id),
+      httpPort: Number(new URL(nodes.urlOf(id)).port),
+    }));
     const [theirs, ours] = [await open(redis.port), await open(places[0]!.port)];
     commands = await commonCommands(theirs, ours);
     for (const [name, rules] of Object.entries(users)) {
@@ -210,7 +199,7 @@ describe.runIf(version !== null)('the refusals of redis-server', () => {
       return [`${words.join(' ')}: ${here}, redis-server: ${there}`];
     });
 
-  it.each(Object.keys(users).slice(0, howMany(3, 10, 10)))('%s', async (user) => {
+  it.each(Object.keys(users))('%s', async (user) => {
     expect(commands.length).toBeGreaterThan(300);
     const dryRun = async (port: number) => {
       const tried = commands.map((words) => ['ACL', 'DRYRUN', user, ...words]);

@@ -13,7 +13,6 @@ import { TestCluster } from '../harness.js';
 const sequences = howMany(30, 300);
 const wrongType = /^-WRONGTYPE/;
 const version = redisVersion();
-if (version === null) console.warn('hash-type: skipped, there is no redis-server');
 
 /**
  * Commands for hashes and for keys of any type. All strings are short, so that Redis keeps the
@@ -62,7 +61,7 @@ function sequence(seed: number): Command[] {
   return Array.from({ length: 200 }, () => hashCommand(next));
 }
 
-describe.skipIf(version === null)(`hashes beside Redis ${version}`, () => {
+describe(`hashes beside Redis ${version}`, () => {
   let redis: RedisProcess;
   let cluster: TestCluster;
 

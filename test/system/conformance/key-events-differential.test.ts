@@ -11,11 +11,10 @@ import { RawClient } from '../../server/harness.js';
 import { random } from '../../statemachine/keyspace-helpers.js';
 import { TestCluster } from '../harness.js';
 
-const commandsWanted = Number(process.env.DIFFERENTIAL_COMMANDS ?? howMany(1000, 10_000, 3000));
+const commandsWanted = Number(process.env.DIFFERENTIAL_COMMANDS ?? howMany(3000, 10_000));
 const firstSeed = Number(process.env.DIFFERENTIAL_SEED ?? 1);
 const flags = 'Eg$lhszntm';
 const version = redisVersion();
-if (version === null) console.warn('key-events-differential: skipped, there is no redis-server');
 
 /** Sends commands to one server, and listens to it. */
 class Watched {
@@ -67,7 +66,7 @@ function isComparable([name = '', ...words]: Command): boolean {
 
 const prelude: readonly Command[] = [['DISCARD'], ['UNWATCH'], ['FLUSHALL'], ['SELECT', '0']];
 
-describe.skipIf(version === null)(`the same notifications as Redis ${version}`, () => {
+describe(`the same notifications as Redis ${version}`, () => {
   let redis: RedisProcess;
   let cluster: TestCluster;
   let theirs: Watched;

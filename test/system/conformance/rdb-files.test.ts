@@ -2,6 +2,7 @@
  * Each public RDB file gives the same keys as in redis-server, from 7.0 on. Where that cannot read
  * it, the keys are compared with the list of files.
  */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -10,27 +11,24 @@ import { writeRdb } from '../../../src/rdb/rdb-writer.js';
 import { RedisProcess, redisVersion } from '../../conformance/redis-process.js';
 import { RespPipe } from '../../conformance/resp-pipe.js';
 import { expectSameKeys } from '../../conformance/same-keys.js';
-import { full } from '../../full.js';
 import { type HttpWorld, startHttp } from '../../http/world.js';
-import { type PublicFile, publicFiles, readPublicFile } from '../rdb/public-files.js';
+import { listOfFiles, type PublicFile, publicFiles, readPublicFile } from '../rdb/public-files.js';
+import { needsShared } from '../shared-data.js';
 
-const hasRedis = redisVersion() !== null;
-const [major = 0, minor = 0] = (redisVersion() ?? '').split('.').map(Number);
+const [major = 0, minor = 0] = redisVersion().split('.').map(Number);
 /** Whether redis-server has at least version 7.4, which reads all kinds of values up to 25. */
 const isRecent = major > 7 || (major === 7 && minor >= 4);
-if (!hasRedis) console.warn('rdb-files: values are not compared, there is no redis-server');
 
 let dir: string;
 let world: HttpWorld;
 let own: RespPipe;
-let redis: RedisProcess | null = null;
-let theirs: RespPipe | null = null;
+let redis: RedisProcess;
+let theirs: RespPipe;
 
 beforeAll(async () => {
   dir = mkdtempSync(path.join(tmpdir(), 'tgcache-rdb-'));
   world = await startHttp();
   own = await RespPipe.open(world.port, 2);
-  if (!hasRedis) return;
   const mayReload = ['--enable-debug-command', 'yes', '--enable-protected-configs', 'yes'];
   redis = await RedisProcess.start([...mayReload, '--dir', dir, '--dbfilename', 'file.rdb']);
   theirs = await RespPipe.open(redis.port, 2);
@@ -65,16 +63,16 @@ function asVersion10(file: Buffer): Buffer {
 /** Replaces all keys of redis-server. */
 async function load(file: Buffer): Promise<void> {
   writeFileSync(path.join(dir, 'file.rdb'), file);
-  const [loaded] = await theirs!.ask([['DEBUG', 'RELOAD', 'NOSAVE']]);
+  const [loaded] = await theirs.ask([['DEBUG', 'RELOAD', 'NOSAVE']]);
   expect(loaded!.raw).toBe('+OK\r\n');
 }
 
 async function compare(file: PublicFile, leftOut: ReadonlySet<string>): Promise<void> {
   const content = readPublicFile(file);
   await load(isRecent ? content : asVersion10(content));
-  await expectSameKeys(own, theirs!, leftOut);
+  await expectSameKeys(own, theirs, leftOut);
   if (!file.kinds.some((kind) => kind >= 22)) return;
-  expect(await fieldExpiries(own)).toEqual(await fieldExpiries(theirs!));
+  expect(await fieldExpiries(own)).toEqual(await fieldExpiries(theirs));
 }
 
 /** Returns when each field of the hashes in database 0 expires. */
@@ -93,9 +91,12 @@ async function fieldExpiries(pipe: RespPipe): Promise<Map<string, string>> {
   return expiries;
 }
 
-/** One file has 92,000 keys that are all alike. */
-const some = publicFiles.filter(({ keys }) => full || keys < 10_000);
-it.each(some)('$name', async (file) => {
+it('has files of other programs to read', (context) => {
+  needsShared(context, listOfFiles);
+  expect(publicFiles.length).toBeGreaterThan(50);
+});
+
+it.each(publicFiles)('$name', async (file) => {
   await own.ask([['FLUSHALL']]);
   const body = readPublicFile(file);
   const { status, body: answer } = await world.send('POST', '/v1/import', { body });
@@ -121,14 +122,14 @@ it.each(some)('$name', async (file) => {
   if (file.keys > 0) expect(set + expired + keysLeftOut.length).toBe(file.keys);
   const mayBeRefused = /module|function/.test(file.others) || file.kinds.some(isLeftOut);
   if (!mayBeRefused) expect([refused, refusals]).toEqual([0, []]);
-  if (hasRedis && isReadByRedis(file)) await compare(file, new Set(keysLeftOut));
+  if (isReadByRedis(file)) await compare(file, new Set(keysLeftOut));
 });
 
 const isLeftOut = (kind: number) => kind === 6 || kind === 7;
 
-it.runIf(hasRedis)('redis-server loads an exported file with all keys and functions', async () => {
+it('redis-server loads an exported file with all keys and functions', async () => {
   await own.ask([['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
-  for (const file of some) {
+  for (const file of publicFiles) {
     await world.send('POST', '/v1/import?replace', { body: readPublicFile(file) });
   }
   const members = Array.from({ length: 3000 }, (_, at) => String(at));
@@ -150,8 +151,8 @@ it.runIf(hasRedis)('redis-server loads an exported file with all keys and functi
   );
   expect(leftOut).toContain("'timed' has fields that expire, which this version does not know");
   const names = leftOut.map((line) => /^'(.*)' has/.exec(line)![1]!);
-  await expectSameKeys(theirs!, own, new Set(names));
-  const called = await theirs!.ask([['FCALL', 'exported', '0']]);
+  await expectSameKeys(theirs, own, new Set(names));
+  const called = await theirs.ask([['FCALL', 'exported', '0']]);
   expect(called[0]!.raw).toBe(':5\r\n');
 });
 

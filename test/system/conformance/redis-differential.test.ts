@@ -12,11 +12,10 @@ import { howMany } from '../../full.js';
 import { random } from '../../statemachine/keyspace-helpers.js';
 import { TestCluster } from '../harness.js';
 
-const commandsWanted = Number(process.env.DIFFERENTIAL_COMMANDS ?? howMany(4000, 30_000, 10_000));
+const commandsWanted = Number(process.env.DIFFERENTIAL_COMMANDS ?? howMany(10_000, 30_000));
 const firstSeed = Number(process.env.DIFFERENTIAL_SEED ?? 1);
 const sequenceLength = 100;
 const version = redisVersion();
-if (version === null) console.warn('redis-differential: skipped, there is no redis-server');
 
 const generators: Readonly<Record<string, (seed: number) => readonly Command[]>> = {
   any(seed) {
@@ -41,7 +40,7 @@ async function fullScan(pipe: RespPipe, ...options: string[]): Promise<string[]>
   return [...found].sort();
 }
 
-describe.skipIf(version === null)(`the same replies as Redis ${version}`, () => {
+describe(`the same replies as Redis ${version}`, () => {
   let redis: RedisProcess;
   let cluster: TestCluster;
 

@@ -14,9 +14,8 @@ const firstSeed = Number(process.env.DIFFERENTIAL_SEED ?? 1);
 const fractionScripts = Math.ceil(scriptsWanted / 20);
 const differencesMax = 20;
 const version = redisVersion();
-if (version === null) console.warn('scripts-differential: skipped, there is no redis-server');
 
-describe.skipIf(version === null)(`scripts do the same as in Redis ${version}`, () => {
+describe(`scripts do the same as in Redis ${version}`, () => {
   let redis: RedisProcess;
   let pipe: RespPipe;
 

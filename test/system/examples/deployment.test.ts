@@ -2,6 +2,7 @@
  * The files that deploy nodes: each is checked by a tool of its system, and the commands in them
  * run as processes. Containers, Kubernetes and systemd themselves do not run here.
  */
+
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -17,14 +18,13 @@ import { parse, parseAllDocuments } from 'yaml';
 import { ask, parseInfo } from '../../../cmd/resp-client.js';
 import { nodeConfig } from '../../../src/settings/node-config.js';
 import { readEnvironment } from '../../../src/settings/sources.js';
-import { full } from '../../full.js';
 import { makeAuthority } from '../../net/certificates.js';
 import { freeBasePort, program, waitFor } from '../harness.js';
+import { needs } from '../tools.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const examples = path.join(root, 'examples');
 const read = (name: string) => readFileSync(path.join(examples, name), 'utf8');
-const has = (tool: string) => spawnSync(tool, ['--version']).error === undefined;
 const password = 'a-long-password';
 const secret = 'another-long-secret';
 
@@ -44,14 +44,16 @@ function check(tool: string, words: readonly string[], env: NodeJS.ProcessEnv = 
   expect([status, stderr], stdout).toEqual([0, '']);
 }
 
-it.runIf(has('systemd-analyze'))('systemd accepts the unit, and finds it hardened', () => {
+it('systemd accepts the unit, and finds it hardened', () => {
+  needs('systemd-analyze');
   const unit = path.join(dir, 'tgcache.service');
   writeFileSync(unit, read('systemd/tgcache.service'));
   check('systemd-analyze', ['verify', unit]);
   check('systemd-analyze', ['security', '--offline=true', '--threshold=20', unit]);
 });
 
-it.runIf(has('promtool'))('each alert fires when it should, and only then', () => {
+it('each alert fires when it should, and only then', () => {
+  needs('promtool');
   for (const name of ['alerts.yml', 'alerts.test.yml']) {
     writeFileSync(path.join(dir, name), read(`prometheus/${name}`));
   }
@@ -66,7 +68,8 @@ it.runIf(has('promtool'))('each alert fires when it should, and only then', () =
 describe('containers', () => {
   const env = { TGCACHE_REQUIREPASS: password, TGCACHE_CLUSTER_SECRET: secret };
 
-  it.runIf(has('docker-compose'))('Docker Compose accepts its file', () => {
+  it('Docker Compose accepts its file', () => {
+    needs('docker-compose');
     writeFileSync(path.join(dir, 'compose.yaml'), read('docker/compose.yaml'));
     check('docker-compose', ['--file', 'compose.yaml', 'config', '--quiet'], env);
   });
@@ -152,7 +155,7 @@ describe('Kubernetes', () => {
       await Promise.all(ends);
     });
 
-    it.runIf(full)('forms a cluster of three, and makes the fourth pod a spare', async () => {
+    it('forms a cluster of three, and makes the fourth pod a spare', async () => {
       const basePort = await freeBasePort(4);
       writeFileSync(
         path.join(dir, 'tgcache-node'),

@@ -1,23 +1,23 @@
 /** The examples do what their pages say, with three real nodes. */
-import { spawn, spawnSync } from 'node:child_process';
+
+import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { waitFor } from '../harness.js';
+import { needs } from '../tools.js';
 import { Page } from './pages.js';
 
-const has = (program: string) => spawnSync(program, ['--version']).error === undefined;
-
-describe.runIf(full && has('curl'))('examples', () => {
+describe('examples', () => {
   let cluster: LocalCluster;
   let dir: string;
   let page: Page | null = null;
   const ends: (() => void)[] = [];
 
   beforeAll(async () => {
+    needs('curl');
     cluster = await startLocal({ nodes: 3 });
   });
   afterAll(() => cluster?.stop());
@@ -50,29 +50,28 @@ describe.runIf(full && has('curl'))('examples', () => {
     ends.push(() => child.kill());
   }
 
-  it.runIf(has('nginx'))(
-    'near-cache: two instances behind nginx, never a second behind',
-    async () => {
-      const shop = await started('near-cache');
-      startNginx(shop.file('nginx.conf'));
-      const url = `127.0.0.1:${shop.fitted('8080')}/prices/sofa`;
-      await waitFor('nginx', () => shop.shell(dir, `curl -sf ${url}`).catch(() => null));
-      await shop.follow(dir);
-      // Both have it in memory, then one of them changes it.
-      const read = async (port: string) =>
-        JSON.parse(await shop.shell(dir, `curl -s 127.0.0.1:${shop.fitted(port)}/prices/sofa`));
-      await Promise.all([read('3001'), read('3002')]);
-      const json = `-H 'content-type: application/json'`;
-      const change = `curl -s -X PUT ${json} -d '{"cents": 9}' ${url}`;
-      await shop.shell(dir, change);
-      await waitFor('the other instance', async () => {
-        const prices = await Promise.all([read('3001'), read('3002')]);
-        return prices.every(({ cents }) => cents === 9) || null;
-      });
-    },
-  );
+  it('near-cache: two instances behind nginx, never a second behind', async () => {
+    needs('nginx');
+    const shop = await started('near-cache');
+    startNginx(shop.file('nginx.conf'));
+    const url = `127.0.0.1:${shop.fitted('8080')}/prices/sofa`;
+    await waitFor('nginx', () => shop.shell(dir, `curl -sf ${url}`).catch(() => null));
+    await shop.follow(dir);
+    // Both have it in memory, then one of them changes it.
+    const read = async (port: string) =>
+      JSON.parse(await shop.shell(dir, `curl -s 127.0.0.1:${shop.fitted(port)}/prices/sofa`));
+    await Promise.all([read('3001'), read('3002')]);
+    const json = `-H 'content-type: application/json'`;
+    const change = `curl -s -X PUT ${json} -d '{"cents": 9}' ${url}`;
+    await shop.shell(dir, change);
+    await waitFor('the other instance', async () => {
+      const prices = await Promise.all([read('3001'), read('3002')]);
+      return prices.every(({ cents }) => cents === 9) || null;
+    });
+  });
 
-  it.runIf(has('redis-cli'))('feature-flags: a flag that somebody turns', async () => {
+  it('feature-flags: a flag that somebody turns', async () => {
+    needs('redis-cli');
     await (await started('feature-flags')).follow(dir);
   });
 

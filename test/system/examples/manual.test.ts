@@ -3,6 +3,7 @@
  * as a new user would. A command to run is in a block of the language `sh`, so a new page needs no
  * change here. Ports and addresses are replaced by free ones of this machine.
  */
+
 import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
 import {
   mkdirSync,
@@ -19,8 +20,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RedisProcess } from '../../conformance/redis-process.js';
-import { full } from '../../full.js';
 import { freeBasePort, waitFor } from '../harness.js';
+import { needs } from '../tools.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const readPage = (name: string) => readFileSync(path.join(root, name), 'utf8');
@@ -31,7 +32,6 @@ const blocksOf = (page: string) =>
 
 /** A rolling restart takes some seconds for each node, on a busy machine more. */
 const blockMsMax = 120_000;
-const has = (program: string) => spawnSync(program, ['-v']).error === undefined;
 
 it('commands are in blocks that are run below', () => {
   const wrong = pages.flatMap((page) =>
@@ -42,7 +42,8 @@ it('commands are in blocks that are run below', () => {
   expect(wrong).toEqual([]);
 });
 
-it.runIf(has('haproxy'))('HAProxy accepts its configuration', () => {
+it('HAProxy accepts its configuration', () => {
+  needs('haproxy');
   const page = readPage('docs/clients.md');
   const [, whole = ''] = /```haproxy\n([\s\S]*?)```/.exec(page) ?? [];
   const [, check = ''] = /```\n( +option tcp-check[\s\S]*?)```/.exec(page) ?? [];
@@ -57,8 +58,7 @@ it.runIf(has('haproxy'))('HAProxy accepts its configuration', () => {
   }
 });
 
-const hasPrograms = ['curl', 'redis-cli', 'redis-server'].every(has);
-describe.runIf(full && hasPrograms)('the manual', () => {
+describe('the manual', () => {
   let home: string;
   /** The server from which the keys move. */
   let redis: RedisProcess;
@@ -67,6 +67,7 @@ describe.runIf(full && hasPrograms)('the manual', () => {
   const servers: ChildProcess[] = [];
 
   beforeAll(async () => {
+    needs('curl', 'redis-cli');
     bases.first = await freeBasePort(3);
     bases.second = await freeBasePort(3);
     bases.machines = await freeBasePort(4);

@@ -2,7 +2,8 @@
  * Follows docs/production.md on fresh directories, which stand for three machines, and loses one of
  * them. Addresses become ports of this machine, and `systemctl` starts what the unit names.
  */
-import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
+
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chmodSync,
@@ -22,12 +23,11 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { freeBasePort, freePorts, program, waitFor } from '../harness.js';
+import { needs } from '../tools.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const page = readFileSync(path.join(root, 'docs/production.md'), 'utf8');
-const has = (tool: string) => spawnSync(tool, ['--version']).error === undefined;
 const run = promisify(execFile);
 
 let home: string;
@@ -169,37 +169,34 @@ async function ask(question: string): Promise<unknown> {
   return ((await response.json()) as { data: unknown }).data;
 }
 
-it.runIf(full && has('prometheus') && has('redis-cli'))(
-  'whoever follows it has a cluster that survives the loss of a machine, and an alert',
-  async () => {
-    for (const machine of ['n1', 'n2', 'n3']) await setUp(machine);
-    const status = await waitFor('the cluster', () => follow('cluster status', 'n1'));
-    expect(status).toMatch(/leader/);
-    await waitFor('the user', () => follow('acl setuser monitoring', 'n1'));
-    await follow('restart prometheus', 'monitor');
-    await waitFor('the metrics', async () => {
-      const { result } = (await ask('query?query=sum(up)')) as { result: { value: string[] }[] };
-      return result[0]?.value[1] === '3' || null;
-    });
+it('leads to a cluster that survives the loss of a machine, and to an alert', async () => {
+  needs('prometheus', 'redis-cli');
+  for (const machine of ['n1', 'n2', 'n3']) await setUp(machine);
+  const status = await waitFor('the cluster', () => follow('cluster status', 'n1'));
+  expect(status).toMatch(/leader/);
+  await waitFor('the user', () => follow('acl setuser monitoring', 'n1'));
+  await follow('restart prometheus', 'monitor');
+  await waitFor('the metrics', async () => {
+    const { result } = (await ask('query?query=sum(up)')) as { result: { value: string[] }[] };
+    return result[0]?.value[1] === '3' || null;
+  });
 
-    await follow('systemctl stop', 'n3');
-    await waitFor('the alert', async () => {
-      const isExpected = ({ labels }: Alert) =>
-        labels.alertname === 'TgcacheNodeDown' &&
-        labels.instance === `127.0.0.1:${basePort + 1002}`;
-      return alerts.some(isExpected) || null;
-    });
-    const [, variable] = /(REDISCLI_AUTH=\S+)/.exec(page)!;
-    const write = `${variable} redis-cli -e -p ${basePort + 1} set k v`;
-    expect((await run('sh', ['-c', write])).stdout).toBe('OK\n');
+  await follow('systemctl stop', 'n3');
+  await waitFor('the alert', async () => {
+    const isExpected = ({ labels }: Alert) =>
+      labels.alertname === 'TgcacheNodeDown' && labels.instance === `127.0.0.1:${basePort + 1002}`;
+    return alerts.some(isExpected) || null;
+  });
+  const [, variable] = /(REDISCLI_AUTH=\S+)/.exec(page)!;
+  const write = `${variable} redis-cli -e -p ${basePort + 1} set k v`;
+  expect((await run('sh', ['-c', write])).stdout).toBe('OK\n');
 
-    const [, joins = ''] = /^```yaml\n([\s\S]*?)^```$/m.exec(page) ?? [];
-    await setUp('n4', (settings) => settings.replace(/^initial-cluster: .*\n/m, joins));
-    await waitFor('the spare', async () =>
-      /n4 +learner +spare +yes/.test(await members(variable!)) ? true : null,
-    );
-  },
-);
+  const [, joins = ''] = /^```yaml\n([\s\S]*?)^```$/m.exec(page) ?? [];
+  await setUp('n4', (settings) => settings.replace(/^initial-cluster: .*\n/m, joins));
+  await waitFor('the spare', async () =>
+    /n4 +learner +spare +yes/.test(await members(variable!)) ? true : null,
+  );
+});
 
 interface Alert {
   readonly labels: { readonly alertname: string; readonly instance: string };
@@ -210,26 +207,3 @@ async function members(variable: string): Promise<string> {
   const connect = ['--connect', `127.0.0.1:${basePort}`];
   return (await run(process.execPath, [program, 'member', 'list', ...connect], { env })).stdout;
 }
-
-it('the page of errors says what to do for each message of level error', () => {
-  const errors = readFileSync(path.join(root, 'docs/errors.md'), 'utf8');
-  const files = ['src', 'cmd'].flatMap((folder) =>
-    readdirSync(path.join(root, folder), { recursive: true, encoding: 'utf8' })
-      .filter((name) => name.endsWith('.ts'))
-      .map((name) => readFileSync(path.join(root, folder, name), 'utf8')),
-  );
-  const program = files.join('\n').replace(/['"`] \+\s*['"`]/g, '');
-  // Errors that end the node are logged with their code.
-  const codes = [...program.matchAll(/\(exit code 3\)\.\s*\*\/\s*\| '(\w+)'/g)];
-  const texts = [...program.matchAll(/logger\.(?:error|fatal)\([^;]*?'([^']+)'\)/g)];
-  const messages = [...codes, ...texts].map(([, message]) => message!);
-  expect(messages).toEqual(expect.arrayContaining(['CORRUPT', 'INVARIANT', 'uncaught error']));
-  const [, table = ''] = /## Log of a node\n([\s\S]*?)\n## /.exec(errors) ?? [];
-  expect(messages.filter((message) => !table.includes(`\`${message}\``))).toEqual([]);
-  const quoted = [...table.matchAll(/^\| (`[^|]*`) \|/gm)].flatMap(([, cell]) =>
-    [...cell!.matchAll(/`([^`]+)`/g)].map(([, text]) => text!),
-  );
-  expect(
-    quoted.filter((text) => !text.split('...').every((part) => program.includes(part.trim()))),
-  ).toEqual([]);
-});

@@ -3,13 +3,12 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { program, TestCluster } from '../harness.js';
 
 const page = readFileSync(new URL('../../../docs/regions.md', import.meta.url), 'utf8');
 const commands = [...page.matchAll(/^tgcache-node (link .*)$/gm)].map(([, words]) => words!);
 
-it.runIf(full)('the commands for links do what the page says', async () => {
+it('the commands for links do what the page says', async () => {
   expect(commands.length).toBeGreaterThan(4);
   const [eu, us] = await Promise.all([
     TestCluster.start({ nodes: 1 }),

@@ -1,29 +1,20 @@
 /** Recorded histories of real clusters with their published verdicts. */
-import { existsSync, readFileSync } from 'node:fs';
-import path from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { afterAll, describe, expect, it } from 'vitest';
+
+import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { check, defaultBounds } from '../../../jepsen-lite/check.js';
 import { parseHistory } from '../../../jepsen-lite/history.js';
 import { firstWrongReturn } from '../../jepsen-lite/brute-force.js';
+import { needsShared, readShared, sharedTable } from '../shared-data.js';
 
-const root = fileURLToPath(new URL('../../../', import.meta.url));
-const data = path.join(root, '../shared/data/histories');
-const table = path.join(data, 'VERDICTS.tsv');
-const isHere = existsSync(table);
-if (!isHere) console.warn(`skipped: the histories are not at ${data}`);
-
-const published = isHere
-  ? readFileSync(table, 'utf8')
-      .trim()
-      .split('\n')
-      .map((line) => line.split('\t') as [string, string])
-  : [];
+const table = 'histories/VERDICTS.tsv';
+const published = sharedTable(table) as [string, string][];
 /** The worst needs 529: far below a second, and far above what a slip would cost. */
 const stepsMax = 20_000;
 
-describe.runIf(isHere)('published verdicts', () => {
+describe('published verdicts', () => {
   const spent: { file: string; ms: number; steps: number }[] = [];
+
+  beforeEach((context) => needsShared(context, table));
 
   it('cover 55 histories', () => {
     expect(published).toHaveLength(55);
@@ -31,7 +22,7 @@ describe.runIf(isHere)('published verdicts', () => {
 
   it.each(published)('%s: %s', (file, verdict) => {
     const start = performance.now();
-    const history = parseHistory(readFileSync(path.join(data, file), 'utf8'));
+    const history = parseHistory(readShared(`histories/${file}`).toString());
     const report = check(history, { ...defaultBounds, stepsMax });
     spent.push({ file, ms: Math.round(performance.now() - start), steps: report.steps });
     expect(report.verdict).toBe(verdict);
@@ -41,7 +32,7 @@ describe.runIf(isHere)('published verdicts', () => {
   it('the failing prefix is linearizable without its last operation', () => {
     const wrong = published.filter(([, verdict]) => verdict === 'not linearizable');
     for (const [file] of wrong) {
-      const { init, operations } = parseHistory(readFileSync(path.join(data, file), 'utf8'));
+      const { init, operations } = parseHistory(readShared(`histories/${file}`).toString());
       const { offending, explained, key } = check({ init, operations }).failure!;
       const before = operations.filter((each) => each.key === key && each.ret < offending.ret);
       const order = explained.map(({ operation }) => operation);

@@ -6,7 +6,6 @@ import path from 'node:path';
 import { createClient } from 'redis';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { waitFor } from '../harness.js';
 
 async function command(url: string, ...words: string[]): Promise<unknown> {
@@ -95,7 +94,7 @@ describe('nothing is left', () => {
   });
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  it.each(full ? ['end', 'throw', 'wait'] : ['wait'])('when the tests %s', async (how) => {
+  it.each(['end', 'throw', 'wait'])('when the tests %s', async (how) => {
     const ended = how === 'wait' ? 'SIGKILL' : null;
     const child = spawn(process.execPath, ['-e', program, how], {
       stdio: ['ignore', 'pipe', 'ignore'],

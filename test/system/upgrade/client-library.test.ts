@@ -2,12 +2,11 @@
 import { createRequire } from 'node:module';
 import * as library from 'tgcache';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { waitFor } from '../harness.js';
 import { releaseFolder } from './releases.js';
 import { VersionedCluster } from './versions.js';
 
-describe.runIf(full && releaseFolder('0.3.0') !== null)('with nodes of release 0.3.0', () => {
+describe('with nodes of release 0.3.0', () => {
   let cluster: VersionedCluster;
   let client: Awaited<ReturnType<typeof library.connect>>;
   beforeAll(async () => {

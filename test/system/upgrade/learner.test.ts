@@ -1,15 +1,12 @@
 /** A node with --learner in a cluster of a release that does not know this option. */
 import { afterEach, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { waitFor } from '../harness.js';
-import { releaseFolder } from './releases.js';
 import { VersionedCluster } from './versions.js';
 
 let cluster: VersionedCluster | null = null;
 afterEach(() => cluster?.nodes.destroy());
 
-it.runIf(full)('an older leader gives it no vote, and adds it on request', async ({ skip }) => {
-  skip(releaseFolder('0.2.0') === null);
+it('an older leader gives it no vote, and adds it on request', async () => {
   cluster = await VersionedCluster.start('0.2.0');
   const { nodes } = cluster;
   await cluster.join('n4', 'this', ['--learner']);

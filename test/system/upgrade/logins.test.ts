@@ -1,11 +1,9 @@
 /** Clients at each node of a cluster that is being upgraded, whichever version leads. */
 import type { OutgoingHttpHeaders } from 'node:http';
 import { afterAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { exchange } from '../../http/world.js';
 import { freePorts } from '../harness.js';
 import { PlainClient } from '../plain-client.js';
-import { releaseFolder } from './releases.js';
 import { VersionedCluster } from './versions.js';
 
 let cluster: VersionedCluster;
@@ -78,7 +76,7 @@ async function worksEverywhere(leader: string): Promise<void> {
   }
 }
 
-describe.runIf(full && releaseFolder('0.3.0') !== null)('with nodes of release 0.3.0', () => {
+describe('with nodes of release 0.3.0', () => {
   it('logins, writes and pages work at each node', { timeout: 300_000 }, async () => {
     for (const port of await freePorts(3)) httpPorts.set(`n${httpPorts.size + 1}`, port);
     cluster = await VersionedCluster.start('0.3.0', { httpPort: (id) => httpPorts.get(id)! });

@@ -4,6 +4,7 @@
  * where it finds the packages of this checkout. Packages that it needs in another version are
  * installed next to it.
  */
+
 import { execFileSync } from 'node:child_process';
 import {
   existsSync,
@@ -18,24 +19,33 @@ import {
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
+import { notInstalled } from '../tools.js';
 
 const commits = {
   '0.1.0': 'a301ca23a08343a18b63440a2b69108d4a2d5e7d',
   '0.2.0': '4bd3346df888b7e8eb778c4c058c7bb2341766dd',
   '0.3.0': '7f41d8fd71c5ed9b39717ba2fe49f15012112a92',
+  '0.4.0': 'e205af47ce85c5c7b2d5084b9c0827e469a5f992',
 } as const;
 export type Release = keyof typeof commits;
+
+/** The releases, oldest first, with the level that each of them works at. */
+export const releases: readonly (readonly [Release, level: number])[] = [
+  ['0.1.0', 1],
+  ['0.2.0', 3],
+  ['0.3.0', 4],
+  ['0.4.0', 5],
+];
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const cache = path.join(root, 'node_modules', '.cache', 'tgcache');
 
-/** Returns the folder that holds `dist`, or null, with a message, if the commit is not there. */
-export function releaseFolder(release: Release): string | null {
+/** Returns the folder that holds `dist`. */
+export function releaseFolder(release: Release): string {
   const commit = commits[release];
   const made = path.join(cache, commit);
   if (existsSync(made)) return made;
   const archive = archiveOf(release, commit);
-  if (archive === null) return null;
   mkdirSync(cache, { recursive: true });
   const dir = mkdtempSync(path.join(cache, 'making-'));
   try {
@@ -52,13 +62,13 @@ export function releaseFolder(release: Release): string | null {
 }
 
 /** An installed package has no history, a shallow clone only the end of it. */
-function archiveOf(release: Release, commit: string): Buffer | null {
+function archiveOf(release: Release, commit: string): Buffer {
   try {
     const args = ['-C', root, 'archive', commit, 'src', 'cmd', 'package.json'];
     return execFileSync('git', args, { stdio: 'pipe', maxBuffer: 64 * 1024 * 1024 });
-  } catch (error) {
-    console.log(`skipped: ${release} cannot be built without its commit ${commit} (${error})`);
-    return null;
+  } catch (cause) {
+    const what = `commit ${commit}, which is release ${release}`;
+    throw Object.assign(notInstalled(what, 'git fetch --unshallow'), { cause });
   }
 }
 

@@ -1,16 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
+import { howMany } from '../../full.js';
 import { type TestCluster, waitFor } from '../harness.js';
 import { missing, Writers } from '../writers.js';
-import { type Release, releaseFolder } from './releases.js';
+import { releases } from './releases.js';
 import { VersionedCluster } from './versions.js';
 
-/** The releases with the level that each of them works at. */
-const releases: [Release, number][] = [
-  ['0.1.0', 1],
-  ['0.2.0', 3],
-  ['0.3.0', 4],
-];
+const newest = releases.slice(-howMany(2, releases.length));
 let cluster: VersionedCluster;
 afterEach(() => cluster.nodes.destroy());
 
@@ -37,9 +32,8 @@ async function forwards(nodes: TestCluster, id: string): Promise<void> {
 }
 
 const title = 'of release %s is upgraded under load and back, and loses no write';
-describe.runIf(full)('a cluster', () => {
-  it.for(releases)(title, { timeout: 300_000 }, async ([release, level], { skip }) => {
-    skip(releaseFolder(release) === null);
+describe('a cluster', () => {
+  it.for(newest)(title, async ([release, level]) => {
     cluster = await VersionedCluster.start(release);
     const { nodes } = cluster;
     const writers = new Writers(nodes, 8);
@@ -53,10 +47,10 @@ describe.runIf(full)('a cluster', () => {
     await load();
     const older = 'n2 runs an older version, n3 runs an older version';
     await expect(nodes.command('n1', 'SHOUT', 'k', 'v')).rejects.toThrow(older);
-    if (release === '0.3.0') await forwards(nodes, 'n2');
+    if (level >= 4) await forwards(nodes, 'n2');
     await cluster.replace('n2', 'next');
     await cluster.lead('n3');
-    if (release === '0.3.0') await forwards(nodes, 'n2');
+    if (level >= 4) await forwards(nodes, 'n2');
     await load();
     await cluster.replace('n3', 'next');
     await load();

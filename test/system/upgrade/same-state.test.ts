@@ -10,14 +10,8 @@ import type { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { howMany } from '../../full.js';
 import { LogMaker } from '../../statemachine/log-maker.js';
 import { scriptLog } from '../../statemachine/script-log.js';
-import { type Release, releaseFolder } from './releases.js';
+import { releaseFolder, releases } from './releases.js';
 
-/** The releases with the level that each of them works at. */
-const releases: [Release, number][] = [
-  ['0.1.0', 1],
-  ['0.2.0', 3],
-  ['0.3.0', 4],
-];
 const digestEvery = 50;
 
 async function machineOf(version: string): Promise<StateMachine> {
@@ -41,10 +35,9 @@ function digestOf(machine: StateMachine): string {
 }
 
 const title = 'each entry changes the state as in release %s';
-it.for(releases)(title, async ([release, level], { skip }) => {
+it.for(releases)(title, async ([release, level]) => {
   const folder = releaseFolder(release);
-  if (folder === null) return skip();
-  for (let seed = 1; seed <= howMany(1, 30); seed++) {
+  for (let seed = 1; seed <= howMany(2, 30); seed++) {
     const maker = new LogMaker(level, seed, digestEvery);
     maker.make();
     const machine = await machineOf(folder);
@@ -60,10 +53,9 @@ it.for(releases)(title, async ([release, level], { skip }) => {
 });
 
 /** Each script writes down what it saw, so the state tells of `arg` and of fractions too. */
-it('each script does the same as in release 0.2.0', async ({ skip }) => {
+it('each script does the same as in release 0.2.0', async () => {
   const folder = releaseFolder('0.2.0');
-  if (folder === null) return skip();
-  const { log, digests } = scriptLog(howMany(100, 3000), 3);
+  const { log, digests } = scriptLog(howMany(250, 3000), 3);
   const machine = await machineOf(folder);
   const there = log.map((entry) => {
     apply(machine, entry);

@@ -1,8 +1,6 @@
 /** What a script does is the same on all nodes, so a newer version keeps to the oldest of them. */
 import { afterEach, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
-import { full } from '../../full.js';
-import { releaseFolder } from './releases.js';
 import { VersionedCluster } from './versions.js';
 
 let cluster: VersionedCluster | null = null;
@@ -19,42 +17,37 @@ const keepWhetherKnown = `local isKnown = pcall(redis.acl_check_cmd, 'SHOUT', 'k
 return redis.call('SET', 'known', tostring(isKnown))`;
 const sample = "return redis.call('DEBUG', 'PROTOCOL', 'integer')";
 
-it.runIf(full)(
-  'scripts do what they did in 0.2.0 until no node runs it',
-  async ({ skip }) => {
-    skip(releaseFolder('0.2.0') === null);
-    cluster = await VersionedCluster.start('0.2.0', { set: ['follower-writes=forward'] });
-    const { nodes } = cluster;
-    const run = async (script: string) =>
-      nodes.command(await nodes.leader(), 'EVAL', script, '0', 'x');
-    const stored = async () => {
-      const values = (await nodes.command('n3', 'MGET', 'arg', 'fraction', 'known')) as unknown[];
-      return values.map(String);
-    };
-    const before = async () => {
-      await expect(run(keepRest)).rejects.toThrow("nonexistent global variable 'arg'");
-      await expect(run(sample)).rejects.toThrow('not allowed from script');
-      expect(await run(keepFraction)).toBe('OK');
-      expect(await run(keepWhetherKnown)).toBe('OK');
-      expect(await stored()).toEqual(['null', '0.0050000000000000001', 'false']);
-      await nodes.equalDigest();
-    };
-    await cluster.works(3);
-    await cluster.replace('n1', 'next');
-    await cluster.lead('n1');
-    await before();
-    await cluster.replace('n2', 'next');
-    await cluster.lead('n3');
-    await before();
-    await cluster.replace('n3', 'next');
-    // The level rises an hour later, or as soon as somebody asks for a command that needs it.
-    expect(await nodes.command('n1', 'SHOUT', 'k', 'v')).toBe('OK');
-    await cluster.works(newestLevel() + 1);
-    expect([await run(keepRest), await run(sample)].map(Number)).toEqual([2, 12345]);
+it('scripts do what they did in 0.2.0 until no node runs it', async () => {
+  cluster = await VersionedCluster.start('0.2.0', { set: ['follower-writes=forward'] });
+  const { nodes } = cluster;
+  const run = async (script: string) =>
+    nodes.command(await nodes.leader(), 'EVAL', script, '0', 'x');
+  const stored = async () => {
+    const values = (await nodes.command('n3', 'MGET', 'arg', 'fraction', 'known')) as unknown[];
+    return values.map(String);
+  };
+  const before = async () => {
+    await expect(run(keepRest)).rejects.toThrow("nonexistent global variable 'arg'");
+    await expect(run(sample)).rejects.toThrow('not allowed from script');
     expect(await run(keepFraction)).toBe('OK');
     expect(await run(keepWhetherKnown)).toBe('OK');
-    expect(await stored()).toEqual(['x', '0.005', 'true']);
+    expect(await stored()).toEqual(['null', '0.0050000000000000001', 'false']);
     await nodes.equalDigest();
-  },
-  300_000,
-);
+  };
+  await cluster.works(3);
+  await cluster.replace('n1', 'next');
+  await cluster.lead('n1');
+  await before();
+  await cluster.replace('n2', 'next');
+  await cluster.lead('n3');
+  await before();
+  await cluster.replace('n3', 'next');
+  // The level rises an hour later, or as soon as somebody asks for a command that needs it.
+  expect(await nodes.command('n1', 'SHOUT', 'k', 'v')).toBe('OK');
+  await cluster.works(newestLevel() + 1);
+  expect([await run(keepRest), await run(sample)].map(Number)).toEqual([2, 12345]);
+  expect(await run(keepFraction)).toBe('OK');
+  expect(await run(keepWhetherKnown)).toBe('OK');
+  expect(await stored()).toEqual(['x', '0.005', 'true']);
+  await nodes.equalDigest();
+}, 300_000);

@@ -1,15 +1,12 @@
 /** Spares in a cluster with a node of a release that does not know them. */
 import { afterEach, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { waitFor } from '../harness.js';
-import { releaseFolder } from './releases.js';
 import { VersionedCluster } from './versions.js';
 
 let cluster: VersionedCluster | null = null;
 afterEach(() => cluster?.nodes.destroy());
 
-it.runIf(full)('a spare replaces a lost member, and the older node follows', async ({ skip }) => {
-  skip(releaseFolder('0.2.0') === null);
+it('a spare replaces a lost member, and the older node follows', async () => {
   const set = ['election-timeout-ms=400', 'heartbeat-interval-ms=50'];
   cluster = await VersionedCluster.start('0.2.0', { set });
   const { nodes } = cluster;

@@ -1,8 +1,6 @@
 /** Nodes that change to TLS while others still run a release without it. */
 import { afterAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { NodeCertificates } from '../node-certificates.js';
-import { releaseFolder } from './releases.js';
 import { VersionedCluster } from './versions.js';
 
 const release = '0.2.0';
@@ -11,7 +9,7 @@ afterAll(async () => {
   for (const clean of cleanups) await clean();
 });
 
-describe.runIf(full && releaseFolder(release) !== null)('with tls-replication optional', () => {
+describe('with tls-replication optional', () => {
   it('new nodes use TLS between them, and plain text with nodes of the last release', async () => {
     const certificates = await NodeCertificates.create('n1', 'n2');
     cleanups.push(() => certificates.remove());

@@ -18,7 +18,7 @@ function older<Module>(file: string): Promise<Module> {
   return import(pathToFileURL(`${first}/dist/src/${file}.js`).href);
 }
 
-it.skipIf(first === null)('keep their rules on commands that it does not know', async () => {
+it('keep their rules on commands that it does not know', async () => {
   const unwatch = local('unwatch', 1, { summary: '' }, () => {});
   const commands = new AclCommands([...keyspaceSpecs, unwatch]);
   const user = new User('app', commands);

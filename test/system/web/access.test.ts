@@ -6,9 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { type HttpWorld, startHttp } from '../../http/world.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
 
 const prefix = '/some/cache/';
@@ -53,17 +52,12 @@ it('contains the licence notice of preact', () => {
   expect(notices).toContain(notice.trim());
 });
 
-it.runIf(full && browserProgram !== null)(
-  'does not call a node silent while the page is busy',
-  async () => {
-    const [world, browser] = await Promise.all([startHttp(), startBrowser()]);
-    const { page, errors, close } = await openConsole(
-      browser,
-      `http://127.0.0.1:${world.http.port}`,
-    );
-    await page.getByText('n1 leads').waitFor();
-    // Keeps the page busy while a response arrives, for longer than a request may take.
-    await page.evaluate(`new Promise((resolve) => {
+it('does not call a node silent while the page is busy', async () => {
+  const [world, browser] = await Promise.all([startHttp(), startBrowser()]);
+  const { page, errors, close } = await openConsole(browser, `http://127.0.0.1:${world.http.port}`);
+  await page.getByText('n1 leads').waitFor();
+  // Keeps the page busy while a response arrives, for longer than a request may take.
+  await page.evaluate(`new Promise((resolve) => {
     const { fetch } = window;
     let requests = 0;
     window.fetch = (...given) => {
@@ -77,14 +71,13 @@ it.runIf(full && browserProgram !== null)(
       window.wasSilent ||= document.querySelector('.strip.none, .lost-bar') !== null;
     }).observe(document.body, { subtree: true, childList: true, attributes: true });
   })`);
-    expect(await page.evaluate('window.wasSilent === true')).toBe(false);
-    expect(errors).toEqual([]);
-    await close();
-    await Promise.all([closePages(), world.stop()]);
-  },
-);
+  expect(await page.evaluate('window.wasSilent === true')).toBe(false);
+  expect(errors).toEqual([]);
+  await close();
+  await Promise.all([closePages(), world.stop()]);
+});
 
-it.runIf(browserProgram !== null)('logs in another user while none is needed', async () => {
+it('logs in another user while none is needed', async () => {
   const [world, browser] = await Promise.all([startHttp(), startBrowser()]);
   const body = JSON.stringify(['ACL', 'SETUSER', 'ann', 'on', '>pw', '~*', '+@read']);
   expect((await world.send('POST', '/', { body })).status).toBe(200);
@@ -115,7 +108,7 @@ it.runIf(browserProgram !== null)('logs in another user while none is needed', a
   await Promise.all([closePages(), world.stop()]);
 });
 
-it.runIf(browserProgram !== null)('shows a key truly to the user for on-call', async () => {
+it('shows a key truly to the user for on-call', async () => {
   const [world, browser] = await Promise.all([startHttp(), startBrowser()]);
   const run = async (...args: readonly string[]) =>
     expect((await world.send('POST', '/', { body: JSON.stringify(args) })).status).toBe(200);
@@ -144,7 +137,7 @@ it.runIf(browserProgram !== null)('shows a key truly to the user for on-call', a
   await Promise.all([closePages(), world.stop()]);
 });
 
-describe.runIf(browserProgram !== null)('with a password', () => {
+describe('with a password', () => {
   let world: HttpWorld;
   let proxy: http.Server;
   let browser: Browser;
@@ -185,7 +178,7 @@ describe.runIf(browserProgram !== null)('with a password', () => {
     await close();
   });
 
-  it.runIf(full)('asks for the password again after a login has expired', async () => {
+  it('asks for the password again after a login has expired', async () => {
     const opened = await openConsole(browser, url, 'changes');
     const { page, errors, close } = opened;
     await logIn(opened, 'of her own');
@@ -209,7 +202,7 @@ describe.runIf(browserProgram !== null)('with a password', () => {
     await opened.close();
   });
 
-  it.runIf(full)('notices a node that is back, also without permission to see it', async () => {
+  it('notices a node that is back, also without permission to see it', async () => {
     await world.send('POST', '/', {
       headers: { authorization: `Basic ${Buffer.from(':secret').toString('base64')}` },
       body: JSON.stringify(['ACL', 'SETUSER', 'ann', '-cluster']),

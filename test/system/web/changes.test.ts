@@ -1,16 +1,15 @@
 /** What clients do: the pages Changes, Near caches and Busiest keys, with three nodes. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { encode, RawClient } from '../../server/harness.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { openConsole, pictures } from './console.js';
 
 const similar = (id: string) =>
   `shop:${'customer-data-'.repeat(9)}${id}${'-current-version'.repeat(8)}`;
 
-describe.runIf(browserProgram !== null)('in the console', () => {
+describe('in the console', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   beforeAll(async () => {
@@ -57,7 +56,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
     await close();
   });
 
-  it.runIf(full)('pauses the list while the user reads, and counts newer changes', async () => {
+  it('pauses the list while the user reads, and counts newer changes', async () => {
     const { page, errors, close } = await openConsole(
       browser,
       nodes.urlOf('n1'),
@@ -83,7 +82,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
     await close();
   });
 
-  it.runIf(full)('shows applications with near caches, and the keys in them', async () => {
+  it('shows applications with near caches, and the keys in them', async () => {
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'near');
     await page.getByText("import { nearCache } from 'tgcache'").waitFor();
     const names = ['catalog', 'checkout', 'checkout'];
@@ -130,7 +129,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
     await close();
   });
 
-  it.runIf(full)('looks right, wide and on a phone, light and dark', async () => {
+  it('looks right, wide and on a phone, light and dark', async () => {
     await run(
       ['SET', 'user:1042:profile', 'x'.repeat(318), 'EX', '3600'],
       ['SET', 'user:1041:code', '123456', 'PX', '5'],
@@ -152,7 +151,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
     return worker;
   }
 
-  it.runIf(full)('says who deleted a key', async () => {
+  it('says who deleted a key', async () => {
     const worker = await shopWorker();
     await worker.ask(encode('SET', 'cart:7', 'x'), 5);
     await worker.ask(encode('DEL', 'cart:7'), 4);
@@ -176,7 +175,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
     await close();
   });
 
-  it.runIf(full)('says that a key has expired, when a search does not find it', async () => {
+  it('says that a key has expired, when a search does not find it', async () => {
     const worker = await shopWorker();
     await worker.ask(encode('SET', 'other', 'x'), 5);
     await worker.ask(encode('SET', 'code:1', 'x', 'PX', '5'), 5);
@@ -202,7 +201,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
         ),
       );
 
-  it.runIf(full)('shows the busiest keys after one click, and opens them', async () => {
+  it('shows the busiest keys after one click, and opens them', async () => {
     await run(['SET', 'user:1', 'x'], ['SET', 'cart:7', 'x']);
     await run(...Array.from({ length: 300 }, () => ['GET', 'user:1']));
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'));
@@ -223,7 +222,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
     await close();
   });
 
-  it.runIf(full)('shows where long names differ, on each page that lists keys', async () => {
+  it('shows where long names differ, on each page that lists keys', async () => {
     const names = ['17', '18', '29'].map(similar);
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'changes');
     await page.getByText('Live updates.').waitFor();
@@ -253,7 +252,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
     await close();
   });
 
-  it.runIf(full)('continues at another node when its own is killed', async () => {
+  it('continues at another node when its own is killed', async () => {
     const place = 'changes?match=seq:*';
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), place);
     await isFollowed(page);

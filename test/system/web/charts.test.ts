@@ -4,9 +4,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { LeaderTerm } from '../../../src/http/shapes/leaders.js';
 import type { FigureName, MetricHistoryResponse } from '../../../src/http/shapes/metric-history.js';
 import { summaryOf } from '../../../web/pages/charts/summary.js';
-import { full } from '../../full.js';
 import { encode, RawClient } from '../../server/harness.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { expectAccessible, looks, openConsole, picture } from './console.js';
 
@@ -23,7 +22,7 @@ async function firstLine(
   return { colour, points: path.split('L').length };
 }
 
-describe.runIf(browserProgram !== null)('charts and clients', () => {
+describe('charts and clients', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   let leader: string;
@@ -53,7 +52,7 @@ describe.runIf(browserProgram !== null)('charts and clients', () => {
   const figure = (page: Page, title: string) =>
     page.getByRole('figure', { name: new RegExp(`^${title},`) });
 
-  it.runIf(full)('draws the activity of the nodes, the same time in all charts', async () => {
+  it('draws the activity of the nodes, the same time in all charts', async () => {
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'charts');
     // The nodes have just started, so all their data fits into this period.
     const span = (name: string) => page.getByRole('button', { name, exact: true });
@@ -79,7 +78,7 @@ describe.runIf(browserProgram !== null)('charts and clients', () => {
     await close();
   });
 
-  it.runIf(full)('does not count what the console reads itself', async () => {
+  it('does not count what the console reads itself', async () => {
     const { cluster } = nodes;
     // No test client reads at this node.
     const quiet = cluster.ids.find((id) => id !== leader)!;
@@ -97,7 +96,7 @@ describe.runIf(browserProgram !== null)('charts and clients', () => {
     await close();
   });
 
-  it.runIf(full)('marks elections with the new leader', async () => {
+  it('marks elections with the new leader', async () => {
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'charts');
     const next = await nodes.cluster.changeLeader();
     await page.getByRole('link', { name: `${next} was elected` }).waitFor();
@@ -134,7 +133,7 @@ describe.runIf(browserProgram !== null)('charts and clients', () => {
     await close();
   });
 
-  it.runIf(full).each(looks)('is accessible, $width $theme', async ({ width, theme }) => {
+  it.each(looks)('is accessible, $width $theme', async ({ width, theme }) => {
     const look = { width, theme };
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'charts', look);
     await page.locator('.plot').nth(5).waitFor();

@@ -1,14 +1,11 @@
 /** The page Commands: what is typed is a command, and deletions are confirmed. */
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { type HttpWorld, startHttp } from '../../http/world.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { openConsole, pictures } from './console.js';
 
-if (browserProgram === null) console.warn('Chromium is not installed: skipped');
-
-describe.runIf(full && browserProgram !== null)('the command line', () => {
+describe('the command line', () => {
   let world: HttpWorld;
   let browser: Browser;
   beforeAll(async () => {

@@ -8,7 +8,6 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
 import { expect } from 'vitest';
-import { full } from '../../full.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const folder = path.join(root, 'dist', 'pictures');
@@ -18,12 +17,10 @@ export const widths = { wide: [1440, 900], phone: [390, 844] } as const;
 type Width = keyof typeof widths;
 type Theme = 'light' | 'dark';
 /** Both widths and both themes. They are independent, so two combinations show all of them. */
-export const looks: readonly { readonly width: Width; readonly theme: Theme }[] = full
-  ? [
-      { width: 'wide', theme: 'light' },
-      { width: 'phone', theme: 'dark' },
-    ]
-  : [{ width: 'wide', theme: 'dark' }];
+export const looks: readonly { readonly width: Width; readonly theme: Theme }[] = [
+  { width: 'wide', theme: 'light' },
+  { width: 'phone', theme: 'dark' },
+];
 
 /** A page of the console, with the errors that it reported. Tests expect that there are none. */
 export interface ConsolePage {
@@ -72,9 +69,8 @@ async function empty(page: Page): Promise<void> {
   unused.push(page);
 }
 
-/** Saves a picture as dist/pictures/NAME.png, in the longer modes of the tests. */
+/** Saves a picture as dist/pictures/NAME.png. */
 export async function picture(page: Page, name: string): Promise<void> {
-  if (!full) return;
   mkdirSync(folder, { recursive: true });
   await page.screenshot({ path: path.join(folder, `${name}.png`) });
 }
@@ -84,7 +80,6 @@ export async function picture(page: Page, name: string): Promise<void> {
  * kind of layout, not in each test. The tests with `looks` check both themes.
  */
 export async function pictures(page: Page, name: string): Promise<void> {
-  if (!full) return;
   const before = page.viewportSize()!;
   await picture(page, `${name}-wide-light`);
   const [width, height] = widths.phone;
@@ -102,12 +97,8 @@ interface Violation {
   readonly nodes: readonly { readonly html: string }[];
 }
 
-/**
- * Expects no serious problems for users of screen readers or the keyboard. This takes longer than
- * most tests of a page, and so it is left to the longer modes of the tests.
- */
+/** Expects no serious problems for users of screen readers or the keyboard. */
 export async function expectAccessible(page: Page): Promise<void> {
-  if (!full) return;
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(`(() => { ${axe} })()`);
   const found = (await page.evaluate(
     `window.axe.run(document, { resultTypes: ['violations'] })`,

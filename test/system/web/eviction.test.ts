@@ -1,8 +1,7 @@
 /** The pages Eviction and Commands, with real nodes. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
 
@@ -32,7 +31,7 @@ async function see(place: string, name: string, ready: (page: Page) => Promise<v
 /** A busy machine needs seconds. */
 const evil = '<img src=x onerror="document.title=1">\n\u202e';
 
-describe.runIf(browserProgram !== null)('in the console', () => {
+describe('in the console', () => {
   let open: ConsolePage;
   beforeAll(async () => {
     [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
@@ -87,7 +86,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
       await expect.poll(() => page.url()).toMatch(/#keys\?key=page/);
     });
 
-    it.runIf(full)('looks as it should', async () => {
+    it('looks as it should', async () => {
       await see('eviction', 'eviction', async (page) => {
         await page.locator('.why-table tbody tr').first().waitFor();
       });
@@ -197,7 +196,7 @@ describe.runIf(browserProgram !== null)('in the console', () => {
       await expect.poll(() => last().locator('.got').textContent()).toBe('"1"');
     });
 
-    it.runIf(full)('looks as it should', async () => {
+    it('looks as it should', async () => {
       await see('commands', 'commands', async (other) => {
         const line = other.locator('.prompt input');
         await line.fill('SCAN 0 MATCH page:1* COUNT 100');

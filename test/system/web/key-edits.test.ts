@@ -4,12 +4,9 @@ import { deflateSync, gunzipSync, gzipSync, inflateSync } from 'node:zlib';
 import { pack, unpack } from 'msgpackr';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { type HttpWorld, startHttp } from '../../http/world.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
-
-if (browserProgram === null) console.warn('Chromium is not installed: skipped');
 
 const field = (page: Page) => page.locator('textarea.editor');
 const shown = (page: Page, text: string) => page.locator('.value pre.code', { hasText: text });
@@ -22,7 +19,7 @@ const png = Buffer.from(
   'base64',
 );
 
-describe.runIf(browserProgram !== null)('in the editor of keys', () => {
+describe('in the editor of keys', () => {
   let world: HttpWorld;
   let browser: Browser;
   let url: string;
@@ -86,7 +83,7 @@ describe.runIf(browserProgram !== null)('in the editor of keys', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('warns before valid JSON becomes invalid', async () => {
+  it('warns before valid JSON becomes invalid', async () => {
     await put('json', '{"a":1}');
     await show('json');
     await edit();
@@ -120,7 +117,7 @@ describe.runIf(browserProgram !== null)('in the editor of keys', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('undoes the deletion of several keys, and a new TTL', async () => {
+  it('undoes the deletion of several keys, and a new TTL', async () => {
     for (const id of [1, 2, 3]) await put(`some:${id}`, `value ${id}`);
     await show('some:1');
     await page.getByRole('button', { name: 'Set TTL' }).click();
@@ -136,7 +133,7 @@ describe.runIf(browserProgram !== null)('in the editor of keys', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('asks before it deletes a value that is too long to be kept', async () => {
+  it('asks before it deletes a value that is too long to be kept', async () => {
     await put('long', Buffer.alloc(1_200_000, 'x'));
     await show('long');
     await page.getByRole('button', { name: 'Delete this key' }).click();
@@ -149,7 +146,7 @@ describe.runIf(browserProgram !== null)('in the editor of keys', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('creates an expired key again with the TTL that it had', async () => {
+  it('creates an expired key again with the TTL that it had', async () => {
     await put('session', 'user=1', '?ttl=600');
     await show('session');
     await edit();
@@ -165,7 +162,7 @@ describe.runIf(browserProgram !== null)('in the editor of keys', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('edits compressed values and MessagePack as text, in their form', async () => {
+  it('edits compressed values and MessagePack as text, in their form', async () => {
     const packed = { count: 1, price: 1.5, at: 1_700_000_000_000 };
     const stored: readonly (readonly [string, Buffer, (bytes: Buffer) => unknown, unknown])[] = [
       ['e-gzip', gzipSync('{"count":1}'), (bytes) => gunzipSync(bytes).toString(), '{"count":2}'],
@@ -199,7 +196,7 @@ describe.runIf(browserProgram !== null)('in the editor of keys', () => {
     }
   });
 
-  it.runIf(full)('edits MessagePack as bytes where JSON would lose something', async () => {
+  it('edits MessagePack as bytes where JSON would lose something', async () => {
     await put('e-fixed', Buffer.from(pack({ at: new Date(5000) })));
     await show('e-fixed');
     await page.getByRole('heading', { name: 'e-fixed' }).waitFor();
@@ -216,7 +213,7 @@ describe.runIf(browserProgram !== null)('in the editor of keys', () => {
     await page.keyboard.press('Escape');
   });
 
-  it.runIf(full)('decodes compressed values, shows images, and offers downloads', async () => {
+  it('decodes compressed values, shows images, and offers downloads', async () => {
     const json = JSON.stringify({ hello: 'packed', list: Array.from({ length: 40 }, () => 'x') });
     await put('gzip', gzipSync(json));
     await put('zlib', deflateSync('plain text'));

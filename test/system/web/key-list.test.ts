@@ -1,12 +1,9 @@
 /** The list of the page Keys: names, folders, old rows, and users who may not see everything. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { type HttpWorld, startHttp } from '../../http/world.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { type ConsolePage, openConsole, pictures, widths } from './console.js';
-
-if (browserProgram === null) console.warn('Chromium is not installed: skipped');
 
 const names = (page: Page) => page.locator('.keys-table .key');
 const row = (page: Page, name: string) =>
@@ -24,7 +21,7 @@ const seenNames = (page: Page) =>
       : [...name.children].map((part) => part.matches('.cut') ? '…' : part.textContent).join('')
   )`) as Promise<(string | null)[]>;
 
-describe.runIf(full && browserProgram !== null)('the list of keys', () => {
+describe('the list of keys', () => {
   let world: HttpWorld;
   let browser: Browser;
   let url: string;

@@ -1,14 +1,11 @@
 /** The page Keys, with real nodes: all actions that it offers. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { type HttpWorld, startHttp } from '../../http/world.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { waitFor } from '../harness.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
-
-if (browserProgram === null) console.warn('Chromium is not installed: skipped');
 
 const profile = (plan: string, seats: number, locale: string) =>
   JSON.stringify({ id: 1042, name: 'Sample User', plan, seats, locale, tags: ['a', 'b'] });
@@ -19,7 +16,7 @@ const row = (page: Page, name: string) =>
 const note = (page: Page, text: string) => page.locator('.toast', { hasText: text });
 const save = (page: Page) => page.keyboard.press('Control+Enter');
 
-describe.runIf(browserProgram !== null)('the page Keys', () => {
+describe('the page Keys', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   let open: ConsolePage;
@@ -110,7 +107,7 @@ describe.runIf(browserProgram !== null)('the page Keys', () => {
     expect(await page.evaluate('window.ran')).toBeUndefined();
   });
 
-  it.runIf(full)('opens a key with an empty name, and never opens it by mistake', async () => {
+  it('opens a key with an empty name, and never opens it by mistake', async () => {
     // Browsers treat the dots as a folder, and would request the list of keys or the empty key.
     for (const key of ['', '.', '..']) {
       await nodes.run(home, ['SET', key, `of "${key}"`]);
@@ -130,7 +127,7 @@ describe.runIf(browserProgram !== null)('the page Keys', () => {
     await closeNotes();
   });
 
-  it.runIf(full)('never edits only the beginning of a value, and opens one editor', async () => {
+  it('never edits only the beginning of a value, and opens one editor', async () => {
     await put('long', Buffer.alloc(1_200_000, 'x'));
     await put('short', 'x');
     let letGo = () => {};
@@ -333,7 +330,7 @@ describe.runIf(browserProgram !== null)('the page Keys', () => {
     expect([(await get('some:1')).status, (await get('some:2')).status]).toEqual([200, 404]);
   });
 
-  it.runIf(full).each(looks)('looks as it should, $width $theme', async ({ width, theme }) => {
+  it.each(looks)('looks as it should, $width $theme', async ({ width, theme }) => {
     const ids = Array.from({ length: 20 }, (_, at) => 1030 + at);
     const pairs = ids.flatMap((id) => [`user:${id}:plan`, 'team', `session:${id}`, `token ${id}`]);
     await nodes.run(home, ['MSET', ...pairs]);
@@ -355,7 +352,7 @@ describe.runIf(browserProgram !== null)('the page Keys', () => {
     await other.close();
   });
 
-  it.runIf(full)('says that it is unknown whether a text was saved, saves it once', async () => {
+  it('says that it is unknown whether a text was saved, saves it once', async () => {
     await put('fragile', 'before');
     await go({ match: 'fragile', key: 'fragile' });
     await page.locator('.value pre.code', { hasText: 'before' }).waitFor();
@@ -378,7 +375,7 @@ describe.runIf(browserProgram !== null)('the page Keys', () => {
     expect(await textOf('fragile')).toBe('after');
   });
 
-  it.runIf(full)('keeps the list while there is no leader', async () => {
+  it('keeps the list while there is no leader', async () => {
     await go({ match: 'user:*', key: 'user%3A1042%3Anote' });
     await page.locator('.value pre.code', { hasText: 'second' }).waitFor();
     const old = page.locator('.old-note', { hasText: 'There is no leader.' });
@@ -398,7 +395,7 @@ describe.runIf(browserProgram !== null)('the page Keys', () => {
   });
 });
 
-describe.runIf(browserProgram !== null)('a user with narrow rights', () => {
+describe('a user with narrow rights', () => {
   let world: HttpWorld;
   let browser: Browser;
   const authorization = `Basic ${Buffer.from(':secret').toString('base64')}`;
@@ -444,7 +441,7 @@ describe.runIf(browserProgram !== null)('a user with narrow rights', () => {
     await close();
   });
 
-  it.runIf(full)('sees only the keys that it may read, and is offered no changes', async () => {
+  it('sees only the keys that it may read, and is offered no changes', async () => {
     for (const key of ['session:1', 'secret']) {
       await world.send('PUT', `/v1/keys/${key}`, { headers, body: `of ${key}` });
     }

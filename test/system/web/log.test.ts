@@ -1,13 +1,12 @@
 /** The page Log, served by a follower, while other nodes are paused and killed. */
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { defaultElections } from '../harness.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { type ConsolePage, openConsole, picture, pictures } from './console.js';
 
-describe.runIf(browserProgram !== null)('the log in the console', () => {
+describe('the log in the console', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   let opened: ConsolePage;
@@ -76,7 +75,7 @@ describe.runIf(browserProgram !== null)('the log in the console', () => {
     await row('SET user:6').waitFor();
   });
 
-  it.runIf(full)('leads to entries that are not shown', async () => {
+  it('leads to entries that are not shown', async () => {
     const many = Array.from({ length: 60 }, (_, at) => `many:${at}`);
     await set(...many);
     await row('SET many:59').waitFor();
@@ -88,7 +87,7 @@ describe.runIf(browserProgram !== null)('the log in the console', () => {
     await opened.page.getByRole('link', { name: 'Newest entries' }).click();
   });
 
-  it.runIf(full)('shows what a paused node lacks', async () => {
+  it('shows what a paused node lacks', async () => {
     const { page } = opened;
     const { cluster } = nodes;
     const leader = await cluster.leader();

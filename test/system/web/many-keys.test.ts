@@ -5,15 +5,12 @@
 import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { full } from '../../full.js';
 import { type HttpWorld, startHttp } from '../../http/world.js';
 import { expiry, moduleValue, rdb, string } from '../../rdb/made-files.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { openConsole, pictures } from './console.js';
 
-if (browserProgram === null) console.warn('Chromium is not installed: skipped');
-
-describe.runIf(browserProgram !== null)('many keys', () => {
+describe('many keys', () => {
   let world: HttpWorld;
   let browser: Browser;
   let url: string;
@@ -69,7 +66,7 @@ describe.runIf(browserProgram !== null)('many keys', () => {
     await close();
   });
 
-  it.runIf(full)('show nothing about jobs before the first response', async () => {
+  it('show nothing about jobs before the first response', async () => {
     const { page, errors, close } = await openConsole(browser, url);
     await page.getByText('Searched').waitFor();
     let letGo = () => {};
@@ -92,7 +89,7 @@ describe.runIf(browserProgram !== null)('many keys', () => {
     await close();
   });
 
-  it.runIf(full)('get a TTL, which can be removed', async () => {
+  it('get a TTL, which can be removed', async () => {
     const { page, errors, close } = await openConsole(browser, url, 'many');
     await page.getByLabel('Keys', { exact: true }).fill('session:1?');
     await page.getByLabel('Action').selectOption('Set TTL');
@@ -112,7 +109,7 @@ describe.runIf(browserProgram !== null)('many keys', () => {
     await close();
   });
 
-  it.runIf(full)('are exported as they are, and imported again', async () => {
+  it('are exported as they are, and imported again', async () => {
     const { page, errors, close } = await openConsole(browser, url, 'many?match=*b*&action=delete');
     const link = page.getByRole('link', { name: 'Export them first' });
     const [download] = await Promise.all([page.waitForEvent('download'), link.click()]);
@@ -182,7 +179,7 @@ describe.runIf(browserProgram !== null)('many keys', () => {
     await close();
   });
 
-  it.runIf(full)('show how much of a large file was sent, while they are set', async () => {
+  it('show how much of a large file was sent, while they are set', async () => {
     const { page, errors, close } = await openConsole(browser, url, 'many?action=import');
     const session = await page.context().newCDPSession(page);
     await session.send('Network.emulateNetworkConditions', {
@@ -200,7 +197,7 @@ describe.runIf(browserProgram !== null)('many keys', () => {
     await close();
   });
 
-  it.runIf(full)('are changed by a job that waits for a leader and can be stopped', async () => {
+  it('are changed by a job that waits for a leader and can be stopped', async () => {
     const place = 'many?match=session:*&action=delete';
     const { page, errors, close } = await openConsole(browser, url, place);
     await page.getByText('1,201 keys counted').waitFor();

@@ -1,19 +1,16 @@
 /** The members of hashes, sets, sorted sets and lists on the page Keys. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
 import { type HttpWorld, startHttp } from '../../http/world.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
-
-if (browserProgram === null) console.warn('Chromium is not installed: skipped');
 
 const rows = (page: Page) => page.locator('.items-table tbody tr');
 const row = (page: Page, text: string) => rows(page).filter({ hasText: text });
 const note = (page: Page, text: string) => page.locator('.toast', { hasText: text });
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 
-describe.runIf(browserProgram !== null)('members of a key', () => {
+describe('members of a key', () => {
   let world: HttpWorld;
   let browser: Browser;
   let url: string;
@@ -83,7 +80,7 @@ describe.runIf(browserProgram !== null)('members of a key', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('keeps, changes and removes the TTL of a field', async () => {
+  it('keeps, changes and removes the TTL of a field', async () => {
     await run('HSET', 'h', 'f', 'a');
     await run('HEXPIRE', 'h', '500', 'FIELDS', '1', 'f');
     const ttl = async () => ((await run('HTTL', 'h', 'FIELDS', '1', 'f')) as [number])[0];
@@ -106,7 +103,7 @@ describe.runIf(browserProgram !== null)('members of a key', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('does not overwrite what another client changed in the meantime', async () => {
+  it('does not overwrite what another client changed in the meantime', async () => {
     await run('HSET', 'h', 'f', 'a');
     await show('h');
     await edit('f', 'mine');
@@ -123,7 +120,7 @@ describe.runIf(browserProgram !== null)('members of a key', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('changes a list only where the element still is', async () => {
+  it('changes a list only where the element still is', async () => {
     await run('RPUSH', 'queue', 'a', 'b', 'a', 'c');
     const elements = () => run('LRANGE', 'queue', '0', '-1');
     await show('queue');
@@ -148,7 +145,7 @@ describe.runIf(browserProgram !== null)('members of a key', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('shows sorted sets by score, and changes scores and members', async () => {
+  it('shows sorted sets by score, and changes scores and members', async () => {
     await run('ZADD', 'scores', '2', 'two', '1.50', 'one', 'inf', 'top');
     await show('scores');
     await row(page, 'top').waitFor();
@@ -169,7 +166,7 @@ describe.runIf(browserProgram !== null)('members of a key', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('asks before it deletes a key with its last member, restores both', async () => {
+  it('asks before it deletes a key with its last member, restores both', async () => {
     await run('SADD', 'one', 'only');
     await run('EXPIRE', 'one', '500');
     await show('one');
@@ -185,7 +182,7 @@ describe.runIf(browserProgram !== null)('members of a key', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('reads many members page by page, and finds some', async () => {
+  it('reads many members page by page, and finds some', async () => {
     const fields = Array.from({ length: 1500 }, (_, at) => [`field:${at}`, `${at}`]).flat();
     await run('HSET', 'many', ...fields);
     await run('RPUSH', 'list', ...fields);
@@ -207,7 +204,7 @@ describe.runIf(browserProgram !== null)('members of a key', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('edits bytes as hexadecimal, and opens long members whole', async () => {
+  it('edits bytes as hexadecimal, and opens long members whole', async () => {
     await run('EVAL', "return redis.call('HSET', 'h', 'bytes', '\\255\\0')", '0');
     await run('HSET', 'h', 'long', 'x'.repeat(100_000));
     await show('h');
@@ -224,7 +221,7 @@ describe.runIf(browserProgram !== null)('members of a key', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('creates a key of each type, and keeps an existing one', async () => {
+  it('creates a key of each type, and keeps an existing one', async () => {
     await show('none');
     const samples = [
       ['hash', { Field: 'f', Value: 'v' }],
@@ -256,7 +253,7 @@ describe.runIf(browserProgram !== null)('members of a key', () => {
     expect(open.errors).toEqual([]);
   });
 
-  it.runIf(full)('says why members cannot be changed', async () => {
+  it('says why members cannot be changed', async () => {
     await run('HSET', 'h', 'f', 'a');
     await show('h');
     await row(page, 'a').waitFor();

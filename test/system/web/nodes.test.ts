@@ -2,15 +2,12 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterNodes } from '../../../src/http/shapes/nodes.js';
-import { full } from '../../full.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { defaultElections, waitFor } from '../harness.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
 
-if (browserProgram === null) console.warn('Chromium is not installed: skipped');
-
-describe.runIf(browserProgram !== null)('the page Nodes', () => {
+describe('the page Nodes', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   beforeAll(async () => {
@@ -160,7 +157,7 @@ describe.runIf(browserProgram !== null)('the page Nodes', () => {
     await end(opened);
   });
 
-  it.runIf(full).each(['its own', "another node's"])(
+  it.each(['its own', "another node's"])(
     'continues when the leader is killed, at %s page',
     async (at) => {
       const { cluster } = nodes;
@@ -180,7 +177,7 @@ describe.runIf(browserProgram !== null)('the page Nodes', () => {
     },
   );
 
-  it.runIf(full)('shows that a paused leader is unreachable', async () => {
+  it('shows that a paused leader is unreachable', async () => {
     const { cluster } = nodes;
     const { leader, opened } = await openWithLeader('leader');
     const { page } = opened;
@@ -194,7 +191,7 @@ describe.runIf(browserProgram !== null)('the page Nodes', () => {
     await end(opened);
   });
 
-  it.runIf(full)('names missing nodes without a majority, and continues with them', async () => {
+  it('names missing nodes without a majority, and continues with them', async () => {
     const { cluster } = nodes;
     const leader = await cluster.leader();
     const [kept, ...others] = cluster.ids.filter((id) => id !== leader);

@@ -1,14 +1,11 @@
 /** The frame around all pages: the state of the cluster, navigation, and read-only mode. */
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../../full.js';
-import { browserProgram, closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../browser.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { openConsole, pictures } from './console.js';
 
-if (browserProgram === null) console.warn('Chromium is not installed: skipped');
-
-describe.runIf(browserProgram !== null)('the console', () => {
+describe('the console', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   beforeAll(async () => {
@@ -59,7 +56,7 @@ describe.runIf(browserProgram !== null)('the console', () => {
     await close();
   });
 
-  it.runIf(full)('changes nothing in read-only mode, not even an edited text', async () => {
+  it('changes nothing in read-only mode, not even an edited text', async () => {
     const url = nodes.urlOf('n1');
     const path = '/v1/keys/looked-at';
     expect((await nodes.send('n1', 'PUT', path, { body: 'before' })).status).toBe(204);
