@@ -1,22 +1,23 @@
 /** With which password commands for a local cluster log in. */
+
 import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { loginOf } from '../../cmd/login.js';
 import { ask } from '../../cmd/resp-client.js';
 import { RespSession } from '../../cmd/resp-session.js';
-import { startServer, type World } from '../server/harness.js';
+import { type RealNode, startRealNode } from '../scenario/real-node.js';
 
-let world: World;
+let node: RealNode;
 beforeAll(async () => {
-  world = await startServer({ requirepass: 'now' });
+  node = await startRealNode({ requirepass: 'now' });
 });
-afterAll(() => world?.stop());
+afterAll(() => node?.stop());
 afterEach(() => vi.unstubAllEnvs());
 
 /** `started` is the password with which the nodes were started. Returns the replies to PING. */
 async function ping(started: string, environment: string, user?: string) {
   vi.stubEnv('TGCACHE_REQUIREPASS', environment);
   const login = loginOf({ ...(user === undefined ? {} : { user }) }, started);
-  const address = { host: '127.0.0.1', port: world.port };
+  const address = { host: '127.0.0.1', port: node.port };
   const [first] = await ask({ ...login, address, commands: [['PING']], timeoutMs: 10_000 });
   const session = RespSession.open(address, login, 10_000);
   const second = await session.then(

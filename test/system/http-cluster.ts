@@ -1,6 +1,6 @@
 /** Three real nodes that serve HTTP, and a port for a fourth. */
 import { expect } from 'vitest';
-import { type Answer, exchange, type Sent } from '../http/world.js';
+import { type Answer, exchange, type Sent } from '../scenario/http.js';
 import { freePorts, TestCluster } from './harness.js';
 
 export interface HttpCluster {

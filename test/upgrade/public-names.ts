@@ -5,7 +5,7 @@
 import type { Command } from 'commander';
 import { makeProgram } from '../../cmd/program.js';
 import { settingsTable } from '../../src/settings/settings-table.js';
-import { startHttp } from '../http/world.js';
+import { startCluster } from '../scenario/index.js';
 import { SourceNames } from './source-names.js';
 
 /** A line is a name, or the names of a group that stay together, with spaces between them. */
@@ -45,28 +45,24 @@ interface Operation {
 }
 
 async function servedNames(): Promise<PublicNames> {
-  const world = await startHttp();
-  try {
-    const get = async (path: string) => (await world.send('GET', path)).body.toString();
-    const ask = async (...command: string[]) => {
-      const { body } = await world.send('POST', '/', { body: JSON.stringify(command) });
-      return JSON.parse(body.toString()).result;
-    };
-    const { paths } = JSON.parse(await get('/v1/openapi.json'));
-    const routes = Object.entries<Record<string, Operation>>(paths).flatMap(([path, methods]) =>
-      Object.entries(methods).map(([method, { parameters }]) =>
-        [`${method}:${path}`, ...parameters.map(({ name }) => name)].join(' '),
-      ),
-    );
-    const metrics = (await get('/metrics')).matchAll(/^# TYPE (\S+) (\S+)$/gm);
-    const info: string = await ask('INFO', 'everything');
-    return {
-      routes,
-      metrics: [...metrics].map(([, name, type]) => `${name} ${type}`),
-      commands: (await ask('COMMAND', 'LIST')).sort(),
-      infoFields: [...info.matchAll(/^([a-z_]\w*):/gm)].map(([, name]) => name!),
-    };
-  } finally {
-    await world.stop();
-  }
+  const { leader } = await startCluster();
+  const get = async (path: string) => (await leader.http('GET', path)).body.toString();
+  const ask = async (...command: string[]) => {
+    const { body } = await leader.http('POST', '/', { body: JSON.stringify(command) });
+    return JSON.parse(body.toString()).result;
+  };
+  const { paths } = JSON.parse(await get('/v1/openapi.json'));
+  const routes = Object.entries<Record<string, Operation>>(paths).flatMap(([path, methods]) =>
+    Object.entries(methods).map(([method, { parameters }]) =>
+      [`${method}:${path}`, ...parameters.map(({ name }) => name)].join(' '),
+    ),
+  );
+  const metrics = (await get('/metrics')).matchAll(/^# TYPE (\S+) (\S+)$/gm);
+  const info: string = await ask('INFO', 'everything');
+  return {
+    routes,
+    metrics: [...metrics].map(([, name, type]) => `${name} ${type}`),
+    commands: (await ask('COMMAND', 'LIST')).sort(),
+    infoFields: [...info.matchAll(/^([a-z_]\w*):/gm)].map(([, name]) => name!),
+  };
 }

@@ -2,27 +2,27 @@
  * Whether a user's script may send a command is decided on each node while the entry is applied, by
  * the node's own table of commands. So nodes of all releases in a cluster must decide alike.
  */
+
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { AclCommands } from '../../src/server/acl/acl-commands.js';
 import type { CheckedSpec } from '../../src/server/acl/selector.js';
-import type { AnySpec } from '../../src/server/command-table.js';
+import type { AnySpec, CommandTable } from '../../src/server/command-table.js';
 import { fullName, type KeyUse } from '../../src/statemachine/command-spec.js';
 import { useOfKey, usesOf } from '../../src/statemachine/key-arguments.js';
-import { startServer, type World } from '../server/harness.js';
+import { startNode } from '../scenario/index.js';
 import { argsOf } from '../statemachine/words.js';
 
 /** Categories, keys and channels of each command in words, by its name. */
 type Rules = Readonly<Record<string, string>>;
 
-let world: World;
+let table: CommandTable;
 beforeAll(async () => {
-  world = await startServer();
+  table = (await startNode()).server.table;
 });
-afterAll(() => world.stop());
 
 function allSpecs(): AnySpec[] {
-  return world.server.table.all.flatMap((spec) => {
+  return table.all.flatMap((spec) => {
     const parts = spec.kind === 'local' ? (spec.subcommands?.values() ?? []) : [];
     return [spec, ...parts];
   });
@@ -50,7 +50,7 @@ function argumentsOf(spec: AnySpec): string {
 function rules(): Rules {
   const specs = allSpecs();
   const described = new Map(specs.map((spec) => [nameOf(spec), argumentsOf(spec)]));
-  for (const command of new AclCommands(world.server.table.all).all) {
+  for (const command of new AclCommands(table.all).all) {
     const name = fullName(command);
     const categories = `@${[...command.acl].sort().join(' @')}`;
     described.set(name, [categories, described.get(name)].filter(Boolean).join(', '));
@@ -90,5 +90,5 @@ const calls: readonly (readonly [string, KeyUse])[] = [
 
 it.each(calls)('%s needs the rights that it needed', (words, use) => {
   const args = argsOf(...words.split(' '));
-  expect(useOfKey(world.server.table.find(args)!, args, 0), whatToDo).toBe(use);
+  expect(useOfKey(table.find(args)!, args, 0), whatToDo).toBe(use);
 });

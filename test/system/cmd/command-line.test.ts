@@ -6,10 +6,21 @@ import net from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import {
+  afterAll,
+  afterEach,
+  beforeAll,
+  beforeEach,
+  describe,
+  expect,
+  it,
+  onTestFinished,
+  vi,
+} from 'vitest';
 import { settingsTable } from '../../../src/settings/settings-table.js';
 import { call } from '../../cmd/call.js';
-import { AclWorld } from '../../server/acl-world.js';
+import { startRealNode } from '../../scenario/real-node.js';
+import { logIn } from '../../scenario/users.js';
 import { freeBasePort, freePorts, program, waitFor } from '../harness.js';
 import { needs } from '../tools.js';
 
@@ -83,26 +94,26 @@ describe('refusals: one line, exit code 2', () => {
 });
 
 it('cluster status reports which permission a user lacks', async () => {
-  const acl = await AclWorld.start();
-  await acl.logIn('bob', '+@all', '-info');
-  const connect = ['--connect', `127.0.0.1:${acl.world.port}`, '--user', 'bob', '--password'];
+  const node = await startRealNode();
+  onTestFinished(() => node.stop());
+  await logIn(node, 'bob', '+@all', '-info');
+  const connect = ['--connect', `127.0.0.1:${node.port}`, '--user', 'bob', '--password'];
   const status = async (password: string) =>
     (await call('cluster', 'status', ...connect, password)).error;
   expect(await status('pw')).toMatch(
     /is not known: User bob has no permissions to run the 'info' command\n$/,
   );
   expect(await status('wrong')).toMatch(/username-password pair.*\. Set the password with /);
-  await acl.stop();
 });
 
 it('cluster status shows a node that waits for a leader before it accepts logins', async () => {
-  const acl = await AclWorld.start();
-  await acl.logIn('bob', '+@all');
-  acl.world.group.catchUp = () => sleep(1500, true);
-  const connect = ['--connect', `127.0.0.1:${acl.world.port}`, '--user', 'bob', '--password', 'pw'];
+  const node = await startRealNode();
+  onTestFinished(() => node.stop());
+  await logIn(node, 'bob', '+@all');
+  vi.spyOn(node.group, 'catchUp').mockImplementation(() => sleep(1500, true));
+  const connect = ['--connect', `127.0.0.1:${node.port}`, '--user', 'bob', '--password', 'pw'];
   const { out } = await call('cluster', 'status', '--json', ...connect);
-  expect(JSON.parse(out).nodes[0]).toMatchObject({ clients: 3 });
-  await acl.stop();
+  expect(JSON.parse(out).nodes[0]).toMatchObject({ clients: 2 });
 });
 
 it('--help lists required arguments and all settings, --version prints the version', async () => {

@@ -1,4 +1,5 @@
 /** `tgcache-node import` and `export`: what they set and write, refuse and print. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
@@ -7,32 +8,33 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { call } from '../../cmd/call.js';
+import type { RespPipe } from '../../conformance/resp-pipe.js';
 import { database, expiry, moduleValue, rdb, string, text } from '../../rdb/made-files.js';
-import { AclWorld, ask } from '../../server/acl-world.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
+import { ask } from '../../scenario/users.js';
 import { freePorts, waitFor } from '../harness.js';
+import { withoutLeader } from '../no-leader.js';
 
-let acl: AclWorld;
+let node: RealNode;
+let admin: RespPipe;
 let dir: string;
 let connect: readonly string[];
 beforeAll(async () => {
   dir = mkdtempSync(path.join(tmpdir(), 'tgcache-import-'));
-  acl = await AclWorld.start();
-  const { group, port } = acl.world;
-  connect = ['--connect', `127.0.0.1:${port}`];
-  // The commands connect to all nodes that this one names, so it must name no others.
-  const [self] = group.nodes();
-  group.nodes = () => [{ ...self!, port }];
-  group.leaderPort = port;
+  // The keys stay when a test lowers maxmemory.
+  node = await startRealNode({ 'maxmemory-policy': 'noeviction' });
+  admin = await node.pipe();
+  connect = ['--connect', `127.0.0.1:${node.port}`];
 });
 afterAll(async () => {
-  await acl.stop();
+  await node.stop();
   rmSync(dir, { recursive: true, force: true });
 });
 beforeEach(async () => {
-  await ask(acl.admin, 'FLUSHALL', 'CONFIG SET default-ttl 0 maxmemory 0 maxkeys 0');
+  await ask(admin, 'FLUSHALL', 'CONFIG SET default-ttl 0 maxmemory 0 maxkeys 0');
 });
 
-const run = async (...lines: string[]) => (await ask(acl.admin, ...lines)).join(' ');
+const run = async (...lines: string[]) => (await ask(admin, ...lines)).join(' ');
 
 function fileWith(content: string | Buffer): string {
   const file = path.join(dir, 'file');
@@ -173,9 +175,9 @@ it('continues where a lost connection or an unknown outcome interrupted it', asy
   const importing = importFile(file);
   let kills = 0;
   while (kills < 3) {
-    const [size] = await ask(acl.admin, 'DBSIZE');
+    const [size] = await ask(admin, 'DBSIZE');
     if (Number(size!.slice(1)) > kills * 900) {
-      await ask(acl.admin, 'CLIENT KILL TYPE normal SKIPME yes');
+      await ask(admin, 'CLIENT KILL TYPE normal SKIPME yes');
       kills++;
     }
   }
@@ -193,10 +195,10 @@ it('looks for the leader again when its node knows none', async () => {
   await file.write('key,value\na,1\n');
   await waitFor('the first key', async () => (await run('DBSIZE')) === ':1' || null);
   const before = await connections();
-  acl.world.group.refusal = 'no-leader';
+  const elect = withoutLeader(node);
   await file.write('b,2\n');
   await waitFor('a new connection', async () => (await connections()) > before || null);
-  acl.world.group.refusal = null;
+  elect();
   await file.close();
   expect(await importing).toMatchObject({ code: 0, error: '2 keys were imported\n' });
 });

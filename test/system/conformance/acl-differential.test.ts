@@ -2,10 +2,11 @@
  * ACL beside a redis-server: what the tables say of each command, and how the same rules are
  * described, refused and enforced. Known differences of versions are named here.
  */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RedisProcess } from '../../conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../conformance/resp-pipe.js';
-import { startServer, type World } from '../../server/harness.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { random } from '../../statemachine/keyspace-helpers.js';
 
 function text(reply: Reply): string {
@@ -112,20 +113,20 @@ const otherwise: readonly string[] = ['debug'];
 
 describe('beside redis-server', () => {
   let redis: RedisProcess;
-  let world: World;
+  let node: RealNode;
   let theirs: RespPipe;
   let ours: RespPipe;
 
   beforeAll(async () => {
     redis = await RedisProcess.start();
-    world = await startServer();
+    node = await startRealNode();
     theirs = await RespPipe.open(redis.port, 2);
-    ours = await RespPipe.open(world.port, 2);
+    ours = await RespPipe.open(node.port, 2);
   });
   afterAll(async () => {
     theirs?.close();
     ours?.close();
-    await world?.stop();
+    await node?.stop();
     await redis?.stop();
   });
 

@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RedisProcess } from '../../conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../conformance/resp-pipe.js';
-import { exchange } from '../../http/world.js';
+import { exchange } from '../../scenario/http.js';
 import { startHttpCluster } from '../http-cluster.js';
 
 const users: Readonly<Record<string, string>> = {

@@ -2,12 +2,13 @@
  * The same seeded random commands to a redis-server and to a node: both must publish the same
  * keyspace notifications. Without "expired": Redis finds out when it looks at a key.
  */
+import net from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CommandGenerator } from '../../conformance/command-generator.js';
 import { RedisProcess, redisVersion } from '../../conformance/redis-process.js';
 import { type Command, RespPipe, readReply } from '../../conformance/resp-pipe.js';
 import { howMany } from '../../full.js';
-import { RawClient } from '../../server/harness.js';
+import { Client } from '../../scenario/client.js';
 import { random } from '../../statemachine/keyspace-helpers.js';
 import { TestCluster } from '../harness.js';
 
@@ -20,13 +21,13 @@ const version = redisVersion();
 class Watched {
   private constructor(
     private readonly pipe: RespPipe,
-    private readonly listener: RawClient,
+    private readonly listener: Client,
   ) {}
 
   static async open(port: number): Promise<Watched> {
     const pipe = await RespPipe.open(port, 2);
     await pipe.ask([['CONFIG', 'SET', 'notify-keyspace-events', flags]]);
-    const listener = await RawClient.open(port);
+    const listener = await Client.on(net.connect(port, '127.0.0.1'));
     listener.send('PSUBSCRIBE __keyevent*\r\nSUBSCRIBE end\r\n');
     await listener.until(() => listener.received.endsWith(':2\r\n'));
     return new Watched(pipe, listener);

@@ -11,7 +11,7 @@ import { writeRdb } from '../../../src/rdb/rdb-writer.js';
 import { RedisProcess, redisVersion } from '../../conformance/redis-process.js';
 import { RespPipe } from '../../conformance/resp-pipe.js';
 import { expectSameKeys } from '../../conformance/same-keys.js';
-import { type HttpWorld, startHttp } from '../../http/world.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { listOfFiles, type PublicFile, publicFiles, readPublicFile } from '../rdb/public-files.js';
 import { needsShared } from '../shared-data.js';
 
@@ -20,15 +20,15 @@ const [major = 0, minor = 0] = redisVersion().split('.').map(Number);
 const isRecent = major > 7 || (major === 7 && minor >= 4);
 
 let dir: string;
-let world: HttpWorld;
+let node: RealNode;
 let own: RespPipe;
 let redis: RedisProcess;
 let theirs: RespPipe;
 
 beforeAll(async () => {
   dir = mkdtempSync(path.join(tmpdir(), 'tgcache-rdb-'));
-  world = await startHttp();
-  own = await RespPipe.open(world.port, 2);
+  node = await startRealNode();
+  own = await RespPipe.open(node.port, 2);
   const mayReload = ['--enable-debug-command', 'yes', '--enable-protected-configs', 'yes'];
   redis = await RedisProcess.start([...mayReload, '--dir', dir, '--dbfilename', 'file.rdb']);
   theirs = await RespPipe.open(redis.port, 2);
@@ -37,7 +37,7 @@ afterAll(async () => {
   own.close();
   theirs?.close();
   await redis?.stop();
-  await world.stop();
+  await node.stop();
   rmSync(dir, { recursive: true, force: true });
 });
 
@@ -99,7 +99,7 @@ it('has files of other programs to read', (context) => {
 it.each(publicFiles)('$name', async (file) => {
   await own.ask([['FLUSHALL']]);
   const body = readPublicFile(file);
-  const { status, body: answer } = await world.send('POST', '/v1/import', { body });
+  const { status, body: answer } = await node.http('POST', '/v1/import', { body });
   const imported = JSON.parse(answer.toString());
   if (file.checksum === 'WRONG') {
     return expect([status, imported.error]).toEqual([
@@ -130,7 +130,7 @@ const isLeftOut = (kind: number) => kind === 6 || kind === 7;
 it('redis-server loads an exported file with all keys and functions', async () => {
   await own.ask([['FLUSHALL'], ['FUNCTION', 'FLUSH']]);
   for (const file of publicFiles) {
-    await world.send('POST', '/v1/import?replace', { body: readPublicFile(file) });
+    await node.http('POST', '/v1/import?replace', { body: readPublicFile(file) });
   }
   const members = Array.from({ length: 3000 }, (_, at) => String(at));
   await own.ask([
@@ -146,9 +146,7 @@ it('redis-server loads an exported file with all keys and functions', async () =
     ['FUNCTION', 'LOAD', 'REPLACE', library],
   ]);
   const leftOut: string[] = [];
-  await load(
-    Buffer.concat([...writeRdb(world.group.machine, 'redis7.0', (key) => leftOut.push(key))]),
-  );
+  await load(Buffer.concat([...writeRdb(node.machine, 'redis7.0', (key) => leftOut.push(key))]));
   expect(leftOut).toContain("'timed' has fields that expire, which this version does not know");
   const names = leftOut.map((line) => /^'(.*)' has/.exec(line)![1]!);
   await expectSameKeys(theirs, own, new Set(names));

@@ -1,7 +1,7 @@
 /** Clients at each node of a cluster that is being upgraded, whichever version leads. */
 import type { OutgoingHttpHeaders } from 'node:http';
 import { afterAll, describe, expect, it } from 'vitest';
-import { exchange } from '../../http/world.js';
+import { exchange } from '../../scenario/http.js';
 import { freePorts } from '../harness.js';
 import { PlainClient } from '../plain-client.js';
 import { VersionedCluster } from './versions.js';

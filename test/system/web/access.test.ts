@@ -1,4 +1,5 @@
 /** Login, access through a proxy, and the size of the console. */
+
 import { readdirSync, readFileSync } from 'node:fs';
 import http from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -6,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type HttpWorld, startHttp } from '../../http/world.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { closePages, startBrowser } from '../browser.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
 
@@ -53,8 +54,8 @@ it('contains the licence notice of preact', () => {
 });
 
 it('does not call a node silent while the page is busy', async () => {
-  const [world, browser] = await Promise.all([startHttp(), startBrowser()]);
-  const { page, errors, close } = await openConsole(browser, `http://127.0.0.1:${world.http.port}`);
+  const [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
+  const { page, errors, close } = await openConsole(browser, `http://127.0.0.1:${node.httpPort}`);
   await page.getByText('n1 leads').waitFor();
   // Keeps the page busy while a response arrives, for longer than a request may take.
   await page.evaluate(`new Promise((resolve) => {
@@ -74,14 +75,14 @@ it('does not call a node silent while the page is busy', async () => {
   expect(await page.evaluate('window.wasSilent === true')).toBe(false);
   expect(errors).toEqual([]);
   await close();
-  await Promise.all([closePages(), world.stop()]);
+  await Promise.all([closePages(), node.stop()]);
 });
 
 it('logs in another user while none is needed', async () => {
-  const [world, browser] = await Promise.all([startHttp(), startBrowser()]);
+  const [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
   const body = JSON.stringify(['ACL', 'SETUSER', 'ann', 'on', '>pw', '~*', '+@read']);
-  expect((await world.send('POST', '/', { body })).status).toBe(200);
-  const opened = await openConsole(browser, `http://127.0.0.1:${world.http.port}`);
+  expect((await node.http('POST', '/', { body })).status).toBe(200);
+  const opened = await openConsole(browser, `http://127.0.0.1:${node.httpPort}`);
   const { page, errors, close } = opened;
   const another = async () => {
     await page.getByRole('button', { name: 'default' }).click();
@@ -90,7 +91,7 @@ it('logs in another user while none is needed', async () => {
   const leader = page.locator('.peer', { hasText: 'n1' });
   expect(await leader.getAttribute('title')).toBe('n1 is the leader');
   await page.context().setOffline(true);
-  await page.getByText('Check n1, n2 and n3, and the network from here.').waitFor();
+  await page.getByText('Check n1, and the network from here.').waitFor();
   expect(await leader.getAttribute('title')).toBe('n1 is unreachable');
   await page.getByText('Last connected to n1').waitFor();
   await page.context().setOffline(false);
@@ -105,19 +106,19 @@ it('logs in another user while none is needed', async () => {
   await page.getByRole('button', { name: 'default' }).waitFor();
   expect(errors).toEqual([]);
   await close();
-  await Promise.all([closePages(), world.stop()]);
+  await Promise.all([closePages(), node.stop()]);
 });
 
 it('shows a key truly to the user for on-call', async () => {
-  const [world, browser] = await Promise.all([startHttp(), startBrowser()]);
+  const [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
   const run = async (...args: readonly string[]) =>
-    expect((await world.send('POST', '/', { body: JSON.stringify(args) })).status).toBe(200);
+    expect((await node.http('POST', '/', { body: JSON.stringify(args) })).status).toBe(200);
   const manual = readFileSync(`${root}docs/access.md`, 'utf8');
   const rules = /SETUSER oncall ([^`]+)`/.exec(manual)![1]!.match(/[^\s'\\]+/g)!;
   await run('ACL', 'SETUSER', 'ann', ...rules);
   await run('SET', 'large', 'x'.repeat(100_000));
   await run('SET', 'small', 'x');
-  const url = `http://127.0.0.1:${world.http.port}`;
+  const url = `http://127.0.0.1:${node.httpPort}`;
   const opened = await openConsole(browser, url, 'keys?key=small');
   const { page, errors, close } = opened;
   await page.getByRole('button', { name: 'default' }).click();
@@ -134,28 +135,28 @@ it('shows a key truly to the user for on-call', async () => {
   expect(await facts()).toMatch('The time of the last change is unknown');
   expect(errors).toEqual([]);
   await close();
-  await Promise.all([closePages(), world.stop()]);
+  await Promise.all([closePages(), node.stop()]);
 });
 
 describe('with a password', () => {
-  let world: HttpWorld;
+  let node: RealNode;
   let proxy: http.Server;
   let browser: Browser;
   let url: string;
   beforeAll(async () => {
-    [world, browser] = await Promise.all([startHttp({ requirepass: 'secret' }), startBrowser()]);
+    [node, browser] = await Promise.all([startRealNode({ requirepass: 'secret' }), startBrowser()]);
     const authorization = `Basic ${Buffer.from(':secret').toString('base64')}`;
     const rules = ['on', '>of her own', '~session:*', '+@read', '+cluster|nodes'];
     const body = JSON.stringify(['ACL', 'SETUSER', 'ann', ...rules]);
-    const made = await world.send('POST', '/', { headers: { authorization }, body });
+    const made = await node.http('POST', '/', { headers: { authorization }, body });
     expect(made.status).toBe(200);
-    proxy = await startProxy(world.http.port);
-    url = `http://127.0.0.1:${world.http.port}`;
+    proxy = await startProxy(node.httpPort);
+    url = `http://127.0.0.1:${node.httpPort}`;
   });
   afterAll(async () => {
     await closePages();
     proxy?.close();
-    await world?.stop();
+    await node?.stop();
   });
 
   it('logs a user in and out', async () => {
@@ -203,7 +204,7 @@ describe('with a password', () => {
   });
 
   it('notices a node that is back, also without permission to see it', async () => {
-    await world.send('POST', '/', {
+    await node.http('POST', '/', {
       headers: { authorization: `Basic ${Buffer.from(':secret').toString('base64')}` },
       body: JSON.stringify(['ACL', 'SETUSER', 'ann', '-cluster']),
     });

@@ -1,7 +1,8 @@
 /** What clients do: the pages Changes, Near caches and Busiest keys, with three nodes. */
+import net from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { encode, RawClient } from '../../server/harness.js';
+import { Client, encode } from '../../scenario/client.js';
 import { closePages, startBrowser } from '../browser.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { openConsole, pictures } from './console.js';
@@ -88,7 +89,9 @@ describe('in the console', () => {
     const names = ['catalog', 'checkout', 'checkout'];
     const clients = await Promise.all(
       names.map(async (name, at) => {
-        const client = await RawClient.open(nodes.cluster.nodes[at]!.clientPort);
+        const client = await Client.on(
+          net.connect(nodes.cluster.nodes[at]!.clientPort, '127.0.0.1'),
+        );
         client.send(encode('HELLO', '3', 'SETNAME', name) + encode('CLIENT', 'TRACKING', 'ON'));
         for (const key of ['price:1', `cart:${at}`]) client.send(encode('GET', key));
         await client.until(() => client.received.endsWith('_\r\n_\r\n'));
@@ -145,8 +148,10 @@ describe('in the console', () => {
     await close();
   });
 
-  async function shopWorker(): Promise<RawClient> {
-    const worker = await RawClient.open(nodes.cluster.port(await nodes.cluster.ready()));
+  async function shopWorker(): Promise<Client> {
+    const worker = await Client.on(
+      net.connect(nodes.cluster.port(await nodes.cluster.ready()), '127.0.0.1'),
+    );
     await worker.ask(encode('CLIENT', 'SETNAME', 'shop-worker'), 5);
     return worker;
   }

@@ -1,10 +1,11 @@
 /** The pages Charts and Clients, with real nodes and active clients. */
+import net from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { LeaderTerm } from '../../../src/http/shapes/leaders.js';
 import type { FigureName, MetricHistoryResponse } from '../../../src/http/shapes/metric-history.js';
 import { summaryOf } from '../../../web/pages/charts/summary.js';
-import { encode, RawClient } from '../../server/harness.js';
+import { Client, encode } from '../../scenario/client.js';
 import { closePages, startBrowser } from '../browser.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { expectAccessible, looks, openConsole, picture } from './console.js';
@@ -26,11 +27,11 @@ describe('charts and clients', () => {
   let nodes: HttpCluster;
   let browser: Browser;
   let leader: string;
-  const clients: RawClient[] = [];
+  const clients: Client[] = [];
   let work: NodeJS.Timeout;
 
-  async function connect(id: string, name: string): Promise<RawClient> {
-    const client = await RawClient.open(nodes.cluster.port(id));
+  async function connect(id: string, name: string): Promise<Client> {
+    const client = await Client.on(net.connect(nodes.cluster.port(id), '127.0.0.1'));
     await client.ask(encode('CLIENT', 'SETNAME', name), 5);
     clients.push(client);
     return client;

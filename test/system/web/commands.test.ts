@@ -1,30 +1,31 @@
 /** The page Commands: what is typed is a command, and deletions are confirmed. */
+
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type HttpWorld, startHttp } from '../../http/world.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { closePages, startBrowser } from '../browser.js';
 import { openConsole, pictures } from './console.js';
 
 describe('the command line', () => {
-  let world: HttpWorld;
+  let node: RealNode;
   let browser: Browser;
   beforeAll(async () => {
-    [world, browser] = await Promise.all([startHttp(), startBrowser()]);
+    [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
   });
   afterAll(async () => {
     await closePages();
-    await world?.stop();
+    await node?.stop();
   });
 
   it('asks before it deletes keys, and takes what is typed after the question', async () => {
-    const url = `http://127.0.0.1:${world.http.port}`;
+    const url = `http://127.0.0.1:${node.httpPort}`;
     const { page, errors, close } = await openConsole(browser, url, 'commands');
     const line = page.locator('.prompt input');
     const exists = async () => {
-      const answer = await world.send('POST', '/', { body: '["EXISTS","cart","other"]' });
+      const answer = await node.http('POST', '/', { body: '["EXISTS","cart","other"]' });
       return JSON.parse(answer.body.toString()).result;
     };
-    await world.send('POST', '/', { body: '["MSET","cart","x","other","x"]' });
+    await node.http('POST', '/', { body: '["MSET","cart","x","other","x"]' });
     await line.fill('del cart other');
     await line.press('Enter');
     const dialog = page.getByRole('dialog', { name: 'Delete these 2 keys?' });

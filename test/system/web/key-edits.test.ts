@@ -1,10 +1,11 @@
 /** What a user changes on the page Keys: it can be undone, and only what was typed changes. */
+
 import { readFileSync } from 'node:fs';
 import { deflateSync, gunzipSync, gzipSync, inflateSync } from 'node:zlib';
 import { pack, unpack } from 'msgpackr';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type HttpWorld, startHttp } from '../../http/world.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { closePages, startBrowser } from '../browser.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
 
@@ -20,18 +21,18 @@ const png = Buffer.from(
 );
 
 describe('in the editor of keys', () => {
-  let world: HttpWorld;
+  let node: RealNode;
   let browser: Browser;
   let url: string;
   let open: ConsolePage;
   let page: Page;
   beforeAll(async () => {
-    [world, browser] = await Promise.all([startHttp(), startBrowser()]);
-    url = `http://127.0.0.1:${world.http.port}`;
+    [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
+    url = `http://127.0.0.1:${node.httpPort}`;
   });
   afterAll(async () => {
     await closePages();
-    await world?.stop();
+    await node?.stop();
   });
   beforeEach(async () => {
     await run('FLUSHALL');
@@ -39,13 +40,13 @@ describe('in the editor of keys', () => {
   });
 
   async function run(...words: string[]): Promise<unknown> {
-    const answer = await world.send('POST', '/', { body: JSON.stringify(words) });
+    const answer = await node.http('POST', '/', { body: JSON.stringify(words) });
     return JSON.parse(answer.body.toString()).result;
   }
 
   async function put(key: string, body: string | Buffer, query = ''): Promise<void> {
     const path = `/v1/keys/${encodeURIComponent(key)}${query}`;
-    expect((await world.send('PUT', path, { body })).status).toBe(204);
+    expect((await node.http('PUT', path, { body })).status).toBe(204);
   }
 
   async function show(key: string): Promise<void> {
@@ -187,11 +188,11 @@ describe('in the editor of keys', () => {
       await page.getByText(/Saved (as|compressed)/).waitFor();
       await save(page);
       await note(page, `Done: ${key}`).waitFor();
-      const { body } = await world.send('GET', `/v1/keys/${key}`);
+      const { body } = await node.http('GET', `/v1/keys/${key}`);
       expect([key, read(body)]).toEqual([key, expected]);
       await note(page, `Done: ${key}`).getByRole('button', { name: 'Undo' }).click();
       await expect
-        .poll(async () => (await world.send('GET', `/v1/keys/${key}`)).body)
+        .poll(async () => (await node.http('GET', `/v1/keys/${key}`)).body)
         .toEqual(bytes);
     }
   });

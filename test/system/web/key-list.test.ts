@@ -1,8 +1,10 @@
 /** The list of the page Keys: names, folders, old rows, and users who may not see everything. */
+
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type HttpWorld, startHttp } from '../../http/world.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { closePages, startBrowser } from '../browser.js';
+import { withoutLeader } from '../no-leader.js';
 import { type ConsolePage, openConsole, pictures, widths } from './console.js';
 
 const names = (page: Page) => page.locator('.keys-table .key');
@@ -22,21 +24,21 @@ const seenNames = (page: Page) =>
   )`) as Promise<(string | null)[]>;
 
 describe('the list of keys', () => {
-  let world: HttpWorld;
+  let node: RealNode;
   let browser: Browser;
   let url: string;
   beforeAll(async () => {
-    [world, browser] = await Promise.all([startHttp(), startBrowser()]);
-    url = `http://127.0.0.1:${world.http.port}`;
+    [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
+    url = `http://127.0.0.1:${node.httpPort}`;
   });
   afterAll(async () => {
     await closePages();
-    await world?.stop();
+    await node?.stop();
   });
   beforeEach(() => run(['FLUSHALL']));
 
   async function run(...commands: readonly string[][]): Promise<readonly { result: unknown }[]> {
-    const answer = await world.send('POST', '/pipeline', { body: JSON.stringify(commands) });
+    const answer = await node.http('POST', '/pipeline', { body: JSON.stringify(commands) });
     expect(answer.status).toBe(200);
     return JSON.parse(answer.body.toString());
   }
@@ -109,7 +111,7 @@ describe('the list of keys', () => {
     const open = await openConsole(browser, url, 'keys?match=user:*');
     const { page } = open;
     await page.getByText('2 found').waitFor();
-    world.group.refusal = 'no-leader';
+    const elect = withoutLeader(node);
     await page.locator('.old-note', { hasText: /^As of .*There is no leader\.$/ }).waitFor();
     await page.getByRole('searchbox').fill('cart');
     await page.getByText('The result is unknown.').waitFor();
@@ -119,8 +121,7 @@ describe('the list of keys', () => {
     await page.reload();
     await page.getByRole('heading', { name: 'The result is unknown' }).waitFor();
     expect(await page.getByText(/No keys/).count()).toBe(0);
-    world.group.refusal = null;
-    world.group.changed();
+    elect();
     await page.getByText('1 found').waitFor();
     await row(page, 'cart:1').waitFor();
     expect(await page.getByText('unknown').count()).toBe(0);
@@ -128,15 +129,15 @@ describe('the list of keys', () => {
   });
 
   it('shows the keys of a user who may not see TTLs, and does not fill ACL LOG', async () => {
-    const other = await startHttp({ requirepass: 'secret' });
+    const other = await startRealNode({ requirepass: 'secret' });
     const headers = { authorization: `Basic ${Buffer.from(':secret').toString('base64')}` };
     const admin = async (...words: string[]) => {
-      const answer = await other.send('POST', '/', { headers, body: JSON.stringify(words) });
+      const answer = await other.http('POST', '/', { headers, body: JSON.stringify(words) });
       return JSON.parse(answer.body.toString()).result;
     };
     await admin('MSET', 'user:1', 'x', 'user:2', 'x');
     await admin('ACL', 'SETUSER', 'ann', 'on', '>pw', '%R~*', '+@read', '-pttl');
-    const site = `http://127.0.0.1:${other.http.port}`;
+    const site = `http://127.0.0.1:${other.httpPort}`;
     const open = await openConsole(browser, site, 'keys?key=user%253A1');
     const { page } = open;
     await page.getByLabel('User').fill('ann');

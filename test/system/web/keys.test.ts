@@ -1,7 +1,8 @@
 /** The page Keys, with real nodes: all actions that it offers. */
+
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type HttpWorld, startHttp } from '../../http/world.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { closePages, startBrowser } from '../browser.js';
 import { waitFor } from '../harness.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
@@ -396,7 +397,7 @@ describe('the page Keys', () => {
 });
 
 describe('a user with narrow rights', () => {
-  let world: HttpWorld;
+  let node: RealNode;
   let browser: Browser;
   const authorization = `Basic ${Buffer.from(':secret').toString('base64')}`;
   const headers = { authorization };
@@ -404,24 +405,24 @@ describe('a user with narrow rights', () => {
   /** Creates the user ann and opens the console with this login. */
   const logIn = async (...rules: string[]) => {
     const made = ['ACL', 'SETUSER', 'ann', 'reset', 'on', '>pw', ...rules];
-    await world.send('POST', '/', { headers, body: JSON.stringify(made) });
-    const opened = await openConsole(browser, `http://127.0.0.1:${world.http.port}`, 'keys');
+    await node.http('POST', '/', { headers, body: JSON.stringify(made) });
+    const opened = await openConsole(browser, `http://127.0.0.1:${node.httpPort}`, 'keys');
     await opened.page.getByLabel('User').fill('ann');
     await opened.page.getByLabel('Password').fill('pw');
     await opened.page.getByRole('button', { name: 'Log in' }).click();
     return opened;
   };
   beforeAll(async () => {
-    [world, browser] = await Promise.all([startHttp({ requirepass: 'secret' }), startBrowser()]);
+    [node, browser] = await Promise.all([startRealNode({ requirepass: 'secret' }), startBrowser()]);
   });
   afterAll(async () => {
     await closePages();
-    await world?.stop();
+    await node?.stop();
   });
 
   it('does not overwrite a newer value without the permission to WATCH', async () => {
-    const put = (body: string) => world.send('PUT', '/v1/keys/draft', { headers, body });
-    const value = async () => String((await world.send('GET', '/v1/keys/draft', { headers })).body);
+    const put = (body: string) => node.http('PUT', '/v1/keys/draft', { headers, body });
+    const value = async () => String((await node.http('GET', '/v1/keys/draft', { headers })).body);
     await put('first');
     const { page, errors, close } = await logIn('~draft', '+@read', '+@write');
     await row(page, 'draft').click();
@@ -443,7 +444,7 @@ describe('a user with narrow rights', () => {
 
   it('sees only the keys that it may read, and is offered no changes', async () => {
     for (const key of ['session:1', 'secret']) {
-      await world.send('PUT', `/v1/keys/${key}`, { headers, body: `of ${key}` });
+      await node.http('PUT', `/v1/keys/${key}`, { headers, body: `of ${key}` });
     }
     const { page, errors } = await logIn('%R~session:*', '+@read');
     await row(page, 'session:1').click();
@@ -453,7 +454,7 @@ describe('a user with narrow rights', () => {
     for (const name of ['New key', 'Edit', 'Set TTL', 'Delete this key']) {
       expect(await page.getByRole('button', { name }).count()).toBe(0);
     }
-    await page.goto(`http://127.0.0.1:${world.http.port}/#keys?key=secret`);
+    await page.goto(`http://127.0.0.1:${node.httpPort}/#keys?key=secret`);
     await page.getByText('The value cannot be shown').waitFor();
     expect(errors).toEqual([]);
   });

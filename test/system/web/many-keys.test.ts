@@ -2,25 +2,27 @@
  * Bulk actions: keys are counted, confirmed by their number, and changed by a job. Files are
  * imported, and the page explains what it refuses.
  */
+
 import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { type HttpWorld, startHttp } from '../../http/world.js';
 import { expiry, moduleValue, rdb, string } from '../../rdb/made-files.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { closePages, startBrowser } from '../browser.js';
+import { withoutLeader } from '../no-leader.js';
 import { openConsole, pictures } from './console.js';
 
 describe('many keys', () => {
-  let world: HttpWorld;
+  let node: RealNode;
   let browser: Browser;
   let url: string;
   beforeAll(async () => {
-    [world, browser] = await Promise.all([startHttp(), startBrowser()]);
-    url = `http://127.0.0.1:${world.http.port}`;
+    [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
+    url = `http://127.0.0.1:${node.httpPort}`;
   });
   afterAll(async () => {
     await closePages();
-    await world?.stop();
+    await node?.stop();
   });
   beforeEach(async () => {
     await run(['FLUSHALL']);
@@ -29,7 +31,7 @@ describe('many keys', () => {
   });
 
   async function run(...commands: readonly string[][]): Promise<readonly { result: unknown }[]> {
-    const { status, body } = await world.send('POST', '/pipeline', {
+    const { status, body } = await node.http('POST', '/pipeline', {
       body: JSON.stringify(commands),
     });
     expect(status).toBe(200);
@@ -159,7 +161,7 @@ describe('many keys', () => {
     await result.getByText('ttlMs must be a whole number from 1 on').waitFor();
     const refused = result.getByRole('row').filter({ hasText: 'ttlMs' });
     expect(await refused.getByRole('cell').first().textContent()).toBe('3');
-    expect((await world.send('GET', '/v1/keys/user%3A1')).body.toString()).toBe('Zoë');
+    expect((await node.http('GET', '/v1/keys/user%3A1')).body.toString()).toBe('Zoë');
     await pictures(page, 'import');
     await send('empty.csv', 'key,value');
     await page.getByText('The file contains no keys.').waitFor();
@@ -203,27 +205,28 @@ describe('many keys', () => {
     await page.getByText('1,201 keys counted').waitFor();
     await pictures(page, 'many-counted');
     await confirm(page, '1201');
-    loseLeaderOnceBegun();
+    const elect = loseLeaderOnceBegun();
     await begin(page, 'Delete 1,201 keys').click();
     await page.getByRole('heading', { name: 'Running' }).waitFor();
     await page.getByText('Waiting for a leader.').waitFor();
     await page.getByRole('button', { name: 'Stop' }).click();
-    world.group.refusal = null;
-    world.group.changed();
+    elect();
     await page.locator('.lines li').first().getByText('stopped').waitFor();
     expect(await answer('DBSIZE')).toBeGreaterThan(2);
     expect(errors).toEqual([]);
     await close();
   });
 
-  /** Removes the leader when the job starts, before it can finish. */
-  function loseLeaderOnceBegun(): void {
-    const { jobs } = world.server;
+  /** Removes the leader when the job starts, before it can finish. The result elects one. */
+  function loseLeaderOnceBegun(): () => void {
+    let elect: () => void;
+    const { jobs } = node.server;
     const beginJob = jobs.begin.bind(jobs);
     vi.spyOn(jobs, 'begin').mockImplementationOnce((order, worker) => {
       const report = beginJob(order, worker);
-      world.group.refusal = 'no-leader';
+      elect = withoutLeader(node);
       return report;
     });
+    return () => elect();
   }
 });

@@ -1,7 +1,8 @@
 /** The members of hashes, sets, sorted sets and lists on the page Keys. */
+
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type HttpWorld, startHttp } from '../../http/world.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { closePages, startBrowser } from '../browser.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
 
@@ -11,18 +12,18 @@ const note = (page: Page, text: string) => page.locator('.toast', { hasText: tex
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 
 describe('members of a key', () => {
-  let world: HttpWorld;
+  let node: RealNode;
   let browser: Browser;
   let url: string;
   let open: ConsolePage;
   let page: Page;
   beforeAll(async () => {
-    [world, browser] = await Promise.all([startHttp(), startBrowser()]);
-    url = `http://127.0.0.1:${world.http.port}`;
+    [node, browser] = await Promise.all([startRealNode(), startBrowser()]);
+    url = `http://127.0.0.1:${node.httpPort}`;
   });
   afterAll(async () => {
     await closePages();
-    await world?.stop();
+    await node?.stop();
   });
   beforeEach(async () => {
     await run('FLUSHALL');
@@ -30,7 +31,7 @@ describe('members of a key', () => {
   });
 
   async function run(...words: string[]): Promise<unknown> {
-    const answer = await world.send('POST', '/', { body: JSON.stringify(words) });
+    const answer = await node.http('POST', '/', { body: JSON.stringify(words) });
     const { result, error } = JSON.parse(answer.body.toString());
     expect(error).toBeUndefined();
     return result;
