@@ -39,7 +39,6 @@ export default defineConfig({
     testTimeout: process.env.TESTS === 'full' ? longTimeoutMs : 180_000,
     hookTimeout: 180_000,
     expect: { poll: { timeout: 60_000 } },
-    maxWorkers: 2,
     // Each file of the source is compiled once, not once in each run.
     experimental: { fsModuleCache: true },
     projects: [

@@ -4,7 +4,7 @@
  * the rest as well:
  *
  * - the same shown again: under load, during long faults, with more seeds or in other settings;
- * - clients and packages of others, besides the usual ones (test/system/clients/basics.test.ts);
+ * - clients and packages of others, besides the usual ones (test/processes/cluster.test.ts);
  * - rare cases of the console, its accessibility and pictures, and its looks on a phone.
  *
  * `npm run test:full` runs `npm test`, and then again, in full, each test file that imports this

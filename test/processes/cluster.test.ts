@@ -1,28 +1,33 @@
-/** The stock clients, unchanged, against a real cluster. */
+/** Three real processes: stock clients work with them, and signals lose no acknowledged write. */
+
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster } from '../harness.js';
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { TestCluster, waitFor } from '../system/harness.js';
+import { missing, Writers } from '../system/writers.js';
 
 let cluster: TestCluster;
 let leader: string;
 let follower: string;
 
 beforeAll(async () => {
-  cluster = await TestCluster.start();
-  leader = await cluster.leader();
-  follower = (await cluster.followers())[0]!;
+  // The nodes restart from a snapshot and the log after it.
+  cluster = await TestCluster.start({ set: ['snapshot-threshold-bytes=64kb'] });
 });
-afterAll(() => cluster.destroy());
+beforeEach(async () => {
+  leader = await cluster.ready();
+  follower = cluster.ids.find((id) => id !== leader)!;
+});
+afterAll(() => cluster?.destroy());
 
 describe.each([2, 3] as const)('ioredis, RESP%i', (protocol) => {
   it('runs commands at the leader', async () => {
     const client = new Redis({ port: cluster.port(leader), host: '127.0.0.1', protocol });
     try {
       const key = `io${protocol}`;
-      expect(await client.set(key, 'value', 'EX', 100)).toBe('OK');
+      expect(await client.set(key, 'value', 'EX', 10_000)).toBe('OK');
       expect(await client.get(key)).toBe('value');
-      expect(await client.ttl(key)).toBeGreaterThan(90);
+      expect(await client.ttl(key)).toBeGreaterThan(9000);
       const results = await client.pipeline().incr(`${key}:n`).incr(`${key}:n`).get(key).exec();
       expect(results).toEqual([
         [null, 1],
@@ -76,7 +81,7 @@ describe.each([2, 3] as const)('node-redis, RESP%i', (RESP) => {
     await client.connect();
     try {
       const key = `nr${RESP}`;
-      expect(await client.set(key, 'value', { EX: 100 })).toBe('OK');
+      expect(await client.set(key, 'value', { EX: 10_000 })).toBe('OK');
       expect(await client.get(key)).toBe('value');
       const replies = await Promise.all([
         client.incr(`${key}:n`),
@@ -112,6 +117,49 @@ describe.each([2, 3] as const)('node-redis, RESP%i', (RESP) => {
   });
 });
 
-it('leaves all nodes with the same state', async () => {
-  expect(await cluster.equalDigest()).toMatch(/\S/);
+describe('no acknowledged write is lost', () => {
+  /** Lets clients write before, during and after a fault, and then looks for their writes. */
+  async function writeThrough(fault: () => Promise<void>): Promise<void> {
+    await cluster.command(leader, 'FLUSHALL');
+    const writers = new Writers(cluster, 8);
+    const load = () => {
+      const before = writers.acknowledged.size;
+      return waitFor('more writes', () => writers.acknowledged.size > before + 100 || null);
+    };
+    await load();
+    await fault();
+    await load();
+    await writers.stop();
+    await cluster.ready();
+    expect(await missing(cluster, writers.acknowledged)).toEqual([]);
+    expect(await cluster.equalDigest()).toMatch(/\S/);
+  }
+
+  it('after kill -9 of the leader', () =>
+    writeThrough(async () => {
+      await cluster.kill(leader);
+      expect(await cluster.leader()).not.toBe(leader);
+      cluster.restart(leader);
+    }));
+
+  it('after SIGTERM, with which the leader exits with 0', () =>
+    writeThrough(async () => {
+      expect(await cluster.terminate(leader)).toBe(0);
+      expect(await cluster.leader()).not.toBe(leader);
+      cluster.restart(leader);
+    }));
+
+  it('after kill -9 of all nodes, which start again from their disks', async () => {
+    const long = 'x'.repeat(100_000);
+    await writeThrough(async () => {
+      await cluster.command(leader, 'SET', 'long', long);
+      await waitFor('a snapshot at each node', async () => {
+        const infos = await Promise.all(cluster.ids.map((id) => cluster.raft(id)));
+        return infos.every((info) => Number(info.get('snapshot_index')) > 0) || null;
+      });
+      await cluster.killAll();
+      for (const id of cluster.ids) cluster.restart(id);
+    });
+    expect(await cluster.command(await cluster.leader(), 'GET', 'long')).toBe(long);
+  });
 });
