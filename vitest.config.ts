@@ -4,8 +4,13 @@
  */
 import { defineConfig } from 'vitest/config';
 
-/** Tests that replace whole modules, so each of these files has a process of its own. */
+/** Each of these files has a process of its own. */
 const apart = [
+  // They keep the parsed source, which would slow each collection of garbage in later files.
+  'test/{requirements,tidy}.test.ts',
+  // They allocate so much that the collector runs all the time, which is slow in a large heap.
+  'test/storage/{damage,flipped-bits}.test.ts',
+  // They replace whole modules.
   'test/settings/replace-file.test.ts',
   'test/storage/{disk-space,files,owner,write-path}.test.ts',
   'test/storage/{journal-growth,journaled-log,long-journal}.test.ts',

@@ -7,7 +7,7 @@ const changelog = readFileSync(new URL('../../docs/changelog.md', import.meta.ur
 
 it('begins with the version of package.json, and goes down to the first release', () => {
   const versions = [...changelog.matchAll(/^## (.*)$/gm)].map(([, name]) => name!);
-  expect(versions[0]).toBe(version);
+  expect(versions[versions[0] === 'Unreleased' ? 1 : 0]).toBe(version);
   expect(versions.at(-1)).toBe('0.1.0');
   for (const entry of changelog.split(/^## /m).slice(1)) {
     expect(entry).toMatch(/\n\*\*(Added|Changed|Fixed)\*\*\n\n- /);

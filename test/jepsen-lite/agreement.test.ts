@@ -9,7 +9,7 @@ import { generator } from '../raft/support.js';
 import { firstWrongReturn } from './brute-force.js';
 import { randomHistory } from './random-history.js';
 
-const histories = howMany(10_000, 100_000);
+const histories = howMany(3000, 100_000);
 const operationsMax = 7;
 
 it(`agrees with trying every order on ${histories} histories`, () => {

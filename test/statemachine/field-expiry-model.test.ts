@@ -2,8 +2,10 @@
  * Random commands on hashes whose fields expire, compared with maps, while time passes and keys
  * share trees after COPY. In the end all memory must be free.
  */
+
 import { afterEach, expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
+import { howMany } from '../full.js';
 import { useLimits } from '../sim/profile.js';
 import { CommandMachine } from './command-machine.js';
 import { random } from './keyspace-helpers.js';
@@ -127,7 +129,7 @@ it.each([
 ])('%s expire one by one, and leave no memory behind', (_name, fieldCount, expirePerEntryMax) => {
   restoreLimits = useLimits({ expirePerEntryMax });
   const model = new Model(fieldCount, fieldCount);
-  for (let step = 0; step < 20_000; step++) model.step();
+  for (let step = 0; step < howMany(8000, 50_000); step++) model.step();
   const { machine, keys } = model;
   const { keyspace } = machine.machine;
   while (keyspace.expiryOwed) machine.run('DBSIZE');

@@ -2,9 +2,11 @@
  * What scripts and functions leave in the memory of a node must not matter: a node that starts from
  * a snapshot has not run them, and compiles them in another order.
  */
+
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../src/limits.js';
 import { Machine } from '../../src/statemachine/lua/machine.js';
+import { howMany } from '../full.js';
 import { CommandMachine, restored } from './command-machine.js';
 
 const real = { ...limits };
@@ -167,6 +169,7 @@ describe('a limit is reached at the same step', () => {
   it.each(commands.map((words, at) => [words.slice(0, 2).join(' ').slice(0, 30), at] as const))(
     'whatever ran before %s',
     (_, at) => {
+      Object.assign(limits, { scriptCallStepsMax: howMany(1_000_000, real.scriptCallStepsMax) });
       const machine = newMachine();
       load(machine, 'lib', library);
       const other = restored(machine);

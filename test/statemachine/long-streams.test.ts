@@ -1,7 +1,9 @@
 /** Commands on streams with many entries and pending entries work in limited steps. */
+
 import { beforeAll, describe, expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
+import { howMany } from '../full.js';
 import { CommandMachine, restored } from './command-machine.js';
 import { random } from './keyspace-helpers.js';
 import { drain } from './long-replies.js';
@@ -120,7 +122,7 @@ describe('XTRIM', () => {
   }
 
   it('removes the same entries from whichever end it counts', () => {
-    for (let seed = 1; seed <= 25; seed++) {
+    for (let seed = 1; seed <= howMany(10, 100); seed++) {
       const { draw, machine, size, ids, left } = withGaps(seed);
       const threshold = draw(size + 2);
       const isByLength = draw(2) === 0;
@@ -141,7 +143,7 @@ describe('XTRIM', () => {
   });
 
   it('forgets the references to removed entries, or keeps entries with references', () => {
-    for (let seed = 1; seed <= 15; seed++) {
+    for (let seed = 1; seed <= howMany(6, 100); seed++) {
       const { draw, machine, size, ids, left } = withGaps(seed);
       machine.runSub('xgroup|create', 's', 'g', '0');
       const consumers = ['a', 'b', 'c'];

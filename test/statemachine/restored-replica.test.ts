@@ -3,6 +3,7 @@
  * everything, with ghosts, recency, touches, expiry and a clock that jumps by hours (requirements
  * 32, 43).
  */
+
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
@@ -17,6 +18,7 @@ import {
 import { encodeTouches } from '../../src/statemachine/eviction/touches.js';
 import { openSessionSpec } from '../../src/statemachine/once/open-session.js';
 import { StateMachine, StateMachineRestorer } from '../../src/statemachine/state-machine.js';
+import { howMany } from '../full.js';
 import { generator } from '../raft/support.js';
 import { argsOf, specOf } from './words.js';
 
@@ -132,7 +134,7 @@ describe('a replica restored from snapshots', () => {
       const settings = Object.entries({ ...limits, 'default-ttl': '0', 'max-ttl': '0' });
       replicas.apply(encodeLevel(replicas.stampMs, 1, newestLevel()));
       replicas.apply(encodeSettings(replicas.stampMs, 1, settings));
-      for (let step = 0; step < 600; step++) {
+      for (let step = 0; step < howMany(200, 2000); step++) {
         replicas.step();
         if (step % 60 === 0) replicas.copy = restored(replicas.copy);
       }

@@ -2,8 +2,10 @@
  * Random commands on hashes and sets that share their trees after COPY, compared with maps. In the
  * end all memory must be free.
  */
+
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
+import { howMany } from '../full.js';
 import { CommandMachine } from './command-machine.js';
 import { random } from './keyspace-helpers.js';
 import { blocksWithout } from './used-blocks.js';
@@ -101,7 +103,7 @@ it.each([
   ['many members', 5000],
 ])('keys with %s change alone after COPY, and leave no memory behind', (_name, memberCount) => {
   const model = new Model(memberCount, memberCount);
-  for (let step = 1; step <= 20_000; step++) {
+  for (let step = 1; step <= howMany(8000, 50_000); step++) {
     model.step();
     if (step % 1000 === 0) model.check();
   }

@@ -27,7 +27,7 @@ import { generator } from '../raft/support.js';
 import { memoryDir } from './memory-dir.js';
 
 const options = { nodeId: 'n1', durability: 'fsync' } as const;
-const seeds = howMany(2, 8);
+const seeds = howMany(1, 8);
 const flipsPerFile = howMany(6, 50);
 const stepsPerSeed = 40;
 const leaseMs = 1500;

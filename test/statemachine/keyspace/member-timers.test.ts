@@ -3,12 +3,14 @@
  * wall clock is corrected. Each such hash has one timer, for the field that expires first, and the
  * charges of all keys add up.
  */
+
 import { afterEach, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
 import { encodeWallClock } from '../../../src/statemachine/batch-format.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import type { KeyspaceState } from '../../../src/statemachine/keyspace/keyspace-state.js';
 import { ABSENT } from '../../../src/statemachine/keyspace/keyspace-view.js';
+import { howMany } from '../../full.js';
 import { useLimits } from '../../sim/profile.js';
 import { CommandMachine } from '../command-machine.js';
 import { random } from '../keyspace-helpers.js';
@@ -75,7 +77,7 @@ it.each([
   const settings = { level: String(newestLevel()), maxmemory: '60000', 'maxmemory-policy': policy };
   const machine = new CommandMachine(Object.entries(settings));
   const { keyspace } = machine.machine;
-  for (let step = 0; step < 5000; step++) {
+  for (let step = 0; step < howMany(2500, 20_000); step++) {
     if (below(8) === 0) machine.nowMs += below(50);
     if (below(500) === 0) machine.replay(encodeWallClock(machine.nowMs, 1, below(2000) - 1000));
     machine.run(...nextCommand(below, machine.nowMs + keyspace.wallAheadMs));

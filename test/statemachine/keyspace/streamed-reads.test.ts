@@ -3,6 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import type { HeldValue, KeyWalk } from '../../../src/statemachine/keyspace/streamed-reads.js';
 import { Prng } from '../../../src/statemachine/prng.js';
+import { howMany } from '../../full.js';
 import { CommandMachine } from '../command-machine.js';
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
@@ -74,7 +75,8 @@ describe.each([
     ],
   ],
 ] as const)('what is read later, %s', (_, settings) => {
-  it.each([1, 2, 3, 4])('seed %i: contains the state at the position of the command', (seed) => {
+  const seeds = Array.from({ length: howMany(2, 20) }, (_, at) => at + 1);
+  it.each(seeds)('seed %i: contains the state at the position of the command', (seed) => {
     const machine = new CommandMachine(settings);
     const changes = new Changes(machine, seed);
     const { keyspace } = machine.machine;

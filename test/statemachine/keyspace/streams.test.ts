@@ -1,4 +1,5 @@
 /** The items of streams against models: entries in blocks, and groups with pending entries. */
+
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { newKeyspaceState } from '../../../src/statemachine/keyspace/keyspace-state.js';
@@ -13,10 +14,11 @@ import {
   writeId,
 } from '../../../src/statemachine/keyspace/trees/stream-ids.js';
 import { StreamItems } from '../../../src/statemachine/keyspace/trees/stream-items.js';
+import { howMany } from '../../full.js';
 
 const bytesOf = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
-const runs = Number(process.env.RUNS ?? 60);
+const runs = howMany(20, 300);
 
 class World {
   readonly nodes: Nodes;

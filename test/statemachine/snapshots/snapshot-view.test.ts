@@ -4,6 +4,7 @@ import { limits } from '../../../src/limits.js';
 import type { PolicyName } from '../../../src/statemachine/eviction/eviction.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { KeyspaceRestorer } from '../../../src/statemachine/snapshots/keyspace-restorer.js';
+import { howMany } from '../../full.js';
 import {
   contents,
   find,
@@ -32,7 +33,7 @@ describe('snapshot view', () => {
     (policy) => {
       const keyspace = lived(11, 4000, policy);
       const next = random(3);
-      for (let round = 0; round < 6; round++) {
+      for (let round = 0; round < howMany(2, 6); round++) {
         const expected = snapshot(keyspace);
         const view = keyspace.openView();
         const chunks: Uint8Array[] = [];
@@ -133,7 +134,7 @@ describe('restore', () => {
     expect(contents(copy)).toEqual(contents(original));
     expect(sameBytes(snapshot(copy), chunks)).toBe(true);
     const [left, right] = [random(77), random(77)];
-    for (let round = 0; round < 5; round++) {
+    for (let round = 0; round < howMany(2, 5); round++) {
       for (let at = 0; at < 1500; at++) {
         randomStep(original, left, 4000);
         randomStep(copy, right, 4000);
@@ -200,7 +201,7 @@ describe('restore', () => {
       }
       expect(['CORRUPT', 'UNKNOWN_FORMAT']).toContain(code);
     };
-    for (let round = 0; round < 60; round++) {
+    for (let round = 0; round < howMany(20, 200); round++) {
       const at = next(chunks.length);
       const bytes = chunks[at]!.slice();
       const place = next(3) === 0 ? next(32) : next(bytes.length);

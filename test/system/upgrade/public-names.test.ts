@@ -1,6 +1,6 @@
 /**
  * What others rely on keeps its name. released-names.json holds the names of the newest release;
- * `REWRITE=1 npx vitest run test/upgrade/public-names.test.ts` writes it again for the next one.
+ * a run of this file with `REWRITE=1` writes it again for the next one.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';

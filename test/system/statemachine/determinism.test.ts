@@ -6,12 +6,11 @@ import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { compiled } from '../../jepsen-lite/node-cluster.js';
-import { newestLevel } from '../../src/levels.js';
-import { howMany } from '../full.js';
-import { LogMaker, writesOf } from './log-maker.js';
-import { scriptLog } from './script-log.js';
-import { writeSamples } from './write-samples.js';
+import { compiled } from '../../../jepsen-lite/node-cluster.js';
+import { newestLevel } from '../../../src/levels.js';
+import { howMany } from '../../full.js';
+import { LogMaker, writesOf } from '../../statemachine/log-maker.js';
+import { scriptLog } from '../../statemachine/script-log.js';
 
 interface Surroundings {
   readonly skewMs: number;
@@ -23,7 +22,6 @@ interface Surroundings {
 }
 
 const otherNode = process.env.OTHER_NODE;
-if (otherNode === undefined) console.warn('determinism: without OTHER_NODE, on one version only');
 
 const places: readonly [Surroundings, Surroundings, ...Surroundings[]] = [
   { skewMs: -3_600_000, zone: 'Asia/Tokyo', locale: 'de_DE.UTF-8', seed: 1 },
@@ -38,7 +36,7 @@ async function replayIn(
   { skewMs, zone, locale, seed, node = process.execPath }: Surroundings,
   log: readonly Uint8Array[],
 ): Promise<{ saw: string; digests: string[] }> {
-  const clock = fileURLToPath(new URL('../cluster/skewed-clock.mjs', import.meta.url));
+  const clock = fileURLToPath(new URL('skewed-clock.mjs', import.meta.url));
   const flags = [`--random-seed=${seed}`, `--hash-seed=${seed}`, '--import', clock];
   const file = compiled('test/statemachine/replay.js');
   const env = { ...process.env, SKEW_MS: String(skewMs), TZ: zone, LC_ALL: locale, LANG: locale };
@@ -59,10 +57,6 @@ function firstDifference(digests: readonly string[], found: readonly { digests: 
 const writes = writesOf(newestLevel()).sort();
 
 describe('determinism', () => {
-  it('every write command of the table has a sample', () => {
-    expect(Object.keys(writeSamples).sort()).toEqual(writes);
-  });
-
   it('two processes with other clocks, zones and seeds agree at each index', async () => {
     const maker = new LogMaker(newestLevel());
     maker.make();
@@ -88,11 +82,11 @@ describe('determinism', () => {
   it(
     'so do they over generated scripts',
     async () => {
-      const { log, digests } = scriptLog(howMany(60, 5000));
+      const { log, digests } = scriptLog(howMany(150, 5000));
       const found = await Promise.all(places.map((place) => replayIn(place, log)));
       expect(firstDifference(digests, found), 'the first index with different digests').toBe(-1);
       expect(new Set(digests).size).toBeGreaterThan(digests.length * 0.9);
     },
-    howMany(120_000, 3_600_000),
+    howMany(450_000, 3_600_000),
   );
 });

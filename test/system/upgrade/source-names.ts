@@ -3,7 +3,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 
-const root = path.resolve(path.dirname(fileURLToPath(import.meta.url)), '../..');
+const root = fileURLToPath(new URL('../../../', import.meta.url));
 const logMethods = /^(trace|debug|info|warn|error|fatal)$/;
 /** Exported types refer to each other in circles. Deeper ones are exported themselves. */
 const depthMax = 4;

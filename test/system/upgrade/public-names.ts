@@ -3,9 +3,9 @@
  * Internal types may change their names at any time, so their fields are compared as groups.
  */
 import type { Command } from 'commander';
-import { makeProgram } from '../../cmd/program.js';
-import { settingsTable } from '../../src/settings/settings-table.js';
-import { startCluster } from '../scenario/index.js';
+import { makeProgram } from '../../../cmd/program.js';
+import { settingsTable } from '../../../src/settings/settings-table.js';
+import { startCluster } from '../../scenario/index.js';
 import { SourceNames } from './source-names.js';
 
 /** A line is a name, or the names of a group that stay together, with spaces between them. */

@@ -3,13 +3,13 @@
  * test/cluster/deleted-memory.test.ts does the same with real nodes.
  */
 import { describe, expect, it } from 'vitest';
-import { newestLevel } from '../../src/levels.js';
-import { BatchWriter } from '../../src/statemachine/batch-format.js';
-import { CommandMachine } from './command-machine.js';
-import { largeChanges, smallChanges } from './large-changes.js';
-import { allocatedBytes } from './used-blocks.js';
-import { argsOf, specOf } from './words.js';
-import { writeSamples } from './write-samples.js';
+import { newestLevel } from '../../../src/levels.js';
+import { BatchWriter } from '../../../src/statemachine/batch-format.js';
+import { CommandMachine } from '../../statemachine/command-machine.js';
+import { largeChanges, smallChanges } from '../../statemachine/large-changes.js';
+import { allocatedBytes } from '../../statemachine/used-blocks.js';
+import { argsOf, specOf } from '../../statemachine/words.js';
+import { writeSamples } from '../../statemachine/write-samples.js';
 
 const KiB = 1024;
 const roundsInAll = 10;
