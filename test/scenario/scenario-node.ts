@@ -3,6 +3,7 @@ import type { TgError } from '../../src/errors.js';
 import { HttpListener } from '../../src/http/http-listener.js';
 import type { NodeHost } from '../../src/node/node-host.js';
 import { httpPortOffset, nodeConfig, peerPortOffset } from '../../src/settings/node-config.js';
+import type { Settings } from '../../src/settings/settings.js';
 import type { Links } from '../sim/links.js';
 import { stream } from '../sim/profile.js';
 import type { SimDisk } from '../sim/sim-disk.js';
@@ -23,6 +24,8 @@ export class ScenarioNode extends TestNode {
   readonly sim: SimNode;
   /** The flags and settings of the next start. */
   given: Given;
+  /** The settings of the newest process. */
+  settings!: Settings;
   /** Why the process has ended by itself the last time. Null if it never has. */
   failure: TgError | null = null;
   readonly peerAddress: string;
@@ -45,7 +48,11 @@ export class ScenarioNode extends TestNode {
       ...{ scheduler, logger, network: links.network, rate: 1, diskMs: 1 },
       ...{ clients: { wires, region: this.region }, Http: HttpListener },
       random: stream(seed, port),
-      config: () => nodeConfig(asFlags(this.given)),
+      config: () => {
+        const config = nodeConfig(asFlags(this.given));
+        this.settings = config.settings;
+        return config;
+      },
       reaches: (from, to) => !links.isCut(from, to) && !links.isCut(to, from),
       onStep: () => {},
       onFailed: (error) => {
