@@ -52,7 +52,9 @@ export class AclCommands {
     for (const spec of specs) {
       const subcommands = [...(spec.subcommands?.values() ?? [])];
       for (const each of spec.oneCommand === true ? [spec] : [spec, ...subcommands]) {
-        const other = specs.find(({ name }) => name === each.ruledAs);
+        const { ruledAs } = each;
+        const other =
+          ruledAs === undefined ? undefined : specs.find(({ name }) => name === ruledAs);
         if (other === undefined) this.add(each);
         else this.ruledBy.set(each, other);
       }
