@@ -144,7 +144,11 @@ export class NodeHost implements RunningNode {
     });
     this.lease = this.makeLeaseGuard();
     this.ticker = this.makeTicker();
-    this.view = new ClusterView(config, adapters.level);
+    this.view = new ClusterView(
+      config,
+      adapters.level,
+      () => directory.identity.clusterId !== null,
+    );
     this.removalDetector = new RemovalDetector({ id, incarnation }, 2 * electionTicks, () =>
       this.view.connectedPeers(),
     );

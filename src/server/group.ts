@@ -159,6 +159,8 @@ export interface ClusterNode extends NodeAddress {
   /** Latitude and longitude, as "LAT,LON". */
   readonly location: string | null;
   readonly role: 'leader' | 'follower' | 'learner';
+  /** True for this node until it has formed or joined a cluster. */
+  readonly hasNoCluster?: boolean;
   readonly self: boolean;
   readonly connected: boolean;
   /**

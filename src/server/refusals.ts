@@ -94,9 +94,7 @@ function unknownMembers(group: GroupView): string {
 }
 
 export function noLeader(group: GroupView): string {
-  const [first, ...others] = group.nodes();
-  // A node that was never admitted to a cluster knows only itself, without a vote.
-  const isAlone = others.length === 0 && first?.role === 'learner';
+  const isAlone = group.nodes().some(({ hasNoCluster }) => hasNoCluster === true);
   const why = isAlone ? 'this node belongs to no cluster yet, see its log' : 'no leader is known';
   return `CLUSTERDOWN Hash slot not served: ${why}`;
 }

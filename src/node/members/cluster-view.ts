@@ -25,6 +25,8 @@ export class ClusterView {
   constructor(
     private readonly config: NodeConfig,
     private readonly ownLevel = newestLevel(),
+    /** Returns false until this node has formed or joined a cluster. */
+    private readonly hasCluster = () => true,
   ) {}
 
   peerUp(hello: PeerHello): void {
@@ -115,6 +117,7 @@ export class ClusterView {
       peerPort: parse(peerAddress).port,
       role: core?.leader === id ? 'leader' : learner ? 'learner' : 'follower',
       self,
+      hasNoCluster: self && !this.hasCluster(),
       connected: this.isConnected(id),
       lostAt: this.peers.get(id)?.lostAt ?? null,
       level: this.level(id),
