@@ -327,10 +327,12 @@ export class WaitingClients implements KeyListener {
     const term = report.raftInfo().get('term');
     this.queue.leads(group.isLeader ? term : null);
     const era = `${group.leader()?.id} ${term}`;
-    if (era === this.era) return;
-    this.era = era;
-    this.isKnown = false;
-    this.sendEach();
+    if (era !== this.era) {
+      this.era = era;
+      this.isKnown = false;
+      this.sendEach();
+    }
+    // After a start, this node may learn the level of the cluster later than its leader.
     this.introduce();
   }
 
