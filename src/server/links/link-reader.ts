@@ -435,8 +435,8 @@ function servedTo(settings: SharedSettings, { prefixes, reader }: LinkRequest): 
 }
 
 /**
- * Returns the prefixes whose last home was the other cluster, with the log index at which both had
- * the same keys. It needs only the changes since.
+ * Returns the prefixes whose last home was the other cluster, with the log index after which it
+ * needs the changes.
  */
 function returnedTo(
   settings: SharedSettings,
@@ -449,7 +449,9 @@ function returnedTo(
     const there = homes[prefix];
     const isLast = there?.isLast === true && there.epoch === epoch;
     if (!prefixes.includes(prefix) || !isLast || since === undefined) continue;
-    if ((recorded[prefix] ?? Number.POSITIVE_INFINITY) <= since) found.set(prefix, since);
+    // The entry that moved the home may also contain the first writes of clients.
+    const before = since - 1;
+    if ((recorded[prefix] ?? Number.POSITIVE_INFINITY) <= before) found.set(prefix, before);
   }
   return found;
 }
