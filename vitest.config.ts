@@ -33,7 +33,7 @@ for (const name of Object.keys(process.env)) {
   if (/^(TGCACHE_|REDISCLI_)/.test(name)) delete process.env[name];
 }
 
-/** All real nodes get this setting; test/server/harness.ts has it for other servers. */
+/** All nodes in processes of their own get this setting. */
 if (process.env.IO_PROCESSES) process.env.TGCACHE_IO_PROCESSES = process.env.IO_PROCESSES;
 
 const longTimeoutMs = 900_000;

@@ -2,24 +2,16 @@
  * Checks for every command that a user without rights may not run it, and which clients protected
  * mode accepts.
  */
-import { networkInterfaces } from 'node:os';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import type { AnySpec } from '../../src/server/command-table.js';
 import { fullName } from '../../src/statemachine/command-spec.js';
-import { type Command, RespPipe } from '../conformance/resp-pipe.js';
-import { AclWorld, plain } from './acl-world.js';
-import { RawClient, startServer, type World } from './harness.js';
+import type { Command } from '../conformance/resp-pipe.js';
+import { pass, type ScenarioNode, startNode } from '../scenario/index.js';
+import { logIn, plain } from '../scenario/users.js';
+import { countWrites } from './situations.js';
 
-let acl: AclWorld;
-let world: World;
-const logIn = (name: string, ...rules: string[]) => acl.logIn(name, ...rules);
-
-beforeEach(async () => {
-  acl = await AclWorld.start();
-  ({ world } = acl);
-});
-
-afterEach(() => acl.stop());
+let node: ScenarioNode;
+let writes: () => number;
 
 /**
  * The smallest number of arguments that the command accepts, with keys and numbers where they are
@@ -35,10 +27,15 @@ function call(name: string, { arity, keys }: AnySpec): Command {
 
 /** ACL rules can also name commands of Redis that do not exist here. */
 function existing(): AnySpec[] {
-  return [...world.server.acl.commands.all].filter((each): each is AnySpec => 'kind' in each);
+  return [...node.server.acl.commands.all].filter((each): each is AnySpec => 'kind' in each);
 }
 
 describe('a user without rights', () => {
+  beforeEach(async () => {
+    node = await startNode();
+    writes = countWrites(node);
+  });
+
   // TGCACHE ONCE needs the right to the command that it contains.
   const free = ['auth', 'hello', 'quit', 'reset', 'tgcache|once'];
 
@@ -60,7 +57,7 @@ describe('a user without rights', () => {
   }
 
   it('may run no command of the table', async () => {
-    const nobody = await logIn('nobody');
+    const nobody = await logIn(node, 'nobody');
     const all = everyCommand();
     expect(all.length).toBeGreaterThan(100);
     const replies = await nobody.ask(all.map(({ command }) => command));
@@ -70,11 +67,13 @@ describe('a user without rights', () => {
         `-${prefix}NOPERM User nobody has no permissions to run the '${name}' command`,
       );
     }
-    expect([world.group.writes, world.shutdowns]).toEqual([0, 0]);
+    // A node that had accepted SHUTDOWN would have ended by now.
+    await pass(5000);
+    expect([writes(), node.isRunning]).toEqual([0, true]);
   });
 
   it('may run none inside MULTI either, and EXEC then aborts', async () => {
-    const nobody = await logIn('nobody', '+multi +exec');
+    const nobody = await logIn(node, 'nobody', '+multi +exec');
     const all = everyCommand().filter(({ name }) => name !== 'multi' && name !== 'exec');
     for (const { name, command } of all) {
       const replies = await nobody.ask([['MULTI'], command, ['EXEC']]);
@@ -84,11 +83,12 @@ describe('a user without rights', () => {
         '-EXECABORT Transaction discarded because of previous errors.',
       ]);
     }
-    expect([world.group.writes, world.shutdowns]).toEqual([0, 0]);
+    await pass(5000);
+    expect([writes(), node.isRunning]).toEqual([0, true]);
   });
 
   it('may use no key and no channel even if it may run every command', async () => {
-    const nobody = await logIn('nobody', '+@all -@dangerous');
+    const nobody = await logIn(node, 'nobody', '+@all -@dangerous');
     const touching = existing().filter(
       (spec) =>
         !spec.acl.includes('dangerous') &&
@@ -101,37 +101,18 @@ describe('a user without rights', () => {
         /^-NOPERM No permissions to access a (key|channel)$/,
       );
     }
-    expect(world.group.writes).toBe(0);
+    expect(writes()).toBe(0);
   });
 });
 
-describe('protected mode', () => {
-  const [outside] = Object.values(networkInterfaces())
-    .flat()
-    .filter((each) => each?.family === 'IPv4' && !each.internal)
-    .map((each) => each!.address);
-  if (outside === undefined) console.warn('protected mode: skipped, there is only loopback');
-
-  it.runIf(outside !== undefined)('lets nobody in from outside without a password', async () => {
-    const open = await startServer({}, '0.0.0.0');
-    const local = await RespPipe.open(open.port, 2);
-    try {
-      const denied = await RawClient.open(open.port, outside);
-      expect(await denied.rest()).toMatch(/^-DENIED Redis is running in protected mode/);
-      await local.ask([['CONFIG', 'SET', 'protected-mode', 'no']]);
-      const first = await RawClient.open(open.port, outside);
-      expect(await first.ask('PING\r\n', 7)).toBe('+PONG\r\n');
-      first.close();
-      await local.ask([
-        ['CONFIG', 'SET', 'protected-mode', 'yes'],
-        ['ACL', 'SETUSER', 'default', '>pw'],
-      ]);
-      const second = await RawClient.open(open.port, outside);
-      expect(await second.ask('AUTH pw\r\n', 5)).toBe('+OK\r\n');
-      second.close();
-    } finally {
-      local.close();
-      await open.stop();
-    }
-  });
+it('protected mode lets nobody in from outside without a password', async () => {
+  node = await startNode();
+  const fromOutside = () => node.connect({ localAddress: '192.0.2.7' });
+  const denied = await fromOutside();
+  expect(await denied.rest()).toMatch(/^-DENIED Redis is running in protected mode/);
+  await node.command('CONFIG', 'SET', 'protected-mode', 'no');
+  expect(await (await fromOutside()).call('PING')).toBe('PONG');
+  await node.command('CONFIG', 'SET', 'protected-mode', 'yes');
+  await node.command('ACL', 'SETUSER', 'default', '>pw');
+  expect(await (await fromOutside()).call('AUTH', 'pw')).toBe('OK');
 });

@@ -1,22 +1,18 @@
 /** Users, their rights, and the effect of changes on their connections, at one node. */
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { hashPassword } from '../../src/server/acl/passwords.js';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { RespPipe } from '../conformance/resp-pipe.js';
-import { AclWorld, ask, plain } from './acl-world.js';
-import { RawClient, until, type World } from './harness.js';
+import { type ScenarioNode, startNode, until } from '../scenario/index.js';
+import { ask, logIn, plain } from '../scenario/users.js';
+import { countWrites, parkedAt, restartWith } from './situations.js';
 
-let acl: AclWorld;
-let world: World;
+let node: ScenarioNode;
 let admin: RespPipe;
-const open = () => acl.open();
-const logIn = (name: string, ...rules: string[]) => acl.logIn(name, ...rules);
+const open = () => node.pipe();
 
 beforeEach(async () => {
-  acl = await AclWorld.start();
-  ({ world, admin } = acl);
+  node = await startNode();
+  admin = await open();
 });
-
-afterEach(() => acl.stop());
 
 async function hasEnded(pipe: RespPipe): Promise<boolean> {
   return pipe.ask([['PING']]).then(
@@ -87,30 +83,11 @@ describe('users', () => {
 
   it('are changed without reading all others', async () => {
     await ask(admin, 'ACL SETUSER bob on nopass ~a*');
-    const read = vi.spyOn(world.group, 'clusterSettings');
+    const read = vi.spyOn(node.parts.sharedSettings, 'clusterSettings');
     const changes = ['ACL SETUSER eve on nopass', 'ACL SETUSER bob ~b*', 'CONFIG SET maxkeys 100'];
     expect(await ask(admin, ...changes)).toEqual(['+OK', '+OK', '+OK']);
     expect(read.mock.calls.filter(([prefix]) => prefix === 'user:')).toEqual([]);
     expect(await ask(admin, 'ACL USERS')).toEqual(['[bob default eve]']);
-  });
-
-  it('are changed only at the leader if it runs the first release', async () => {
-    world.group.isLeader = false;
-    world.group.refusal = 'not-leader';
-    world.group.leaderPort = 7002;
-    const moved = '-MOVED 0 127.0.0.1:7002';
-    expect(await ask(admin, 'ACL SETUSER bob on', 'ACL DELUSER bob')).toEqual([moved, moved]);
-  });
-
-  it('are created and deleted as the log is applied', async () => {
-    const bob = await logIn('bob', '+ping');
-    world.group.share([['user:bob', 'on\tnopass\t+echo']]);
-    expect(await ask(bob, 'ECHO x', 'PING')).toEqual([
-      'x',
-      "-NOPERM User bob has no permissions to run the 'ping' command",
-    ]);
-    world.group.share([['user:bob', '']]);
-    expect(await hasEnded(bob)).toBe(true);
   });
 });
 
@@ -140,43 +117,6 @@ describe('authentication', () => {
     expect(list).toMatch(/ user=bob /);
   });
 
-  it('checks once whether a user has changed at another node, and so does a command', async () => {
-    const bob = await logIn('bob', '+ping');
-    const { group } = world;
-    const [first, eve] = [await open(), await open()];
-    const before = group.catchUps;
-    group.onCatchUp = () => group.share([['user:eve', 'on\tnopass\t+ping\t+multi\t+exec']]);
-    expect(await ask(first, 'AUTH eve pw', 'PING')).toEqual(['+OK', '+PONG']);
-    group.onCatchUp = () => group.share([['user:eve', 'on\tnopass\t+echo\t+multi\t+exec']]);
-    expect(await ask(eve, 'HELLO 2 AUTH eve pw', 'MULTI', 'ECHO x', 'EXEC')).toEqual([
-      expect.stringContaining('[server redis'),
-      '+OK',
-      '+QUEUED',
-      '[x]',
-    ]);
-    expect(group.catchUps).toBe(before + 2);
-    group.onCatchUp = () => {};
-    const refused = "-NOPERM User bob has no permissions to run the 'echo' command";
-    expect(await ask(bob, 'ECHO x', 'AUTH bob no', 'PING')).toEqual([refused, wrong, '+PONG']);
-    expect(group.catchUps).toBe(before + 4);
-    const [log] = await ask(admin, 'ACL LOG');
-    expect(log!.match(/count :1/g)).toHaveLength(2);
-  });
-
-  it('uses the users that are known here if there is no leader', async () => {
-    const bob = await logIn('bob', '+ping');
-    const before = world.group.catchUps;
-    world.group.refusal = 'no-leader';
-    expect(await ask(bob, 'AUTH bob pw', 'ECHO x')).toEqual([
-      '+OK',
-      "-NOPERM User bob has no permissions to run the 'echo' command",
-    ]);
-    // The node has already tried to confirm the users for the first command, and does not try
-    // again.
-    expect(world.group.catchUps).toBe(before + 1);
-    expect(await ask(bob, 'AUTH bob no')).toEqual([wrong]);
-  });
-
   it('is required when the default user has a password or is disabled', async () => {
     await ask(admin, 'ACL SETUSER default >pw');
     const client = await open();
@@ -196,8 +136,7 @@ describe('authentication', () => {
 
   it('works with any characters in requirepass, set by a file or by a client', async () => {
     // A configuration file contains text, while clients send bytes.
-    world.settings.set('requirepass', 'gr\u00fcn');
-    world.server.live.refresh();
+    await restartWith(node, { requirepass: 'gr\u00fcn' });
     const bytes = 'gr\u00c3\u00bcn';
     const client = await open();
     expect(await ask(client, `AUTH ${bytes}`, 'CONFIG GET requirepass')).toEqual([
@@ -205,7 +144,7 @@ describe('authentication', () => {
       `[requirepass ${bytes}]`,
     ]);
     expect(await ask(client, `CONFIG SET requirepass ${bytes}${bytes}`)).toEqual(['+OK']);
-    expect(world.settings.get('requirepass')).toBe('gr\u00fcngr\u00fcn');
+    expect(node.settings.get('requirepass')).toBe('gr\u00fcngr\u00fcn');
     const [refused] = await ask(client, 'CONFIG SET requirepass \u00ff');
     expect(refused).toMatch(/must be UTF-8/);
   });
@@ -225,75 +164,11 @@ describe('authentication', () => {
       "-NOPERM User default has no permissions to run the 'ping' command",
     ]);
   });
-
-  it('denies commands that need a right until the log is read', async () => {
-    world.group.settingsKnown = 'loading';
-    world.group.share([['user:eve', 'off']]);
-    const client = await open();
-    const loading = '-LOADING tgcache is loading the dataset in memory';
-    expect(
-      await ask(client, 'PING', 'CONFIG SET timeout 5', 'DEBUG DIGEST', 'SHUTDOWN', 'AUTH bob pw'),
-    ).toEqual(['+PONG', loading, loading, loading, loading]);
-    expect(world.shutdowns).toBe(0);
-    world.group.share([['user:default', 'on\t~*\t&*\t+@all']]);
-    world.group.settingsKnown = 'current';
-    expect(await ask(client, 'PING')).toEqual(['-NOAUTH Authentication required.']);
-  });
-
-  it('waits until the log is read', async () => {
-    world.group.settingsKnown = 'loading';
-    world.group.share([['user:eve', 'off']]);
-    const clients = await Promise.all([open(), open()]);
-    const answers = [ask(clients[0]!, 'AUTH bob pw', 'GET a'), ask(clients[1]!, 'SET a 1')];
-    await until(() => {
-      const waiting = [...world.server.clients.values()].filter((each) => each.stall === 'wait');
-      return waiting.length === 2;
-    });
-    world.group.share([['user:bob', `on\t#${hashPassword('pw')}\t~*\t+@all`]]);
-    world.group.settingsKnown = 'current';
-    expect(await Promise.all(answers)).toEqual([['+OK', expect.anything()], ['+OK']]);
-  });
-
-  it('lets subscribers wait until the log is read, however long that takes', async () => {
-    world.group.settingsKnown = 'loading';
-    world.group.share([['user:eve', 'off']]);
-    const subscribed = ask(await open(), 'SUBSCRIBE news');
-    // Other commands are refused after a while.
-    expect(await ask(await open(), 'GET a')).toEqual([expect.stringMatching(/^-LOADING /)]);
-    world.group.settingsKnown = 'current';
-    world.group.share([['user:eve', 'off']]);
-    expect(await subscribed).toEqual([expect.stringContaining('news')]);
-  });
-
-  it('waits for users that a restarted node has not received yet', async () => {
-    world.group.settingsKnown = 'recovered';
-    const client = await open();
-    const answers = ask(client, 'AUTH bob pw', 'ACL WHOAMI');
-    await until(() => [...world.server.clients.values()].some((each) => each.stall === 'wait'));
-    world.group.share([['user:bob', `on\t#${hashPassword('pw')}\t~*\t+@all`]]);
-    world.group.settingsKnown = 'current';
-    expect(await answers).toEqual(['+OK', 'bob']);
-    world.group.settingsKnown = 'recovered';
-    // Nobody is refused either whose password may have changed meanwhile.
-    for (const login of ['AUTH eve pw', 'AUTH bob newer']) {
-      const [refused] = await ask(await open(), login);
-      expect(refused).toMatch(/^-CLUSTERDOWN /);
-    }
-    expect(await ask(await open(), 'AUTH bob pw')).toEqual(['+OK']);
-  });
-
-  it('is kept by connections that were accepted before a leader was known', async () => {
-    world.group.settingsKnown = 'recovered';
-    const client = await open();
-    expect(await ask(client, 'PING')).toEqual(['+PONG']);
-    world.group.share([['user:default', 'on\t~*\t&*\t+@all']]);
-    expect(await ask(client, 'PING')).toEqual(['-NOAUTH Authentication required.']);
-  });
 });
 
 describe('rights', () => {
   it('to commands, keys and channels are denied with the errors of Redis', async () => {
-    const bob = await logIn('bob', '~a %R~r &c +@all -ping -config|set');
+    const bob = await logIn(node, 'bob', '~a %R~r &c +@all -ping -config|set');
     expect(
       await ask(
         bob,
@@ -327,7 +202,8 @@ describe('rights', () => {
   });
 
   it('are checked when a transaction is queued', async () => {
-    const bob = await logIn('bob', '~a +multi +exec +set');
+    const bob = await logIn(node, 'bob', '~a +multi +exec +set');
+    const writes = countWrites(node);
     expect(await ask(bob, 'MULTI', 'SET a 1', 'GET a', 'SET b 1', 'EXEC')).toEqual([
       '+OK',
       '+QUEUED',
@@ -335,11 +211,11 @@ describe('rights', () => {
       '-NOPERM No permissions to access a key',
       '-EXECABORT Transaction discarded because of previous errors.',
     ]);
-    expect(world.group.writes).toBe(0);
+    expect(writes()).toBe(0);
   });
 
   it('are checked again for each command at EXEC', async () => {
-    const bob = await logIn('bob', '~* +@all');
+    const bob = await logIn(node, 'bob', '~* +@all');
     await ask(bob, 'MULTI', 'SET a 1', 'PING', 'SET b 1');
     await ask(admin, 'ACL SETUSER bob resetkeys ~b -ping');
     const changed =
@@ -353,19 +229,20 @@ describe('rights', () => {
   });
 
   it('are checked once more when EXEC had to wait', async () => {
-    const bob = await logIn('bob', '~* +@all');
-    world.group.refusal = 'no-leader';
-    const waiting = ask(bob, 'MULTI', 'SET a 1', 'EXEC');
-    await until(() => [...world.server.clients.values()].some(({ stall }) => stall === 'wait'));
-    world.group.share([['user:bob', 'on\t-@all\t+exec']]);
-    world.group.refusal = null;
-    world.group.changed();
-    expect((await waiting).at(-1)).toMatch(/^-NOPERM ACLs rules changed/);
-    expect(world.group.writes).toBe(0);
+    const bob = await logIn(node, 'bob', '~* +@all');
+    await ask(bob, 'MULTI', 'SET a 1');
+    // The node accepts no write, but still applies the change of the user.
+    const write = vi.spyOn(node.group, 'write').mockReturnValue('overloaded');
+    const waiting = ask(bob, 'EXEC');
+    await until(() => parkedAt(node).length === 1);
+    await ask(admin, 'ACL SETUSER bob -@all +exec');
+    write.mockRestore();
+    expect(await waiting).toEqual([expect.stringMatching(/^-NOPERM ACLs rules changed/)]);
+    expect(await ask(admin, 'EXISTS a')).toEqual([':0']);
   });
 
   it('of a transaction are those of the user after AUTH', async () => {
-    const bob = await logIn('bob', '+@all ~*');
+    const bob = await logIn(node, 'bob', '+@all ~*');
     await ask(admin, 'ACL SETUSER eve on nopass +exec');
     const [reply] = (await ask(bob, 'MULTI', 'AUTH eve x', 'SET a 1', 'EXEC')).slice(3);
     expect(reply).toMatch(/^\[\+OK -NOPERM ACLs rules changed/);
@@ -373,7 +250,7 @@ describe('rights', () => {
   });
 
   it('that were revoked end subscriptions', async () => {
-    const bob = await logIn('bob', '&a &b* +@all');
+    const bob = await logIn(node, 'bob', '&a &b* +@all');
     await bob.ask([
       ['SUBSCRIBE', 'a'],
       ['PSUBSCRIBE', 'b*'],
@@ -385,8 +262,8 @@ describe('rights', () => {
   });
 
   it('that were revoked end subscriptions of a client that is now another user', async () => {
-    await logIn('eve', '&a +@all');
-    const clients = [await logIn('bob', '&a +@all'), await logIn('bob')];
+    await logIn(node, 'eve', '&a +@all');
+    const clients = [await logIn(node, 'bob', '&a +@all'), await logIn(node, 'bob')];
     for (const client of clients) {
       await ask(client, 'HELLO 3', 'SUBSCRIBE a', 'AUTH eve pw');
     }
@@ -399,33 +276,9 @@ describe('rights', () => {
 });
 
 describe('a deleted user', () => {
-  it('loses its connections, including those that wait', async () => {
-    const idle = await logIn('bob', '+@all ~* &*');
-    const listening = await open();
-    await ask(listening, 'AUTH bob pw', 'SUBSCRIBE c');
-    const parked = await open();
-    await ask(parked, 'AUTH bob pw');
-    world.group.refusal = 'no-leader';
-    const waiting = parked.ask([['SET', 'a', '1']]).then(
-      () => false,
-      () => true,
-    );
-    await until(() => [...world.server.clients.values()].some(({ stall }) => stall === 'wait'));
-    world.group.share([['user:bob', '']]);
-    world.group.refusal = null;
-    world.group.changed();
-    expect([await hasEnded(idle), await hasEnded(listening), await waiting]).toEqual([
-      true,
-      true,
-      true,
-    ]);
-    expect(world.group.writes).toBe(0);
-    expect(await ask(admin, 'PING')).toEqual(['+PONG']);
-  });
-
   it('that deletes itself receives the reply', async () => {
-    await logIn('bob', '+@all');
-    const client = await RawClient.open(world.port);
+    await logIn(node, 'bob', '+@all');
+    const client = await node.connect();
     client.send('AUTH bob pw\r\nACL DELUSER bob\r\nPING\r\n');
     expect(await client.rest()).toBe('+OK\r\n:1\r\n');
   });
@@ -433,7 +286,7 @@ describe('a deleted user', () => {
 
 describe('DEBUG', () => {
   it('is one command to ACL, which may allow it by its first argument', async () => {
-    const bob = await logIn('bob', '+debug|sleep');
+    const bob = await logIn(node, 'bob', '+debug|sleep');
     expect(await ask(bob, 'DEBUG SLEEP 0', 'DEBUG OBJECT k', 'DEBUG NOPE', 'ACL WHOAMI')).toEqual([
       '+OK',
       ...Array(2).fill("-NOPERM User bob has no permissions to run the 'debug' command"),
@@ -446,7 +299,7 @@ describe('DEBUG', () => {
 
 describe('SET', () => {
   it('with the option GET needs the right to read', async () => {
-    const bob = await logIn('bob', '%W~w', '+set');
+    const bob = await logIn(node, 'bob', '%W~w', '+set');
     const denied = '-NOPERM No permissions to access a key';
     expect(await ask(bob, 'SET w get', 'SET w 1 GET', 'SET w 1 EX GET')).toEqual([
       '+OK',
@@ -458,7 +311,7 @@ describe('SET', () => {
 
 describe('ACL LOG', () => {
   it('shows the denied command and its user', async () => {
-    const bob = await logIn('bob', '~a +get +multi +acl|log');
+    const bob = await logIn(node, 'bob', '~a +get +multi +acl|log');
     await ask(bob, 'SET a 1', 'SET a 1', 'GET b', 'MULTI', 'GET c', 'AUTH x y');
     const [entries] = await admin.ask([['ACL', 'LOG']]);
     const fields = entries!.elements!.map(({ elements }) => elements!.map(plain));

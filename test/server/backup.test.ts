@@ -1,19 +1,35 @@
 /** TGCACHE BACKUP at one node: who may read a backup, and what becomes of it. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import { readBackup } from '../../src/node/restore/restore.js';
 import type { RespPipe } from '../conformance/resp-pipe.js';
-import { AclWorld, ask } from './acl-world.js';
-import { until } from './harness.js';
+import { type ScenarioNode, startCluster, startNode, until } from '../scenario/index.js';
+import { ask, logIn } from '../scenario/users.js';
+import { cutOff } from './situations.js';
 
-let acl: AclWorld;
+let node: ScenarioNode;
 let client: RespPipe;
 
 beforeEach(async () => {
-  acl = await AclWorld.start();
-  client = acl.admin;
+  node = await startNode();
+  client = await node.pipe();
 });
 
-afterEach(() => acl.stop());
+/** Returns a function that counts the snapshots that were opened for backups and not closed. */
+function countOpen(): () => number {
+  const { report } = node.parts;
+  const openBackup = report.openBackup.bind(report);
+  let count = 0;
+  vi.spyOn(report, 'openBackup').mockImplementation(async () => {
+    const opened = (await openBackup())!;
+    count++;
+    const close = () => {
+      count--;
+      opened.close();
+    };
+    return { ...opened, close };
+  });
+  return () => count;
+}
 
 const backup = (...words: string[]) => words.map((word) => `TGCACHE BACKUP ${word}`);
 
@@ -33,17 +49,19 @@ async function* given(parts: readonly Buffer[]) {
 }
 
 it('gives the state in pieces, and its age to all when it is stored', async () => {
-  const { group } = acl.world;
+  const open = countOpen();
   await ask(client, 'SET k v', 'SELECT 3', 'SET other v');
   expect(await ask(client, 'INFO persistence')).toEqual([
     expect.stringContaining('backup_last_time:0\r\nbackup_age_seconds:-1\r\n'),
   ]);
   expect(await ask(client, ...backup('START'))).toEqual(['+OK']);
+  const { appliedIndex } = node.group;
+  await until(() => open() === 1);
   await ask(client, 'SET late v');
   const { head, machine } = await readBackup('it', given(await pieces(client)));
-  expect(head.index).toBe(group.appliedIndex - 1);
+  expect(head.index).toBe(appliedIndex);
   expect([machine.keyspace.sizeOf(0), machine.keyspace.sizeOf(3)]).toEqual([1, 1]);
-  expect([...group.shared.keys()]).not.toContain('last-backup');
+  expect(node.machine.clusterSetting('last-backup')).toBeNull();
   expect(await ask(client, ...backup('DONE', 'DONE'))).toEqual([
     '+OK',
     expect.stringMatching(/^-ERR no backup was begun/),
@@ -51,24 +69,24 @@ it('gives the state in pieces, and its age to all when it is stored', async () =
   expect(await ask(client, 'INFO persistence')).toEqual([
     expect.stringMatching(/backup_last_time:\d{10}\r\nbackup_age_seconds:\d\r\n/),
   ]);
-  expect(group.backupsOpen).toBe(0);
+  expect(open()).toBe(0);
 });
 
 it('needs the permission for the command and for all keys', async () => {
-  const allowed = await acl.logIn('backup', '~*', '+tgcache|backup');
+  const allowed = await logIn(node, 'backup', '~*', '+tgcache|backup');
   expect(await ask(allowed, ...backup('START'))).toEqual(['+OK']);
-  const some = await acl.logIn('some', '~app:*', '+@all');
+  const some = await logIn(node, 'some', '~app:*', '+@all');
   expect(await ask(some, ...backup('START', 'NEXT'))).toEqual([
     expect.stringMatching(/^-NOPERM a backup contains all data/),
     expect.stringMatching(/^-NOPERM a backup contains all data/),
   ]);
-  const other = await acl.logIn('other', '~*', '+@all', '-@admin');
+  const other = await logIn(node, 'other', '~*', '+@all', '-@admin');
   expect(await ask(other, ...backup('START'))).toEqual([expect.stringMatching(/^-NOPERM /)]);
 });
 
 it('ends with its client, and is refused while others are read', async () => {
-  const { group } = acl.world;
-  const others = [await acl.open(), await acl.open()];
+  const open = countOpen();
+  const others = [await node.pipe(), await node.pipe()];
   for (const each of others) expect(await ask(each, ...backup('START'))).toEqual(['+OK']);
   expect(await ask(client, ...backup('START', 'NEXT', 'DONE', 'NOW'))).toEqual([
     expect.stringMatching(/^-ERR other clients read backups/),
@@ -76,8 +94,9 @@ it('ends with its client, and is refused while others are read', async () => {
     expect.stringMatching(/^-ERR no backup was begun/),
     expect.stringMatching(/^-ERR syntax error/),
   ]);
+  await until(() => open() === 2);
   others[0]!.close();
-  await until(() => group.backupsOpen === 1);
+  await until(() => open() === 1);
   expect(await ask(client, ...backup('START', 'DONE'))).toEqual([
     '+OK',
     expect.stringMatching(/^-ERR no backup was begun/),
@@ -85,12 +104,13 @@ it('ends with its client, and is refused while others are read', async () => {
 });
 
 it('says why there is none', async () => {
-  const { group } = acl.world;
-  group.backupsWork = false;
+  vi.spyOn(node.parts.snapshotter!, 'open').mockResolvedValue(null);
   expect(await ask(client, ...backup('START', 'NEXT'))).toEqual([
     '+OK',
     expect.stringMatching(/^-ERR the snapshot could not be written/),
   ]);
-  group.refusal = 'no-leader';
-  expect(await ask(client, ...backup('START'))).toEqual([expect.stringMatching(/^-CLUSTERDOWN /)]);
+  const cluster = await startCluster();
+  const alone = cluster.node('n3');
+  await cutOff(cluster, alone);
+  await expect(alone.command('TGCACHE', 'BACKUP', 'START')).rejects.toThrow(/^CLUSTERDOWN /);
 });

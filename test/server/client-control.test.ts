@@ -2,19 +2,28 @@
  * Commands with which a client affects others or its connection: KILL, PAUSE, REPLY, UNBLOCK,
  * MONITOR and NO-TOUCH.
  */
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
 import { answerOf } from '../../src/server/other-nodes.js';
 import { replicasWith } from '../../src/server/stored-writes.js';
-import { argsOf } from '../statemachine/words.js';
-import { encode, RawClient, startServer, until, type World } from './harness.js';
+import {
+  type Client,
+  type Cluster,
+  encode,
+  now,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  until,
+} from '../scenario/index.js';
+import { blockedAt, clientsOf, parkedAt } from './situations.js';
 
-let world: World;
-let one: RawClient;
-let two: RawClient;
+let node: ScenarioNode;
+let one: Client;
+let two: Client;
 
 /** Returns the reply to one command, up to its only or last line end. */
-async function ask(client: RawClient, ...words: string[]): Promise<string> {
+async function ask(client: Client, ...words: string[]): Promise<string> {
   client.send(encode(...words));
   await client.until(() => client.received.endsWith('\r\n'));
   const reply = client.received;
@@ -22,21 +31,18 @@ async function ask(client: RawClient, ...words: string[]): Promise<string> {
   return reply;
 }
 
-const idOf = async (client: RawClient) => (await ask(client, 'CLIENT', 'ID')).slice(1, -2);
+const idOf = async (client: Client) => (await ask(client, 'CLIENT', 'ID')).slice(1, -2);
 
-beforeEach(async () => {
-  world = await startServer();
-  one = await RawClient.open(world.port);
-  two = await RawClient.open(world.port);
-});
-
-afterEach(async () => {
-  one.close();
-  two.close();
-  await world.stop();
-});
+async function start(nodes = 1): Promise<Cluster> {
+  const cluster = await startCluster({ nodes });
+  node = cluster.leader;
+  [one, two] = [await node.connect(), await node.connect()];
+  return cluster;
+}
 
 describe('CLIENT KILL', () => {
+  beforeEach(() => start());
+
   it('closes by id, but not the connection that sends it', async () => {
     const id = await idOf(two);
     expect(await ask(one, 'CLIENT', 'KILL', 'ID', id)).toBe(':1\r\n');
@@ -50,7 +56,7 @@ describe('CLIENT KILL', () => {
     const { localPort } = two.socket;
     expect(await ask(one, 'CLIENT', 'KILL', `127.0.0.1:${localPort}`)).toBe('+OK\r\n');
     expect(await two.rest()).toBe('');
-    one.send(encode('CLIENT', 'KILL', 'SKIPME', 'no', 'LADDR', `127.0.0.1:${world.port}`));
+    one.send(encode('CLIENT', 'KILL', 'SKIPME', 'no', 'LADDR', `127.0.0.1:${node.port}`));
     expect(await one.rest()).toBe(':1\r\n');
   });
 
@@ -73,7 +79,9 @@ describe('CLIENT KILL', () => {
 });
 
 describe('CLIENT PAUSE', () => {
-  const held = () => [...world.server.clients.values()].filter((c) => c.stall === 'wait').length;
+  beforeEach(() => start());
+
+  const held = () => parkedAt(node).length;
   const paused = () => held() > 0;
 
   it('WRITE suspends writes but not reads', async () => {
@@ -117,7 +125,7 @@ describe('CLIENT PAUSE', () => {
     const queued = '+OK\r\n+QUEUED\r\n';
     const read = `${queued}*1\r\n:7\r\n`;
     expect(await one.ask(transaction(reading), read.length)).toBe(read);
-    const three = await RawClient.open(world.port);
+    const three = await node.connect();
     two.send(transaction('return 1'));
     three.send(encode('EVAL', 'return 2', '0'));
     await until(() => held() === 2);
@@ -130,9 +138,12 @@ describe('CLIENT PAUSE', () => {
 
   it('ALL suspends everything until the timeout', async () => {
     await ask(one, 'CLIENT', 'PAUSE', '3000');
+    const begunMs = now();
     two.send('PING\r\n');
     await until(paused);
     expect(await two.take(7)).toBe('+PONG\r\n');
+    expect(now() - begunMs).toBeGreaterThan(2999);
+    expect(now() - begunMs).toBeLessThan(3110);
   });
 
   it('keeps the longer and the stricter of two', async () => {
@@ -146,6 +157,8 @@ describe('CLIENT PAUSE', () => {
 });
 
 describe('CLIENT REPLY', () => {
+  beforeEach(() => start());
+
   it('OFF suppresses replies until ON', async () => {
     one.send(
       'CLIENT REPLY OFF\r\nSET a 1\r\nPING\r\nGET a\r\nNOSUCH\r\nCLIENT REPLY ON\r\nGET a\r\n',
@@ -167,7 +180,7 @@ describe('CLIENT REPLY', () => {
     await one.until(() => one.received.includes('modules'));
     await ask(one, 'SUBSCRIBE', 'c');
     one.send('CLIENT REPLY OFF\r\n');
-    const [connection] = [...world.server.clients.values()];
+    const [connection] = clientsOf(node);
     await until(() => connection!.replies.isSilent);
     await ask(two, 'PUBLISH', 'c', 'hello');
     await one.until(() => one.received.includes('hello'));
@@ -175,6 +188,11 @@ describe('CLIENT REPLY', () => {
 });
 
 describe('CLIENT UNBLOCK', () => {
+  let cluster: Cluster;
+  beforeEach(async () => {
+    cluster = await start(3);
+  });
+
   it.each([
     ['TIMEOUT', ':2\r\n'],
     ['ERROR', '-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n'],
@@ -183,7 +201,7 @@ describe('CLIENT UNBLOCK', () => {
     expect(await ask(one, 'CLIENT', 'UNBLOCK', id)).toBe(':0\r\n');
     // Timers of Node.js do not support this time-out.
     two.send('WAIT 5 3000000000\r\n');
-    const connection = world.server.clients.get(Number(id))!;
+    const connection = node.server.clients.get(Number(id))!;
     await until(() => connection.session.blocked !== null);
     expect(await ask(one, 'CLIENT', 'LIST', 'ID', id)).toMatch(/ flags=b /);
     expect(await ask(one, 'CLIENT', 'UNBLOCK', id, reason)).toBe(':1\r\n');
@@ -192,27 +210,33 @@ describe('CLIENT UNBLOCK', () => {
 
   it('WAIT ends when the node is no longer the leader', async () => {
     two.send('WAIT 5 0\r\n');
-    await until(() => [...world.server.clients.values()].some((c) => c.session.blocked));
-    world.group.isLeader = false;
+    await until(() => blockedAt(node).length === 1);
+    await cluster.changeLeader();
     const reply = '-UNBLOCKED force unblock from blocking operation';
     expect(await two.take(reply.length)).toBe(reply);
   });
 
   it('WAIT at a follower counts what the leader knows, and at least a majority', async () => {
-    const { group, server } = world;
-    const index = group.appliedIndex;
-    expect(await answerOf(server, replicasWith, index)).toBe(2);
-    expect(await answerOf(server, replicasWith, index + 1)).toBe(0);
-    group.isLeader = false;
-    expect(await answerOf(server, replicasWith, index)).toBeUndefined();
-    expect(await ask(two, 'WAIT', '1', '0')).toBe(':1\r\n');
-    const asked = vi.spyOn(server.others, 'ask');
-    // The leader does not respond.
-    expect(await ask(two, 'WAIT', '2', '1')).toBe(':1\r\n');
-    asked.mockResolvedValueOnce(1).mockResolvedValue(2);
-    expect(await ask(two, 'WAIT', '2', '0')).toBe(':2\r\n');
-    expect(asked).toHaveBeenLastCalledWith('n2', replicasWith, index, expect.any(Number));
-    expect(await ask(two, 'WAITAOF', '1', '2', '0')).toBe('*2\r\n:1\r\n:2\r\n');
+    const [follower, slow] = [cluster.node('n2'), cluster.node('n3')];
+    const client = await follower.connect();
+    await client.call('SET', 'k', '1');
+    await pass(200);
+    const index = node.group.appliedIndex;
+    expect(await answerOf(node.server, replicasWith, index)).toBe(2);
+    expect(await answerOf(node.server, replicasWith, index + 1)).toBe(0);
+    expect(await answerOf(follower.server, replicasWith, index)).toBeUndefined();
+    expect(await client.call('WAIT', 1, 0)).toBe(1);
+    node.pause();
+    expect(await client.call('WAIT', 2, 1)).toBe(1);
+    node.resume();
+    slow.disk.hold();
+    await client.call('SET', 'k', '2');
+    const stored = client.call('WAIT', 2, 0);
+    await pass(500);
+    expect(blockedAt(follower)).toHaveLength(1);
+    slow.disk.release();
+    expect(await stored).toBe(2);
+    expect(await client.call('WAITAOF', 1, 2, 0)).toEqual([1, 2]);
   });
 
   it('WAITAOF counts disks', async () => {
@@ -228,6 +252,8 @@ describe('MONITOR', () => {
       .split('\r\n')
       .map((text) => line.exec(text)?.[1])
       .filter((text) => text !== undefined);
+
+  beforeEach(() => start());
 
   it('shows commands in their order, without passwords', async () => {
     expect(await ask(one, 'MONITOR')).toBe('+OK\r\n');
@@ -282,18 +308,6 @@ describe('MONITOR', () => {
     ]);
   });
 
-  it("shows the commands of other nodes' scripts while this node is the leader", async () => {
-    await ask(one, 'MONITOR');
-    one.received = '';
-    const show = () => world.group.machine.scripts.host.called('get', argsOf('GET', 'a'), 0, true);
-    world.group.isLeader = false;
-    show();
-    world.group.isLeader = true;
-    show();
-    await one.until(() => one.received !== '');
-    expect(one.received).toMatch(/^\+\S+ \[0 lua\] "GET" "a"\r\n$/);
-  });
-
   it('ends with RESET', async () => {
     await ask(one, 'MONITOR');
     expect(await ask(two, 'CLIENT', 'LIST')).toMatch(/ flags=O /);
@@ -305,22 +319,33 @@ describe('MONITOR', () => {
   });
 
   it('closes a monitor that does not read', async () => {
-    world.settings.set('client-output-buffer-limit', 'pubsub 100000 0 0');
-    world.server.live.refresh();
+    await node.command('CONFIG', 'SET', 'client-output-buffer-limit', 'pubsub 100000 0 0');
     await ask(one, 'MONITOR');
     one.socket.pause();
     const big = 'v'.repeat(60_000);
-    await until(() => {
-      two.send(encode('ECHO', big));
-      return world.server.clients.size === 1;
-    });
+    for (let sent = 0; sent < 30; sent++) await two.call('ECHO', big);
+    expect(clientsOf(node)).toHaveLength(1);
   });
 });
 
+it("MONITOR shows the commands of other nodes' scripts while this node is the leader", async () => {
+  const cluster = await start(2);
+  const other = cluster.node('n2');
+  await ask(one, 'MONITOR');
+  const run = (key: string) => other.command('EVAL', `return redis.call('INCR', '${key}')`, 0);
+  await run('a');
+  await cluster.changeLeader(other);
+  await run('b');
+  await pass(200);
+  expect(one.received.match(/\[0 lua\] .*/g)).toEqual(['[0 lua] "INCR" "a"']);
+});
+
 describe('CLIENT NO-TOUCH', () => {
+  beforeEach(() => start());
+
   it('reads except TOUCH do not count as a use', async () => {
     const used: number[] = [];
-    world.group.machine.onTouch = (slot) => used.push(slot);
+    node.machine.onTouch = (slot) => used.push(slot);
     await ask(one, 'SET', 'a', '1');
     await ask(one, 'CLIENT', 'NO-TOUCH', 'ON');
     await ask(one, 'GET', 'a');

@@ -1,18 +1,25 @@
 /** CONFIG at one node. */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { RespPipe } from '../conformance/resp-pipe.js';
-import { AclWorld, ask, plain } from './acl-world.js';
-import { startServer } from './harness.js';
+import { beforeEach, describe, expect, it } from 'vitest';
+import type { RespPipe } from '../conformance/resp-pipe.js';
+import { type ScenarioNode, startCluster, startNode } from '../scenario/index.js';
+import { ask, plain } from '../scenario/users.js';
+import { cutOff, restartWith } from './situations.js';
 
-let world: AclWorld;
+let node: ScenarioNode;
 let client: RespPipe;
 
 beforeEach(async () => {
-  world = await AclWorld.start();
-  client = world.admin;
+  node = await startNode();
+  client = await node.pipe();
 });
 
-afterEach(() => world.stop());
+/** Connects to a node that cannot change shared settings, because it has no leader. */
+async function useRefusingNode(): Promise<void> {
+  const cluster = await startCluster({ nodes: 2 });
+  node = cluster.node('n2');
+  await cutOff(cluster, node);
+  client = await node.pipe();
+}
 
 describe('CONFIG', () => {
   it('SET inside a transaction changes settings of this node, but no shared ones', async () => {
@@ -28,9 +35,9 @@ describe('CONFIG', () => {
   });
 
   it('SET changes no setting of this node if a shared one is refused', async () => {
-    world.world.group.refusal = 'not-leader';
-    const [moved] = await ask(client, 'CONFIG SET timeout 7 maxkeys 5 maxmemory 1mb');
-    expect(moved).toMatch(/^-MOVED /);
+    await useRefusingNode();
+    const [refused] = await ask(client, 'CONFIG SET timeout 7 maxkeys 5 maxmemory 1mb');
+    expect(refused).toMatch(/^-CLUSTERDOWN /);
     expect(await ask(client, 'CONFIG GET timeout', 'CONFIG GET maxkeys')).toEqual([
       '[timeout 0]',
       '[maxkeys 0]',
@@ -38,17 +45,18 @@ describe('CONFIG', () => {
   });
 
   it("SET accepts Redis' policies, and logs the names of tgcache", async () => {
-    const { group, settings } = world.world;
     const notes: string[] = [];
-    settings.onNote(({ text }) => notes.push(text));
+    const keepNotes = () => node.settings.onNote(({ text }) => notes.push(text));
+    keepNotes();
     expect(await ask(client, 'CONFIG SET maxmemory-policy allkeys-lfu')).toEqual(['+OK']);
-    expect(group.shared.get('maxmemory-policy')).toBe('allkeys-tlru');
+    expect(node.machine.clusterSetting('maxmemory-policy')).toBe('allkeys-tlru');
     expect(await ask(client, 'CONFIG GET maxmemory-policy')).toEqual([
       '[maxmemory-policy allkeys-tlru]',
     ]);
     expect(notes).toEqual([expect.stringContaining('allkeys-lfu is replaced by allkeys-tlru')]);
     // A change that was not made causes no warning.
-    group.refusal = 'not-leader';
+    await useRefusingNode();
+    keepNotes();
     await ask(client, 'CONFIG SET maxmemory-policy volatile-lru');
     expect(notes).toHaveLength(1);
   });
@@ -69,7 +77,7 @@ describe('CONFIG', () => {
   });
 
   it('SET does not fail because an earlier one did', async () => {
-    world.world.settings.addCheck(['tls-ciphers'], () => 'the files cannot be used');
+    node.settings.addCheck(['tls-ciphers'], () => 'the files cannot be used');
     const [failed, next] = await ask(client, 'CONFIG SET tls-ciphers x', 'CONFIG SET timeout 7');
     expect(failed).toMatch(/the files cannot be used$/);
     expect(next).toBe('+OK');
@@ -83,7 +91,7 @@ describe('CONFIG', () => {
   it('SET accepts the current value, and settings whose purpose is fulfilled here', async () => {
     const facts = String(await ask(client, 'CONFIG GET *'));
     expect(facts).toContain('appendonly yes');
-    const again = ['CONFIG SET durability fsync', `CONFIG SET port ${world.world.port}`];
+    const again = ['CONFIG SET durability fsync', `CONFIG SET port ${node.port}`];
     expect(await ask(client, ...again)).toEqual(['+OK', '+OK']);
     const settings = [
       ['save', ''],
@@ -146,8 +154,7 @@ describe('CONFIG', () => {
   });
 
   it('SET does not promise an fsync that durability os omits', async () => {
-    const late = await startServer({ durability: 'os' });
-    const pipe = await RespPipe.open(late.port, 2);
+    const pipe = await (await startNode({ durability: 'os' })).pipe();
     const [refused, ...others] = await ask(
       pipe,
       'CONFIG SET appendfsync always',
@@ -156,8 +163,6 @@ describe('CONFIG', () => {
     );
     expect(refused).toContain("this node runs with durability 'os'");
     expect(others).toEqual(['+OK', '[appendfsync no]']);
-    pipe.close();
-    await late.stop();
   });
 
   it('RESETSTAT counts itself', async () => {
@@ -176,7 +181,8 @@ describe('CONFIG', () => {
   });
 
   it('GET does not return the secret of the peers', async () => {
-    world.world.settings.set('cluster-secret', 'x'.repeat(20));
+    await restartWith(node, { 'cluster-secret': 'x'.repeat(20) });
+    client = await node.pipe();
     expect(await ask(client, 'CONFIG GET cluster-secret')).toEqual(['[cluster-secret ]']);
   });
 

@@ -2,21 +2,20 @@
  * SELECT: the database of a connection, in pipelines, in transactions and in the output of other
  * commands.
  */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { RawClient, startServer, type World } from './harness.js';
+import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { type Client, type ScenarioNode, startNode } from '../scenario/index.js';
 
-let world: World;
-let client: RawClient;
+let node: ScenarioNode;
+let client: Client;
 
+beforeAll(async () => {
+  node = await startNode();
+});
 beforeEach(async () => {
-  world = await startServer();
-  client = await RawClient.open(world.port);
+  client = await node.connect();
+  await client.call('FLUSHALL');
 });
-
-afterEach(async () => {
-  client.close();
-  await world.stop();
-});
+afterEach(() => node.closeClients());
 
 async function expectReplies(lines: readonly string[], replies: readonly string[]): Promise<void> {
   const expected = replies.map((reply) => `${reply}\r\n`).join('');
@@ -32,7 +31,7 @@ describe('SELECT', () => {
   });
 
   it('is of one connection, and RESET goes back to 0', async () => {
-    const other = await RawClient.open(world.port);
+    const other = await node.connect();
     await expectReplies(['SELECT 7', 'SET a 7'], ['+OK', '+OK']);
     expect(await other.ask('EXISTS a\r\n', 4)).toBe(':0\r\n');
     other.close();

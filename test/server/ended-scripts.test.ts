@@ -1,22 +1,20 @@
 /** Clients must not notice what a script has changed before it was ended and its changes undone. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { encode, RawClient, startServer, type World } from './harness.js';
+import { type Client, encode, type ScenarioNode, startNode } from '../scenario/index.js';
 
 const real = { ...limits };
-let world: World;
-let client: RawClient;
+let node: ScenarioNode;
+let client: Client;
 
 beforeEach(async () => {
-  world = await startServer();
-  client = await RawClient.open(world.port);
+  node = await startNode();
+  client = await node.connect();
   Object.assign(limits, { scriptCallStepsMax: 5000 });
 });
 
-afterEach(async () => {
+afterEach(() => {
   Object.assign(limits, real);
-  client.close();
-  await world.stop();
 });
 
 async function talk(words: readonly string[], reply: string): Promise<void> {

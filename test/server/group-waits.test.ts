@@ -1,26 +1,23 @@
 /** XREADGROUP with BLOCK: each new entry goes to one of the consumers that wait. */
-import { Redis } from 'ioredis';
-import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import type { Redis } from 'ioredis';
+import { beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import type { WriteSpec } from '../../src/statemachine/command-spec.js';
 import { specByName } from '../../src/statemachine/keyspace-commands.js';
-import { startServer, type World } from './harness.js';
+import { pass, type ScenarioNode, startNode } from '../scenario/index.js';
+import { eventually } from './situations.js';
 
-let world: World;
+let node: ScenarioNode;
 let writer: Redis;
 let consumers: Redis[];
 
 beforeAll(async () => {
-  world = await startServer();
-  writer = new Redis(world.port);
-  consumers = Array.from({ length: 3 }, () => new Redis(world.port));
+  node = await startNode();
+  writer = node.ioredis();
+  consumers = Array.from({ length: 3 }, () => node.ioredis());
 });
 beforeEach(async () => {
   await writer.flushall();
   await writer.xgroup('CREATE', 's', 'g', '0', 'MKSTREAM');
-});
-afterAll(async () => {
-  for (const client of [writer, ...consumers]) client.disconnect();
-  await world.stop();
 });
 
 const read = (nth: number, ms = 0, id = '>') =>
@@ -31,7 +28,7 @@ const read = (nth: number, ms = 0, id = '>') =>
 
 async function areWaiting(count: number): Promise<void> {
   const blocked = async () => /blocked_clients:(\d+)/.exec(await writer.info('clients'))![1];
-  await expect.poll(blocked).toBe(String(count));
+  await eventually(blocked, String(count));
 }
 
 const entry = (id: string) => [['s', [[id, ['f', 'v']]]]];
@@ -42,6 +39,8 @@ it('gives each entry to the consumer that waited longest', async () => {
     answers.push(read(nth));
     await areWaiting(nth + 1);
   }
+  // The log creates each new consumer.
+  await pass(10);
   for (const id of ['1-0', '2-0', '3-0']) await writer.xadd('s', id, 'f', 'v');
   expect(await Promise.all(answers)).toEqual([entry('1-0'), entry('2-0'), entry('3-0')]);
   expect(await writer.xpending('s', 'g')).toEqual([
@@ -87,7 +86,7 @@ it('all get an error when their group is removed', async () => {
 });
 
 it('are not all checked for each entry', async () => {
-  const others = Array.from({ length: 30 }, () => new Redis(world.port));
+  const others = Array.from({ length: 30 }, () => node.ioredis());
   const wait = (client: Redis, nth: number) =>
     client.call(
       ...['XREADGROUP', 'GROUP', 'g', `other${nth}`, 'COUNT', '1'],
@@ -96,7 +95,8 @@ it('are not all checked for each entry', async () => {
   const answers = others.map(wait);
   await areWaiting(others.length);
   // Each new consumer is checked once, in order to create it, after it has begun to wait.
-  await expect.poll(() => writer.xinfo('CONSUMERS', 's', 'g')).toHaveLength(others.length);
+  const created = async () => ((await writer.xinfo('CONSUMERS', 's', 'g')) as unknown[]).length;
+  await eventually(created, others.length);
   const finds = vi.spyOn((specByName('xreadgroup') as WriteSpec).waiting!.reads!, 'finds');
   for (const id of ['1-0', '2-0', '3-0']) await writer.xadd('s', id, 'f', 'v');
   await areWaiting(others.length - 3);

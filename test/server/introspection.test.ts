@@ -1,22 +1,38 @@
 /** The information that a node returns about itself and its commands. */
 
-import { Redis } from 'ioredis';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { Redis } from 'ioredis';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LatencyHistogram } from '../../src/server/latency-histogram.js';
-import { encode, RawClient, startServer, type World } from './harness.js';
+import type { ReadSpec } from '../../src/statemachine/command-spec.js';
+import { specByName } from '../../src/statemachine/keyspace-commands.js';
+import {
+  encode,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+  until,
+} from '../scenario/index.js';
+import { restartLoading, restartWith } from './situations.js';
 
-let world: World;
+let node: ScenarioNode;
 let redis: Redis;
 
 beforeEach(async () => {
-  world = await startServer();
-  redis = new Redis({ port: world.port, host: '127.0.0.1', protocol: 2 });
+  node = await startNode();
+  redis = node.ioredis({ protocol: 2 });
 });
 
-afterEach(async () => {
-  redis.disconnect();
-  await world.stop();
-});
+/** Lets the next KEYS take this long. DEBUG SLEEP would take real time only. */
+function slowNextKeys(ms: number): void {
+  const spec = specByName('keys') as ReadSpec;
+  const { read } = spec;
+  const slowed = vi.spyOn(spec, 'read').mockImplementationOnce((...args) => {
+    node.sim.works(ms);
+    read(...args);
+  });
+  onTestFinished(() => slowed.mockRestore());
+}
 
 const call = (...words: string[]) => redis.call(words[0]!, ...words.slice(1));
 const set = (name: string, value: string) => call('CONFIG', 'SET', name, value);
@@ -75,7 +91,8 @@ describe('SLOWLOG', () => {
   it('is off below zero', async () => {
     await set('slowlog-log-slower-than', '-1');
     await call('SLOWLOG', 'RESET');
-    await call('DEBUG', 'SLEEP', '0.02');
+    slowNextKeys(20);
+    await call('KEYS', '*');
     expect(await call('SLOWLOG', 'LEN')).toBe(0);
   });
 });
@@ -85,10 +102,11 @@ describe('LATENCY', () => {
     expect(await call('LATENCY', 'DOCTOR')).toMatch(/^I'm sorry, Dave/);
     await set('latency-monitor-threshold', '500');
     expect(await call('LATENCY', 'DOCTOR')).toMatch(/^Dave, no latency spike/);
-    await call('DEBUG', 'SLEEP', '0.6');
+    slowNextKeys(600);
+    await call('KEYS', '*');
     const [event] = (await call('LATENCY', 'LATEST')) as [string, number, number, number][];
     expect(event![0]).toBe('command');
-    expect(event![2]).toBeGreaterThanOrEqual(599);
+    expect(event![2]).toBeCloseTo(600, -0.5);
     expect(event![3]).toBe(event![2]);
     expect(await call('LATENCY', 'HISTORY', 'command')).toEqual([[event![1], event![2]]]);
     expect(await call('LATENCY', 'GRAPH', 'command')).toMatch(/^command - high \d+ ms, low \d+ ms/);
@@ -190,24 +208,26 @@ describe('INFO', () => {
     expect(rss).toBeGreaterThan(10_000_000);
     expect(Number(await field('cpu', 'used_cpu_user'))).toBeGreaterThan(0);
     expect(await field('persistence', 'rdb_saves')).toBe('0');
-    world.group.snapshots = {
-      lastAtMs: 5000,
-      lastMs: 2500,
-      currentMs: -1,
-      taken: 1,
-      changes: 7,
-      failed: false,
-    };
+    node.disk.hold();
+    await call('BGSAVE');
+    await pass(2500);
+    node.disk.release();
+    await until(() => node.parts.report.snapshotInfo().taken === 1);
+    const savedMs = node.wallMs;
+    for (let at = 0; at < 7; at++) await call('INCR', 'n');
     expect(await field('persistence', 'rdb_changes_since_last_save')).toBe('7');
-    expect(await field('persistence', 'rdb_last_save_time')).toBe('5');
+    expect(await field('persistence', 'rdb_last_save_time')).toBe(`${Math.floor(savedMs / 1000)}`);
     expect(await field('persistence', 'rdb_last_bgsave_time_sec')).toBe('2');
     expect(await field('clients', 'tracking_clients')).toBe('0');
   });
 
   it('tells how far loading has come, while it lasts', async () => {
     expect(await field('persistence', 'loading_loaded_perc')).toBeUndefined();
-    world.group.refusal = 'loading';
+    await restartLoading(node);
+    redis = node.ioredis({ protocol: 2, enableReadyCheck: false });
     expect(await field('persistence', 'loading')).toBe('1');
+    const progress = { startedAtMs: node.wallMs - 3000, totalBytes: 4000, loadedBytes: 1000 };
+    vi.spyOn(node.parts.report, 'loadingInfo').mockReturnValue(progress);
     expect(await field('persistence', 'loading_loaded_bytes')).toBe('1000');
     expect(await field('persistence', 'loading_loaded_perc')).toBe('25.00');
     expect(await field('persistence', 'loading_eta_seconds')).toBe('9');
@@ -225,16 +245,21 @@ describe('zones', () => {
   it('are told by HELLO, INFO, CLUSTER SHARDS and CLUSTER SLOTS', async () => {
     expect(await field('server', 'availability_zone')).toBe('');
     expect(await call('HELLO')).not.toContain('availability_zone');
-    world.group.zone = 'eu-1a';
+    await restartWith(node, { zone: 'eu-1a' });
+    redis = node.ioredis({ protocol: 2 });
     expect(await field('server', 'availability_zone')).toBe('eu-1a');
     expect(((await call('HELLO')) as string[]).slice(-2)).toEqual(['availability_zone', 'eu-1a']);
     const [shard] = (await call('CLUSTER', 'SHARDS')) as unknown[][];
-    const node = (shard![3] as string[][])[0]!;
-    expect(node[node.indexOf('availability-zone') + 1]).toBe('eu-1a');
-    expect(node[node.indexOf('health') + 1]).toBe('online');
+    const own = (shard![3] as string[][])[0]!;
+    expect(own[own.indexOf('availability-zone') + 1]).toBe('eu-1a');
+    expect(own[own.indexOf('health') + 1]).toBe('online');
     const [[, , master]] = (await call('CLUSTER', 'SLOTS')) as [unknown[]];
     expect((master as unknown[])[3]).toEqual(['availability-zone', 'eu-1a']);
-    world.group.refusal = 'loading';
+    vi.spyOn(node.parts.report, 'loadingInfo').mockReturnValue({
+      startedAtMs: 0,
+      totalBytes: 1,
+      loadedBytes: 0,
+    });
     const [loading] = (await call('CLUSTER', 'SHARDS')) as unknown[][];
     expect((loading![3] as string[][])[0]).toContain('loading');
   });
@@ -272,13 +297,12 @@ describe('OBJECT and MEMORY', () => {
     await call('SET', 'k', 'x'.repeat(1000));
     expect(await call('OBJECT', 'FREQ', 'k')).toBe(before + 1);
     await expect(call('OBJECT', 'IDLETIME', 'k')).rejects.toThrow('idle time not tracked');
-    const { keyspace } = world.group.machine;
-    keyspace.configure({ maxmemory: 0, maxkeys: 0, policy: 'noeviction' });
+    await set('maxmemory-policy', 'noeviction');
     await expect(call('OBJECT', 'FREQ', 'k')).rejects.toThrow('access frequency not tracked');
   });
 
   it('work inside a transaction', async () => {
-    const client = await RawClient.open(world.port);
+    const client = await node.connect();
     client.send('MULTI\r\nSET k 5\r\nOBJECT ENCODING k\r\nMEMORY USAGE k\r\nEXEC\r\n');
     const reply = '+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n+OK\r\n$3\r\nint\r\n:58\r\n';
     expect(await client.take(reply.length)).toBe(reply);
@@ -286,8 +310,9 @@ describe('OBJECT and MEMORY', () => {
   });
 
   it('are answered by every node', async () => {
-    await call('SET', 'foo', '5');
-    world.group.refusal = 'not-leader';
+    const cluster = await startCluster({ set: { 'follower-writes': 'redirect' } });
+    await cluster.leader.command('SET', 'foo', '5');
+    redis = cluster.node('n2').ioredis();
     expect(await call('OBJECT', 'ENCODING', 'foo')).toBe('int');
     expect(await call('MEMORY', 'USAGE', 'foo')).toBeGreaterThan(0);
   });
@@ -348,7 +373,7 @@ describe('DEBUG', () => {
     ['double', ',3.141\r\n'],
     ['verbatim', '=29\r\ntxt:This is a verbatim\nstring\r\n'],
   ])('PROTOCOL gives a %s', async (type, reply) => {
-    const client = await RawClient.open(world.port);
+    const client = await node.connect();
     client.send(encode('HELLO', '3'));
     await client.until(() => client.received.includes('modules\r\n*0\r\n'));
     client.received = '';

@@ -2,17 +2,22 @@
  * Commands that wait when their client disconnects must not run, because the client sends them
  * again.
  */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { waitFor } from '../system/harness.js';
-import { encode, RawClient, startServer, until, type World } from './harness.js';
+import { describe, expect, it } from 'vitest';
+import {
+  type Client,
+  type Cluster,
+  encode,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+  until,
+} from '../scenario/index.js';
+import { cutOff, parkedAt, pendingAt } from './situations.js';
 
-let world: World;
-beforeEach(async () => {
-  world = await startServer();
-});
-afterEach(() => world.stop());
+let node: ScenarioNode;
 
-async function ask(client: RawClient, ...words: string[]): Promise<string> {
+async function ask(client: Client, ...words: string[]): Promise<string> {
   client.received = '';
   client.send(encode(...words));
   await client.until(() => client.received.endsWith('\r\n'));
@@ -20,51 +25,55 @@ async function ask(client: RawClient, ...words: string[]): Promise<string> {
 }
 
 /** A client whose INCR has to wait. */
-async function waiting(): Promise<RawClient> {
-  const client = await RawClient.open(world.port);
+async function waiting(): Promise<Client> {
+  const client = await node.connect();
   client.send(encode('INCR', 'n').repeat(2));
-  const { clients } = world.server;
-  await waitFor('the command to wait', () =>
-    [...clients.values()].some(({ stall }) => stall === 'wait') ? true : null,
-  );
+  await until(() => parkedAt(node).length === 1);
   return client;
 }
 
 describe('a command that waits dies with its connection', () => {
-  it.each(['no-leader', 'overloaded'] as const)('while the group says %s', async (refusal) => {
-    world.group.refusal = refusal;
+  it.each([
+    [
+      'CLUSTERDOWN',
+      (cluster: Cluster) => cutOff(cluster, node),
+      (cluster: Cluster) => cluster.heal(),
+    ],
+    ['TRYAGAIN', () => node.parts.holds.hold(), () => node.parts.holds.release()],
+  ])('while the answer would be %s', async (code, begin, end) => {
+    const cluster = await startCluster();
+    node = cluster.leader;
+    await begin(cluster);
     const client = await waiting();
     client.socket.end();
     // A client that has only stopped sending still receives the reply.
-    expect(await client.rest()).toMatch(/^(-(CLUSTERDOWN|TRYAGAIN) .*\r\n){2}$/);
-    world.group.refusal = null;
-    const other = await RawClient.open(world.port);
-    expect(await ask(other, 'INCR', 'n')).toBe(':1\r\n');
-    other.close();
+    expect(await client.rest()).toMatch(new RegExp(`^(-${code} .*\r\n){2}$`));
+    end(cluster);
+    expect(await node.command('INCR', 'n')).toBe(1);
   });
 
   it('is refused once, also while an answer before it is still on its way', async () => {
-    world.group.held = true;
-    const client = await RawClient.open(world.port);
-    client.send(encode('GET', 'n'));
-    await until(() => world.group.waitingCount === 1);
-    world.group.refusal = 'no-leader';
+    node = await startNode();
+    const client = await node.connect();
+    node.disk.hold();
+    client.send(encode('SET', 'k', 'v'));
+    await until(() => pendingAt(node) === 1);
+    node.parts.holds.hold();
     client.send(encode('INCR', 'n'));
-    const [connection] = world.server.clients.values();
-    await until(() => connection!.stall === 'wait');
+    await until(() => parkedAt(node).length === 1);
     client.socket.end();
-    await until(() => connection!.stall === null);
-    world.group.refusal = null;
-    // Waiting commands are tried again at the end of the event loop iteration.
-    world.group.changed();
-    await new Promise<void>((resolve) => setImmediate(() => setImmediate(resolve)));
-    world.group.release();
-    expect(await client.rest()).toMatch(/^\$-1\r\n-CLUSTERDOWN .*\r\n$/);
-    expect(world.group.writes).toBe(0);
+    await until(() => parkedAt(node).length === 0);
+    // Commands that still waited would be tried again now.
+    node.parts.holds.release();
+    await pass(10);
+    node.disk.release();
+    expect(await client.rest()).toMatch(/^\+OK\r\n-TRYAGAIN .*\r\n$/);
+    expect(await node.command('EXISTS', 'n')).toBe(0);
   });
 
   it('while CLIENT PAUSE holds it', async () => {
-    const other = await RawClient.open(world.port);
+    node = await startNode();
+    const other = await node.connect();
     expect(await ask(other, 'CLIENT', 'PAUSE', '100000', 'WRITE')).toBe('+OK\r\n');
     const client = await waiting();
     client.socket.end();
@@ -76,7 +85,8 @@ describe('a command that waits dies with its connection', () => {
 });
 
 it('what can be done at once is done for who sends and ends (printf ... | nc)', async () => {
-  const client = await RawClient.open(world.port);
+  node = await startNode();
+  const client = await node.connect();
   client.send(encode('INCR', 'n').repeat(2));
   client.socket.end();
   expect(await client.rest()).toBe(':1\r\n:2\r\n');

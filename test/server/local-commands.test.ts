@@ -1,25 +1,32 @@
 import { createHash } from 'node:crypto';
-import { Redis } from 'ioredis';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import type { Redis } from 'ioredis';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { parseSyntax } from '../../src/server/commands/command-syntax.js';
-import { RawClient, startServer, type World } from './harness.js';
+import { type Cluster, pass, type ScenarioNode, startCluster, until } from '../scenario/index.js';
+import { cutOff, restartLoading } from './situations.js';
 
-let world: World;
+let cluster: Cluster;
+let node: ScenarioNode;
 let redis: Redis;
 
-beforeEach(async () => {
-  world = await startServer();
-  redis = new Redis({ port: world.port, host: '127.0.0.1' });
-});
+async function start(nodes: number): Promise<void> {
+  cluster = await startCluster({ nodes });
+  node = cluster.leader;
+  redis = node.ioredis();
+}
 
-afterEach(async () => {
-  redis.disconnect();
-  await world.stop();
-});
+/** Kills a node, and waits until n1 has noticed it. */
+async function lose(id: string): Promise<void> {
+  cluster.node(id).crash();
+  await until(() => node.group.nodes().some((each) => each.id === id && !each.connected));
+}
 
+const term = () => node.sim.core!.term;
 const sha1 = (id: string) => createHash('sha1').update(id).digest('hex');
 
 describe('CLUSTER', () => {
+  beforeEach(() => start(3));
+
   it('answers commands that move slots and masters as a node of Redis Cluster', async () => {
     expect(await redis.call('ASKING')).toBe('OK');
     const refusal = 'ERR REPLICAOF not allowed in cluster mode.';
@@ -39,10 +46,10 @@ describe('CLUSTER', () => {
     ]);
     const nodes = String(await redis.cluster('NODES'));
     expect(nodes.split('\n')[0]).toBe(
-      `${sha1('n1')} 127.0.0.1:7001@17001 myself,master - 0 0 3 connected 0-16383`,
+      `${sha1('n1')} 127.0.0.1:7001@17001 myself,master - 0 0 ${term()} connected 0-16383`,
     );
     expect(nodes.split('\n')[1]).toBe(
-      `${sha1('n2')} 127.0.0.1:7002@17002 slave ${sha1('n1')} 0 0 3 connected`,
+      `${sha1('n2')} 127.0.0.1:7002@17002 slave ${sha1('n1')} 0 0 ${term()} connected`,
     );
     expect(await redis.cluster('KEYSLOT', 'foo{bar}')).toBe(5061);
     expect(await redis.cluster('KEYSLOT', '{}foo')).toBe(9500);
@@ -51,12 +58,11 @@ describe('CLUSTER', () => {
   });
 
   it('keeps the last master, marked as failed, until another node leads', async () => {
-    world.group.isLeader = false;
-    world.group.changed();
-    world.group.refusal = 'no-leader';
+    await cluster.changeLeader();
+    await cutOff(cluster, node);
     const nodes = String(await redis.cluster('NODES')).split('\n');
     expect(nodes[0]).toMatch(/ myself,slave /);
-    expect(nodes[1]).toMatch(/ master,fail - 0 0 3 connected 0-16383$/);
+    expect(nodes[1]).toMatch(/ master,fail - \d+ \d+ \d+ (dis)?connected 0-16383$/);
     const [shard] = (await redis.cluster('SHARDS')) as [[string, number[], string, string[][]]];
     expect(shard[1]).toEqual([0, 16_383]);
     const roles = shard[3].map((node) => [node[1], node[7], node[9]]);
@@ -65,17 +71,22 @@ describe('CLUSTER', () => {
     const slots = (await redis.cluster('SLOTS'))[0]!;
     expect(slots[2]).toEqual(['127.0.0.1', 7002, sha1('n2'), []]);
     expect(await redis.cluster('INFO')).toContain('cluster_state:fail');
-    world.group.refusal = null;
-    world.group.isLeader = true;
+    cluster.heal();
+    await cluster.changeLeader(node);
     expect(String(await redis.cluster('NODES'))).toMatch(/ myself,master - .* 0-16383\n/);
   });
 
   it('shows masters without slots where nobody ever led: clients ask another node', async () => {
-    world.group.refusal = 'no-leader';
+    // A node does not remember a leader from before its start.
+    for (const each of cluster.nodes) each.crash();
+    await node.start();
+    await until(() => !node.parts.state.loading);
+    redis = node.ioredis();
     const nodes = String(await redis.cluster('NODES'))
       .trim()
       .split('\n');
-    for (const node of nodes) expect(node).toMatch(/master - 0 0 3 connected$/);
+    for (const line of nodes)
+      expect(line).toMatch(/master(,fail\?)? - \d+ \d+ \d+ (dis)?connected$/);
     expect(nodes).toHaveLength(3);
     await expect(redis.cluster('SLOTS')).rejects.toThrow(/^CLUSTERDOWN /);
   });
@@ -97,11 +108,11 @@ describe('CLUSTER', () => {
       [5461, 10_921, ['127.0.0.1', 7002, sha1('n2'), []]],
       [10_922, 16_383, ['127.0.0.1', 7003, sha1('n3'), []]],
     ]);
-    world.group.lost.add('n2');
+    await lose('n2');
     expect(await shares()).toEqual(['master 0-8191', 'master,fail? ', 'master 8192-16383']);
     expect(await redis.cluster('SLOTS')).toHaveLength(2);
     // This node itself is disconnected, so the map of the others does not change.
-    world.group.lost.add('n3');
+    await lose('n3');
     expect(await redis.cluster('SLOTS')).toHaveLength(3);
   });
 
@@ -114,6 +125,7 @@ describe('CLUSTER', () => {
 
 describe('CONFIG', () => {
   it('gets by pattern and sets what this node owns', async () => {
+    await start(1);
     expect(await redis.config('SET', 'maxclients', '77', 'timeout', '5')).toBe('OK');
     expect(await redis.config('GET', 'maxcl*', 'timeout')).toEqual([
       'maxclients',
@@ -121,12 +133,13 @@ describe('CONFIG', () => {
       'timeout',
       '5',
     ]);
-    expect(world.server.live.maxclients).toBe(77);
+    expect(node.server.live.maxclients).toBe(77);
     expect(await redis.config('GET', 'save')).toEqual(['save', '']);
     expect(await redis.config('GET', 'appendonly')).toEqual(['appendonly', 'yes']);
   });
 
   it('changes nothing when one value is bad', async () => {
+    await start(1);
     await expect(redis.config('SET', 'timeout', '9', 'maxclients', 'many')).rejects.toThrow(
       "CONFIG SET failed (possibly related to argument 'maxclients')",
     );
@@ -134,39 +147,55 @@ describe('CONFIG', () => {
   });
 
   it('sends shared settings through the group', async () => {
+    await start(2);
     expect(await redis.config('SET', 'maxmemory', '1000000')).toBe('OK');
-    expect(world.group.shared.get('maxmemory')).toBe('1000000');
+    expect(node.machine.clusterSetting('maxmemory')).toBe('1000000');
     expect(await redis.config('GET', 'maxmemory')).toEqual(['maxmemory', '1000000']);
-    world.group.refusal = 'not-leader';
-    await expect(redis.config('SET', 'maxmemory', '5')).rejects.toThrow('MOVED 0 127.0.0.1:7001');
+    await cutOff(cluster, node);
+    await expect(redis.config('SET', 'maxmemory', '5')).rejects.toThrow(/^CLUSTERDOWN /);
     expect(await redis.config('GET', 'maxmemory')).toEqual(['maxmemory', '1000000']);
   });
 });
 
 describe('others', () => {
   it('INFO has all sections', async () => {
+    await start(1);
     const info = await redis.info();
-    for (const line of ['loading:0', 'role:master', 'redis_mode:cluster', 'node_id:n1', 'term:3']) {
+    for (const line of [
+      'loading:0',
+      'role:master',
+      'redis_mode:cluster',
+      'node_id:n1',
+      `term:${term()}`,
+    ]) {
       expect(info).toContain(`\r\n${line}\r\n`);
     }
     expect(await redis.info('replication')).toMatch(/^# Replication\r\nrole:master/);
-    world.group.refusal = 'loading';
-    expect(await redis.info('persistence')).toContain('loading:1');
+    await restartLoading(node);
+    expect(await node.command('INFO', 'persistence')).toContain('loading:1');
   });
 
   it('PING fails while the node loads its data, so that proxies choose another one', async () => {
+    await start(1);
     expect(await redis.ping()).toBe('PONG');
-    world.group.refusal = 'loading';
-    await expect(redis.ping()).rejects.toThrow('LOADING tgcache is loading the dataset in memory');
+    await restartLoading(node);
+    await expect(node.command('PING')).rejects.toThrow(
+      'LOADING tgcache is loading the dataset in memory',
+    );
   });
 
   it('TGCACHE APPLIED and DEBUG DIGEST', async () => {
+    await start(1);
     await redis.set('a', '1');
-    expect(await redis.call('TGCACHE', 'APPLIED')).toEqual([1, 'd'.repeat(40)]);
-    expect(await redis.call('DEBUG', 'DIGEST')).toBe('d'.repeat(40));
+    const digest = await redis.call('DEBUG', 'DIGEST');
+    expect(digest).toMatch(/^[0-9a-f]{40}$/);
+    expect(await redis.call('TGCACHE', 'APPLIED')).toEqual([node.group.appliedIndex, digest]);
+    await redis.set('a', '2');
+    expect(await redis.call('DEBUG', 'DIGEST')).not.toBe(digest);
   });
 
   it('SENTINEL finds the master', async () => {
+    await start(3);
     expect(await redis.call('SENTINEL', 'get-master-addr-by-name', 'tgcache')).toEqual([
       '127.0.0.1',
       '7001',
@@ -176,22 +205,26 @@ describe('others', () => {
   });
 
   it('SENTINEL CKQUORUM tells whether a majority can be reached', async () => {
+    await start(3);
     const check = () => redis.call('SENTINEL', 'ckquorum', 'tgcache');
-    world.group.lost.add('n2');
+    await lose('n2');
     expect(await check()).toBe(
       'OK 2 usable Sentinels. Quorum and failover authorization can be reached',
     );
-    world.group.lost.add('n3');
+    await lose('n3');
     await expect(check()).rejects.toThrow(/^NOQUORUM 1 usable Sentinels\. Not enough available/);
   });
 
   it('ROLE, WAIT, TIME, CLIENT LIST', async () => {
+    await start(3);
+    await pass(100);
+    const index = node.group.appliedIndex;
     expect(await redis.role()).toEqual([
       'master',
-      0,
+      index,
       [
-        ['127.0.0.1', '7002', '0'],
-        ['127.0.0.1', '7003', '0'],
+        ['127.0.0.1', '7002', `${index}`],
+        ['127.0.0.1', '7003', `${index}`],
       ],
     ]);
     expect(await redis.wait(2, 100)).toBe(2);
@@ -200,17 +233,18 @@ describe('others', () => {
   });
 
   it('SHUTDOWN closes and tells', async () => {
-    const client = await RawClient.open(world.port);
+    await start(1);
+    const client = await node.connect();
     client.send('SHUTDOWN NOSAVE\r\n');
     expect(await client.rest()).toBe('');
-    expect(world.shutdowns).toBe(1);
+    await until(() => !node.isRunning);
   });
 
   it('AUTH guards everything else', async () => {
+    await start(1);
     redis.disconnect();
-    world.settings.set('requirepass', 'pw');
-    world.server.live.refresh();
-    const client = await RawClient.open(world.port);
+    await node.command('CONFIG', 'SET', 'requirepass', 'pw');
+    const client = await node.connect();
     const noAuth = '-NOAUTH Authentication required.\r\n';
     expect(await client.ask('GET a\r\nPING\r\n', noAuth.length * 2)).toBe(noAuth + noAuth);
     client.send('AUTH nope\r\n');

@@ -1,21 +1,17 @@
 /** TGCACHE ONCE at one node, with both protocols and several users. */
-import { Redis } from 'ioredis';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { encode, RawClient, startServer, type World } from './harness.js';
+import type { Redis } from 'ioredis';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { encode, type ScenarioNode, startNode } from '../scenario/index.js';
+import { startMixed } from './situations.js';
 
-let world: World;
+let node: ScenarioNode;
 let redis: Redis;
 let session: string;
 
 beforeEach(async () => {
-  world = await startServer();
-  redis = new Redis(world.port);
+  node = await startNode();
+  redis = node.ioredis();
   session = (await redis.call('TGCACHE', 'SESSION')) as string;
-});
-
-afterEach(async () => {
-  redis.disconnect();
-  await world.stop();
 });
 
 const once = (number: number, ...command: (string | number)[]) =>
@@ -58,7 +54,7 @@ describe('TGCACHE ONCE', () => {
 
   it('does a transaction once', async () => {
     const run = async (number: number) => {
-      const raw = await RawClient.open(world.port);
+      const raw = await node.connect();
       try {
         raw.send('MULTI\r\nINCR n\r\nGET n\r\nPING\r\n');
         const queued = '+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n';
@@ -76,7 +72,7 @@ describe('TGCACHE ONCE', () => {
 
   it('answers in the protocol of who asks again', async () => {
     await redis.set('k', 'v');
-    const raw = await RawClient.open(world.port);
+    const raw = await node.connect();
     try {
       const getdel = encode('TGCACHE', 'ONCE', session, '1', 'GETDEL', 'none');
       expect(await raw.ask(getdel, 5)).toBe('$-1\r\n');
@@ -91,8 +87,8 @@ describe('TGCACHE ONCE', () => {
   });
 
   it('shows the command as if it had come alone', async () => {
-    const monitor = await RawClient.open(world.port);
-    const tracker = await RawClient.open(world.port);
+    const monitor = await node.connect();
+    const tracker = await node.connect();
     try {
       await monitor.ask('MONITOR\r\n', 5);
       tracker.send('HELLO 3\r\nCLIENT TRACKING ON NOLOOP\r\nGET mine\r\nGET k\r\n');
@@ -118,8 +114,8 @@ describe('TGCACHE ONCE', () => {
   });
 
   it('names the members that do not know it', async () => {
-    world.group.refusal = 'older-member';
-    const older = 'is for clusters whose nodes all know it: n1 runs an older version';
+    redis = (await startMixed(2)).leader.ioredis();
+    const older = 'is for clusters whose nodes all know it: n3 runs an older version';
     await expect(once(1, 'SET', 'k', 'v')).rejects.toThrow(`ERR 'tgcache|once' ${older}`);
     const open = redis.call('TGCACHE', 'SESSION');
     await expect(open).rejects.toThrow(`ERR 'tgcache|session' ${older}`);
@@ -127,7 +123,7 @@ describe('TGCACHE ONCE', () => {
 
   it('belongs to a user, whose rights hold for the command', async () => {
     await redis.call('ACL', 'SETUSER', 'ann', 'on', '>pw', '~mine:*', '+@read', '+@write');
-    const ann = new Redis(world.port, { username: 'ann', password: 'pw' });
+    const ann = node.ioredis({ username: 'ann', password: 'pw' });
     try {
       const call = (...args: string[]) => ann.call('TGCACHE', args);
       await expect(call('ONCE', session, '1', 'INCR', 'mine:n')).rejects.toThrow(/^NOSESSION/);

@@ -2,18 +2,17 @@
  * What a user with few rights can learn about others from SLOWLOG, MONITOR, tokens and the names of
  * keys.
  */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import type { RespPipe } from '../conformance/resp-pipe.js';
-import { AclWorld, ask, plain } from './acl-world.js';
-import { RawClient } from './harness.js';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
+import { ask, logIn, plain } from '../scenario/users.js';
 
-let acl: AclWorld;
+let node: ScenarioNode;
 let admin: RespPipe;
 beforeEach(async () => {
-  acl = await AclWorld.start();
-  ({ admin } = acl);
+  node = await startNode();
+  admin = await node.pipe();
 });
-afterEach(() => acl.stop());
 
 /** Commands, and whether a user with the rules `~app:* %W~in:* +@all` sees their arguments. */
 const sent: readonly (readonly [command: string, isSeen: boolean])[] = [
@@ -42,7 +41,7 @@ async function run(commands: typeof sent): Promise<void> {
 }
 
 it('SLOWLOG shows arguments only to users that may read what they name', async () => {
-  const bob = await acl.logIn('bob', '~app:*', '%W~in:*', '+@all');
+  const bob = await logIn(node, 'bob', '~app:*', '%W~in:*', '+@all');
   await ask(admin, 'CONFIG SET slowlog-log-slower-than 0', 'SLOWLOG RESET');
   await run(sent);
   await ask(admin, 'CONFIG SET slowlog-log-slower-than -1');
@@ -56,18 +55,18 @@ it('SLOWLOG shows arguments only to users that may read what they name', async (
   };
   expect(await seenBy(bob)).toEqual(sent.map(shownTo));
   expect(await seenBy(admin)).toEqual(sent.map(([command]) => command));
-  const reader = await acl.logIn('reader', '%R~*', '+@read', '+slowlog|get');
+  const reader = await logIn(node, 'reader', '%R~*', '+@read', '+slowlog|get');
   expect(await seenBy(reader)).toEqual(sent.map(([command]) => command));
 });
 
 it('MONITOR shows them to the same users', async () => {
-  await acl.logIn('bob', '~app:*', '%W~in:*', '+@all');
+  await logIn(node, 'bob', '~app:*', '%W~in:*', '+@all');
   // Commands inside scripts are shown too.
   const all = sent.flatMap((each) =>
     each[0].startsWith('EVAL') ? [each, ['GET secret:1', false] as const] : [each],
   );
   const watch = async (login: string) => {
-    const client = await RawClient.open(acl.world.port);
+    const client = await node.connect();
     client.send(`${login}MONITOR\r\n`);
     await client.until(() => client.received.endsWith('+OK\r\n'));
     return client;
@@ -90,7 +89,7 @@ it('MONITOR shows them to the same users', async () => {
 });
 
 it('a user has tokens for itself alone, unless it may change users', async () => {
-  const bob = await acl.logIn('bob', '+tgcache', '~app:*');
+  const bob = await logIn(node, 'bob', '+tgcache', '~app:*');
   const refusal = "-NOPERM User bob has no permissions to run the 'acl|setuser' command";
   const [own] = await ask(bob, 'TGCACHE TOKEN CREATE bob');
   const [others] = await ask(admin, 'TGCACHE TOKEN CREATE default');
@@ -105,7 +104,7 @@ it('a user has tokens for itself alone, unless it may change users', async () =>
     ':1',
     ':0',
   ]);
-  const keeper = await acl.logIn('keeper', '+tgcache', '+acl|setuser');
+  const keeper = await logIn(node, 'keeper', '+tgcache', '+acl|setuser');
   expect((await ask(keeper, 'TGCACHE TOKEN LIST'))[0]).toContain(othersId);
   expect(await ask(keeper, `TGCACHE TOKEN REVOKE ${othersId}`)).toEqual([':1']);
   expect((await ask(keeper, 'TGCACHE TOKEN CREATE bob'))[0]).toMatch(/^\w{12}_/);
@@ -113,14 +112,14 @@ it('a user has tokens for itself alone, unless it may change users', async () =>
 
 it('as in Redis, KEYS, SCAN and tracking by prefix tell the names of all keys', async () => {
   await ask(admin, 'SET secret:1 v');
-  const bob = await acl.logIn('bob', '~app:*', '+@all');
+  const bob = await logIn(node, 'bob', '~app:*', '+@all');
   expect(await ask(bob, 'KEYS *', 'SCAN 0', 'RANDOMKEY', 'GET secret:1')).toEqual([
     '[secret:1]',
     '[0 [secret:1]]',
     'secret:1',
     '-NOPERM No permissions to access a key',
   ]);
-  const client = await RawClient.open(acl.world.port);
+  const client = await node.connect();
   client.send('HELLO 3 AUTH bob pw\r\nCLIENT TRACKING ON BCAST\r\n');
   await client.until(() => client.received.endsWith('+OK\r\n'));
   await ask(admin, 'SET secret:2 v');

@@ -1,33 +1,34 @@
 /** SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE at one node. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import type { RespPipe } from '../conformance/resp-pipe.js';
-import { AclWorld, ask } from './acl-world.js';
-import { until } from './harness.js';
+import { pass, type ScenarioNode, startNode, until } from '../scenario/index.js';
+import { ask } from '../scenario/users.js';
 
-let acl: AclWorld;
+let node: ScenarioNode;
 let client: RespPipe;
 
 beforeEach(async () => {
-  acl = await AclWorld.start();
-  client = acl.admin;
+  node = await startNode();
+  client = await node.pipe();
 });
 
-afterEach(() => acl.stop());
-
+const snapshots = () => node.parts.report.snapshotInfo();
+const written = (count: number) =>
+  until(() => snapshots().taken === count && snapshots().currentMs < 0);
 const atSeconds = (ms: number) => `:${Math.floor(ms / 1000)}`;
 
 it('SAVE answers when the snapshot is written, BGSAVE at once', async () => {
-  const { group, server } = acl.world;
-  const started = atSeconds(server.stats.startedAtMs);
+  const started = atSeconds(node.server.stats.startedAtMs);
+  await pass(3000);
   expect(await ask(client, 'LASTSAVE', 'SAVE')).toEqual([started, '+OK']);
-  expect(group.snapshots.taken).toBe(1);
-  expect(await ask(client, 'LASTSAVE')).toEqual([atSeconds(group.snapshots.lastAtMs!)]);
+  expect(snapshots().taken).toBe(1);
+  expect(await ask(client, 'LASTSAVE')).toEqual([atSeconds(snapshots().lastAtMs!)]);
   expect(await ask(client, 'BGSAVE')).toEqual(['+Background saving started']);
-  await until(() => group.snapshots.taken === 2);
+  await written(2);
   expect(await ask(client, 'BGREWRITEAOF')).toEqual([
     '+Background append only file rewriting started',
   ]);
-  await until(() => group.snapshots.taken === 3);
+  await written(3);
   expect(await ask(client, 'BGSAVE SCHEDULE', 'BGSAVE now')).toEqual([
     '+Background saving started',
     '-ERR syntax error',
@@ -37,8 +38,8 @@ it('SAVE answers when the snapshot is written, BGSAVE at once', async () => {
 const rewriting = 'Background append only file rewriting';
 
 it('one snapshot is written at a time', async () => {
-  const { group } = acl.world;
-  group.snapshots = { ...group.snapshots, currentMs: 5 };
+  node.disk.hold();
+  await ask(client, 'BGSAVE');
   const inProgress = '-ERR Background save already in progress';
   expect(await ask(client, 'SAVE', 'BGSAVE', 'BGSAVE SCHEDULE', 'BGREWRITEAOF')).toEqual([
     ...[inProgress, inProgress, inProgress],
@@ -47,7 +48,6 @@ it('one snapshot is written at a time', async () => {
 });
 
 it('BGSAVE SCHEDULE waits for the end of BGREWRITEAOF', async () => {
-  const { group } = acl.world;
   const commands = ['BGREWRITEAOF', 'BGREWRITEAOF', 'BGSAVE', 'BGSAVE SCHEDULE'];
   expect(await ask(client, ...commands)).toEqual([
     `+${rewriting} started`,
@@ -55,12 +55,12 @@ it('BGSAVE SCHEDULE waits for the end of BGREWRITEAOF', async () => {
     expect.stringMatching(/^-ERR Another child process is active .* Use BGSAVE SCHEDULE/),
     '+Background saving scheduled',
   ]);
-  await until(() => group.snapshots.taken === 2);
+  await written(2);
   expect(await ask(client, 'BGSAVE')).toEqual(['+Background saving started']);
 });
 
 it('SAVE says that it failed', async () => {
-  acl.world.group.snapshotsWork = false;
+  vi.spyOn(node.parts.snapshotter!, 'takeNow').mockResolvedValue(false);
   const [reply] = await ask(client, 'SAVE');
   expect(reply).toMatch(/^-ERR the snapshot could not be written/);
 });

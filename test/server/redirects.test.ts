@@ -1,21 +1,13 @@
 /** MOVED in the form that clients with a map of the slots need. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
-import { RawClient, startServer, type World } from './harness.js';
+import { beforeEach, expect, it } from 'vitest';
+import { type Client, startCluster } from '../scenario/index.js';
 
-const moved = (slot: number) => `-MOVED ${slot} 127.0.0.1:7002\r\n`;
-let world: World;
-let client: RawClient;
+const moved = (slot: number) => `-MOVED ${slot} 127.0.0.1:7001\r\n`;
+let client: Client;
 
 beforeEach(async () => {
-  world = await startServer({ 'follower-writes': 'redirect' });
-  world.group.isLeader = false;
-  world.group.leaderPort = 7002;
-  world.group.refusal = 'not-leader';
-  client = await RawClient.open(world.port);
-});
-afterEach(async () => {
-  client.close();
-  await world.stop();
+  const cluster = await startCluster({ set: { 'follower-writes': 'redirect' } });
+  client = await cluster.node('n2').connect();
 });
 
 async function says(sent: string, expected: string): Promise<void> {

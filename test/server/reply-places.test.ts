@@ -3,24 +3,17 @@
  * test checks that for many commands, with tracking and subscriptions.
  */
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
 import { howMany } from '../full.js';
-import { encode, RawClient, startServer, type World } from './harness.js';
+import { encode, type ScenarioNode, startNode } from '../scenario/index.js';
 import { type Parsed, Resp3Parser } from './resp3-parser.js';
 
 type Command = readonly string[];
 /** Commands that are sent alone or, if there are several, in MULTI and EXEC. */
 type Step = readonly Command[];
 
-let world: World;
-beforeEach(async () => {
-  // A low limit for keys, so that the client is also notified of keys that are no longer tracked.
-  world = await startServer({ 'notify-keyspace-events': 'KEAmn', 'tracking-table-max-keys': '3' });
-});
-afterEach(async () => {
-  await world.stop();
-});
+let node: ScenarioNode;
 
 const long = 'v'.repeat(limits.streamedPieceBytes + limits.streamedValueBytesMin);
 const name = fc.constantFrom('a', 'b', 'c', 'long');
@@ -100,7 +93,7 @@ function checkPlaces(steps: readonly Step[], replies: readonly Parsed[]): void {
 }
 
 async function talk(steps: readonly Step[]): Promise<Parsed[]> {
-  const client = await RawClient.open(world.port);
+  const client = await node.connect();
   client.send(encode('HELLO', '3') + written(steps));
   const parser = new Resp3Parser();
   const replies: Parsed[] = [];
@@ -119,7 +112,12 @@ async function talk(steps: readonly Step[]): Promise<Parsed[]> {
 
 describe('replies', () => {
   it.each([true, false])('stand whole in their places; reads at once: %s', async (atOnce) => {
-    world.group.readsAtOnce = atOnce;
+    node = await startNode({
+      'read-consistency': atOnce ? 'local' : 'linearizable',
+      'notify-keyspace-events': 'KEAmn',
+      // The client is also notified of keys that are no longer tracked.
+      'tracking-table-max-keys': 3,
+    });
     await fc.assert(
       fc.asyncProperty(script, script, async (own, others) => {
         const [replies, theirs] = await Promise.all([talk(own), talk(others)]);

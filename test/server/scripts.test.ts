@@ -2,25 +2,25 @@
  * Effects of scripts outside of the keyspace at one node: messages, tracking, the log, and the
  * rights of users.
  */
-import { Redis } from 'ioredis';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { newestLevel } from '../../src/levels.js';
-import { encode, RawClient, startServer, type World } from './harness.js';
+import type { Redis } from 'ioredis';
+import { beforeEach, describe, expect, it } from 'vitest';
+import {
+  type Client,
+  encode,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+} from '../scenario/index.js';
 
-let world: World;
+let node: ScenarioNode;
 let redis: Redis;
-let raw: RawClient;
+let raw: Client;
 
 beforeEach(async () => {
-  world = await startServer();
-  redis = new Redis(world.port);
-  raw = await RawClient.open(world.port);
-});
-
-afterEach(async () => {
-  redis.disconnect();
-  raw.close();
-  await world.stop();
+  node = await startNode();
+  redis = node.ioredis();
+  raw = await node.connect();
 });
 
 /** Reads exactly the expected text. */
@@ -30,6 +30,9 @@ async function expects(text: string): Promise<void> {
 
 describe('scripts', () => {
   it('publish to the clients of each node that applies them', async () => {
+    const cluster = await startCluster({ nodes: 2 });
+    redis = cluster.leader.ioredis();
+    raw = await cluster.node('n2').connect();
     await raw.ask(
       encode('SUBSCRIBE', 'news'),
       '*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n'.length,
@@ -37,8 +40,9 @@ describe('scripts', () => {
     const publish = "return redis.call('PUBLISH', 'news', ARGV[1])";
     expect(await redis.eval(publish, 0, 'h\u00e9')).toBe(0);
     await expects('*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$3\r\nh\u00c3\u00a9\r\n');
-    // The other nodes apply the same entry.
-    expect(world.broadcasts).toEqual([]);
+    // The message is not also sent from node to node.
+    await pass(200);
+    expect(raw.received).toBe('');
     await expect(redis.call('EVAL_RO', publish, 0, 'x')).rejects.toThrow(/^ERR Write commands are/);
   });
 
@@ -53,13 +57,20 @@ describe('scripts', () => {
   });
 
   it('write to the log of the node that leads', async () => {
+    const cluster = await startCluster({ nodes: 2 });
+    const logged = ({ log }: ScenarioNode) =>
+      log
+        .filter(({ fields }) => fields.by === 'script')
+        .map(({ level, text }) => `${level} ${text}`);
     const log = "redis.log(redis.LOG_WARNING, 'r\u00e9d', 1, nil, 2) return redis.LOG_WARNING";
-    expect(await redis.eval(log, 0)).toBe(3);
-    expect(world.scriptLog.splice(0)).toEqual(['3 r\u00e9d 1 2']);
-    await redis.call('EVAL_RO', log, 0);
-    world.group.isLeader = false;
-    await redis.call('EVAL_RO', log, 0);
-    expect(world.scriptLog).toHaveLength(2);
+    const [atLeader, atFollower] = cluster.nodes.map((each) => each.ioredis());
+    const line = 'warn r\u00e9d 1 2';
+    expect(await atLeader!.eval(log, 0)).toBe(3);
+    await cluster.ready();
+    expect(cluster.nodes.map(logged)).toEqual([[line], []]);
+    // A script that only reads runs at one node, which logs it.
+    for (const client of [atLeader!, atFollower!]) await client.call('EVAL_RO', log, 0);
+    expect(cluster.nodes.map(logged)).toEqual([[line, line], [line]]);
   });
 
   it('read keys for a client that tracks what it reads', async () => {
@@ -75,8 +86,7 @@ describe('scripts', () => {
   it('do nothing that their user may not do', async () => {
     const rules = ['+eval', '+eval_ro', '+publish', '&news', '~mine'];
     await redis.call('ACL', 'SETUSER', 'bob', 'on', 'nopass', ...rules);
-    const bob = new Redis({
-      port: world.port,
+    const bob = node.ioredis({
       username: 'bob',
       password: 'x',
       enableReadyCheck: false,
@@ -117,7 +127,6 @@ describe('scripts', () => {
   });
 
   it('hear of every command that there is here, if only that they may not send it', async () => {
-    world.group.machine.keyspace.level = newestLevel();
     const names = (await redis.command('LIST')) as string[];
     // These are known by their subcommands only.
     const groups = ['object', 'xgroup', 'xinfo'];

@@ -1,23 +1,37 @@
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { encode, RawClient, startServer, until, type World } from './harness.js';
+import { howMany } from '../full.js';
+import {
+  type Client,
+  type Cluster,
+  encode,
+  now,
+  placeCluster,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+  until,
+} from '../scenario/index.js';
+import {
+  countWrites,
+  cutOff,
+  parkedAt,
+  pendingAt,
+  restartLoading,
+  startMixed,
+} from './situations.js';
 
-let world: World;
-let client: RawClient;
+let node: ScenarioNode;
+let client: Client;
+let writes: () => number;
 
-beforeEach(async () => {
-  world = await startServer({
-    'election-timeout-ms': '100',
-    'heartbeat-interval-ms': '20',
-    'follower-writes': 'redirect',
-  });
-  client = await RawClient.open(world.port);
-});
+async function use(chosen: ScenarioNode): Promise<void> {
+  node = chosen;
+  client = await node.connect();
+  writes = countWrites(node);
+}
 
-afterEach(async () => {
-  client.close();
-  await world.stop();
-});
+const start = async () => use(await startNode());
 
 /** Sends lines at once and expects exactly these replies, in this order. */
 async function expectReplies(lines: readonly string[], replies: readonly string[]): Promise<void> {
@@ -26,6 +40,8 @@ async function expectReplies(lines: readonly string[], replies: readonly string[
 }
 
 describe('a pipeline', () => {
+  beforeEach(start);
+
   it('requirement 36: is answered in its order, whoever answers', async () => {
     await expectReplies(
       ['SET a 1', 'PING', 'nope x', 'GET a', 'ECHO hi', 'SET a', 'CLIENT GETNAME', 'GET a', 'PING'],
@@ -51,7 +67,7 @@ describe('a pipeline', () => {
   });
 
   it('of thousands of commands is answered whole', async () => {
-    const count = 20_001;
+    const count = howMany(10_001, 20_001);
     const lines = Array.from(
       { length: count },
       (_, at) => encode('INCR', 'n') + (at % 7 ? '' : encode('PING')),
@@ -70,11 +86,13 @@ describe('a pipeline', () => {
   it('ends with QUIT', async () => {
     client.send('SET a 1\r\nQUIT\r\nSET a 2\r\n');
     expect(await client.rest()).toBe('+OK\r\n+OK\r\n');
-    expect(world.group.writes).toBe(1);
+    expect(writes()).toBe(1);
   });
 });
 
 describe('bad input', () => {
+  beforeEach(start);
+
   it('is answered behind what came before, then the connection ends', async () => {
     client.send('SET a 1\r\nPING\r\n*x\r\n');
     expect(await client.rest()).toBe(
@@ -85,8 +103,17 @@ describe('bad input', () => {
   it('of HTTP is closed without an answer', async () => {
     client.send('POST / HTTP/1.1\r\nHost: x\r\n\r\nSET a b\r\n');
     expect(await client.rest()).toBe('');
-    expect(world.group.writes).toBe(0);
+    expect(writes()).toBe(0);
   });
+});
+
+describe('a wrong command', () => {
+  let cluster: Cluster;
+  beforeAll(async () => {
+    cluster = await startCluster({ nodes: 1 });
+    await use(cluster.leader);
+  });
+  afterAll(() => cluster.end());
 
   it.each([
     ['client', "-ERR wrong number of arguments for 'client' command"],
@@ -104,100 +131,153 @@ describe('bad input', () => {
   });
 });
 
-describe('refusals', () => {
-  it('requirement 35: of writes alone name the leader, with the slot of the key', async () => {
-    world.group.refusal = 'not-leader';
-    world.group.isLeader = false;
-    world.group.leaderPort = 7002;
-    await expectReplies(['SET foo 1'], ['-MOVED 12182 127.0.0.1:7002']);
-    await expectReplies(['DEL {user}.x'], ['-MOVED 5474 127.0.0.1:7002']);
-    await expectReplies(['FLUSHALL'], ['-MOVED 0 127.0.0.1:7002']);
-    await expectReplies(['GET foo', 'DBSIZE', 'PING'], ['$-1', ':0', '+PONG']);
+const loading = '-LOADING tgcache is loading the dataset in memory';
+const full = "-OOM command not allowed when used memory > 'maxmemory'.";
+const redirects = { 'follower-writes': 'redirect' };
+
+/** Expects that a command has waited as long as it may, and no longer than the next check. */
+function expectWaitedSince(begunMs: number): void {
+  expect(now() - begunMs).toBeGreaterThanOrEqual(limits.waitMsMax);
+  expect(now() - begunMs).toBeLessThan(limits.waitMsMax + 110);
+}
+
+describe('refusals of a node', () => {
+  beforeEach(start);
+
+  async function useLoading(): Promise<void> {
+    await restartLoading(node);
+    await use(node);
+  }
+
+  it('loading', async () => {
+    await useLoading();
+    await expectReplies(['SET a 1'], [loading]);
   });
 
-  it.each([
-    ['loading', '-LOADING tgcache is loading the dataset in memory'],
-    ['out-of-memory', "-OOM command not allowed when used memory > 'maxmemory'."],
-  ] as const)('%s', async (refusal, reply) => {
-    world.group.refusal = refusal;
-    await expectReplies(['SET a 1'], [reply]);
-  });
-
-  it('keep their place behind pending commands', async () => {
-    world.group.held = true;
-    client.send('SET a 1\r\n');
-    await until(() => world.group.waitingCount === 1);
-    world.group.refusal = 'not-leader';
-    client.send('SET a 2\r\n');
-    await until(() => world.group.waitingCount === 2);
-    world.group.release();
-    expect(await client.take(5 + 29)).toBe('+OK\r\n-MOVED 15495 127.0.0.1:7001\r\n');
-  });
-
-  it.each(['loading', 'no-leader', 'overloaded'] as const)('%s: wait for its end', async (why) => {
-    world.group.refusal = why;
-    client.send('SET a 1\r\nMULTI\r\nGET a\r\nEXEC\r\n');
-    await until(() => [...world.server.clients.values()].some((each) => each.stall === 'wait'));
-    world.group.refusal = null;
-    const replies = '+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n$1\r\n1\r\n';
-    expect(await client.take(replies.length)).toBe(replies);
+  it('loading: wait for its end', async () => {
+    await useLoading();
+    await expectServedAfter(() => node.disk.release());
   });
 
   it('what came together waits no longer than one command', async () => {
-    world.group.refusal = 'loading';
-    const loading = '-LOADING tgcache is loading the dataset in memory';
-    const begun = performance.now();
+    await useLoading();
+    const begunMs = now();
     await expectReplies(new Array(20).fill('SET a 1'), new Array(20).fill(loading));
-    expect(performance.now() - begun).toBeLessThan(10 * limits.waitMsMax);
+    expectWaitedSince(begunMs);
+  });
+
+  it('out-of-memory', async () => {
+    await client.call('SET', 'long', 'v'.repeat(5000));
+    await client.call('CONFIG', 'SET', 'maxmemory-policy', 'noeviction', 'maxmemory', 1000);
+    await expectReplies(['SET a 1'], [full]);
+  });
+
+  // A leader refuses with `overloaded` while it holds operations, as for a transfer.
+  it('overloaded: wait for its end', async () => {
+    node.parts.holds.hold();
+    await expectServedAfter(() => node.parts.holds.release());
+  });
+
+  it('wait while the answer would be overloaded', async () => {
+    node.parts.holds.hold();
+    client.send('SET a 1\r\nSET b 2\r\nGET a\r\n');
+    await until(() => parkedAt(node).length === 1);
+    node.parts.holds.release();
+    expect(await client.take(17)).toBe('+OK\r\n+OK\r\n$1\r\n1\r\n');
   });
 
   it('each wait for a refusal that needs a state that is up to date', async () => {
-    const now = performance.now.bind(performance);
-    let writes = 0;
-    const clock = vi.spyOn(performance, 'now');
-    clock.mockImplementation(() => now() + (writes * limits.waitMsMax) / 2);
-    world.group.write = () => {
-      if (++writes % 2 === 0) return 'out-of-memory';
-      setImmediate(() => world.group.changed());
-      return 'overloaded';
-    };
-    const full = "-OOM command not allowed when used memory > 'maxmemory'.";
+    let askedAtMs: number | null = null;
+    // It takes most of the time that a command may wait to find out that the memory is full.
+    vi.spyOn(node.group, 'write').mockImplementation(() => {
+      askedAtMs ??= now();
+      if (now() - askedAtMs < 0.7 * limits.waitMsMax) return 'overloaded';
+      askedAtMs = null;
+      return 'out-of-memory';
+    });
     await expectReplies(new Array(4).fill('SET a 1'), new Array(4).fill(full));
-    clock.mockRestore();
+  });
+});
+
+describe('refusals in a cluster', () => {
+  it('requirement 35: of writes alone name the leader, with the slot of the key', async () => {
+    await use((await startCluster({ set: redirects })).node('n2'));
+    await expectReplies(['SET foo 1'], ['-MOVED 12182 127.0.0.1:7001']);
+    await expectReplies(['DEL {user}.x'], ['-MOVED 5474 127.0.0.1:7001']);
+    await expectReplies(['FLUSHALL'], ['-MOVED 0 127.0.0.1:7001']);
+    await expectReplies(['GET foo', 'DBSIZE', 'PING'], ['$-1', ':0', '+PONG']);
+  });
+
+  it('keep their place behind pending commands', async () => {
+    const cluster = await startCluster({ set: redirects });
+    await use(cluster.node('n2'));
+    cluster.leader.pause();
+    client.send('GET a\r\nSET a 2\r\n');
+    await until(() => pendingAt(node) === 2);
+    cluster.leader.resume();
+    expect(await client.take(5 + 29)).toBe('$-1\r\n-MOVED 15495 127.0.0.1:7001\r\n');
+  });
+
+  it('no-leader: wait for its end', async () => {
+    const cluster = await startCluster();
+    await use(cluster.node('n2'));
+    await cutOff(cluster, node);
+    await expectServedAfter(() => cluster.heal());
   });
 
   it('requirement 35: wait for a leader, and no longer than a bound', async () => {
-    world.group.refusal = 'no-leader';
-    const begun = performance.now();
+    const cluster = await startCluster();
+    await use(cluster.node('n2'));
+    await cutOff(cluster, node);
+    const begunMs = now();
     await expectReplies(['SET a 1'], ['-CLUSTERDOWN Hash slot not served: no leader is known']);
-    expect(performance.now() - begun).toBeGreaterThan(1000);
+    expectWaitedSince(begunMs);
   });
 
   it('tell of a node that belongs to no cluster', async () => {
-    world.group.refusal = 'no-leader';
-    world.group.isAlone = true;
+    // The node that it should join never starts.
+    const joiner = placeCluster({ nodes: 1 }).place();
+    await joiner.start();
+    await use(joiner);
     const text = 'this node belongs to no cluster yet, see its log';
     await expectReplies(['CLUSTER SLOTS'], [`-CLUSTERDOWN Hash slot not served: ${text}`]);
   });
 
   it('name the new leader also to those that waited when the node stops', async () => {
-    world.group.refusal = 'overloaded';
+    const cluster = await startCluster({ set: redirects });
+    await use(cluster.leader);
+    cluster.links.delayMinMs = cluster.links.delayMaxMs = 10;
+    const stopped = node.stop();
     client.send('SET a 1\r\nSET a 2\r\n');
-    await until(() => [...world.server.clients.values()].some((each) => each.stall === 'wait'));
-    world.group.refusal = 'not-leader';
-    await world.stop();
-    expect(await client.rest()).toBe('-MOVED 15495 127.0.0.1:7001\r\n'.repeat(2));
+    await until(() => parkedAt(node).length === 1);
+    await stopped;
+    const { port } = await cluster.ready();
+    expect(await client.rest()).toBe(`-MOVED 15495 127.0.0.1:${port}\r\n`.repeat(2));
   });
 
-  it.each(['overloaded', 'unknown-member'] as const)(
-    'wait while the answer would be %s',
-    async (refusal) => {
-      world.group.refusal = refusal;
-      client.send('SET a 1\r\nSET b 2\r\nGET a\r\n');
-      await until(() => [...world.server.clients.values()].some((each) => each.stall === 'wait'));
-      world.group.refusal = null;
-      world.group.changed();
-      expect(await client.take(17)).toBe('+OK\r\n+OK\r\n$1\r\n1\r\n');
-    },
-  );
+  it('wait while the answer would be unknown-member', async () => {
+    const cluster = await startMixed(3, redirects);
+    const [leader, older] = [cluster.node('n2'), cluster.node('n3')];
+    // The next leader has not heard since its start which release the lost member runs.
+    older.crash();
+    leader.crash();
+    await leader.start();
+    await use(await cluster.changeLeader(leader));
+    const write = vi.spyOn(node.group, 'write');
+    client.send('HSET a f 1\r\nSET b 2\r\nHGET a f\r\n');
+    await until(() => parkedAt(node).length === 1);
+    expect(write).toHaveLastReturnedWith('unknown-member');
+    older.sim.level = node.sim.level;
+    await older.start();
+    expect(await client.take(16)).toBe(':1\r\n+OK\r\n$1\r\n1\r\n');
+  });
 });
+
+/** Sends commands that have to wait, and expects their replies when the cause has ended. */
+async function expectServedAfter(end: () => void): Promise<void> {
+  client.send('SET a 1\r\nMULTI\r\nGET a\r\nEXEC\r\n');
+  await until(() => parkedAt(node).length === 1);
+  end();
+  const replies = '+OK\r\n+OK\r\n+QUEUED\r\n*1\r\n$1\r\n1\r\n';
+  expect(await client.take(replies.length)).toBe(replies);
+}

@@ -1,22 +1,18 @@
 /** XREAD with BLOCK, which waits for entries of streams. */
-import { Redis } from 'ioredis';
-import { afterAll, beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import { startServer, type World } from './harness.js';
+import type { Redis } from 'ioredis';
+import { beforeAll, beforeEach, expect, it, vi } from 'vitest';
+import { pass, type ScenarioNode, startCluster, startNode } from '../scenario/index.js';
+import { blockedAt, cutOff, eventually } from './situations.js';
 
-let world: World;
+let node: ScenarioNode;
 let writer: Redis;
 let reader: Redis;
 
 beforeAll(async () => {
-  world = await startServer();
-  [writer, reader] = [new Redis(world.port), new Redis(world.port)];
+  node = await startNode();
+  [writer, reader] = [node.ioredis(), node.ioredis()];
 });
 beforeEach(() => writer.flushall());
-afterAll(async () => {
-  writer.disconnect();
-  reader.disconnect();
-  await world.stop();
-});
 
 const read = (ms: number, ...words: string[]) =>
   reader.call('XREAD', 'BLOCK', String(ms), 'STREAMS', ...words);
@@ -24,7 +20,7 @@ const read = (ms: number, ...words: string[]) =>
 /** Resolves when the reader waits. */
 async function isWaiting(): Promise<void> {
   const blocked = async () => /blocked_clients:(\d+)/.exec(await writer.info('clients'))![1];
-  await expect.poll(blocked).toBe('1');
+  await eventually(blocked, '1');
 }
 
 const entry = (key: string, id: string) => [[key, [[id, ['f', 'v']]]]];
@@ -55,10 +51,10 @@ it.each([
 });
 
 it('wakes every reader, and only for newer entries', async () => {
-  const others = [new Redis(world.port), new Redis(world.port)];
+  const others = [node.ioredis(), node.ioredis()];
   const answers = others.map((each) => each.call('XREAD', 'BLOCK', '0', 'STREAMS', 'a', '3'));
   const blocked = async () => /blocked_clients:(\d+)/.exec(await writer.info('clients'))![1];
-  await expect.poll(blocked).toBe('2');
+  await eventually(blocked, '2');
   await writer.xadd('a', '2-0', 'f', 'v');
   await writer.xadd('a', '4-0', 'f', 'v');
   expect(await Promise.all(answers)).toEqual([entry('a', '4-0'), entry('a', '4-0')]);
@@ -66,11 +62,11 @@ it('wakes every reader, and only for newer entries', async () => {
 });
 
 it('does not check the readers of later entries', async () => {
-  const others = Array.from({ length: 30 }, () => new Redis(world.port));
+  const others = Array.from({ length: 30 }, () => node.ioredis());
   const answers = others.map((each) => each.call('XREAD', 'BLOCK', '0', 'STREAMS', 'a', '9'));
   const blocked = async () => /blocked_clients:(\d+)/.exec(await writer.info('clients'))![1];
-  await expect.poll(blocked).toBe(String(others.length));
-  const keyspace = vi.spyOn(world.group, 'keyspace');
+  await eventually(blocked, String(others.length));
+  const keyspace = vi.spyOn(node.group, 'keyspace');
   const answer = read(0, 'a', '1');
   await writer.xadd('a', '2-0', 'f', 'v');
   expect(await answer).toEqual(entry('a', '2-0'));
@@ -90,7 +86,7 @@ it('ends after the time-out, with CLIENT UNBLOCK, and with the rights of the use
   await writer.client('UNBLOCK', id, 'ERROR');
   await refused;
   await writer.call('ACL', 'SETUSER', 'ann', 'on', '>pw', '~a', '+xread');
-  const ann = new Redis(world.port, { username: 'ann', password: 'pw' });
+  const ann = node.ioredis({ username: 'ann', password: 'pw' });
   const denied = expect(ann.call('XREAD', 'BLOCK', '0', 'STREAMS', 'a', '$')).rejects;
   const done = denied.toThrow(/NOPERM|closed/);
   await isWaiting();
@@ -101,12 +97,16 @@ it('ends after the time-out, with CLIENT UNBLOCK, and with the rights of the use
 });
 
 it('waits while there is no leader', async () => {
-  world.group.refusal = 'no-leader';
-  expect(await read(1, 'a', '0')).toBe(null);
-  const answer = read(0, 'a', '0');
-  await isWaiting();
-  world.group.refusal = null;
-  await writer.xadd('a', '1-0', 'f', 'v');
+  const cluster = await startCluster();
+  const alone = cluster.node('n3');
+  await cutOff(cluster, alone);
+  const readThere = (ms: number) => alone.command('XREAD', 'BLOCK', ms, 'STREAMS', 'a', 0);
+  expect(await readThere(1)).toBe(null);
+  const answer = readThere(0);
+  await pass(5000);
+  expect(blockedAt(alone)).toHaveLength(1);
+  cluster.heal();
+  await cluster.leader.command('XADD', 'a', '1-0', 'f', 'v');
   expect(await answer).toEqual(entry('a', '1-0'));
 });
 

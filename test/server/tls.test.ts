@@ -1,19 +1,20 @@
 /** Clients with TLS: their user by certificate, and the addresses that they are given. */
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Redis } from 'ioredis';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { alternativeNamesIn } from '../../src/net/tls/peer-names.js';
 import { canReach, seenBy } from '../../src/server/nodes.js';
-import type { RespListener } from '../../src/server/resp/resp-listener.js';
+import { freePorts } from '../../src/testing/ports.js';
 import { makeAuthority, type TestAuthority, writePem } from '../net/certificates.js';
-import { secureListener, sharedIoProcesses, startServer, type World } from './harness.js';
+import { type RealNode, startRealNode } from '../scenario/real-node.js';
 
 let authority: TestAuthority;
 let folder: string;
-let world: World;
-let secure: RespListener;
+let node: RealNode;
+let tlsPort: number;
 const opened: Redis[] = [];
 
 beforeAll(async () => {
@@ -25,32 +26,26 @@ beforeAll(async () => {
     ...{ 'tls-cert-file': files.cert, 'tls-key-file': files.key, 'tls-ca-cert-file': files.ca },
     'tls-auth-clients-user': 'CN',
   };
-  world = await startServer(settings, '127.0.0.1', (server) => {
-    secure = secureListener(server, sharedIoProcesses());
-    return [secure];
-  });
+  [tlsPort] = (await freePorts(1)) as [number];
+  node = await startRealNode({ ...settings, 'tls-port': tlsPort, 'tls-auth-clients': 'optional' });
 });
 afterAll(async () => {
   for (const client of opened) client.disconnect();
-  await world?.stop();
+  await node?.stop();
   rmSync(folder, { recursive: true, force: true });
 });
 
 async function clientOf(wishes: Parameters<TestAuthority['issue']>[0] | null): Promise<Redis> {
   const certificate = wishes === null ? {} : await authority.issue(wishes);
   const tls = { ca: authority.cert, ...certificate };
-  const client = new Redis({ host: '127.0.0.1', port: secure.port, tls });
+  const client = new Redis({ host: '127.0.0.1', port: tlsPort, tls });
   client.on('error', () => {});
   opened.push(client);
   return client;
 }
 
 const userOf = (client: Redis) => client.call('ACL', 'WHOAMI');
-const plain = () => {
-  const client = new Redis({ host: '127.0.0.1', port: world.port });
-  opened.push(client);
-  return client;
-};
+const plain = () => node.ioredis();
 
 it('a certificate names the user, and an unknown name is the default user', async () => {
   await plain().call('ACL', 'SETUSER', 'ada', 'on', '~a:*', '+@all');
@@ -102,13 +97,14 @@ it('clients of Sentinel are told the port for TLS of a new leader', async () => 
   const clients = [plain(), await clientOf(null)];
   for (const client of clients) await client.subscribe('+switch-master');
   const texts = Promise.all(clients.map(told));
-  const { leaderPort } = world.group;
-  world.group.changed();
-  world.group.leaderPort = 8000;
-  world.group.changed();
+  // The node has no peers, so it is only told that another one leads.
+  const other = { id: 'n2', host: '127.0.0.1', port: 8000, tls: { host: '127.0.0.1', port: 8100 } };
+  const leader = vi.spyOn(node.group, 'leader').mockReturnValue(other);
+  node.parts.signal.changed();
+  leader.mockRestore();
   expect(await texts).toEqual([
-    `tgcache 127.0.0.1 ${leaderPort} 127.0.0.1 8000`,
-    `tgcache 127.0.0.1 ${leaderPort + 100} 127.0.0.1 8100`,
+    `tgcache 127.0.0.1 ${node.port} 127.0.0.1 8000`,
+    `tgcache 127.0.0.1 ${tlsPort} 127.0.0.1 8100`,
   ]);
 });
 

@@ -1,23 +1,43 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { RespPipe } from '../conformance/resp-pipe.js';
-import { RawClient, startServer, until, type World } from './harness.js';
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import {
+  type Client,
+  type Cluster,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+  until,
+} from '../scenario/index.js';
+import { countWrites, cutOff, parkedAt } from './situations.js';
 
-let world: World;
-let client: RawClient;
+/** The node of the cases that need no other. */
+let single: ScenarioNode;
+let node: ScenarioNode;
+let client: Client;
+let writes: () => number;
 
+async function use(chosen: ScenarioNode): Promise<void> {
+  node = chosen;
+  client = await node.connect();
+  writes = countWrites(node);
+}
+
+beforeAll(async () => {
+  single = await startNode();
+});
 beforeEach(async () => {
-  world = await startServer({
-    'election-timeout-ms': '100',
-    'heartbeat-interval-ms': '20',
-    'follower-writes': 'redirect',
-  });
-  client = await RawClient.open(world.port);
+  await single.command('FLUSHALL');
+  await use(single);
 });
 
-afterEach(async () => {
-  client.close();
-  await world.stop();
-});
+/** Starts two nodes that redirect writes, and connects to one. At first n1 leads. */
+async function usePair(id: 'n1' | 'n2'): Promise<Cluster> {
+  const cluster = await startCluster({ nodes: 2, set: { 'follower-writes': 'redirect' } });
+  await use(cluster.node(id));
+  return cluster;
+}
+
+const moved = (slot: number) => `-MOVED ${slot} 127.0.0.1:${node.group.leader()!.port}`;
 
 async function expectReplies(lines: readonly string[], replies: readonly string[]): Promise<void> {
   const expected = replies.map((reply) => `${reply}\r\n`).join('');
@@ -54,12 +74,12 @@ describe('MULTI', () => {
         '*2\r\n+OK\r\n$1\r\nx',
       ],
     );
-    expect(world.group.writes).toBe(1);
+    expect(writes()).toBe(1);
     await expectReplies(
       ['MULTI', 'INCR a', 'PING', 'GET a', 'EXEC', 'GET a'],
       ['+OK', '+QUEUED', '+QUEUED', '+QUEUED', '*3\r\n:2\r\n+PONG\r\n$1\r\n2', '$1\r\n2'],
     );
-    expect(world.group.writes).toBe(2);
+    expect(writes()).toBe(2);
   });
 
   it('gives errors of single commands inside the reply', async () => {
@@ -90,34 +110,35 @@ describe('MULTI', () => {
   });
 
   it('without commands of the keyspace needs no leader', async () => {
-    world.group.refusal = 'not-leader';
+    await usePair('n2');
     await expectReplies(
       ['MULTI', 'PING', 'CLIENT ID', 'EXEC', 'MULTI', 'EXEC'],
       ['+OK', '+QUEUED', '+QUEUED', '*2\r\n+PONG\r\n:1', '+OK', '*0'],
     );
-    expect(world.group.writes).toBe(0);
+    expect(writes()).toBe(0);
   });
 
   it('requirement 34: names the leader while it queues, and aborts', async () => {
-    world.group.refusal = 'not-leader';
+    await usePair('n2');
     await expectReplies(
       ['MULTI', 'SET foo 1', 'EXEC', 'MULTI', 'FLUSHALL', 'EXEC', 'PING'],
       [
         '+OK',
-        '-MOVED 12182 127.0.0.1:7001',
+        moved(12182),
         '-EXECABORT Transaction discarded because of previous errors.',
         '+OK',
         '+QUEUED',
-        '-MOVED 0 127.0.0.1:7001',
+        moved(0),
         '+PONG',
       ],
     );
   });
 
   it('of reads alone is one read, which any node answers', async () => {
+    const cluster = await usePair('n1');
     await expectReplies(['SET a 1', 'SELECT 1', 'SET b 2'], ['+OK', '+OK', '+OK']);
-    world.group.refusal = 'not-leader';
-    const writes = world.group.writes;
+    await cluster.changeLeader();
+    const before = writes();
     await expectReplies(
       ['MULTI', 'GET b', 'SELECT 0', 'PING', 'GET a', 'DBSIZE', 'EXEC', 'GET b'],
       [
@@ -126,44 +147,44 @@ describe('MULTI', () => {
         '$-1',
       ],
     );
-    expect(world.group.writes).toBe(writes);
+    expect(writes()).toBe(before);
   });
 
   it('waits at EXEC for a leader and runs its local commands once', async () => {
+    const cluster = await startCluster();
+    await use(cluster.node('n3'));
     await expectReplies(['MULTI', 'SET a 1', 'CLIENT SETNAME x'], ['+OK', '+QUEUED', '+QUEUED']);
-    world.group.refusal = 'no-leader';
+    await cutOff(cluster, node);
     client.send('EXEC\r\nPING\r\n');
-    await until(() => [...world.server.clients.values()].some((each) => each.stall === 'wait'));
-    world.group.refusal = null;
-    world.group.changed();
+    await until(() => parkedAt(node).length === 1);
+    cluster.heal();
     expect(await client.take(21)).toBe('*2\r\n+OK\r\n+OK\r\n+PONG\r\n');
-    expect(world.group.writes).toBe(1);
+    expect(writes()).toBe(1);
   });
 
   it('that waits for a leader is not held by the pause that it brings', async () => {
+    const cluster = await startCluster();
+    await use(cluster.node('n3'));
     await expectReplies(
       ['MULTI', 'CLIENT PAUSE 60000 WRITE', 'SET a 1'],
       [...['+OK', '+QUEUED', '+QUEUED']],
     );
-    world.group.refusal = 'no-leader';
+    await cutOff(cluster, node);
     client.send('EXEC\r\n');
-    const [connection] = [...world.server.clients.values()];
-    await until(() => connection!.stall === 'wait');
-    world.group.refusal = null;
-    world.group.changed();
+    await until(() => parkedAt(node).length === 1);
+    cluster.heal();
     await expectReplies(['GET a'], ['*2\r\n+OK\r\n+OK', '$1\r\n1']);
   });
 
   it('that is refused leaves the database selected that was', async () => {
+    const cluster = await usePair('n1');
     await expectReplies(
       ['SELECT 3', 'MULTI', 'SELECT 5', 'FLUSHDB'],
       ['+OK', '+OK', '+QUEUED', '+QUEUED'],
     );
-    world.group.refusal = 'not-leader';
-    await expectReplies(['EXEC'], ['-MOVED 0 127.0.0.1:7001']);
-    world.group.refusal = null;
-    const [connection] = [...world.server.clients.values()];
-    expect(connection!.database).toBe(3);
+    await cluster.changeLeader();
+    await expectReplies(['EXEC'], [moved(0)]);
+    expect(await client.call('CLIENT', 'INFO')).toContain(' db=3 ');
   });
 
   it('is over when EXEC itself is refused', async () => {
@@ -178,17 +199,18 @@ describe('MULTI', () => {
   });
 
   it('may change the protocol by HELLO, which is taken back when all is refused', async () => {
-    const pipe = await RespPipe.open(world.port, 2);
+    const cluster = await usePair('n1');
+    const pipe = await node.pipe();
     const say = async (...lines: string[]) =>
       (await pipe.ask(lines.map((line) => line.split(' ')))).map(({ raw }) => raw);
     await say('MULTI', 'HELLO 3', 'SET a 1');
-    world.group.refusal = 'not-leader';
-    expect(await say('EXEC')).toEqual(['-MOVED 0 127.0.0.1:7001\r\n']);
-    world.group.refusal = null;
+    await cluster.changeLeader();
+    expect(await say('EXEC')).toEqual([`${moved(0)}\r\n`]);
     expect(await say('GET no')).toEqual(['$-1\r\n']);
     const [exec, after] = (await say('MULTI', 'HELLO 3', 'GET no', 'EXEC', 'GET no')).slice(3);
     expect(exec).toMatch(/^\*2\r\n%7\r\n[\s\S]*_\r\n$/);
     expect(after).toBe('_\r\n');
+    await cluster.changeLeader(node);
     const [, , , watched] = await say('WATCH a', 'MULTI', 'HELLO 2', 'EXEC');
     expect(watched).toMatch(/^-EXECABORT Transaction discarded because of HELLO/);
     pipe.close();
@@ -215,7 +237,7 @@ describe('WATCH', () => {
       ['SET a 1', 'WATCH a', 'MULTI', 'SET a 9'],
       ['+OK', '+OK', '+OK', '+QUEUED'],
     );
-    const other = await RawClient.open(world.port);
+    const other = await node.connect();
     expect(await other.ask('SET a 2\r\n', 5)).toBe('+OK\r\n');
     other.close();
     await expectReplies(['EXEC', 'GET a'], ['*-1', '$1\r\n2']);
@@ -261,19 +283,19 @@ describe('WATCH', () => {
   });
 
   it('at a node that leads no more ends as if a key had changed: MOVED would lose it', async () => {
+    const cluster = await usePair('n1');
     await expectReplies(['WATCH a'], ['+OK']);
-    world.group.refusal = 'not-leader';
+    await cluster.changeLeader();
     await expectReplies(
       ['MULTI', 'SET a 1', 'EXEC', 'MULTI', 'SET a 1'],
-      ['+OK', '+QUEUED', '*-1', '+OK', '-MOVED 15495 127.0.0.1:7001'],
+      ['+OK', '+QUEUED', '*-1', '+OK', moved(15495)],
     );
-    expect(world.group.writes).toBe(0);
+    expect(writes()).toBe(0);
   });
 
   it('takes a key whose time has passed for none, before the log has removed it', async () => {
     await expectReplies(['SET a 1 PX 1'], ['+OK']);
-    const ended = Date.now() + 5;
-    await until(() => Date.now() > ended);
+    await pass(2);
     // Reads do not advance the time of the log, and this transaction contains no write.
     await expectReplies(
       ['EXISTS a', 'WATCH a', 'MULTI', 'PING', 'EXEC'],
@@ -286,11 +308,11 @@ describe('WATCH', () => {
   });
 
   it('that failed makes EXEC fail', async () => {
-    world.group.refusal = 'not-leader';
+    await usePair('n2');
     await expectReplies(
       ['WATCH a', 'MULTI', 'PING', 'EXEC'],
       [
-        '-MOVED 15495 127.0.0.1:7001',
+        moved(15495),
         '+OK',
         '+QUEUED',
         '-EXECABORT Transaction discarded because a key could not be watched.',

@@ -1,13 +1,16 @@
 /** The right to one command suffices to run it, in whatever way the node executes it. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { AclWorld, ask } from '../acl-world.js';
+import { beforeAll, expect, it } from 'vitest';
+import type { RespPipe } from '../../conformance/resp-pipe.js';
+import { type ScenarioNode, startNode } from '../../scenario/index.js';
+import { ask, logIn } from '../../scenario/users.js';
 
-let acl: AclWorld;
+let node: ScenarioNode;
+let admin: RespPipe;
 beforeAll(async () => {
-  acl = await AclWorld.start();
-  await ask(acl.admin, 'RPUSH l 2 1', 'GEOADD g 15 37 x', 'SET s v');
+  node = await startNode();
+  admin = await node.pipe();
+  await ask(admin, 'RPUSH l 2 1', 'GEOADD g 15 37 x', 'SET s v');
 });
-afterAll(() => acl.stop());
 
 /** Commands that do not answer, or stop clients; the rules of the last one are those of XREAD. */
 const skipped: readonly string[] = ['client|pause', 'quit', 'shutdown', 'tgcache|near'];
@@ -21,12 +24,12 @@ it.each([
   ['+@read +@write', 'GEORADIUS g 15 37 10 km', '[x]'],
   ['+eval +get', 'EVAL return(redis.call("GET","s")) 0', 'v'],
 ])('%s allows %s', async (rules, command, answer) => {
-  const user = await acl.logIn('one', 'reset on >pw ~*', rules);
+  const user = await logIn(node, 'one', 'reset on >pw ~*', rules);
   expect(await ask(user, command)).toEqual([answer]);
 });
 
 it('no command is refused to a user who was given only that one', async () => {
-  const infos = (await acl.admin.ask([['COMMAND']]))[0]!.elements!;
+  const infos = (await admin.ask([['COMMAND']]))[0]!.elements!;
   const commands = infos.flatMap(({ elements }) => [
     elements!,
     ...elements![9]!.elements!.map((sub) => sub.elements!),
@@ -36,8 +39,10 @@ it('no command is refused to a user who was given only that one', async () => {
     const full = name!.raw.split('\r\n')[1]!;
     if (skipped.includes(full)) continue;
     const words = full.split('|');
-    while (words.length < Math.abs(Number(arity!.raw.slice(1)))) words.push('1');
-    const user = await acl.logIn('one', 'reset on >pw ~* &*', `+${full}`);
+    // DEBUG SLEEP takes real time.
+    const filler = full === 'debug|sleep' ? '0' : '1';
+    while (words.length < Math.abs(Number(arity!.raw.slice(1)))) words.push(filler);
+    const user = await logIn(node, 'one', 'reset on >pw ~* &*', `+${full}`);
     const [answer] = await ask(user, words.join(' '));
     if (/^-NOPERM/.test(answer!)) refused.push(`${words.join(' ')}: ${answer}`);
     user.close();

@@ -1,13 +1,16 @@
 /** Commands that store a result need the permission to read each source, also the last one. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
-import { AclWorld, ask } from '../acl-world.js';
+import { beforeAll, expect, it } from 'vitest';
+import type { RespPipe } from '../../conformance/resp-pipe.js';
+import { type ScenarioNode, startNode } from '../../scenario/index.js';
+import { ask, logIn } from '../../scenario/users.js';
 
-let acl: AclWorld;
-beforeEach(async () => {
-  acl = await AclWorld.start();
-  await ask(acl.admin, 'ZADD secret 1 a', 'ZADD mine:a 1 b', 'SADD secrets a');
+let node: ScenarioNode;
+let admin: RespPipe;
+beforeAll(async () => {
+  node = await startNode();
+  admin = await node.pipe();
+  await ask(admin, 'ZADD secret 1 a', 'ZADD mine:a 1 b', 'SADD secrets a');
 });
-afterEach(() => acl.stop());
 
 const noKey = '-NOPERM No permissions to access a key';
 
@@ -21,9 +24,7 @@ it.each([
   'SORT secret STORE mine:x',
   'COPY secret mine:x',
 ])('%s', async (command) => {
-  const user = await acl.logIn('user', '+@all', '~mine:*');
+  const user = await logIn(node, 'user', '+@all', '~mine:*');
   expect(await ask(user, command, 'EXISTS mine:x')).toEqual([noKey, ':0']);
-  expect(await ask(acl.admin, `COMMAND GETKEYS ${command}`)).toEqual([
-    expect.stringMatching(/secret/),
-  ]);
+  expect(await ask(admin, `COMMAND GETKEYS ${command}`)).toEqual([expect.stringMatching(/secret/)]);
 });

@@ -1,25 +1,21 @@
 /** XREAD of the changes to keys, as Redis clients send it. */
-import { Redis } from 'ioredis';
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import type { Redis } from 'ioredis';
+import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../src/limits.js';
-import { RawClient, startServer, until, type World } from '../harness.js';
+import { type ScenarioNode, startCluster, startNode, until } from '../../scenario/index.js';
+import { blockedAt, cutOff } from '../situations.js';
 import { type Entry, entriesIn, isGrowing } from './feed-entry.js';
 
-let world: World;
+let node: ScenarioNode;
 let redis: Redis;
 let reader: Redis;
 
 beforeAll(async () => {
-  world = await startServer();
-  redis = new Redis(world.port);
-  reader = new Redis(world.port);
+  node = await startNode();
+  redis = node.ioredis();
+  reader = node.ioredis();
 });
 beforeEach(async () => void (await redis.flushall()));
-afterAll(async () => {
-  redis.disconnect();
-  reader.disconnect();
-  await world.stop();
-});
 
 type Words = readonly (string | number)[];
 
@@ -38,8 +34,7 @@ const mark = expect.objectContaining({ event: 'mark', time: expect.stringMatchin
 const id = expect.stringMatching(/^\d+-\d+$/);
 const time = expect.any(String);
 const told = (entries: readonly Entry[]) => entries.map(({ event, key }) => key ?? event);
-const blocked = () =>
-  [...world.server.clients.values()].filter(({ session }) => session.blocked !== null);
+const blocked = () => blockedAt(node);
 
 describe('XREAD of tgcache:changes:PREFIX', () => {
   it('returns the existing keys, then their changes', async () => {
@@ -126,7 +121,7 @@ describe('XREAD of tgcache:changes:PREFIX', () => {
   });
 
   it('reads the database of the connection', async () => {
-    const other = new Redis(world.port, { db: 1 });
+    const other = node.ioredis({ db: 1 });
     const before = await now('changes:', other);
     await redis.set('n:0', 'x');
     await other.set('n:1', 'x');
@@ -165,7 +160,7 @@ describe('XREAD of tgcache:changes:PREFIX', () => {
 
   it('has the format of a stream in both protocols, and the name as it was sent', async () => {
     await redis.set('n:\xff', 'x');
-    const raw = await RawClient.open(world.port);
+    const raw = await node.connect();
     const command =
       '*4\r\n$5\r\nXREAD\r\n$7\r\nSTREAMS\r\n$18\r\ntgcache:changes:n:\r\n$1\r\n0\r\n';
     raw.send(command);
@@ -213,7 +208,7 @@ describe('BLOCK', () => {
   it('ends with the client', async () => {
     const from = await now();
     const command = `XREAD BLOCK 0 STREAMS tgcache:changes:n: ${from}\r\n`;
-    const [killed, gone] = [await RawClient.open(world.port), await RawClient.open(world.port)];
+    const [killed, gone] = [await node.connect(), await node.connect()];
     killed.send(command);
     gone.send(command);
     await until(() => blocked().length === 2);
@@ -221,14 +216,14 @@ describe('BLOCK', () => {
     await until(() => blocked().length === 1);
     await redis.call('CLIENT', 'KILL', 'ID', blocked()[0]!.id);
     await killed.rest();
-    expect([blocked(), world.server.clients.size]).toEqual([[], 2]);
+    expect([blocked(), node.server.clients.size]).toEqual([[], 2]);
   });
 
   it('names only keys that a user may read, with any command', async () => {
     const rules = ['~app:*', '+@read', '(~n:* +get)', '(~none:* +del)'];
     await redis.call('ACL', 'SETUSER', 'eve', 'on', '>secret', ...rules);
     const login = { username: 'eve', password: 'secret', enableReadyCheck: false };
-    const eve = new Redis(world.port, login);
+    const eve = node.ioredis(login);
     await redis.mset('n:a', 'x', 'none:a', 'x');
     for (const feed of ['changes:n', 'changed-keys:n']) {
       const state = await read('0', [], feed, eve);
@@ -240,10 +235,10 @@ describe('BLOCK', () => {
   });
 
   it('does not delay a node that stops', async () => {
-    const other = await startServer();
-    const client = await RawClient.open(other.port);
+    const other = await startNode();
+    const client = await other.connect();
     client.send('XREAD BLOCK 0 STREAMS tgcache:changes:n: $\r\n');
-    await until(() => [...other.server.clients.values()].some((c) => c.session.blocked !== null));
+    await until(() => blockedAt(other).length === 1);
     await other.stop();
     expect(await client.rest()).toContain('mark');
   });
@@ -272,13 +267,13 @@ describe('a feed ends', () => {
     await tooOld(`${Number(index) + 1}-${second}`);
     await tooOld('1');
     await redis.set('n:1', 'x');
-    world.server.changes.replaced();
+    node.server.changes.replaced();
     await tooOld(from);
   });
 
   it('when the rights of its user change, but not with the password', async () => {
     await redis.call('ACL', 'SETUSER', 'ann', 'on', '>secret', '~n:a*', '+@read');
-    const ann = new Redis(world.port, {
+    const ann = node.ioredis({
       username: 'ann',
       password: 'secret',
       enableReadyCheck: false,
@@ -319,9 +314,11 @@ describe('an invalid request', () => {
   });
 
   it('is refused if the node may lack changes, and in transactions', async () => {
-    world.group.refusal = 'no-leader';
-    await expect(read('0')).rejects.toThrow('TRYAGAIN no leader confirmed');
-    world.group.refusal = null;
+    const cluster = await startCluster({ nodes: 2 });
+    const alone = cluster.node('n2');
+    await cutOff(cluster, alone);
+    const refused = read('0', [], 'changes:n:', alone.ioredis());
+    await expect(refused).rejects.toThrow('TRYAGAIN no leader confirmed');
     await reader.multi({ pipeline: false });
     await expect(read('0')).rejects.toThrow('ERR Command not allowed inside a transaction');
     await expect(reader.exec()).rejects.toThrow('EXECABORT');

@@ -2,12 +2,13 @@
  * A client needs no socket: any source of commands can implement a link, and the server treats it
  * like any other client. PlainLink is a minimal implementation.
  */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import type { Args } from '../../../src/resp/args.js';
 import type { ClientLink } from '../../../src/server/clients/client.js';
 import type { Server } from '../../../src/server/server.js';
+import { type ScenarioNode, startCluster, startNode, until } from '../../scenario/index.js';
 import { argsOf } from '../../statemachine/words.js';
-import { RawClient, startServer, until, type World } from '../harness.js';
+import { cutOff } from '../situations.js';
 
 class PlainLink implements ClientLink {
   readonly client;
@@ -63,14 +64,13 @@ class PlainLink implements ClientLink {
   }
 }
 
-let world: World;
+let node: ScenarioNode;
 let link: PlainLink;
 
 beforeEach(async () => {
-  world = await startServer();
-  link = new PlainLink(world.server);
+  node = await startNode();
+  link = new PlainLink(node.server);
 });
-afterEach(() => world.stop());
 
 it('writes, reads and is refused', async () => {
   expect(await link.ask('SET k v')).toBe('+OK\r\n');
@@ -82,11 +82,13 @@ it('writes, reads and is refused', async () => {
 });
 
 it('waits for a leader, and so do all later commands', async () => {
-  world.group.refusal = 'no-leader';
+  const cluster = await startCluster();
+  node = cluster.node('n3');
+  link = new PlainLink(node.server);
+  await cutOff(cluster, node);
   for (const command of ['INCR n', 'ECHO a', 'INCR n']) link.give(command);
   expect(link.client.stall).toBe('wait');
-  world.group.refusal = null;
-  world.group.changed();
+  cluster.heal();
   await until(() => link.replies.endsWith(':2\r\n'));
   expect(link.take()).toBe(':1\r\n$1\r\na\r\n:2\r\n');
 });
@@ -99,7 +101,7 @@ it('runs a transaction', async () => {
 
 it('subscribes, is listed and is killed like any other client', async () => {
   expect(await link.ask('SUBSCRIBE news')).toBe('*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n');
-  const other = await RawClient.open(world.port);
+  const other = await node.connect();
   expect(await other.ask('PUBLISH news hello\r\n', 4)).toBe(':1\r\n');
   await until(() => link.replies !== '');
   expect(link.take()).toBe('*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$5\r\nhello\r\n');
@@ -108,6 +110,6 @@ it('subscribes, is listed and is killed like any other client', async () => {
   expect(other.received).toMatch(/ addr=192\.0\.2\.7:80 .* cmd=subscribe /);
   other.received = '';
   expect(await other.ask('CLIENT KILL 192.0.2.7:80\r\n', 5)).toBe('+OK\r\n');
-  expect([link.isOpen, world.server.clients.size]).toEqual([false, 1]);
+  expect([link.isOpen, node.server.clients.size]).toEqual([false, 1]);
   other.close();
 });

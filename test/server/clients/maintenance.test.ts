@@ -2,23 +2,30 @@
  * CLIENT MAINT_NOTIFICATIONS: which clients are told to move and when, and how they are served
  * meanwhile.
  */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../src/limits.js';
-import { RawClient, startServer, until, type World } from '../harness.js';
+import {
+  type Client,
+  type Cluster,
+  type Given,
+  now,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  until,
+} from '../../scenario/index.js';
+import { blockedAt } from '../situations.js';
 
-const real = { ...limits };
-let world: World;
-let client: RawClient;
+let cluster: Cluster;
+let node: ScenarioNode;
+let client: Client;
 
-beforeEach(async () => {
-  world = await startServer({ 'follower-writes': 'redirect' });
-  client = await RawClient.open(world.port);
-});
-afterEach(async () => {
-  Object.assign(limits, real);
-  client.close();
-  await world.stop();
-});
+async function start(nodes = 2, ofSecond: Given = {}): Promise<void> {
+  const set = (id: string) => ({ 'follower-writes': 'redirect', ...(id === 'n2' && ofSecond) });
+  cluster = await startCluster({ nodes, set });
+  node = cluster.leader;
+  client = await node.connect();
+}
 
 /** Sends inline commands and waits for the expected output, in order. */
 async function says(commands: string, ...expected: string[]): Promise<void> {
@@ -52,16 +59,11 @@ async function turnOn(more = ''): Promise<void> {
   await says('EXISTS k\r\n', ':0\r\n');
 }
 
-/** Simulates that another node has become the leader. */
-function loseLeadership(leaderPort = 7002): void {
-  world.group.changed();
-  world.group.isLeader = false;
-  world.group.leaderPort = leaderPort;
-  world.group.refusal = 'not-leader';
-  world.group.changed();
-}
+const loseLeadership = () => cluster.changeLeader();
 
 describe('CLIENT MAINT_NOTIFICATIONS', () => {
+  beforeEach(() => start());
+
   it('needs RESP3, and names unknown options', async () => {
     await says(on, '-ERR CLIENT MAINT_NOTIFICATIONS needs RESP3');
     await says('CLIENT MAINT_NOTIFICATIONS OFF\r\n', '+OK\r\n');
@@ -77,7 +79,7 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
 
   it('sends the address of the new leader, and serves the client until it has moved', async () => {
     await turnOn();
-    loseLeadership();
+    await loseLeadership();
     await hears('>4\r\n$6\r\nMOVING\r\n:', '\r\n:10\r\n', movingTo);
     await says('INCR n\r\nGET n\r\n', ':1\r\n', '$1\r\n1\r\n');
     expect(client.received).toBe('');
@@ -86,18 +88,18 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
   it('answers an XREAD that waits, because clients move when nothing is pending', async () => {
     await turnOn();
     client.send('XREAD BLOCK 0 STREAMS tgcache:changes: $\r\n');
-    await until(() => [...world.server.clients.values()].some((c) => c.session.blocked !== null));
-    loseLeadership();
+    await until(() => blockedAt(node).length === 1);
+    await loseLeadership();
     await hears('MOVING', movingTo, '$4\r\nmark\r\n');
   });
 
   it('notifies a prepared connection when it is used, or after some time', async () => {
-    const prepared = await RawClient.open(world.port);
+    const prepared = await node.connect();
     prepared.send(`HELLO 3\r\n${on}`);
     await prepared.until(() => prepared.received.includes('+OK\r\n'));
     client.send(`HELLO 3\r\n${on}`);
     await hears('+OK\r\n');
-    loseLeadership();
+    await loseLeadership();
     // The command that ioredis sends before it uses the connection.
     prepared.send('INFO\r\n');
     await prepared.until(() => prepared.received.includes('redis_version'));
@@ -115,7 +117,7 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
     async (first) => {
       client.send(`HELLO 3\r\n${on}`);
       await hears('+OK\r\n');
-      loseLeadership();
+      await loseLeadership();
       await hears('MOVING', movingTo);
       await says(`${first}\r\n`, '-TRYAGAIN the connection is moving', 'MOVING', movingTo);
       await says('PING\r\n', '+PONG\r\n');
@@ -124,44 +126,17 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
   );
 
   it('notifies a client of a follower at its first command for the leader', async () => {
-    world.group.isLeader = false;
-    world.group.leaderPort = 7002;
-    world.group.refusal = 'not-leader';
+    await loseLeadership();
+    client = await node.connect();
     await turnOn();
     await says('PING\r\n', '+PONG\r\n');
     await isToldWith('SET k v\r\n', '+OK\r\n');
   });
 
-  describe('redis-py, which uses only the host', () => {
-    /** In the order in which redis-py sends them. */
-    async function connect(more: string): Promise<void> {
-      const name = 'CLIENT SETINFO lib-name redis-py(django-redis_v6)\r\n';
-      client.send(`HELLO 3\r\n${on}${name}${more}`);
-      await hears('modules\r\n*0\r\n', '+OK\r\n+OK\r\n');
-      await says('INCR before\r\n', ':1\r\n');
-    }
-
-    it('is notified if that is the address of the leader', async () => {
-      await connect('SELECT 1\r\nCLIENT TRACKING ON\r\n');
-      loseLeadership(7001);
-      await hears('MOVING', '$14\r\n127.0.0.1:7001\r\n');
-    });
-
-    it('is served here if it would connect to this node again', async () => {
-      await connect('');
-      loseLeadership();
-      await says('INCR n\r\nWATCH n\r\nMULTI\r\nINCR n\r\nEXEC\r\n', ':1\r\n+OK\r\n+OK\r\n');
-      await hears('+QUEUED\r\n*1\r\n:2\r\n');
-      world.group.changed();
-      await says('INCR n\r\n', ':3\r\n');
-      expect(client.received).toBe('');
-    });
-  });
-
   it('sends no address to clients that reconnect to a configured one', async () => {
     client.send('HELLO 3\r\nCLIENT MAINT_NOTIFICATIONS ON moving-endpoint-type none\r\n');
     await hears('+OK\r\n');
-    loseLeadership();
+    await loseLeadership();
     await hears('MOVING', '\r\n:10\r\n_\r\n');
   });
 
@@ -172,7 +147,7 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
   ])('%s ends it: MOVED again', async (_name, command, reply) => {
     await turnOn();
     await says(command, reply);
-    loseLeadership();
+    await loseLeadership();
     await says('SET k v\r\n', '-MOVED 7629 127.0.0.1:7002\r\n');
     expect(client.received).toBe('');
   });
@@ -185,7 +160,7 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
   ])('does not move a client away from %s', async (_name, begin, begun, end, ended) => {
     await turnOn();
     await says(begin, begun);
-    loseLeadership();
+    await loseLeadership();
     await says('PING\r\n', begin.startsWith('MULTI') ? '+QUEUED\r\n' : '+PONG\r\n');
     expect(client.received).toBe('');
     await says(end, begin.startsWith('MULTI') ? '+OK\r\n' : ended);
@@ -194,7 +169,7 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
 
   it('refuses commands whose effect would be lost while the client moves', async () => {
     await turnOn();
-    loseLeadership();
+    await loseLeadership();
     await hears('MOVING', movingTo);
     await says('WATCH k\r\n', '-TRYAGAIN the connection is moving');
     await says('SUBSCRIBE c\r\n', '-TRYAGAIN the connection is moving');
@@ -202,21 +177,50 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
 
   it('invalidates the keys of a client that moves, also those that it reads later', async () => {
     await turnOn('CLIENT TRACKING ON\r\n');
-    loseLeadership();
+    await loseLeadership();
     const invalidated = (key: string) => `>2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\n${key}\r\n`;
     await hears(invalidated('k'), 'MOVING', movingTo);
     await says('GET b\r\n', `_\r\n${invalidated('b')}`);
   });
 });
 
+describe('redis-py, which uses only the host', () => {
+  /** In the order in which redis-py sends them. */
+  async function connect(more: string): Promise<void> {
+    const name = 'CLIENT SETINFO lib-name redis-py(django-redis_v6)\r\n';
+    client.send(`HELLO 3\r\n${on}${name}${more}`);
+    await hears('modules\r\n*0\r\n', '+OK\r\n+OK\r\n');
+    await says('INCR before\r\n', ':1\r\n');
+  }
+
+  it('is notified if that is the address of the leader', async () => {
+    await start(2, { 'client-advertise': '127.0.0.2:7001' });
+    await connect('SELECT 1\r\nCLIENT TRACKING ON\r\n');
+    await loseLeadership();
+    await hears('MOVING', '$14\r\n127.0.0.2:7001\r\n');
+  });
+
+  it('is served here if it would connect to this node again', async () => {
+    await start();
+    await connect('');
+    await loseLeadership();
+    await says('INCR n\r\nWATCH n\r\nMULTI\r\nINCR n\r\nEXEC\r\n', ':1\r\n+OK\r\n+OK\r\n');
+    await hears('+QUEUED\r\n*1\r\n:2\r\n');
+    await pass(5000);
+    await says('INCR n\r\n', ':3\r\n');
+    expect(client.received).toBe('');
+  });
+});
+
 describe('a node that stops', () => {
   it('waits for clients that move, and closes the others at once', async () => {
-    const plain = await RawClient.open(world.port);
+    await start();
+    const plain = await node.connect();
     plain.send('PING\r\n');
     await plain.until(() => plain.received === '+PONG\r\n');
     await turnOn();
-    loseLeadership();
-    const stopped = world.server.stop(100);
+    await loseLeadership();
+    const stopped = node.stop();
     await plain.rest();
     await hears('MOVING', movingTo);
     await says('INCR n\r\n', ':1\r\n');
@@ -225,30 +229,33 @@ describe('a node that stops', () => {
   });
 
   it('does not wait for clients that can no longer move', async () => {
-    // If the server waited for it, the test would exceed its time limit.
-    Object.assign(limits, { drainMovingMsMax: 3_600_000 });
+    await start();
     client.send(`HELLO 3\r\n${on}`);
     await hears('+OK\r\n');
-    loseLeadership();
-    const stopped = world.server.stop(100);
+    await loseLeadership();
+    const begunMs = now();
+    const stopped = node.stop();
     await says('SUBSCRIBE c\r\n', ':1\r\n');
     await client.rest();
     await stopped;
+    expect(now() - begunMs).toBeLessThan(limits.drainMovingMsMax / 10);
   });
 
   it('waits until a prepared connection is used', async () => {
+    await start();
     client.send(`HELLO 3\r\n${on}`);
     await hears('+OK\r\n');
-    loseLeadership();
-    const stopped = world.server.stop(100);
+    await loseLeadership();
+    const stopped = node.stop();
     await isToldWith('INCR n\r\n', ':1\r\n');
     client.close();
     await stopped;
   });
 
   it('does not wait if no other node can become the leader', async () => {
+    await start(1);
     await turnOn();
-    const stopped = world.server.stop(100);
+    const stopped = node.stop();
     expect(await client.rest()).toBe('');
     await stopped;
   });

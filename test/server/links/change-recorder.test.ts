@@ -3,16 +3,18 @@ import { expect, it } from 'vitest';
 import { ChangeRecorder } from '../../../src/server/links/change-recorder.js';
 import { endOf, KeyLog } from '../../../src/server/links/key-log.js';
 import { KeyListeners } from '../../../src/server/pushes/key-listeners.js';
-import { FakeGroup } from '../fake-group.js';
+import { startNode } from '../../scenario/index.js';
 
 it('leaves out expired fields, also while another command makes room', async () => {
-  const group = new FakeGroup();
+  const node = await startNode();
+  const { group } = node;
+  const { sharedSettings } = node.parts;
   const keyLog = new KeyLog(null, () => {});
   const recorder = new ChangeRecorder({
-    ...{ group, sharedSettings: group, listeners: new KeyListeners(group), keyLog },
+    ...{ group, sharedSettings, listeners: new KeyListeners(group), keyLog },
     clock: { nextIteration: () => {} },
   });
-  group.share([['link-reader:us', '{"k:":0}']]);
+  await sharedSettings.changeSettings([['link-reader:us', '{"k:":0}']]);
   const bytes = Buffer.from('k:1k:2field');
   recorder.members.changed(bytes, 6, 11);
   recorder.event('h', 'hexpired', bytes, 3, 6, 0);

@@ -1,8 +1,8 @@
 /** The other cluster of a link: it keeps the requests, and sends what a test wants. */
-import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { type Reply, ReplyReader } from '../../../src/resp/reply.js';
 import type { BatchHead, LinkRequest, Opened } from '../../../src/server/links/link-messages.js';
+import { scenario } from '../../scenario/index.js';
 
 type Value = string | readonly Value[];
 
@@ -27,25 +27,20 @@ export class FakeHome {
   /** The arguments of the requests for batches on the present connection. */
   nexts: string[][] = [];
   private socket: Socket | null = null;
-  private readonly server = createServer((socket) => {
+  private readonly server = scenario().network.createServer({}, (socket) => {
     const reader = new ReplyReader((command) => this.received(socket, command));
     socket.on('data', (chunk) => reader.take(chunk));
     socket.on('error', () => {});
   });
 
-  async start(): Promise<this> {
-    this.server.listen(0, '127.0.0.1');
-    await once(this.server, 'listening');
-    return this;
-  }
-
-  get port(): number {
-    return (this.server.address() as AddressInfo).port;
+  /** Listens in the scenario that runs. */
+  constructor(readonly port: number) {
+    this.server.listen(port, '127.0.0.1', () => {});
   }
 
   stop(): void {
     this.socket?.destroy();
-    this.server.close();
+    this.server.close(() => {});
   }
 
   private received(socket: Socket, command: Reply): void {

@@ -1,55 +1,42 @@
 /** The home of a prefix moves between two clusters that have links in both directions. */
-import { Redis } from 'ioredis';
-import { pino } from 'pino';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { RunningLinks } from '../../../src/node/links/link-clients.js';
-import { SystemClock } from '../../../src/node/time/system-clock.js';
-import { startServer, type World } from '../harness.js';
+
+import type { Redis } from 'ioredis';
+import { beforeAll, expect, it, vi } from 'vitest';
+import { LogWriter } from '../../../src/server/links/log-writer.js';
+import type { WriteSpec } from '../../../src/statemachine/command-spec.js';
+import { linkApplySpec, specByName } from '../../../src/statemachine/keyspace-commands.js';
+import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
+import { eventually } from '../situations.js';
 
 interface Place {
-  readonly world: World;
-  readonly links: RunningLinks;
+  readonly node: ScenarioNode;
   readonly redis: Redis;
 }
 
-const places: Place[] = [];
-
 async function start(): Promise<Place> {
-  const world = await startServer();
-  const links = new RunningLinks({
-    ...{ group: world.group, sharedSettings: world.group, report: world.group },
-    ...{ clock: new SystemClock(), logger: pino({ level: 'silent' }), loadCredentials: vi.fn() },
-    homeCheck: { isActive: false, end: () => {} },
-  });
-  const place = { world, links, redis: new Redis(world.port) };
-  places.push(place);
-  return place;
+  const node = await startNode();
+  return { node, redis: node.ioredis() };
 }
+
+const statusAt = ({ node }: Place) => node.server.linkClients.statuses[0]!;
 
 let eu: Place;
 let us: Place;
 
 async function add(to: Place, from: Place, name: string, own: string): Promise<void> {
-  const servers = `127.0.0.1:${from.world.port}`;
+  const servers = `127.0.0.1:${from.node.port}`;
   const words = [name, servers, 'AS', own, 'PREFIX', 'k:', 'REPLACE'];
   await to.redis.call('TGCACHE', 'LINK', 'ADD', ...words);
-  await expect.poll(() => to.links.statuses[0]!.state).toMatch(/follows|idle/);
+  await until(() => /follows|idle/.test(statusAt(to).state));
 }
 
 beforeAll(async () => {
   eu = await start();
   us = await start();
 });
-afterAll(async () => {
-  for (const { world, links, redis } of places) {
-    links.stop();
-    redis.disconnect();
-    await world.stop();
-  }
-});
 
 const setWhenHome = ({ redis }: Place, key: string, value: string) =>
-  expect.poll(() => redis.set(key, value).catch(() => null)).toBe('OK');
+  eventually(() => redis.set(key, value).catch(() => null), 'OK');
 
 it('keeps all writes, and the old home needs only the changes since', async () => {
   await eu.redis.mset('k:1', '1', 'k:2', '2');
@@ -60,20 +47,44 @@ it('keeps all writes, and the old home needs only the changes since', async () =
   await expect(eu.redis.set('k:3', 'x')).rejects.toThrow(/^NOTHOME .* 'us' at 127/);
   await setWhenHome(us, 'k:4', '4');
   expect(await us.redis.mget('k:1', 'k:3')).toEqual(['1', '3']);
-  await expect.poll(() => eu.redis.get('k:4')).toBe('4');
-  expect(eu.links.statuses[0]!.copies).toBe(0);
+  await eventually(() => eu.redis.get('k:4'), '4');
+  expect(statusAt(eu).copies).toBe(0);
   await us.redis.call('TGCACHE', 'LINK', 'HOME', 'k:', 'eu');
   await setWhenHome(eu, 'k:5', '5');
-  await expect.poll(() => us.redis.get('k:5')).toBe('5');
-  expect(us.links.statuses[0]!.copies).toBe(1);
+  await eventually(() => us.redis.get('k:5'), '5');
+  expect(statusAt(us).copies).toBe(1);
+});
+
+it('copies a write that is in the same log entry as the move', async () => {
+  const { group, server } = us.node;
+  const write = group.write.bind(group);
+  const written: Promise<unknown>[] = [];
+  // The command of a client arrives in the same event loop iteration as the new home.
+  const spy = vi.spyOn(group, 'write').mockImplementation((origin, spec, args) => {
+    const refusal = write(origin, spec, args);
+    if (spec === linkApplySpec && args.text(4).includes('"home":"us"')) {
+      const set = specByName('set') as WriteSpec;
+      written.push(new LogWriter(group, server.clock).write(set, ['k:first', '1']));
+    }
+    return refusal;
+  });
+  await eu.redis.call('TGCACHE', 'LINK', 'HOME', 'k:', 'us');
+  await until(() => written.length > 0);
+  spy.mockRestore();
+  await written[0];
+  expect(await us.redis.get('k:first')).toBe('1');
+  await eventually(() => eu.redis.get('k:first'), '1');
+  expect(statusAt(eu).copies).toBe(0);
+  await us.redis.call('TGCACHE', 'LINK', 'HOME', 'k:', 'eu');
+  await setWhenHome(eu, 'k:5', '5');
 });
 
 it('discards the writes of a home that was replaced by force', async () => {
-  us.links.stop();
+  await us.redis.call('TGCACHE', 'LINK', 'PAUSE', 'eu');
   await eu.redis.set('k:lost', '1');
   await us.redis.call('TGCACHE', 'LINK', 'HOME', 'k:', 'us', 'FORCE');
   expect(await us.redis.set('k:6', '6')).toBe('OK');
-  await expect.poll(() => eu.redis.get('k:6')).toBe('6');
-  await expect.poll(() => eu.redis.exists('k:lost')).toBe(0);
+  await eventually(() => eu.redis.get('k:6'), '6');
+  await eventually(() => eu.redis.exists('k:lost'), 0);
   await expect(eu.redis.set('k:6', 'x')).rejects.toThrow(/^NOTHOME/);
 });

@@ -1,73 +1,64 @@
 /** Changes of links at a node that has not yet applied what another node has acknowledged. */
-import { Redis } from 'ioredis';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { SystemClock } from '../../../src/node/time/system-clock.js';
+import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { LogWriter } from '../../../src/server/links/log-writer.js';
 import { homeText } from '../../../src/statemachine/links/homes.js';
 import { linkSetSpec } from '../../../src/statemachine/links/link-commands.js';
-import { startServer, type World } from '../harness.js';
+import {
+  type Client,
+  type Cluster,
+  type ScenarioNode,
+  startCluster,
+} from '../../scenario/index.js';
+import { cutOff, missing } from '../situations.js';
 
-let world: World;
-let redis: Redis;
+let cluster: Cluster;
+let leader: ScenarioNode;
+let follower: ScenarioNode;
+let client: Client;
+
+const link = (...words: string[]) => client.call('TGCACHE', 'LINK', ...words);
+const add = () => link('ADD', 'eu', 'host:1', 'AS', 'us', 'PREFIX', 'k:');
+const setting = (name: string) => leader.machine.clusterSetting(name);
 
 beforeAll(async () => {
-  world = await startServer();
-  redis = new Redis(world.port);
+  cluster = await startCluster();
+  [leader, follower] = [cluster.leader, cluster.node('n3')];
+  client = await follower.connect();
   await add();
 });
-afterAll(async () => {
-  redis.disconnect();
-  await world.stop();
-});
-
-const link = (...words: string[]) => redis.call('TGCACHE', 'LINK', ...words);
-const add = () => link('ADD', 'eu', 'host:1', 'AS', 'us', 'PREFIX', 'k:');
-
-/** Another node has changed this setting. This node applies that when it next catches up. */
-function lagsBehind(name: string, value: string): void {
-  const { group } = world;
-  const catchUp = group.catchUp.bind(group);
-  group.catchUp = async () => {
-    group.catchUp = catchUp;
-    const known = group.clusterSetting(name) ?? '';
-    await new LogWriter(group, new SystemClock()).write(linkSetSpec, [name, known, value]);
-    return catchUp();
-  };
-}
 
 describe('a link that another node has just paused', () => {
-  let running: string;
-  let paused: string;
-  beforeEach(() => {
-    running = world.group.clusterSetting('link:eu')!;
-    paused = running.replace('"isPaused":false', '"isPaused":true');
-    expect(paused).not.toBe(running);
-    lagsBehind('link:eu', paused);
-  });
   afterEach(() => link('RESUME', 'eu'));
 
   it.each([
-    ['continues after RESUME', () => link('RESUME', 'eu'), () => running],
-    ['stays paused when it is added again', add, () => paused],
-  ])('%s', async (_, change, wanted) => {
+    ['continues after RESUME', () => link('RESUME', 'eu'), false],
+    ['stays paused when it is added again', add, true],
+  ])('%s', async (_, change, isPaused) => {
+    const running = setting('link:eu')!;
+    await missing(cluster, follower, () => leader.command('TGCACHE', 'LINK', 'PAUSE', 'eu'));
+    const paused = setting('link:eu');
+    expect(paused).toBe(running.replace('"isPaused":false', '"isPaused":true'));
+    expect(paused).not.toBe(running);
     expect(await change()).toBe('OK');
-    await world.group.catchUp();
-    expect(world.group.clusterSetting('link:eu')).toBe(wanted());
+    await cluster.ready();
+    expect(setting('link:eu')).toBe(isPaused ? paused : running);
   });
 });
 
 it('does not take a home for the present one that has just moved', async () => {
-  const moved = (home: string, epoch: number) => homeText({ home, epoch, via: [] });
-  lagsBehind('link-home:k:', moved('us', 1));
-  await world.group.catchUp();
-  lagsBehind('link-home:k:', moved('asia', 2));
+  /** The leader logs a new home, as when it has learned it from another cluster. */
+  const learn = (home: string, epoch: number) => {
+    const name = 'link-home:k:';
+    const words = [name, setting(name) ?? '', homeText({ home, epoch, via: [] })];
+    return new LogWriter(leader.group, leader.server.clock).write(linkSetSpec, words);
+  };
+  await learn('us', 1);
+  await missing(cluster, follower, () => learn('asia', 2));
   await expect(link('HOME', 'k:', 'us')).rejects.toThrow(/the home is the cluster 'asia'/);
 });
 
 it('changes nothing if no leader confirms that the node is current', async () => {
-  const { group } = world;
-  const catchUp = group.catchUp.bind(group);
-  group.catchUp = async () => false;
+  await cutOff(cluster, follower);
   for (const words of [
     ['PAUSE', 'eu'],
     ['REMOVE', 'eu'],
@@ -76,6 +67,7 @@ it('changes nothing if no leader confirms that the node is current', async () =>
   ]) {
     await expect(link(...words), words[0]).rejects.toThrow(/^TRYAGAIN no leader confirmed in time/);
   }
-  group.catchUp = catchUp;
-  expect(group.clusterSetting('link:eu')).toContain('"isPaused":false');
+  cluster.heal();
+  await cluster.ready();
+  expect(setting('link:eu')).toContain('"isPaused":false');
 });

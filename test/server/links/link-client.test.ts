@@ -1,60 +1,48 @@
 /** What a link does with the answers of the other cluster, also with wrong ones. */
-import { Redis } from 'ioredis';
-import { pino } from 'pino';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { Redis } from 'ioredis';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../src/limits.js';
 import { faultIn } from '../../../src/node/links/copied-batch.js';
-import { RunningLinks } from '../../../src/node/links/link-clients.js';
 import { LinkConnection } from '../../../src/node/links/link-connection.js';
-import { SystemClock } from '../../../src/node/time/system-clock.js';
 import type { Reply } from '../../../src/resp/reply.js';
 import { batchHeadIn } from '../../../src/server/links/link-messages.js';
 import { homesIn, positionOf } from '../../../src/server/links/link-settings.js';
-import { mayGrow } from '../../../src/statemachine/growth.js';
-import { startServer, type World } from '../harness.js';
+import { type ScenarioNode, scenario, startNode } from '../../scenario/index.js';
+import { eventually } from '../situations.js';
 import { FakeHome } from './fake-home.js';
 
 let home: FakeHome;
-let world: World;
-let links: RunningLinks;
+let node: ScenarioNode;
 let redis: Redis;
 
 const eu = { home: 'eu', epoch: 1, via: ['eu'] };
 
-beforeEach(async () => {
-  home = await new FakeHome().start();
-  world = await startServer();
-  links = new RunningLinks({
-    ...{ group: world.group, sharedSettings: world.group, report: world.group },
-    ...{ clock: new SystemClock(), logger: pino({ level: 'silent' }), loadCredentials: vi.fn() },
-    homeCheck: { isActive: false, end: () => {} },
-  });
-  redis = new Redis(world.port);
+async function start(): Promise<void> {
+  node = await startNode();
+  home = new FakeHome(6001);
+  redis = node.ioredis();
   const words = ['eu', `127.0.0.1:${home.port}`, 'AS', 'us', 'PREFIX', 'k:'];
   await redis.call('TGCACHE', 'LINK', 'ADD', ...words);
   await requests(0);
-});
-afterEach(async () => {
-  links.stop();
-  redis.disconnect();
-  home.stop();
-  await world.stop();
-});
+}
 
 /** Waits until the link has applied this number of batches of the connection. */
 const requests = (batches: number) =>
-  expect.poll(() => home.nexts.length).toBe(limits.linkBatchesInFlight + batches);
-const error = () => links.statuses[0]!.error;
-const position = () => positionOf(world.group, 'eu');
+  eventually(() => home.nexts.length, limits.linkBatchesInFlight + batches);
+const links = () => node.server.linkClients;
+const error = () => links().statuses[0]!.error;
+const position = () => positionOf(node.parts.sharedSettings, 'eu');
 
 async function reconnect(): Promise<void> {
   const count = home.opens.length;
   home.reopen();
-  await expect.poll(() => home.opens.length).toBe(count + 1);
+  await eventually(() => home.opens.length, count + 1);
   await requests(0);
 }
 
 describe('a link', () => {
+  beforeEach(start);
+
   it('makes this cluster the home only if it brings the keys', async () => {
     home.send({ homes: { 'k:': eu } });
     await requests(1);
@@ -62,11 +50,11 @@ describe('a link', () => {
     await reconnect();
     home.send({ homes: { 'k:': { home: 'us', epoch: 2, via: [] } } });
     await requests(1);
-    expect(homesIn(world.group).get('k:')!.home).toBe('eu');
+    expect(homesIn(node.parts.sharedSettings).get('k:')!.home).toBe('eu');
     home.opened = { ...home.opened, served: ['k:'] };
     await reconnect();
     home.send({ homes: { 'k:': { home: 'us', epoch: 2, via: ['eu'] } } });
-    await expect.poll(() => homesIn(world.group).get('k:')!.home).toBe('us');
+    await eventually(() => homesIn(node.parts.sharedSettings).get('k:')!.home, 'us');
   });
 
   it('connects again if a home has moved while it connected', async () => {
@@ -74,34 +62,33 @@ describe('a link', () => {
     await requests(1);
     home.answersOpens = false;
     home.reopen();
-    await expect.poll(() => home.opens.length).toBe(2);
+    await eventually(() => home.opens.length, 2);
     await redis.call('TGCACHE', 'LINK', 'HOME', 'k:', 'us', 'FORCE');
     home.answersOpens = true;
     home.answerOpen();
-    await expect.poll(() => home.opens.length).toBe(3);
+    await eventually(() => home.opens.length, 3);
     expect(home.opens.map(({ prefixes }) => prefixes)).toEqual([['k:'], ['k:'], []]);
   });
 
   it('is behind since it began if it was never current', async () => {
     home.send({ behind: 7 });
     await requests(1);
-    expect(links.statuses[0]).toMatchObject({ behindEntries: 7, behindMs: expect.any(Number) });
+    expect(links().statuses[0]).toMatchObject({ behindEntries: 7, behindMs: expect.any(Number) });
   });
 
   it('says what to do if its login is refused', async () => {
     home.welcome = '-WRONGPASS invalid username-password pair or user is disabled.';
     home.reopen();
-    await expect
-      .poll(error)
-      .toBe(
-        `127.0.0.1:${home.port}: WRONGPASS invalid username-password pair or user is disabled: ` +
-          'add the link again with the right user and password',
-      );
+    await eventually(
+      error,
+      `127.0.0.1:${home.port}: WRONGPASS invalid username-password pair or user is disabled: ` +
+        'add the link again with the right user and password',
+    );
   });
 
   it('writes nothing that belongs to other keys', async () => {
     home.send({}, 's 0 0', 'k:1', 'a', 's 0 0', 'other', 'a');
-    await expect.poll(error).toMatch(/a key that does not belong to the link/);
+    await eventually(error, expect.stringMatching(/a key that does not belong to the link/));
     expect(await redis.exists('k:1', 'other')).toBe(0);
   });
 
@@ -111,7 +98,7 @@ describe('a link', () => {
     ['of another protocol', 'HTTP/1.1 400 Bad Request\r\n'],
   ])('survives a reply %s', async (_, text) => {
     home.write(text);
-    await expect.poll(error).toMatch(/a reply cannot be read|Protocol error/);
+    await eventually(error, expect.stringMatching(/a reply cannot be read|Protocol error/));
   });
 
   it('deletes nothing after a copy that was interrupted and does not continue', async () => {
@@ -130,12 +117,10 @@ describe('a link', () => {
   it('still deletes keys when the memory is full', async () => {
     home.send({}, 's 0 0', 'k:1', 'a', 's 0 0', 'k:2', 'a');
     await requests(1);
-    const write = world.group.write.bind(world.group);
-    world.group.write = (origin, spec, args) =>
-      mayGrow(spec, args) ? 'out-of-memory' : write(origin, spec, args);
+    await redis.config('SET', 'maxmemory-policy', 'noeviction', 'maxkeys', '1');
     home.send({ at: '11', behind: 1 }, 's 0 0', 'k:3', 'a', 'x 0 0', 'k:1', '');
     home.send({ at: '12' }, 'x 0 0', 'k:2', '');
-    await expect.poll(error).toBe('the memory of this cluster is full');
+    await eventually(error, 'the memory of this cluster is full');
     expect(await redis.exists('k:1', 'k:2', 'k:3')).toBe(0);
     expect(position()!.at).toBe('c 10');
   });
@@ -154,25 +139,23 @@ describe('a link', () => {
 });
 
 it('sends a command only to a node that answers, and says whether it was sent', async () => {
-  const others = [await new FakeHome().start(), await new FakeHome().start()];
-  onTestFinished(() => {
-    for (const each of others) each.stop();
-  });
+  node = await startNode();
+  const others = [new FakeHome(6001), new FakeHome(6002)];
   const access = {
     ...{ user: '', password: '', tls: false },
     servers: others.map(({ port }) => `127.0.0.1:${port}`).join(),
   };
   const [paused, working] = others as [FakeHome, FakeHome];
   paused.isDown = true;
-  const reply = links.ask(access, ['TGCACHE', 'LINK-READ', 'HOME', 'k:', 'us']);
-  await expect.poll(() => working.commands.length).toBe(2);
+  const reply = links().ask(access, ['TGCACHE', 'LINK-READ', 'HOME', 'k:', 'us']);
+  await eventually(() => working.commands.length, 2);
   working.write('+OK\r\n');
   expect(String(await reply)).toBe('OK');
-  const lost = links.ask(access, ['TGCACHE', 'LINK-READ', 'HOME', 'k:', 'us']);
-  await expect.poll(() => working.commands.length).toBe(4);
+  const lost = links().ask(access, ['TGCACHE', 'LINK-READ', 'HOME', 'k:', 'us']);
+  await eventually(() => working.commands.length, 4);
   working.stop();
   expect(await lost).toMatchObject({ wasSent: true });
-  const refused = await links.ask(access, ['TGCACHE', 'LINK-READ', 'HOME', 'k:', 'us']);
+  const refused = await links().ask(access, ['TGCACHE', 'LINK-READ', 'HOME', 'k:', 'us']);
   expect(refused).toMatchObject({ wasSent: false });
   expect(paused.commands).toEqual(['HELLO', 'HELLO', 'HELLO']);
 });
@@ -209,6 +192,7 @@ describe('a batch', () => {
 });
 
 it('waits for a command that takes long, until it is ended', async () => {
+  await start();
   const timers = new Set<() => void>();
   const clock = {
     after: (_: number, run: () => void) => {
@@ -217,7 +201,10 @@ it('waits for a command that takes long, until it is ended', async () => {
     },
   };
   const address = { host: '127.0.0.1', port: home.port };
-  const connection = await LinkConnection.open(address, null, { clock });
+  const connection = LinkConnection.open(address, null, {
+    clock,
+    connect: scenario().network.connect,
+  });
   expect(timers.size).toBe(1);
   const controller = new AbortController();
   const reply = connection.askPatiently(['TGCACHE', 'LINK-READ', 'DIGEST'], controller.signal);

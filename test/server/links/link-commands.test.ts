@@ -1,24 +1,20 @@
 /** TGCACHE LINK and LINK-READ, as operators and other clusters send them. */
-import { Redis } from 'ioredis';
-import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import type { Redis } from 'ioredis';
+import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { limits } from '../../../src/limits.js';
 import type { BatchHead, LinkRequest } from '../../../src/server/links/link-messages.js';
 import { NoAnswer } from '../../../src/server/links/link-status.js';
-import { startServer, type World } from '../harness.js';
+import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
+import { countWrites, eventually } from '../situations.js';
 
-let world: World;
+let node: ScenarioNode;
 let redis: Redis;
 let reader: Redis;
 
 beforeAll(async () => {
-  world = await startServer();
-  redis = new Redis(world.port);
-  reader = new Redis(world.port);
-});
-afterAll(async () => {
-  redis.disconnect();
-  reader.disconnect();
-  await world.stop();
+  node = await startNode();
+  redis = node.ioredis();
+  reader = node.ioredis();
 });
 beforeEach(async () => void (await redis.flushall()));
 
@@ -79,17 +75,17 @@ it('explains what is wrong with a new link', async () => {
 });
 
 it('learns the epoch of its own home from a cluster that still knows it', async () => {
-  const client = new Redis(world.port);
+  const client = node.ioredis();
   const homes = { 'c:': { home: 'eu', epoch: 5, via: [] } };
   const linked = { linked: ['c:'], prefixes: ['c:'] };
   await open({ reader: 'asia', ...linked }, client);
-  expect(world.group.clusterSetting('link-home:c:')).toContain('"epoch":1');
+  expect(node.machine.clusterSetting('link-home:c:')).toContain('"epoch":1');
   await open({ reader: 'asia', ...linked, homes }, client);
-  expect(world.group.clusterSetting('link-home:c:')).toContain('"epoch":5');
+  expect(node.machine.clusterSetting('link-home:c:')).toContain('"epoch":5');
   await link('REMOVE', 'asia');
-  expect(world.group.clusterSetting('link-home:c:')).toBeNull();
+  expect(node.machine.clusterSetting('link-home:c:')).toBeNull();
   await open({ reader: 'asia', ...linked, homes }, client);
-  expect(world.group.clusterSetting('link-home:c:')).toContain('"epoch":5');
+  expect(node.machine.clusterSetting('link-home:c:')).toContain('"epoch":5');
   await link('REMOVE', 'asia');
   client.disconnect();
 });
@@ -138,8 +134,7 @@ it('deletes a copy of a key that the home has evicted before', async () => {
 
 it('refuses users that may not read all keys, and other names', async () => {
   await redis.call('ACL', 'SETUSER', 'link', 'on', '>pw', '~a:*', '+tgcache|link-read');
-  const client = new Redis({
-    port: world.port,
+  const client = node.ioredis({
     username: 'link',
     password: 'pw',
     enableReadyCheck: false,
@@ -165,9 +160,7 @@ it('refuses users that may not read all keys, and other names', async () => {
 
 it('sends nothing more when its user has lost the permission for the keys', async () => {
   await redis.call('ACL', 'SETUSER', 'link', 'reset', 'on', '>pw', '~a:*', '+tgcache|link-read');
-  const client = new Redis({
-    ...{ port: world.port, username: 'link', password: 'pw', enableReadyCheck: false },
-  });
+  const client = node.ioredis({ username: 'link', password: 'pw', enableReadyCheck: false });
   onTestFinished(() => client.disconnect());
   const read = (...words: string[]) => client.call('TGCACHE', 'LINK-READ', ...words);
   await open({ linked: ['a:'], prefixes: ['a:'] }, client);
@@ -183,9 +176,7 @@ it('sends nothing more when its user has lost the permission for the keys', asyn
 it('changes links only for users that may write all their keys', async () => {
   const rules = ['~f:*', '%R~g:*', '+tgcache|link'];
   await redis.call('ACL', 'SETUSER', 'operator', 'reset', 'on', '>pw', ...rules);
-  const client = new Redis({
-    ...{ port: world.port, username: 'operator', password: 'pw', enableReadyCheck: false },
-  });
+  const client = node.ioredis({ username: 'operator', password: 'pw', enableReadyCheck: false });
   onTestFinished(() => client.disconnect());
   const change = (...words: string[]) => client.call('TGCACHE', 'LINK', ...words);
   const add = (...prefixes: string[]) => [
@@ -249,7 +240,7 @@ it('sends no values that cannot follow as fast as they change', async () => {
   const batch = await next();
   expect(batch.keys).toEqual(['a:short']);
   expect(Number.parseInt(batch.at, 10)).toBeLessThan(Number.parseInt(at, 10) + 2);
-  await expect.poll(async () => (await next()).keys).toEqual(['a:long']);
+  await eventually(async () => (await next()).keys, ['a:long']);
 });
 
 it('leaves no prefix with a home elsewhere and no link', async () => {
@@ -293,7 +284,7 @@ it('LINK-WAIT gives other nodes time to answer, also when its own is nearly over
   await open();
   await redis.set('a:1', 'x');
   const limitsMs: number[] = [];
-  const askAll = vi.spyOn(world.server.others, 'askAll');
+  const askAll = vi.spyOn(node.server.others, 'askAll');
   onTestFinished(() => askAll.mockRestore());
   askAll.mockImplementation(async (_about, _details, msMax) => {
     // Periodic checks ask without a limit of their own.
@@ -344,7 +335,7 @@ it('says whether a home may move that has not answered', async () => {
   const homes = { 'i:': { home: 'sa', epoch: 9, via: [] } };
   await link('ADD', 'sa', 'host:1', 'PREFIX', 'i:');
   await open({ linked: ['i:'], prefixes: ['i:'], homes });
-  const ask = vi.spyOn(world.server.linkClients, 'ask');
+  const ask = vi.spyOn(node.server.linkClients, 'ask');
   onTestFinished(() => ask.mockRestore());
   for (const [answer, shown] of [
     [
@@ -369,7 +360,7 @@ it('replaces copies by those from the same home without a question', async () =>
   expect(
     JSON.parse(String(await reader.call('TGCACHE', 'LINK-READ', 'HOMES', 'j:', 'k:'))),
   ).toEqual({ homes: { 'j:': known } });
-  const ask = vi.spyOn(world.server.linkClients, 'ask');
+  const ask = vi.spyOn(node.server.linkClients, 'ask');
   onTestFinished(() => ask.mockRestore());
   const add = () => link('ADD', 'oc', 'host:1', 'PREFIX', 'j:');
   for (const answer of [
@@ -391,14 +382,14 @@ it('moves a home once if two operators move it at the same time', async () => {
   await open({ reader: 'ap' }, redis);
   await next();
   await redis.call('TGCACHE', 'LINK-READ', 'NEXT', everything);
-  const { group } = world;
-  group.held = true;
+  node.disk.hold();
+  const writes = countWrites(node);
   const first = link('HOME', 'b:', 'us');
-  await expect.poll(() => group.waitingCount).toBe(1);
+  await until(() => writes() === 1);
   const second = reader.call('TGCACHE', 'LINK', 'HOME', 'b:', 'ap');
   second.catch(() => {});
-  await expect.poll(() => group.waitingCount).toBe(2);
-  group.release();
+  await until(() => writes() === 2);
+  node.disk.release();
   expect(await first).toBe('OK');
   await expect(second).rejects.toThrow(/the home has just moved to the cluster 'us'/);
 });

@@ -2,37 +2,23 @@
  * Random changes of all types in one cluster arrive in another, whatever happens to the connection,
  * and although keys are evicted there.
  */
-import { Redis } from 'ioredis';
-import { pino } from 'pino';
-import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { RunningLinks } from '../../../src/node/links/link-clients.js';
-import { SystemClock } from '../../../src/node/time/system-clock.js';
+import type { Redis } from 'ioredis';
+import { beforeAll, expect, it } from 'vitest';
 import { Prng } from '../../../src/statemachine/prng.js';
 import { howMany } from '../../full.js';
-import { startServer, type World } from '../harness.js';
+import { type ScenarioNode, startNode } from '../../scenario/index.js';
+import { eventually } from '../situations.js';
 
-let home: World;
-let copy: World;
-let links: RunningLinks;
+let home: ScenarioNode;
+let copy: ScenarioNode;
 let there: Redis;
 let here: Redis;
 
 beforeAll(async () => {
-  [home, copy] = [await startServer(), await startServer()];
-  links = new RunningLinks({
-    ...{ group: copy.group, sharedSettings: copy.group, report: copy.group },
-    ...{ clock: new SystemClock(), logger: pino({ level: 'silent' }), loadCredentials: vi.fn() },
-    homeCheck: { isActive: false, end: () => {} },
-  });
-  [there, here] = [new Redis(home.port), new Redis(copy.port)];
+  [home, copy] = [await startNode(), await startNode()];
+  [there, here] = [home.ioredis(), copy.ioredis()];
   const servers = `127.0.0.1:${home.port}`;
   await here.call('TGCACHE', 'LINK', 'ADD', 'home', servers, 'AS', 'copy', 'PREFIX', 'k:');
-});
-afterAll(async () => {
-  links.stop();
-  there.disconnect();
-  here.disconnect();
-  await Promise.all([home.stop(), copy.stop()]);
 });
 
 const random = new Prng();
@@ -114,7 +100,7 @@ function command(): [string, ...(string | number)[]] {
 
 /** Removes a key as eviction does. */
 function evict(): void {
-  const { keyspace } = copy.group.machine;
+  const { keyspace } = copy.machine;
   const key = Buffer.from(`k:${types[below(types.length)]}${below(keyCount)}`);
   const slot = keyspace.find(key, 0, key.length);
   if (slot >= 0) keyspace.remove(slot);
@@ -142,11 +128,11 @@ it('bring equal keys', async () => {
     if (below(4) > 0) continue;
     // A key that was evicted comes back with its next change.
     for (const key of await there.keys('k:*')) await there.pexpire(key, 9_000_000 + below(1000));
-    await expect.poll(async () => (await digest(here)) === (await digest(there))).toBe(true);
+    await eventually(async () => (await digest(here)) === (await digest(there)), true);
     const due = async (client: Redis) =>
       Promise.all((await there.keys('k:*')).sort().map((key) => client.pexpiretime(key)));
     // The digest does not contain the expiry, which may arrive later.
-    await expect.poll(() => due(here)).toEqual(await due(there));
+    await eventually(() => due(here), await due(there));
   }
 });
 
@@ -168,7 +154,7 @@ it('bring what consumer groups of long streams have delivered', async () => {
   };
   const isCopied = async () => {
     const expected = await groups(there);
-    await expect.poll(() => groups(here).catch(String)).toEqual(expected);
+    await eventually(() => groups(here).catch(String), expected);
   };
   await isCopied();
   for (const change of [

@@ -1,23 +1,23 @@
 /** Keyspace notifications: their contents, their receivers, and their order relative to replies. */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { readReply } from '../../conformance/resp-pipe.js';
-import { RawClient, startServer, type World } from '../harness.js';
+import { type Client, type ScenarioNode, startNode } from '../../scenario/index.js';
 
-let world: World;
-let client: RawClient;
+let node: ScenarioNode;
+let client: Client;
 
+beforeAll(async () => {
+  node = await startNode();
+});
 beforeEach(async () => {
-  world = await startServer();
-  client = await RawClient.open(world.port);
+  client = await node.connect();
+  await client.call('CONFIG', 'SET', 'notify-keyspace-events', '');
+  await client.call('FLUSHALL');
 });
+afterEach(() => node.closeClients());
 
-afterEach(async () => {
-  client.close();
-  await world.stop();
-});
-
-async function watcher(pattern: string): Promise<RawClient> {
-  const opened = await RawClient.open(world.port);
+async function watcher(pattern: string): Promise<Client> {
+  const opened = await node.connect();
   opened.send(`PSUBSCRIBE ${pattern}\r\nSUBSCRIBE end\r\n`);
   await opened.until(() => opened.received.endsWith(':2\r\n'));
   opened.received = '';
@@ -27,7 +27,7 @@ async function watcher(pattern: string): Promise<RawClient> {
 /**
  * Runs inline commands, then returns "channel payload" for each message that the watcher received.
  */
-async function heard(watching: RawClient, lines: readonly string[]): Promise<string[]> {
+async function heard(watching: Client, lines: readonly string[]): Promise<string[]> {
   client.send(`${lines.join('\r\n')}\r\nPUBLISH end of\r\n`);
   await watching.until(() => watching.received.endsWith('$3\r\nend\r\n$2\r\nof\r\n'));
   const events: string[] = [];
@@ -123,7 +123,7 @@ describe('notify-keyspace-events', () => {
       '__keyevent@0__:expired a',
     ]);
     client.send('SET b 1 PX 1\r\n');
-    while (!watching.received.includes('expired')) await client.ask('SET c 1\r\n', 5);
+    await watching.until(() => watching.received.endsWith('expired\r\n$1\r\nb\r\n'));
     watching.close();
   });
 
@@ -158,7 +158,7 @@ describe('notify-keyspace-events', () => {
 
   it('goes on beside tracking, and tracking beside it', async () => {
     const watching = await watcher('__keyevent*');
-    const tracking = await RawClient.open(world.port);
+    const tracking = await node.connect();
     tracking.send('HELLO 3\r\nCLIENT TRACKING ON\r\nGET a\r\n');
     await tracking.until(() => tracking.received.endsWith('+OK\r\n_\r\n'));
     const events = await heard(watching, ['CONFIG SET notify-keyspace-events E$', 'SET a 1']);

@@ -1,24 +1,20 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { encode, RawClient, startServer, type World } from '../harness.js';
+import { beforeEach, describe, expect, it } from 'vitest';
+import {
+  type Client,
+  encode,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+  until,
+} from '../../scenario/index.js';
+import { pendingAt } from '../situations.js';
 
-let world: World;
-const clients: RawClient[] = [];
-beforeEach(async () => {
-  world = await startServer();
-});
-afterEach(async () => {
-  for (const client of clients.splice(0)) client.close();
-  await world.stop();
-});
+let node: ScenarioNode;
 
-async function open(): Promise<RawClient> {
-  const client = await RawClient.open(world.port);
-  clients.push(client);
-  return client;
-}
+const open = () => node.connect();
 
 /** Sends a text and expects exactly this reply. */
-async function talk(client: RawClient, words: string[], reply: string): Promise<void> {
+async function talk(client: Client, words: string[], reply: string): Promise<void> {
   client.send(encode(...words));
   expect(await client.take(reply.length)).toBe(reply);
 }
@@ -37,6 +33,10 @@ function resp(text: string, push = '*'): string {
 }
 
 describe('publish and subscribe', () => {
+  beforeEach(async () => {
+    node = await startNode();
+  });
+
   it('CLIENT REPLY silences replies, but no confirmation and no message', async () => {
     const [listener, speaker] = [await open(), await open()];
     listener.send(encode('CLIENT', 'REPLY', 'OFF') + encode('PING'));
@@ -59,19 +59,6 @@ describe('publish and subscribe', () => {
     const shard = resp('@3 smessage s yo');
     expect(await listener.take(shard.length)).toBe(shard);
     await talk(speaker, ['PUBLISH', 'nobody', 'hi'], ':0\r\n');
-    expect(world.broadcasts.map(({ kind, channel }) => `${kind} ${channel}`)).toEqual([
-      'channel a',
-      'shard s',
-      'channel nobody',
-    ]);
-  });
-
-  it('hears what other nodes publish', async () => {
-    const listener = await open();
-    await talk(listener, ['SUBSCRIBE', 'a'], resp('@3 subscribe a :1'));
-    world.server.pubsub.deliver({ kind: 'channel', channel: 'a', payload: Buffer.from('far') });
-    const message = resp('@3 message a far');
-    expect(await listener.take(message.length)).toBe(message);
   });
 
   it('leaves one channel, or all; a closed or reset client is forgotten', async () => {
@@ -86,7 +73,7 @@ describe('publish and subscribe', () => {
     await talk(speaker, ['PUBSUB', 'NUMPAT'], ':0\r\n');
     await talk(listener, ['SUBSCRIBE', 'c'], resp('@3 subscribe c :1'));
     listener.close();
-    while (world.server.clients.size > 1) await new Promise((r) => setImmediate(r));
+    await until(() => node.server.clients.size === 1);
     await talk(speaker, ['PUBSUB', 'CHANNELS'], '*0\r\n');
   });
 
@@ -128,13 +115,13 @@ describe('publish and subscribe', () => {
     await client.until(() => client.received.includes('modules\r\n*0\r\n'));
     client.received = '';
     await talk(client, ['SUBSCRIBE', 'a'], resp('@3 subscribe a :1', '>'));
-    world.group.held = true;
+    node.disk.hold();
     client.send(encode('SET', 'k', 'v') + encode('GET', 'k'));
-    while (world.group.waitingCount < 2) await new Promise((r) => setImmediate(r));
-    world.server.pubsub.deliver({ kind: 'channel', channel: 'a', payload: Buffer.from('x') });
+    await until(() => pendingAt(node) === 2);
+    await node.command('PUBLISH', 'a', 'x');
     const message = resp('@3 message a x', '>');
     expect(await client.take(message.length)).toBe(message);
-    world.group.release();
+    node.disk.release();
     expect(await client.take(12)).toBe('+OK\r\n$1\r\nv\r\n');
   });
 
@@ -177,23 +164,37 @@ describe('publish and subscribe', () => {
       await talk(speaker, ['CONFIG', 'SET', 'client-output-buffer-limit', limit], '+OK\r\n');
       await talk(listener, ['SUBSCRIBE', 'a'], resp('@3 subscribe a :1'));
       listener.socket.pause();
-      const payload = Buffer.alloc(1024 * 1024);
-      for (let at = 0; at < 20; at++) {
-        world.server.pubsub.deliver({ kind: 'channel', channel: 'a', payload });
-        await new Promise((resolve) => setImmediate(resolve));
-      }
-      while (world.server.pubsub.hasListeners) await new Promise((r) => setTimeout(r, 5));
+      const payload = 'x'.repeat(500_000);
+      for (let at = 0; at < 6; at++) await speaker.call('PUBLISH', 'a', payload);
+      expect(node.server.pubsub.hasListeners).toBe(limit.endsWith('1'));
+      await until(() => !node.server.pubsub.hasListeners, 2500);
     }
+  });
+});
+
+describe('a cluster', () => {
+  it('delivers what is published at another node', async () => {
+    const cluster = await startCluster({ nodes: 2 });
+    const [listener, speaker] = [
+      await cluster.node('n1').connect(),
+      await cluster.node('n2').connect(),
+    ];
+    await talk(listener, ['SUBSCRIBE', 'a'], resp('@3 subscribe a :1'));
+    await talk(listener, ['SSUBSCRIBE', 's'], resp('@3 ssubscribe s :1'));
+    await speaker.pipeline([
+      ['PUBLISH', 'a', 'far'],
+      ['PUBLISH', 'nobody', 'hi'],
+      ['SPUBLISH', 's', 'yo'],
+    ]);
+    const messages = resp('@3 message a far @3 smessage s yo');
+    expect(await listener.take(messages.length)).toBe(messages);
   });
 
   it('tells Sentinel clients of a new leader', async () => {
-    const listener = await open();
-    world.group.changed();
+    const cluster = await startCluster();
+    const listener = await cluster.leader.connect();
     await talk(listener, ['PSUBSCRIBE', '+*'], resp('@3 psubscribe +* :1'));
-    world.group.isLeader = false;
-    world.group.leaderPort = 7002;
-    world.group.changed();
-    world.group.changed();
+    await cluster.changeLeader();
     const bulk = (text: string) => `$${text.length}\r\n${text}\r\n`;
     const expected = [
       ['+switch-master', 'tgcache 127.0.0.1 7001 127.0.0.1 7002'],

@@ -1,21 +1,23 @@
-/** CLIENT TRACKING at one server; test/cluster/near-cache.test.ts tests it with a cluster. */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+/** CLIENT TRACKING at one node. */
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../../src/limits.js';
-import { encode, RawClient, startServer, until, type World } from '../harness.js';
+import {
+  type Client,
+  encode,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+  until,
+} from '../../scenario/index.js';
+import { blockedAt } from '../situations.js';
 
-let world: World;
-const clients: RawClient[] = [];
+let node: ScenarioNode;
 beforeEach(async () => {
-  world = await startServer();
-});
-afterEach(async () => {
-  for (const client of clients.splice(0)) client.close();
-  await world.stop();
+  node = await startNode();
 });
 
-async function open(protocol: 2 | 3 = 3): Promise<RawClient> {
-  const client = await RawClient.open(world.port);
-  clients.push(client);
+async function open(protocol: 2 | 3 = 3): Promise<Client> {
+  const client = await node.connect();
   if (protocol === 3) {
     client.send(encode('HELLO', '3'));
     await client.until(() => client.received.includes('modules\r\n*0\r\n'));
@@ -24,7 +26,7 @@ async function open(protocol: 2 | 3 = 3): Promise<RawClient> {
   return client;
 }
 
-async function talk(client: RawClient, words: string[], reply: string): Promise<void> {
+async function talk(client: Client, words: string[], reply: string): Promise<void> {
   client.send(encode(...words));
   expect(await client.take(reply.length)).toBe(reply);
 }
@@ -50,8 +52,8 @@ describe('CLIENT TRACKING', () => {
   });
 
   /** Returns three clients that hold `k`. The node knows all keys only of the first. */
-  async function holders(): Promise<RawClient[]> {
-    const readers: RawClient[] = [];
+  async function holders(): Promise<Client[]> {
+    const readers: Client[] = [];
     for (const mode of [[], ['BCAST'], ['NOLOOP']]) {
       const reader = await open();
       await talk(reader, ['CLIENT', 'TRACKING', 'ON', ...mode], ok);
@@ -61,7 +63,7 @@ describe('CLIENT TRACKING', () => {
     return readers;
   }
 
-  async function expectEmptied(readers: readonly RawClient[]): Promise<void> {
+  async function expectEmptied(readers: readonly Client[]): Promise<void> {
     for (const [at, reader] of readers.entries()) {
       const message = at === 0 ? invalidated('k') : allInvalidated;
       expect(await reader.take(message.length)).toBe(message);
@@ -70,21 +72,25 @@ describe('CLIENT TRACKING', () => {
 
   it('tells clients to empty their caches before it closes their connections', async () => {
     const readers = await holders();
-    await world.server.stop(1000);
+    await node.stop();
     await expectEmptied(readers);
   });
 
   it('invalidates at once what clients read while the node stops', async () => {
     const readers = await holders();
-    world.server.tracking.leave();
+    node.server.tracking.leave();
     await expectEmptied(readers);
     for (const reader of readers) await talk(reader, ['GET', 'b'], `_\r\n${invalidated('b')}`);
   });
 
   it('tells clients to empty their caches as long as the node is cut off', async () => {
+    const cluster = await startCluster({
+      nodes: 2,
+      set: { 'read-consistency': 'local', 'election-timeout-ms': 10_000, 'max-staleness-ms': 1000 },
+    });
+    node = cluster.leader;
     const readers = await holders();
-    await talk(readers[0]!, ['CONFIG', 'SET', 'max-staleness-ms', '10'], ok);
-    world.group.isCurrent = false;
+    cluster.isolate(node);
     await expectEmptied(readers);
     await talk(readers[0]!, ['GET', 'b'], `_\r\n${invalidated('b')}`);
   });
@@ -95,7 +101,7 @@ describe('CLIENT TRACKING', () => {
     const keys = Array.from({ length: limits.namedInvalidationsMax + 1 }, (_, at) => `k${at}`);
     reader.send(`*${keys.length + 1}\r\n${['EXISTS', ...keys].map(bulk).join('')}`);
     await reader.take(':0\r\n'.length);
-    world.server.tracking.leave();
+    node.server.tracking.leave();
     await talk(reader, ['PING'], `${allInvalidated}+PONG\r\n`);
   });
 
@@ -118,12 +124,12 @@ describe('CLIENT TRACKING', () => {
 
     it('stops, also if that client receives the messages of another one', async () => {
       const [reader, target] = [await open(), await open()];
-      const id = String(Math.max(...world.server.clients.keys()));
+      const id = String(Math.max(...node.server.clients.keys()));
       await talk(reader, ['CLIENT', 'TRACKING', 'ON', 'REDIRECT', id], ok);
       await talk(reader, ['EXISTS', ...keys], ':0\r\n');
       await talk(target, ['CLIENT', 'TRACKING', 'ON'], ok);
       await talk(target, ['GET', 'k'], '_\r\n');
-      await world.server.stop(1000);
+      await node.stop();
       expect(await target.rest()).toBe('');
     });
   });
@@ -147,7 +153,7 @@ describe('CLIENT TRACKING', () => {
     await talk(reader, ['CLIENT', 'TRACKING', 'ON'], ok);
     await talk(reader, ['GET', 'k'], '_\r\n');
     reader.send(encode(...wait));
-    await until(() => [...world.server.clients.values()].some(({ session }) => session.blocked));
+    await until(() => blockedAt(node).length === 1);
     // The wait has looked at its keys by the time of this answer.
     await talk(writer, ['GET', 'k'], '_\r\n');
     await talk(writer, ['SET', 'k', '1'], ok);
@@ -185,8 +191,7 @@ describe('CLIENT TRACKING', () => {
 
   it('tells that a key is forgotten behind the reply of the transaction that read it', async () => {
     const [reader, other] = [await open(), await open()];
-    world.settings.set('tracking-table-max-bytes', '200');
-    world.server.live.refresh();
+    await node.command('CONFIG', 'SET', 'tracking-table-max-bytes', '200');
     for (const client of [reader, other]) await talk(client, ['CLIENT', 'TRACKING', 'ON'], ok);
     await talk(other, ['GET', 'k'], '_\r\n');
     await talk(reader, ['MULTI'], ok);
@@ -279,11 +284,10 @@ describe('CLIENT TRACKING', () => {
     const [client, writer] = [await open(), await open()];
     await talk(client, ['CLIENT', 'TRACKING', 'ON', 'OPTOUT'], ok);
     await talk(client, ['CLIENT', 'CACHING', 'NO'], ok);
-    world.group.refusal = 'older-member';
+    vi.spyOn(node.group, 'read').mockReturnValueOnce('older-member');
     client.send(encode('GET', 'a'));
     await client.until(() => client.received.endsWith('\r\n'));
     client.received = '';
-    world.group.refusal = null;
     await talk(client, ['GET', 'b'], '_\r\n');
     await talk(writer, ['SET', 'b', '1'], ok);
     await talk(client, ['PING'], `${invalidated('b')}+PONG\r\n`);
@@ -351,7 +355,7 @@ describe('CLIENT TRACKING', () => {
     const all = `*3\r\n${bulk('message')}${bulk('__redis__:invalidate')}$-1\r\n`;
     expect(await listener.take(all.length)).toBe(all);
     listener.close();
-    while (world.server.clients.size > 2) await new Promise((r) => setImmediate(r));
+    await until(() => node.server.clients.size === 2);
     await talk(reader, ['GET', 'k'], '_\r\n');
     await talk(writer, ['SET', 'k', '2'], ok);
     const broken = `>2\r\n${bulk('tracking-redir-broken')}:${id}\r\n`;

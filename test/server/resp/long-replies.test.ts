@@ -1,32 +1,38 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { limits } from '../../../src/limits.js';
 import { slotOf } from '../../../src/server/crc16.js';
-import { encode, ioProcessCount, RawClient, startServer, until, type World } from '../harness.js';
+import { howMany } from '../../full.js';
+import {
+  type Client,
+  encode,
+  pass,
+  type ScenarioNode,
+  scenario,
+  startNode,
+  until,
+} from '../../scenario/index.js';
+import { clientsOf, eventually, pendingAt } from '../situations.js';
 
-let world: World;
+let node: ScenarioNode;
 
 beforeEach(async () => {
-  world = await startServer();
-});
-
-afterEach(async () => {
-  await world.stop();
+  node = await startNode();
 });
 
 /** Connects a client that does not read. */
-async function silentClient(): Promise<RawClient> {
-  const client = await RawClient.open(world.port);
+async function silentClient(): Promise<Client> {
+  const client = await node.connect();
   client.socket.pause();
   return client;
 }
 
 /** Resolves when the server has received everything. */
-function sendAll(client: RawClient, bytes: string | Buffer): Promise<void> {
+function sendAll(client: Client, bytes: string | Buffer): Promise<void> {
   return new Promise((resolve) => client.socket.write(bytes, () => resolve()));
 }
 
 /** Continues to read. Returns the number of bytes and the last of them. */
-async function readAll(client: RawClient, bytes: number): Promise<string> {
+async function readAll(client: Client, bytes: number): Promise<string> {
   let got = 0;
   let tail = '';
   client.socket.removeAllListeners('data');
@@ -40,14 +46,15 @@ async function readAll(client: RawClient, bytes: number): Promise<string> {
   return tail;
 }
 
-const connectionOf = (client: RawClient) =>
-  [...world.resp.connections].find(({ socket }) => socket.remotePort === client.socket.localPort)!;
+/** Returns the client as the node sees it. */
+const seen = ({ socket }: Client) =>
+  clientsOf(node).find(({ address }) => address.endsWith(`:${socket.localPort}`))!;
 
 /** Returns whether a reply still reads from the keyspace. */
-const isReadLater = () => world.group.machine.keyspace.isReadLater;
+const isReadLater = () => node.machine.keyspace.isReadLater;
 
 async function fill(keys: number, valueBytes: number): Promise<void> {
-  const client = await RawClient.open(world.port);
+  const client = await node.connect();
   const value = 'v'.repeat(valueBytes);
   const words = Array.from({ length: keys }, (_, at) => [`key:${at}`, value]).flat();
   expect(await client.ask(encode('MSET', ...words), 5)).toBe('+OK\r\n');
@@ -55,49 +62,46 @@ async function fill(keys: number, valueBytes: number): Promise<void> {
 }
 
 const modes = [
-  ['as reads of a majority', false],
-  ['as reads at once', true],
+  ['as reads of a majority', 'linearizable'],
+  ['as reads at once', 'local'],
 ] as const;
 
-describe.each(modes)('a client that writes all before it reads, %s', (_, readsAtOnce) => {
-  beforeEach(() => {
-    world.group.readsAtOnce = readsAtOnce;
-  });
+describe.each(modes)('a client that writes all before it reads, %s', (_, consistency) => {
+  beforeEach(() => node.command('CONFIG', 'SET', 'read-consistency', consistency));
 
   it('may send a large value behind large replies', async () => {
-    const value = 'v'.repeat(12_000_000);
+    const value = 'v'.repeat(howMany(4_000_000, 12_000_000));
     const client = await silentClient();
     await sendAll(client, encode('SET', 'a', value));
     const get = encode('GET', 'a');
     await sendAll(client, get + get + encode('SET', 'b', value));
-    const bytes = 5 + 2 * (value.length + '$12000000\r\n\r\n'.length) + 5;
+    const bytes = 5 + 2 * (value.length + `$${value.length}\r\n\r\n`.length) + 5;
     expect(await readAll(client, bytes)).toMatch(/\r\n\+OK\r\n$/);
     expect(isReadLater()).toBe(false);
     client.close();
   });
 
-  it('may send more than fits into what the kernel holds', async () => {
+  it('may send more than fits into what the network holds', async () => {
     await fill(1, 400);
     const client = await silentClient();
-    const commands = 200_000;
+    const commands = howMany(60_000, 200_000);
     await sendAll(client, encode('GET', 'key:0').repeat(commands));
-    await until(() => connectionOf(client).client.stall === 'unread');
+    await until(() => seen(client).stall === 'unread');
     // The commands need less memory than their replies.
-    expect(connectionOf(client).client.outputBytes).toBeLessThan(
-      8 * limits.connectionOutputSoftMax,
-    );
+    expect(seen(client).outputBytes).toBeLessThan(8 * limits.connectionOutputSoftMax);
     await readAll(client, commands * (400 + '$400\r\n\r\n'.length));
     client.close();
   });
 
   it('is answered in its order whatever comes beyond what may wait', async () => {
+    const { connectionUnreadInputMax: real } = limits;
+    onTestFinished(() => void Object.assign(limits, { connectionUnreadInputMax: real }));
+    Object.assign(limits, { connectionUnreadInputMax: howMany(real / 4, real) });
     const client = await silentClient();
     const part = 'x'.repeat(100_000);
     const commands = Math.ceil((1.2 * limits.connectionUnreadInputMax) / part.length);
     await sendAll(client, encode('ECHO', part).repeat(commands) + encode('INCR', 'n'));
-    expect(connectionOf(client).client.queryBytes).toBeLessThan(
-      1.1 * limits.connectionUnreadInputMax,
-    );
+    expect(seen(client).queryBytes).toBeLessThan(1.1 * limits.connectionUnreadInputMax);
     const bytes = commands * (part.length + '$100000\r\n\r\n'.length) + 4;
     expect(await readAll(client, bytes)).toMatch(/x\r\n:1\r\n$/);
     client.close();
@@ -106,7 +110,7 @@ describe.each(modes)('a client that writes all before it reads, %s', (_, readsAt
 
 describe('a client that does not read', () => {
   it('has its writes and messages carried out', async () => {
-    const listener = await RawClient.open(world.port);
+    const listener = await node.connect();
     await listener.ask(
       encode('SUBSCRIBE', 'news'),
       '*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n'.length,
@@ -114,31 +118,30 @@ describe('a client that does not read', () => {
     await fill(1, 1_000_000);
     const client = await silentClient();
     client.send(encode('GET', 'key:0').repeat(20) + encode('GET', 'key:0'));
-    await until(() => connectionOf(client).client.isBehind);
+    await until(() => seen(client).isBehind);
     client.send(encode('INCR', 'n') + encode('PUBLISH', 'news', 'hello') + encode('INCR', 'n'));
     await listener.take('*3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$5\r\nhello\r\n'.length);
-    await until(() => world.group.writes === 3);
+    await eventually(() => node.command('GET', 'n'), '2');
     client.close();
     listener.close();
   });
 
   it('ends when what it leaves unread fills its limit', async () => {
-    world.settings.set('client-output-buffer-limit', 'normal 300000 0 0');
-    world.server.live.refresh();
+    await node.command('CONFIG', 'SET', 'client-output-buffer-limit', 'normal 300000 0 0');
     const client = await silentClient();
     const echo = encode('ECHO', 'x'.repeat(10_000));
     const end = new Promise<void>((resolve) => client.socket.once('close', () => resolve()));
     client.socket.on('error', () => {});
     const write = () => client.socket.write(echo.repeat(100), (error) => error ?? write());
     write();
-    await until(() => world.server.clients.size === 0);
+    await until(() => node.server.clients.size === 0);
     client.socket.resume();
     await end;
   });
 });
 
 describe('a long reply', () => {
-  const count = 300;
+  const count = howMany(40, 300);
   const valueBytes = 100_000;
   const replyBytes = valueBytes + `$${valueBytes}\r\n\r\n`.length;
 
@@ -156,8 +159,8 @@ describe('a long reply', () => {
     await fill(2, valueBytes);
     const client = await silentClient();
     client.send(encode('GET', 'key:0').repeat(count) + encode('MGET', 'key:1', 'key:0'));
-    await until(() => connectionOf(client).client.pending === 0 && isReadLater());
-    const other = await RawClient.open(world.port);
+    await until(() => seen(client).pending === 0 && isReadLater());
+    const other = await node.connect();
     other.send(change('key:0') + change('key:1') + encode('SET', 'key:1', 'new') + encode('PING'));
     await other.until(() => other.received.endsWith('+PONG\r\n'));
     let reply = '';
@@ -176,20 +179,21 @@ describe('a long reply', () => {
 
   it('lets others go between its pieces', async () => {
     await fill(1, valueBytes);
-    const client = await RawClient.open(world.port);
+    const client = await node.connect();
     client.socket.removeAllListeners('data');
     let got = 0;
     client.socket.on('data', (data: Buffer) => {
       got += data.length;
     });
-    const other = await RawClient.open(world.port);
-    client.send(encode('GET', 'key:0').repeat(3000));
+    const other = await node.connect();
+    const gets = howMany(300, 3000);
+    client.send(encode('GET', 'key:0').repeat(gets));
     let between = 0;
-    while (got < 3000 * replyBytes) {
+    while (got < gets * replyBytes) {
       await other.ask('PING\r\n', 7);
       between++;
     }
-    expect(between).toBeGreaterThan(50);
+    expect(between).toBeGreaterThan(gets / 60);
     for (const each of [client, other]) each.close();
   });
 
@@ -197,19 +201,20 @@ describe('a long reply', () => {
     const length = 2 * limits.streamedValuePieceBytes;
     await fill(1, length);
     const client = await silentClient();
-    const { socket } = connectionOf(client);
+    const socket = [...scenario().wires.sockets].find(
+      ({ remotePort }) => remotePort === client.socket.localPort,
+    )!;
     const echo = encode('ECHO', 'x'.repeat(9000));
     let sent = 0;
-    // The first reply that exceeds the buffers of the kernel. It is too short to cause a 'drain'
-    // event, unless an I/O process has it.
+    // The first reply that exceeds the buffers of the network is too short for a 'drain' event.
     while (socket.writableLength === 0) {
-      const { commands } = world.server.stats;
+      const { commands } = node.server.stats;
       await sendAll(client, echo);
       sent++;
-      await until(() => world.server.stats.commands > commands);
-      await new Promise<void>((resolve) => setImmediate(resolve));
+      await until(() => node.server.stats.commands > commands);
+      await pass(2);
     }
-    expect(socket.writableNeedDrain).toBe(ioProcessCount > 0);
+    expect(socket.writableNeedDrain).toBe(false);
     await sendAll(client, encode('GET', 'key:0'));
     await until(() => isReadLater());
     const shortBytes = sent * (9000 + '$9000\r\n\r\n'.length);
@@ -222,9 +227,9 @@ describe('a long reply', () => {
     await fill(1, valueBytes);
     const client = await silentClient();
     client.send(encode('GET', 'key:0').repeat(count) + encode('KEYS', '*'));
-    await until(() => connectionOf(client).client.pending === 0 && isReadLater());
+    await until(() => seen(client).pending === 0 && isReadLater());
     client.socket.resetAndDestroy();
-    await until(() => world.server.clients.size === 0);
+    await until(() => node.server.clients.size === 0);
     expect(isReadLater()).toBe(false);
   });
 
@@ -234,10 +239,10 @@ describe('a long reply', () => {
     const keys = Array.from({ length: 50 }, (_, at) => `key:${at}`);
     client.send(encode('MGET', ...keys));
     await until(() => isReadLater());
-    const before = connectionOf(client).client.outputBytes;
-    const other = await RawClient.open(world.port);
+    const before = seen(client).outputBytes;
+    const other = await node.connect();
     expect(await other.ask(encode('DEL', ...keys), 5)).toBe(':50\r\n');
-    expect(connectionOf(client).client.outputBytes - before).toBeGreaterThan(valueBytes);
+    expect(seen(client).outputBytes - before).toBeGreaterThan(valueBytes);
     for (const each of [client, other]) each.close();
   });
 });
@@ -247,7 +252,7 @@ describe('KEYS', () => {
 
   it('is answered in its place, and what follows behind it', async () => {
     await fill(30_000, 1);
-    const client = await RawClient.open(world.port);
+    const client = await node.connect();
     client.send(encode('SET', 'key:a', '1') + encode('KEYS', '*') + encode('SET', 'key:b', '1'));
     client.send(encode('GET', 'key:b') + encode('PING'));
     await client.until(() => client.received.endsWith('+PONG\r\n'));
@@ -262,7 +267,7 @@ describe('KEYS', () => {
 
   it('inside a transaction sees what is there at its place', async () => {
     await fill(10_000, 1);
-    const client = await RawClient.open(world.port);
+    const client = await node.connect();
     const commands = ['MULTI', 'DEL key:5', 'KEYS *', 'SET key:5 1', 'EXEC', 'PING'];
     client.send(`${commands.join('\r\n')}\r\n`);
     await client.until(() => client.received.endsWith('+PONG\r\n'));
@@ -304,19 +309,21 @@ describe('a command that looks at much', () => {
       `:${half.length}\r\n`,
     ],
   ])('%s says what was there when it was asked', async (_, values, command, reply) => {
-    const client = await RawClient.open(world.port);
-    const other = await RawClient.open(world.port);
+    const client = await node.connect();
+    const other = await node.connect();
     const keys = values.map((value, at) => {
       client.send(encode('SET', `key:${at}`, value));
       return `key:${at}`;
     });
     await client.take(values.length * 5);
-    world.group.held = true;
-    client.send(command(keys));
-    await until(() => world.group.waitingCount === 1);
+    // The read waits for the write before it, so the flush is applied before its reply is done.
+    node.disk.hold();
+    client.send(encode('SET', 'other', '1') + command(keys));
+    await until(() => pendingAt(node) === 2);
     other.send(encode('FLUSHALL'));
-    await until(() => world.group.waitingCount === 2);
-    world.group.release();
+    await until(() => pendingAt(node) === 3);
+    node.disk.release();
+    expect(await client.take(5)).toBe('+OK\r\n');
     expect(await client.take(reply.length)).toBe(reply);
     expect(isReadLater()).toBe(false);
     for (const each of [client, other]) each.close();
@@ -324,7 +331,7 @@ describe('a command that looks at much', () => {
 
   it('DUMP gives what RESTORE takes', async () => {
     await fill(1, 1_000_000);
-    const client = await RawClient.open(world.port);
+    const client = await node.connect();
     const length = 1 + 5 + 1_000_000 + 10;
     const dump = await client.ask(encode('DUMP', 'key:0'), length + `$${length}\r\n\r\n`.length);
     const payload = dump.slice(dump.indexOf('\n') + 1, -2);
@@ -335,7 +342,7 @@ describe('a command that looks at much', () => {
 
   it('CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT agree', async () => {
     await fill(30_000, 1);
-    const client = await RawClient.open(world.port);
+    const client = await node.connect();
     const slotOfKey = (key: string) => slotOf(Buffer.from(key), 0, key.length);
     const slot = slotOfKey('key:12531');
     const keys = Array.from({ length: 30_000 }, (_, at) => `key:${at}`);

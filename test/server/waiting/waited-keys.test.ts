@@ -1,20 +1,19 @@
 /** Keys that are never evicted because clients have waited for them, and `keep-prefixes`. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import type { RespPipe } from '../../conformance/resp-pipe.js';
-import { AclWorld, ask } from '../acl-world.js';
-import { until } from '../harness.js';
+import { pass, type ScenarioNode, startNode, until } from '../../scenario/index.js';
+import { ask } from '../../scenario/users.js';
+import { countWrites, restartWith, startMixed } from '../situations.js';
 
-let world: AclWorld;
+let node: ScenarioNode;
 let client: RespPipe;
 
 beforeEach(async () => {
-  world = await AclWorld.start();
-  client = world.admin;
+  node = await startNode();
+  client = await node.pipe();
 });
 
-afterEach(() => world.stop());
-
-const waitedFor = () => world.world.group.keyspace().names.allWaitedFor;
+const waitedFor = () => node.group.keyspace().names.allWaitedFor;
 
 it.each([
   ['BLPOP jobs later 0.01', ['jobs', 'later']],
@@ -25,41 +24,43 @@ it.each([
   await ask(client, command);
   await until(() => waitedFor().length > 0);
   expect(waitedFor()).toEqual(names);
-  const { writes } = world.world.group;
+  await pass(200);
+  const writes = countWrites(node);
   await ask(client, command, 'PING');
-  expect(world.world.group.writes).toBe(writes);
+  await pass(200);
+  expect(writes()).toBe(0);
 });
 
 it('keep-prefixes has one spelling, and is empty at all nodes when it was removed', async () => {
-  const { group, settings } = world.world;
   const get = () => ask(client, 'CONFIG GET keep-prefixes');
   const set = (value: string) => client.ask([['CONFIG', 'SET', 'keep-prefixes', value]]);
   await set('bull:, {a}b%2f  stra\xc3\x9fe:');
-  expect(group.shared.get('keep-prefixes')).toBe('bull: {a}b%2F stra%C3%9Fe:');
+  expect(node.machine.clusterSetting('keep-prefixes')).toBe('bull: {a}b%2F stra%C3%9Fe:');
   expect(await get()).toEqual(['[keep-prefixes bull: {a}b%2F stra%C3%9Fe:]']);
   const [wrong] = await ask(client, 'CONFIG SET keep-prefixes 100%');
   expect(wrong).toMatch(/^-ERR CONFIG SET failed .*%25 for a percent sign/);
   await set('');
-  // As if this node had been started with another value.
-  settings.set('keep-prefixes', 'other:');
+  await restartWith(node, { 'keep-prefixes': 'other:' });
+  client = await node.pipe();
   expect(await get()).toEqual(['[keep-prefixes ]']);
 });
 
 it('keep-prefixes is refused while a member ignores it', async () => {
-  world.world.group.refusal = 'older-member';
+  node = (await startMixed(4)).leader;
+  client = await node.pipe();
   const [refused] = await ask(client, 'CONFIG SET keep-prefixes bull:');
   expect(refused).toMatch(/^-ERR 'keep-prefixes' is for clusters whose nodes all know it: /);
-  expect(world.world.group.shared.get('keep-prefixes')).toBe(undefined);
+  expect(node.machine.clusterSetting('keep-prefixes')).toBe(null);
 });
 
 it('the history of a key names the client that got an element, and its command', async () => {
-  const worker = await world.open();
+  const worker = await node.pipe();
   await ask(worker, 'CLIENT SETNAME worker');
   const job = ask(worker, 'BLPOP jobs 0');
-  await until(() => world.world.server.waitedKeys.report.total === 1);
+  await until(() => node.server.waitedKeys.report.total === 1);
   await ask(client, 'RPUSH jobs a b');
   await job;
-  const { changes } = world.world.server.keyHistory.answer({ key: 'jobs', database: 0, count: 9 })!;
+  const { changes } = node.server.keyHistory.answer({ key: 'jobs', database: 0, count: 9 })!;
   const named = changes.map(({ event, command, client: by }) => [event, command, by?.name]);
   expect(named).toEqual([
     ['lpop', 'blpop', 'worker'],

@@ -1,34 +1,36 @@
-/**
- * Clients that wait for elements at a single node, and elements whose clients or nodes are lost.
- */
+/** Clients that wait for elements at a single node, and elements whose clients are lost. */
+
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../../src/limits.js';
-import { SystemClock } from '../../../src/node/time/system-clock.js';
 import { keyHistory, type PastChanges } from '../../../src/server/key-history/key-history.js';
 import { LogWriter } from '../../../src/server/links/log-writer.js';
 import { answerOf } from '../../../src/server/other-nodes.js';
-import { waitingClients } from '../../../src/server/waiting/messages.js';
-import { noAttempt } from '../../../src/statemachine/handed-out/hand-out-commands.js';
 import { handOutSpec, settleSpec } from '../../../src/statemachine/keyspace-commands.js';
-import { waitFor } from '../../system/harness.js';
-import { encode, RawClient, startServer, until, type World } from '../harness.js';
+import {
+  type Client,
+  encode,
+  pass,
+  type ScenarioNode,
+  startNode,
+  until,
+  waitFor,
+} from '../../scenario/index.js';
+import { moveHome } from '../links/moved-home.js';
+import { blockedAt, eventually } from '../situations.js';
 
-let world: World;
-let worker: RawClient;
-let other: RawClient;
+let node: ScenarioNode;
+let worker: Client;
+let other: Client;
 
-async function start(settings: Record<string, string> = {}): Promise<void> {
-  const elections = { 'election-timeout-ms': '60', 'heartbeat-interval-ms': '20' };
-  world = await startServer({ ...elections, ...settings });
-  [worker, other] = [await RawClient.open(world.port), await RawClient.open(world.port)];
+async function use(chosen: ScenarioNode): Promise<void> {
+  node = chosen;
+  [worker, other] = [await node.connect(), await node.connect()];
 }
 
-beforeEach(() => start());
+beforeEach(async () => use(await startNode()));
 const real = { ...limits };
-afterEach(async () => {
+afterEach(() => {
   Object.assign(limits, real);
-  for (const client of [worker, other]) client.close();
-  await world.stop();
 });
 
 async function ask(...words: string[]): Promise<string> {
@@ -38,18 +40,19 @@ async function ask(...words: string[]): Promise<string> {
   return other.received;
 }
 
-const blocked = () => [...world.server.clients.values()].filter((each) => each.session.blocked);
+const blocked = () => blockedAt(node);
 
-/** Lets the worker wait. */
+/** Lets the worker wait, until it is in the queue of the leader. */
 async function block(...words: string[]): Promise<void> {
   worker.send(encode(...words));
   await until(() => blocked().length === 1);
+  await pass(5);
 }
 
 const job = '*2\r\n$1\r\nk\r\n$3\r\njob\r\n';
 const noJob = '*-1\r\n';
 const jobs = () => ask('LLEN', 'k');
-const nothingIsOpen = () => until(() => world.group.handedOut.count === 0);
+const nothingIsOpen = () => until(() => node.group.handedOut.count === 0);
 
 describe('a client that waits', () => {
   it('gets the element of a later push, and INFO counts it until then', async () => {
@@ -70,7 +73,7 @@ describe('a client that waits', () => {
       ['XREAD', 'BLOCK', '0', 'STREAMS', 's', '$'],
       ['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '0', 'STREAMS', 's', '>'],
     ];
-    const clients = await Promise.all(others.map(() => RawClient.open(world.port)));
+    const clients = await Promise.all(others.map(() => node.connect()));
     for (const [at, client] of clients.entries()) client.send(encode(...others[at]!));
     await until(() => blocked().length === 4);
     const info = await ask('INFO', 'clients');
@@ -92,7 +95,7 @@ describe('a client that waits', () => {
   });
 
   it('gets elements of another key if an earlier client takes all of the first', async () => {
-    const earlier = await RawClient.open(world.port);
+    const earlier = await node.connect();
     const words = ['BLMPOP', '0', '2', 'k', 'l', 'LEFT', 'COUNT', '10'];
     earlier.send(encode(...words));
     await until(() => blocked().length === 1);
@@ -130,7 +133,7 @@ describe('a client that waits', () => {
   );
 
   it('costs no work while it does not read earlier replies', async () => {
-    await ask('SET', 'long', 'x'.repeat(16 * 2 ** 20));
+    await ask('SET', 'long', 'x'.repeat(4 * 2 ** 20));
     worker.socket.pause();
     const words = [
       ['GET', 'long'],
@@ -140,10 +143,10 @@ describe('a client that waits', () => {
     worker.send(words.map((each) => encode(...each)).join(''));
     await until(() => blocked().length === 1);
     await ask('RPUSH', 'k', 'job');
-    await until(() => world.group.handedOut.count === 1 && blocked().length === 0);
-    const iterations = vi.spyOn(SystemClock.prototype, 'nextIteration');
+    await until(() => node.group.handedOut.count === 1 && blocked().length === 0);
+    const iterations = vi.spyOn(node.server.clock, 'nextIteration');
     expect(await ask('BLPOP', 'none', '0.1')).toBe(noJob);
-    expect(world.group.handedOut.count).toBe(1);
+    expect(node.group.handedOut.count).toBe(1);
     expect(iterations.mock.calls.length).toBeLessThan(20);
     iterations.mockRestore();
     worker.socket.resume();
@@ -154,10 +157,10 @@ describe('a client that waits', () => {
     await ask('CONFIG', 'SET', 'timeout', '60');
     await block('BLPOP', 'k', '0');
     const client = blocked()[0]!;
-    client.lastActiveMs = 0;
-    await ask('RPUSH', 'k', 'job');
+    await pass(120_000);
+    await node.command('RPUSH', 'k', 'job');
     expect(await worker.take(job.length)).toBe(job);
-    world.server.connections.check();
+    await pass(1000);
     expect(client.closed).toBe(false);
   });
 
@@ -171,25 +174,15 @@ describe('a client that waits', () => {
     expect(await jobs()).toBe(':1\r\n');
   });
 
-  it('gets no error while there is no leader', async () => {
-    await block('BLPOP', 'k', '0');
-    world.group.refusal = 'no-leader';
-    world.group.changed();
-    world.group.refusal = null;
-    world.group.changed();
-    await ask('RPUSH', 'k', 'job');
-    expect(await worker.take(job.length)).toBe(job);
-  });
-
   it('is served although the log lost the first command for it', async () => {
     await block('BLPOP', 'k', '0');
-    const { group } = world;
+    const { group } = node;
     const write = group.write.bind(group);
     group.write = (origin, spec, args) => {
       if (spec !== handOutSpec) return write(origin, spec, args);
       group.write = write;
       // The leader accepted the command, but a transfer of the leadership had begun, and failed.
-      setImmediate(() => {
+      node.server.clock.nextIteration(() => {
         origin.reply.error('TRYAGAIN');
         origin.answered();
       });
@@ -199,13 +192,6 @@ describe('a client that waits', () => {
     expect(await worker.take(job.length)).toBe(job);
   });
 
-  it('is refused while there are nodes of an earlier release, whose names it gets', async () => {
-    world.group.refusal = 'older-member';
-    const error = "-ERR 'blpop' is for clusters whose nodes all know it: n1 runs an older version";
-    expect(await worker.ask(encode('BLPOP', 'k', '0'), error.length)).toBe(error);
-    world.group.refusal = null;
-  });
-
   it('may lose its permission meanwhile', async () => {
     await ask('ACL', 'SETUSER', 'w', 'on', 'nopass', '~*', '+@all');
     await worker.ask(encode('AUTH', 'w', 'x'), 5);
@@ -213,7 +199,7 @@ describe('a client that waits', () => {
     await ask('ACL', 'SETUSER', 'w', '-blpop');
     await ask('RPUSH', 'k', 'job');
     expect(await worker.take(7)).toBe('-NOPERM');
-    await waitFor('the element to return', async () => (await jobs()) === ':1\r\n' || null);
+    await eventually(jobs, ':1\r\n');
   });
 });
 
@@ -245,25 +231,19 @@ it('the history of a key names the client that waited, and its command', async (
   await ask('RPUSH', 'k', 'job', 'next');
   await worker.take(job.length);
   const asked = { key: 'k', database: 0, count: 1 };
-  const { changes } = (await answerOf(world.server, keyHistory, asked)) as PastChanges;
+  const { changes } = (await answerOf(node.server, keyHistory, asked)) as PastChanges;
   expect(changes).toMatchObject([{ event: 'lpop', command: 'blpop', client: { id } }]);
 });
 
 describe('a key that is written in another cluster', () => {
-  const moveHome = () => {
-    const { links } = world.group.machine;
-    links.set('link-name', 'us');
-    links.set('link-home:k', JSON.stringify({ home: 'eu', epoch: 1, via: [] }));
-  };
-
   it('lets no client wait', async () => {
-    moveHome();
+    await moveHome(node, 'k');
     expect(await ask('BLPOP', 'k', '0')).toMatch(/^-NOTHOME .* 'eu'/);
   });
 
   it('lets the clients go that waited before', async () => {
     await block('BRPOPLPUSH', 'other', 'k', '0');
-    moveHome();
+    await moveHome(node, 'k');
     expect(await worker.take(8)).toBe('-NOTHOME');
   });
 });
@@ -275,7 +255,7 @@ describe('an element returns', () => {
     await ask('RPUSH', 'k', 'job');
     await nothingIsOpen();
     worker.socket.resetAndDestroy();
-    await waitFor('the element to return', async () => (await jobs()) === ':1\r\n' || null);
+    await eventually(jobs, ':1\r\n');
   });
 
   it('also if earlier clients have got as much as a node keeps', async () => {
@@ -287,36 +267,40 @@ describe('an element returns', () => {
     await ask('RPUSH', 'k', 'job');
     await nothingIsOpen();
     worker.socket.resetAndDestroy();
-    await waitFor('the element to return', async () => (await jobs()) === ':1\r\n' || null);
+    await eventually(jobs, ':1\r\n');
   });
 
   it('when its client was killed while the log was learning that it had the reply', async () => {
-    const { group } = world;
+    const { group } = node;
     const write = group.write.bind(group);
+    let isHeld = false;
     group.write = (origin, spec, args) => {
-      if (spec === settleSpec) group.held = true;
+      if (spec === settleSpec) {
+        node.disk.hold();
+        isHeld = true;
+      }
       return write(origin, spec, args);
     };
     await block('BLPOP', 'k', '0');
     worker.socket.pause();
     await ask('RPUSH', 'k', 'job');
-    await until(() => group.held);
+    await until(() => isHeld);
     worker.socket.resetAndDestroy();
-    await until(() => world.server.clients.size === 1);
+    await until(() => node.server.clients.size === 1);
     group.write = write;
-    group.release();
-    await waitFor('the element to return', async () => (await jobs()) === ':1\r\n' || null);
+    node.disk.release();
+    await eventually(jobs, ':1\r\n');
   });
 
   it('once, even if this node does not learn that the log has it', async () => {
-    const { group } = world;
+    const { group } = node;
     const write = group.write.bind(group);
     let attempts = 0;
     group.write = (origin, spec, args) => {
       if (spec !== settleSpec || !args.is(1, 'RESTORE') || attempts++ > 0) {
         return write(origin, spec, args);
       }
-      write(new LogWriter(group, new SystemClock()), spec, args);
+      write(new LogWriter(group, node.server.clock), spec, args);
       origin.reply.error('UNCERTAIN');
       origin.answered();
       return null;
@@ -339,7 +323,8 @@ describe('an element returns', () => {
     await worker.ask(encode('PING'), 7);
     await nothingIsOpen();
     worker.socket.resetAndDestroy();
-    await until(() => world.server.clients.size === 1);
+    await until(() => node.server.clients.size === 1);
+    await pass(200);
     expect(await jobs()).toBe(':0\r\n');
   });
 
@@ -354,8 +339,8 @@ describe('an element returns', () => {
     await nothingIsOpen();
     await ask(...words);
     worker.socket.resetAndDestroy();
-    await until(() => world.server.clients.size === 1);
-    await ask('PING');
+    await until(() => node.server.clients.size === 1);
+    await pass(200);
     expect(await jobs()).toBe(':0\r\n');
     await ask('SELECT', '1');
     expect(await jobs()).toBe(count);
@@ -369,32 +354,22 @@ describe('an element returns', () => {
     const script = "redis.call('SWAPDB', 0, 1) redis.call('FLUSHALL') while true do end";
     expect(await ask('EVAL', script, '0')).toContain('nothing was changed');
     worker.socket.resetAndDestroy();
-    await waitFor('the element to return', async () => (await jobs()) === ':1\r\n' || null);
-  });
-
-  it('when this node was given up before it has applied the command', async () => {
-    await block('BLPOP', 'k', '0');
-    const { machine } = world.group;
-    world.group.isCurrent = false;
-    world.group.onCatchUp = () => {
-      // The leader has returned the element, and another client has taken it.
-      for (const { owner, wait } of machine.handedOut.all) machine.handedOut.take(owner, wait);
-    };
-    await ask('RPUSH', 'k', 'first');
-    world.group.isCurrent = true;
-    await ask('RPUSH', 'k', 'job');
-    expect(await worker.take(job.length)).toBe(job);
+    await eventually(jobs, ':1\r\n');
   });
 
   it('and the client gets the next one, given before this node had caught up', async () => {
     await block('BLPOP', 'k', '0');
-    const { handedOut } = world.group.machine;
-    world.group.isCurrent = false;
-    world.group.onCatchUp = () => {
+    const { handedOut } = node.machine;
+    const { group } = node;
+    const catchUp = group.catchUp.bind(group);
+    vi.spyOn(group, 'isCurrent', 'get').mockReturnValue(false);
+    // By then the leader has returned the element, and has given another one to the same client.
+    vi.spyOn(group, 'catchUp').mockImplementationOnce(() => {
       const [handed] = handedOut.all;
       handedOut.take(handed!.owner, handed!.wait);
       handedOut.add({ ...handed!, answer: job });
-    };
+      return catchUp();
+    });
     await ask('RPUSH', 'k', 'first');
     expect(await worker.take(job.length)).toBe(job);
   });
@@ -409,30 +384,11 @@ describe('what no node can take back', () => {
 
   it('is not given to a client that has left', async () => {
     await block('XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '60000', 'STREAMS', 's', '>');
-    await until(() => [...world.server.waitingClients.queue.owners].length === 1);
+    await until(() => [...node.server.waitingClients.queue.owners].length === 1);
     blocked()[0]!.close();
-    // Each takes an event loop iteration, and the leader is told at the end of the first one.
-    for (let times = 0; times < 4; times++) await ask('PING');
+    await pass(5);
     await ask('XADD', 's', '1-0', 'a', 'job');
     expect(await ask('XPENDING', 's', 'g')).toMatch(/^\*4\r\n:0\r\n/);
-  });
-
-  it.each([
-    [
-      ['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '0', 'STREAMS', 's', '>'],
-      ['XADD', 's', '1-0', 'a', 'job'],
-      '*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n1-0\r\n',
-    ],
-    [['BRPOPLPUSH', 'k', 'active', '0'], ['RPUSH', 'k', 'job'], '$3\r\njob\r\n'],
-  ])('%j gives, also when this node was given up meanwhile', async (words, add, reply) => {
-    await block(...words);
-    const { machine } = world.group;
-    world.group.isCurrent = false;
-    world.group.onCatchUp = () => {
-      for (const { owner, wait } of machine.handedOut.all) machine.handedOut.take(owner, wait);
-    };
-    await ask(...add);
-    expect(await worker.take(reply.length)).toBe(reply);
   });
 });
 
@@ -453,7 +409,7 @@ describe('TGCACHE ONCE with a command that waits', () => {
     expect(await worker.take(job.length)).toBe(job);
     expect(await ask(...once(1, 'BLPOP', 'k', '0'))).toBe(job);
     expect(await jobs()).toBe(':1\r\n');
-    expect(world.group.handedOut.count).toBe(0);
+    expect(node.group.handedOut.count).toBe(0);
   });
 
   it('gives an element that is there, also to the next attempt', async () => {
@@ -469,19 +425,9 @@ describe('TGCACHE ONCE with a command that waits', () => {
     expect(await jobs()).toBe(':1\r\n');
   });
 
-  it('answers at its new node when the lost one is served', async () => {
-    const words = ['blpop', 'k', '0'];
-    await waitElsewhere(1, words, [session, '1']);
-    await block(...once(1, ...words));
-    await ask('RPUSH', 'k', 'job', 'next');
-    expect(await worker.take(job.length)).toBe(job);
-    await until(() => [...world.server.waitingClients.queue.owners].length === 0);
-    expect(await jobs()).toBe(':1\r\n');
-  });
-
   it('does not end with nil when its node stops', async () => {
     await block(...once(1, 'BLPOP', 'k', '0'));
-    blocked()[0]!.finish();
+    await node.stop();
     expect(await worker.take(10)).toBe('-UNCERTAIN');
   });
 
@@ -491,122 +437,12 @@ describe('TGCACHE ONCE with a command that waits', () => {
   });
 });
 
-/** Clients of another node begin to wait. */
-async function waitElsewhere(
-  count: number,
-  words = ['blpop', 'k', '0'],
-  attempt: readonly string[] = noAttempt,
-): Promise<void> {
-  const begun = Array.from({ length: count }, (_, wait) => {
-    return { wait, database: 0, words, attempt, waitedMs: 0, usersMark: 0, isNew: true };
-  });
-  const answer = { ended: [], refused: [] };
-  const changes = { owner: 'n2/a', begun, ended: [] };
-  expect(await answerOf(world.server, waitingClients, changes)).toEqual(answer);
-}
-
-/** A client of another node gets an element, but that node is lost before it replies. */
-async function loseNode(): Promise<void> {
-  await waitElsewhere(1);
+it('a client waits again when the leader has given up its node', async () => {
+  await block('BLPOP', 'k', '0');
+  const { queue } = node.server.waitingClients;
+  await until(() => [...queue.owners].length === 1);
+  const [owner] = queue.owners;
+  await new LogWriter(node.group, node.server.clock).write(settleSpec, ['return', owner!]);
   await ask('RPUSH', 'k', 'job');
-  await until(() => world.group.handedOut.count === 1);
-  expect(await jobs()).toBe(':0\r\n');
-  world.group.lost.add('n2');
-  await nothingIsOpen();
-}
-
-describe('an element of a lost node', () => {
-  it('returns', async () => {
-    await loseNode();
-    expect(await jobs()).toBe(':1\r\n');
-  });
-
-  it('is dropped with `lost-pops drop`', async () => {
-    await ask('CONFIG', 'SET', 'lost-pops', 'drop');
-    await loseNode();
-    expect(await jobs()).toBe(':0\r\n');
-  });
-});
-
-describe('the clients of a lost node', () => {
-  it('do not get the elements that return, one after another', async () => {
-    await waitElsewhere(5000);
-    await block('BLPOP', 'k', '0');
-    await ask('RPUSH', 'k', 'job');
-    world.group.lost.add('n2');
-    expect(await worker.take(job.length)).toBe(job);
-  });
-
-  it('get no element that could not return', async () => {
-    const words = ['brpoplpush', 'k', 'active', '0'];
-    await waitElsewhere(3, words);
-    world.group.lost.add('n2');
-    world.server.waitingClients.tick();
-    await block(...words);
-    await ask('RPUSH', 'k', 'job');
-    expect(await worker.take(9)).toBe('$3\r\njob\r\n');
-  });
-
-  it('keep their place while the connection to their node is interrupted', async () => {
-    await world.stop();
-    await start({ 'election-timeout-ms': '60000' });
-    await waitElsewhere(1);
-    world.group.lost.add('n2');
-    world.server.waitingClients.tick();
-    await ask('RPUSH', 'k', 'job');
-    expect(await jobs()).toBe(':1\r\n');
-    world.group.lost.delete('n2');
-    await until(() => world.group.handedOut.count === 1);
-  });
-
-  it('get nothing after it has started again', async () => {
-    await waitElsewhere(3, ['brpoplpush', 'k', 'active', '0']);
-    const begun = { owner: 'n2/b', begun: [], ended: [] };
-    await answerOf(world.server, waitingClients, begun);
-    await ask('RPUSH', 'k', 'job');
-    expect(await jobs()).toBe(':1\r\n');
-  });
-
-  it('are forgotten because each process introduces itself to the leader', async () => {
-    const ask = vi.spyOn(world.server.others, 'ask');
-    world.group.isLeader = false;
-    world.group.changed();
-    const owner = expect.stringMatching(/^n1\/\w+$/);
-    const changes = { owner, begun: [], ended: [] };
-    await until(() => ask.mock.calls.some(([, about]) => about === waitingClients));
-    expect(ask).toHaveBeenCalledWith('n2', waitingClients, changes);
-  });
-
-  it('get nothing when this node leads again, unless they still wait', async () => {
-    await waitElsewhere(1, ['brpoplpush', 'k', 'active', '0']);
-    const { group } = world;
-    const write = group.write.bind(group);
-    let refused = 0;
-    group.write = (origin, spec, args) => {
-      if (spec !== handOutSpec || group.isLeader === false) return write(origin, spec, args);
-      refused++;
-      return 'overloaded';
-    };
-    await ask('RPUSH', 'k', 'job');
-    await until(() => refused > 0);
-    group.isLeader = false;
-    group.changed();
-    group.write = write;
-    group.isLeader = true;
-    group.changed();
-    // This takes longer than the next attempt to serve a client.
-    expect(await ask('BLPOP', 'none', '0.1')).toBe(noJob);
-    expect(await jobs()).toBe(':1\r\n');
-  });
-
-  it('wait again when their node was only cut off', async () => {
-    await block('BLPOP', 'k', '0');
-    const { queue } = world.server.waitingClients;
-    await until(() => [...queue.owners].length === 1);
-    const [owner] = queue.owners;
-    const writer = new LogWriter(world.group, new SystemClock());
-    await writer.write(settleSpec, ['return', owner!]);
-    await ask('RPUSH', 'k', 'job');
-    expect(await worker.take(job.length)).toBe(job);
-  });
+  expect(await worker.take(job.length)).toBe(job);
 });

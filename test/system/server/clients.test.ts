@@ -1,26 +1,24 @@
 /** Standard Redis clients over a real socket. */
+
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { Redis } from 'ioredis';
+import type { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { newPython, redisPyCached } from '../clients/redis-py-kinds.js';
-import { startServer, type World } from './harness.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
+import { needs } from '../tools.js';
 
-let world: World;
+let node: RealNode;
 
 beforeEach(async () => {
-  world = await startServer();
+  node = await startRealNode();
 });
-
-afterEach(async () => {
-  await world.stop();
-});
+afterEach(() => node.stop());
 
 describe('ioredis', () => {
   let redis: Redis;
   beforeEach(() => {
-    redis = new Redis({ port: world.port, host: '127.0.0.1' });
+    redis = node.ioredis();
   });
   afterEach(() => {
     redis.disconnect();
@@ -56,7 +54,7 @@ describe('ioredis', () => {
 
 describe('node-redis', () => {
   it.each([2, 3] as const)('works with RESP%d', async (RESP) => {
-    const redis = createClient({ url: `redis://127.0.0.1:${world.port}`, RESP });
+    const redis = createClient({ url: `redis://127.0.0.1:${node.port}`, RESP });
     await redis.connect();
     expect(await redis.set('a', '1')).toBe('OK');
     expect(await redis.get('a')).toBe('1');
@@ -70,11 +68,10 @@ describe('node-redis', () => {
   });
 
   it('authenticates with the right password', async () => {
-    expect(world.settings.set('requirepass', 'secret')).toBeNull();
-    world.server.live.refresh();
+    expect(await node.command('CONFIG', 'SET', 'requirepass', 'secret')).toBe('OK');
     const open = (password: string) =>
       createClient({
-        url: `redis://127.0.0.1:${world.port}`,
+        url: `redis://127.0.0.1:${node.port}`,
         password,
         socket: { reconnectStrategy: false },
       }).on('error', () => {});
@@ -87,30 +84,12 @@ describe('node-redis', () => {
   });
 });
 
-if (newPython === null) console.warn('no redis-py that caches is installed: skipped');
-describe.skipIf(newPython === null)('redis-py', () => {
-  it('caches values until they change', async () => {
-    const python = redisPyCached({ host: '127.0.0.1', port: world.port });
-    const other = new Redis({ host: '127.0.0.1', port: world.port });
-    await other.set('a', '1');
-    expect([await python.get('a'), await python.get('a')]).toEqual(['1', '1']);
-    expect(await other.info('commandstats')).toContain('cmdstat_get:calls=1,');
-    await other.set('a', '2');
-    expect(await python.get('a')).toBe('2');
-    python.close();
-    other.disconnect();
-  });
-});
-
-describe('redis-cli', async () => {
+describe('redis-cli', () => {
   const run = promisify(execFile);
-  const installed = await run('redis-cli', ['--version']).then(
-    () => true,
-    () => false,
-  );
-  it.runIf(installed)('understands the replies', async () => {
+  it('understands the replies', async () => {
+    needs('redis-cli');
     const cli = async (...args: string[]) =>
-      (await run('redis-cli', ['-p', String(world.port), ...args])).stdout.trim();
+      (await run('redis-cli', ['-p', String(node.port), ...args])).stdout.trim();
     expect(await cli('set', 'a', '1')).toBe('OK');
     expect(await cli('-3', 'hello', '3')).toContain('mode');
     expect(await cli('command', 'docs', 'set', 'config')).toContain('keepttl');

@@ -4,49 +4,69 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Redis } from 'ioredis';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { childrenOf } from '../../../jepsen-lite/child-processes.js';
 import { limits } from '../../../src/limits.js';
 import { IoProcesses } from '../../../src/net/io/io-processes.js';
 import { RemoteSocket } from '../../../src/net/io/remote-socket.js';
-import type { RespListener } from '../../../src/server/resp/resp-listener.js';
-import type { Server } from '../../../src/server/server.js';
+import { RespListener } from '../../../src/server/resp/resp-listener.js';
+import { freePorts } from '../../../src/testing/ports.js';
 import { makeAuthority, writePem } from '../../net/certificates.js';
-import { waitFor } from '../../system/harness.js';
-import { encode, RawClient, secureListener, startServer, until, type World } from '../harness.js';
+import { type Client, encode, type Given } from '../../scenario/index.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
+import { blockedAt, clientsOf } from '../../server/situations.js';
+import { waitFor } from '../harness.js';
 
-let world: World;
-let ioProcesses: IoProcesses;
-let secure: RespListener;
-const refusals: string[] = [];
-const warnings: string[] = [];
+let node: RealNode;
 const folders: string[] = [];
 /** Processes that other tests have started. */
 let others: readonly number[] = [];
 
 afterEach(async () => {
   vi.restoreAllMocks();
-  await world.stop();
-  ioProcesses.stop();
-  warnings.length = 0;
+  await node.stop();
   for (const folder of folders.splice(0)) rmSync(folder, { recursive: true });
 });
 
-async function start(
-  count: number,
-  program?: string,
-  settings: Record<string, string> = {},
-): Promise<void> {
+async function start(count: number, settings: Given = {}): Promise<void> {
   others = childrenOf(process.pid);
-  const logger = { warn: (_: unknown, text: string) => void warnings.push(text) };
-  const given = program === undefined ? {} : { program };
-  ioProcesses = new IoProcesses({ count, logger, ...given });
-  const isSecure = 'tls-cert-file' in settings;
-  const listeners = (server: Server) => {
-    if (isSecure) secure = secureListener(server, ioProcesses, refusals);
-    return isSecure ? [secure] : [];
+  node = await startRealNode({ 'io-processes': count, ...settings });
+}
+
+const open = () => node.connect();
+const warnings = () =>
+  node.log
+    .filter(({ level }) => level === 'warn')
+    .map(({ text }) => text)
+    .filter((text) => text.includes('I/O process'));
+
+/** Checks the condition once per event loop iteration. */
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise<void>((resolve) => setImmediate(resolve));
+}
+
+/** Opens another port of a node, whose I/O process runs this text. No setting chooses the program. */
+async function startProgram(text: string) {
+  await start(0);
+  const warned: string[] = [];
+  const logger = { warn: (_: unknown, warning: string) => void warned.push(warning) };
+  const ioProcesses = new IoProcesses({ count: 1, logger, program: write(text) });
+  const onError = (what: string, error: unknown) => {
+    throw new Error(what, { cause: error });
   };
-  world = await startServer(settings, '127.0.0.1', listeners, ioProcesses);
+  const listener = new RespListener(node.server, {
+    host: '127.0.0.1',
+    port: 0,
+    ioProcesses,
+    onError,
+  });
+  await listener.open();
+  onTestFinished(async () => {
+    await listener.close();
+    ioProcesses.stop();
+  });
+  const ping = async () => (await node.connect({ port: listener.port })).call('PING');
+  return { warned, ping };
 }
 
 /** Writes a program that runs in place of that of the I/O processes. */
@@ -63,25 +83,25 @@ function pids(): number[] {
   return childrenOf(process.pid).filter((pid) => !others.includes(pid));
 }
 
-async function subscriber(): Promise<RawClient> {
-  const client = await RawClient.open(world.port);
+async function subscriber(): Promise<Client> {
+  const client = await open();
   const reply = '*3\r\n$9\r\nsubscribe\r\n$4\r\nnews\r\n:1\r\n';
   expect(await client.ask(encode('SUBSCRIBE', 'news'), reply.length)).toBe(reply);
   return client;
 }
 
 function publish(payload: Buffer): void {
-  world.server.pubsub.deliver({ kind: 'channel', channel: 'news', payload });
+  node.server.pubsub.deliver({ kind: 'channel', channel: 'news', payload });
 }
 
 describe('clients of I/O processes', () => {
   it('have their own address, and can be listed and killed', async () => {
     await start(2);
-    const [one, other] = [await RawClient.open(world.port), await RawClient.open(world.port)];
+    const [one, other] = [await open(), await open()];
     const { localPort } = one.socket;
     one.send(encode('CLIENT', 'LIST'));
     await one.until(() => one.received.endsWith('\r\n'));
-    expect(one.received).toContain(` addr=127.0.0.1:${localPort} laddr=127.0.0.1:${world.port} `);
+    expect(one.received).toContain(` addr=127.0.0.1:${localPort} laddr=127.0.0.1:${node.port} `);
     expect(await other.ask(encode('CLIENT', 'KILL', `127.0.0.1:${localPort}`), 5)).toBe('+OK\r\n');
     await one.rest();
     expect(await other.ask('PING\r\n', 7)).toBe('+PONG\r\n');
@@ -95,7 +115,7 @@ describe('clients of I/O processes', () => {
     process.kill(pid, 'SIGSTOP');
     // So the process first reads what concerns its clients, and then the new connection.
     publish(Buffer.from('hello'));
-    const { connections } = world.server;
+    const { connections } = node.server;
     const admit = connections.admit.bind(connections);
     const closed = new Promise<void>((resolve) => {
       connections.admit = (...args) => {
@@ -106,7 +126,7 @@ describe('clients of I/O processes', () => {
         return client;
       };
     });
-    const client = await RawClient.open(world.port);
+    const client = await open();
     await closed;
     process.kill(pid, 'SIGCONT');
     expect(await client.rest()).toBe('');
@@ -122,10 +142,10 @@ describe('clients of I/O processes', () => {
     await start(1).finally(() => unsubscribe('child_process', onChild));
     const send = vi.spyOn(child, 'send');
     child.kill('SIGSTOP');
-    const clients = await Promise.all(Array.from({ length: 20 }, () => RawClient.open(world.port)));
-    await until(() => world.server.clients.size === clients.length);
+    const clients = await Promise.all(Array.from({ length: 20 }, () => open()));
+    await until(() => node.server.clients.size === clients.length);
     expect(send.mock.calls.length).toBeLessThanOrEqual(2);
-    for (const client of [...world.server.clients.values()].slice(0, 10)) client.close();
+    for (const client of clientsOf(node).slice(0, 10)) client.close();
     child.kill('SIGCONT');
     await until(() => clients.filter(({ closed }) => closed).length === 10);
     for (const client of clients.filter(({ closed }) => !closed)) {
@@ -144,7 +164,7 @@ describe('clients of I/O processes', () => {
     process.kill(pid, 'SIGSTOP');
     client.socket.end(command.repeat(count));
     process.kill(pid, 'SIGCONT');
-    const { stats } = world.server;
+    const { stats } = node.server;
     let before = stats.commands;
     let mostPerIteration = 0;
     await until(() => {
@@ -160,7 +180,7 @@ describe('clients of I/O processes', () => {
     await start(2);
     const lengths = [1, 100, 20_000, 0, 700_000, 9000, 17_000, 3, 2_000_000, 40_000, 5, 16_384];
     const values = lengths.map((length, at) => String.fromCharCode(97 + at).repeat(length));
-    const client = await RawClient.open(world.port);
+    const client = await open();
     client.send(values.map((value, at) => encode('SET', `key:${at}`, value)).join(''));
     await client.take(5 * values.length);
     client.socket.pause();
@@ -168,7 +188,7 @@ describe('clients of I/O processes', () => {
     const commands = values.map((value, at) => encode('GET', `key:${at}`) + encode('ECHO', value));
     client.send(commands.join('').repeat(rounds));
     await waitFor('a full connection', () =>
-      [...world.server.clients.values()].some(({ isBehind }) => isBehind) ? true : null,
+      clientsOf(node).some(({ isBehind }) => isBehind) ? true : null,
     );
     client.socket.resume();
     const expected = values.map((value) => `$${value.length}\r\n${value}\r\n`.repeat(2)).join('');
@@ -184,13 +204,17 @@ it('I/O processes serve clients with TLS, and report their certificates', async 
   const folder = mkdtempSync(path.join(tmpdir(), 'io-process-'));
   folders.push(folder);
   const files = writePem(folder, { ca: authority.cert, cert: own.cert, key: own.key });
-  await start(2, undefined, {
+  const [tlsPort] = (await freePorts(1)) as [number];
+  await start(2, {
+    'tls-port': tlsPort,
+    'tls-auth-clients': 'optional',
     ...{ 'tls-cert-file': files.cert, 'tls-key-file': files.key, 'tls-ca-cert-file': files.ca },
     'tls-auth-clients-user': 'CN',
   });
+  const admit = vi.spyOn(node.server.connections, 'admit');
   const connect = (certificate: object) => {
     const tls = { ca: authority.cert, ...certificate };
-    return new Redis({ host: '127.0.0.1', port: secure.port, tls, retryStrategy: () => null });
+    return new Redis({ host: '127.0.0.1', port: tlsPort, tls, retryStrategy: () => null });
   };
   const [client, other] = [connect(ada), connect({})];
   await other.call('ACL', 'SETUSER', 'ada', 'on', 'allkeys', '+@all');
@@ -198,25 +222,27 @@ it('I/O processes serve clients with TLS, and report their certificates', async 
   const value = 'v'.repeat(3_000_000);
   expect(await client.set('long', value)).toBe('OK');
   expect((await other.get('long')) === value).toBe(true);
-  expect([...secure.connections].map(({ socket }) => socket.constructor)).toEqual([
+  expect(admit.mock.calls.map(([, socket]) => socket.constructor)).toEqual([
     RemoteSocket,
     RemoteSocket,
   ]);
   const foreign = connect(await (await makeAuthority('Other CA')).issue());
   await expect(foreign.ping()).rejects.toThrow();
-  await expect.poll(() => refusals.join()).toMatch('was not issued by a CA that this node trusts');
+  await expect
+    .poll(() => JSON.stringify(node.log))
+    .toMatch('was not issued by a CA that this node trusts');
   for (const each of [client, other, foreign]) each.disconnect();
 });
 
 describe('an I/O process that ends', () => {
   it('disconnects only its clients, and is replaced', async () => {
     await start(2);
-    const clients: RawClient[] = [];
-    for (let at = 0; at < 6; at++) clients.push(await RawClient.open(world.port));
+    const clients: Client[] = [];
+    for (let at = 0; at < 6; at++) clients.push(await open());
     for (const client of clients) await client.ask('PING\r\n', 7);
     process.kill(pids()[0]!, 'SIGKILL');
-    await waitFor('lost connections', () => (world.server.clients.size === 3 ? true : null));
-    expect(warnings).toEqual([
+    await waitFor('lost connections', () => (node.server.clients.size === 3 ? true : null));
+    expect(warnings()).toEqual([
       'an I/O process has ended (SIGKILL) and disconnected 3 clients; another one starts',
     ]);
     await waitFor('the end of these', () =>
@@ -237,11 +263,11 @@ describe('an I/O process that ends', () => {
     const client = await subscriber();
     process.kill(pids()[0]!, 'SIGSTOP');
     const payload = Buffer.alloc(10_000);
-    while (warnings.length === 0) {
+    while (warnings().length === 0) {
       publish(payload);
       await new Promise((resolve) => setImmediate(resolve));
     }
-    expect(warnings[0]).toMatch(/ended \(SIGKILL\) and disconnected 1 clients/);
+    expect(warnings()[0]).toMatch(/ended \(SIGKILL\) and disconnected 1 clients/);
     await client.rest();
   });
 
@@ -255,48 +281,44 @@ describe('an I/O process that ends', () => {
     await waitFor('a lost connection', () => clients.some(({ closed }) => closed) || null);
     bound.mockRestore();
     await waitFor('its end', () => !pids().includes(hanging) || null);
-    expect(warnings).toEqual([expect.stringMatching(/did not respond.* 1 clients; another one/)]);
+    expect(warnings()).toEqual([expect.stringMatching(/did not respond.* 1 clients; another one/)]);
     expect(pids()).toContain(other);
     for (const client of clients) client.close();
   });
 
   it('because it hangs at its start does not keep the node from serving clients', async () => {
     vi.spyOn(limits as { ioSilenceMsMax: number }, 'ioSilenceMsMax', 'get').mockReturnValue(0);
-    await start(1, write("process.on('message', () => {})"));
-    expect(warnings[0]).toMatch('it did not respond');
-    const client = await RawClient.open(world.port);
-    expect(await client.ask('PING\r\n', 7)).toBe('+PONG\r\n');
-    client.close();
+    const { warned, ping } = await startProgram("process.on('message', () => {})");
+    expect(warned[0]).toMatch('it did not respond');
+    expect(await ping()).toBe('PONG');
   });
 
   it('again and again is not replaced, and the node serves clients itself', async () => {
-    await start(1, write('process.exit(7)'));
+    const { warned, ping } = await startProgram('process.exit(7)');
     await waitFor('the last attempt', () =>
-      warnings.length === limits.ioProcessEndsMax ? true : null,
+      warned.length === limits.ioProcessEndsMax ? true : null,
     );
-    expect(warnings.at(-1)).toMatch(/exit code 7.* not replaced.* 0 of 1 io-processes are left/);
-    const client = await RawClient.open(world.port);
-    expect(await client.ask('PING\r\n', 7)).toBe('+PONG\r\n');
-    client.close();
+    expect(warned.at(-1)).toMatch(/exit code 7.* not replaced.* 0 of 1 io-processes are left/);
+    expect(await ping()).toBe('PONG');
   });
 });
 
 describe('an element for a client of an I/O process', () => {
   const job = '*2\r\n$1\r\nk\r\n$3\r\njob\r\n';
-  let worker: RawClient;
-  let producer: RawClient;
+  let worker: Client;
+  let producer: Client;
   /** The process that serves the worker. */
   let pid: number;
 
   beforeEach(async () => {
     await start(1);
     [pid] = pids() as [number];
-    worker = await RawClient.open(world.port);
+    worker = await open();
     worker.send(encode('BLPOP', 'k', '0'));
-    await until(() => [...world.server.clients.values()].some(({ session }) => session.blocked));
+    await until(() => blockedAt(node).length === 1);
     // The node itself serves this client.
-    vi.spyOn(ioProcesses, 'take').mockReturnValue(null);
-    producer = await RawClient.open(world.port);
+    vi.spyOn(IoProcesses.prototype, 'take').mockReturnValue(null);
+    producer = await open();
   });
 
   const push = () => producer.ask(encode('RPUSH', 'k', 'job'), 4);
@@ -306,25 +328,25 @@ describe('an element for a client of an I/O process', () => {
   async function pushUnsent(): Promise<void> {
     process.kill(pid, 'SIGSTOP');
     await push();
-    const [connection] = world.resp.connections;
-    await until(() => !connection!.client.session.blocked && connection!.client.waitingBytes === 0);
+    const [client] = clientsOf(node);
+    await until(() => !client!.session.blocked && client!.waitingBytes === 0);
     // A node that did not wait for the process would log the delivery before these writes.
     for (let write = 0; write < 10; write++) await producer.ask(encode('SET', 'other', '1'), 5);
   }
 
   it('stays in the log until the process has sent it, as both may be killed', async () => {
     await pushUnsent();
-    expect(world.group.handedOut.count).toBe(1);
+    expect(node.group.handedOut.count).toBe(1);
     process.kill(pid, 'SIGCONT');
     expect(await worker.take(job.length)).toBe(job);
-    await until(() => world.group.handedOut.count === 0);
+    await until(() => node.group.handedOut.count === 0);
     expect(await jobs()).toBe(':0\r\n');
   });
 
   it('returns if the node closes the connection before', async () => {
     await pushUnsent();
     await producer.ask(encode('CLIENT', 'KILL', 'SKIPME', 'yes'), 4);
-    await until(() => world.group.handedOut.count === 0);
+    await until(() => node.group.handedOut.count === 0);
     expect(await jobs()).toBe(':1\r\n');
   });
 
@@ -338,17 +360,17 @@ describe('an element for a client of an I/O process', () => {
   it('returns if the client is killed before it has read it', async () => {
     worker.socket.pause();
     await push();
-    await until(() => world.group.handedOut.count === 0);
+    await until(() => node.group.handedOut.count === 0);
     worker.socket.resetAndDestroy();
     await expect.poll(jobs).toBe(':1\r\n');
   });
 });
 
 it('a program of another version on the disk is not used', async () => {
-  await start(1, write("process.send('0.0.1'); process.on('message', () => {})"));
-  expect(warnings).toEqual([expect.stringMatching(/program on the disk is 0\.0\.1.*: restart/)]);
+  const { warned, ping } = await startProgram(
+    "process.send('0.0.1'); process.on('message', () => {})",
+  );
+  expect(warned).toEqual([expect.stringMatching(/program on the disk is 0\.0\.1.*: restart/)]);
   await waitFor('its end', () => (pids().length === 0 ? true : null));
-  const client = await RawClient.open(world.port);
-  expect(await client.ask('PING\r\n', 7)).toBe('+PONG\r\n');
-  client.close();
+  expect(await ping()).toBe('PONG');
 });

@@ -2,31 +2,13 @@
  * Sends the same introspection commands to redis-server and to a node, and compares the replies
  * byte by byte.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
+
+import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePorts } from '../../src/testing/ports.js';
-import { encode, RawClient, startServer, type World } from './harness.js';
-
-/** Null if redis-server is not installed. */
-async function startRedis(port: number): Promise<ChildProcess | null> {
-  const flags = ['--port', String(port), '--bind', '127.0.0.1', '--save', '', '--dir', '/'];
-  const child = spawn('redis-server', [...flags, '--enable-debug-command', 'yes'], {
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
-  return new Promise((resolve, reject) => {
-    child.once('error', () => resolve(null));
-    child.once('exit', () => reject(new Error('redis-server does not start')));
-    let log = '';
-    child.stdout.on('data', (chunk: Buffer) => {
-      log += chunk.toString();
-      if (log.includes('Ready to accept connections')) resolve(child);
-    });
-  });
-}
-
-const [port] = (await freePorts(1)) as [number];
-const redis = await startRedis(port);
+import { RedisProcess } from '../../conformance/redis-process.js';
+import { Client, encode } from '../../scenario/index.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 
 /** Commands to which both reply equally; "|" separates arguments. */
 const commands = [
@@ -99,15 +81,17 @@ const otherFlags: Readonly<Record<string, string>> = {
   'function|stats': 'allow_busy',
 };
 
-describe.runIf(redis !== null)('beside redis-server', () => {
-  let world: World;
-  let own: RawClient;
-  let other: RawClient;
+describe('beside redis-server', () => {
+  let node: RealNode;
+  let redis: RedisProcess;
+  let own: Client;
+  let other: Client;
 
   beforeAll(async () => {
-    world = await startServer();
-    own = await RawClient.open(world.port);
-    other = await RawClient.open(port);
+    redis = await RedisProcess.start(['--enable-debug-command', 'yes']);
+    node = await startRealNode();
+    own = await node.connect();
+    other = await Client.on(connect(redis.port, '127.0.0.1'));
     for (const client of [own, other]) {
       const long = encode('SET', 'l', 'x'.repeat(100));
       await client.ask(`${encode('SET', 'i', '12')}${encode('SET', 's', 'x')}${long}`, 15);
@@ -115,14 +99,12 @@ describe.runIf(redis !== null)('beside redis-server', () => {
   });
 
   afterAll(async () => {
-    own.close();
-    other.close();
-    redis?.removeAllListeners('exit');
-    redis?.kill();
-    await world.stop();
+    other?.close();
+    await node?.stop();
+    await redis?.stop();
   });
 
-  async function answer(client: RawClient, command: string): Promise<string> {
+  async function answer(client: Client, command: string): Promise<string> {
     const mark = '$4\r\nmark\r\n';
     client.send(encode(...command.split('|')) + encode('ECHO', 'mark'));
     await client.until(() => client.received.endsWith(mark));
@@ -132,7 +114,7 @@ describe.runIf(redis !== null)('beside redis-server', () => {
   }
 
   it('COMMAND tells the same of keys, shard channels, tips and flags', async () => {
-    const [ours, theirs] = await Promise.all([descriptions(world.port), descriptions(port)]);
+    const [ours, theirs] = await Promise.all([descriptions(node.port), descriptions(redis.port)]);
     const both = [...ours.keys()].filter((name) => theirs.has(name));
     expect(both).toContain('ssubscribe');
     const flagsOf = (info: CommandInfo) => info[2] as string[];
