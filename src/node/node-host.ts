@@ -144,11 +144,7 @@ export class NodeHost implements RunningNode {
     });
     this.lease = this.makeLeaseGuard();
     this.ticker = this.makeTicker();
-    this.view = new ClusterView(
-      config,
-      adapters.level,
-      () => directory.identity.clusterId !== null,
-    );
+    this.view = new ClusterView(config, adapters.level, () => clusterId() !== null);
     this.removalDetector = new RemovalDetector({ id, incarnation }, 2 * electionTicks, () =>
       this.view.connectedPeers(),
     );

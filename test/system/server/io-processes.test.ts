@@ -45,7 +45,7 @@ async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise<void>((resolve) => setImmediate(resolve));
 }
 
-/** Opens another port of a node, whose I/O process runs this text. No setting chooses the program. */
+/** Opens a further port whose I/O process runs this text, as no setting chooses the program. */
 async function startProgram(text: string) {
   await start(0);
   const warned: string[] = [];
