@@ -47,9 +47,8 @@ export class SimDisk {
   /** The files of the log of changed keys, which are never synced. */
   readonly changeFiles = new Map<number, Buffer>();
   operations = 0;
-  /** The operations that are due while the disk hangs. Null while it works. */
+  /** The writes that are due while the disk hangs. Null while it works. */
   private held: (() => void)[] | null = null;
-  private holdsLoading = false;
   private readonly pending: Record<Database, Pending[]> = { log: [], snapshots: [], identity: [] };
   private readonly freeAt: Record<Database, number> = { log: 0, snapshots: 0, identity: 0 };
 
@@ -80,10 +79,9 @@ export class SimDisk {
     });
   }
 
-  /** No write completes until release() is called. With `loading`, neither does a start. */
-  hold({ loading = false } = {}): void {
+  /** No write completes until release() is called. */
+  hold(): void {
     this.held ??= [];
-    this.holdsLoading = loading;
   }
 
   release(): void {
@@ -99,16 +97,12 @@ export class SimDisk {
     });
   }
 
-  /** Runs a read in parallel with all other operations. `isLoad` is true for the log at a start. */
-  later<T>(life: Life, perform: () => Promise<T>, isLoad = false): Promise<T> {
+  /** Runs a read in parallel with all other operations. */
+  later<T>(life: Life, perform: () => Promise<T>): Promise<T> {
     if (!life.alive) return new Promise(() => {});
     return new Promise<T>((resolve, reject) => {
-      const read = () => {
-        if (life.alive) this.settle(life, perform(), resolve, reject);
-      };
       this.scheduler.after(this.delay(), () => {
-        if (isLoad && this.holdsLoading && this.held !== null) this.held.push(read);
-        else read();
+        if (life.alive) this.settle(life, perform(), resolve, reject);
       });
     });
   }
@@ -187,11 +181,10 @@ export class SimLogStore implements LogStore {
     windowBytesMax: number,
     look?: (index: LogIndex, bytes: number) => void,
   ): Promise<RestoredLog> {
-    const load = async () => {
+    return this.disk.later(this.life, async () => {
       this.verify();
       return this.inner.load(windowBytesMax, look);
-    };
-    return this.disk.later(this.life, load, true);
+    });
   }
 
   write(write: LogWrite): Promise<void> {

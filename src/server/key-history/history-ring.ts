@@ -33,16 +33,20 @@ export type ReportedSender = Pick<RecordedEvent, 'index' | 'place' | 'hash' | 's
 /** Positions of the 4-byte numbers of a change. */
 const Word = { hash: 0, tail: 1, entry: 2, place: 3, sender: 4, rest: 5 } as const;
 const wordsPerChange = 6;
+/** The number of changes for which a ring makes space at first. */
+const reservedMin = 1024;
 /** Positions of the bits of the last one. */
 const Bit = { node: 4, command: 12, event: 22, isNew: 29 } as const;
 
 const nodeIn = (rest: number) => (rest & ((1 << Bit.command) - 1)) >> Bit.node;
 
 export class HistoryRing {
-  private readonly changes: Int32Array;
+  private changes = new Int32Array(0);
   private count = 0;
+  /** The number of changes that the arrays can hold now. */
+  private reserved = 0;
   /** Two numbers for each entry: its index and its time. */
-  private readonly entries: Float64Array;
+  private entries = new Float64Array(0);
   private entryCount = 0;
   private newestIndex = -1;
   private readonly mask: number;
@@ -53,8 +57,16 @@ export class HistoryRing {
   constructor(private readonly capacity: number) {
     assert((capacity & (capacity - 1)) === 0, 'the capacity must be a power of two');
     this.mask = capacity - 1;
-    this.changes = new Int32Array(capacity * wordsPerChange);
-    this.entries = new Float64Array(capacity * 2);
+  }
+
+  /** Makes space for more changes. A node with few changes never needs the whole capacity. */
+  private grow(): void {
+    const { changes, entries } = this;
+    this.reserved = Math.min(this.capacity, Math.max(reservedMin, 4 * this.reserved));
+    this.changes = new Int32Array(this.reserved * wordsPerChange);
+    this.changes.set(changes);
+    this.entries = new Float64Array(this.reserved * 2);
+    this.entries.set(entries);
   }
 
   /** The number of changes so far, for forgetAfter(). */
@@ -87,6 +99,7 @@ export class HistoryRing {
   }
 
   add(event: RecordedEvent): void {
+    if (this.count === this.reserved && this.reserved < this.capacity) this.grow();
     if (event.index !== this.newestIndex) this.addEntry(event.index, event.timeMs);
     const { changes } = this;
     const at = (this.count & this.mask) * wordsPerChange;

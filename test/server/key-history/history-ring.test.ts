@@ -30,6 +30,15 @@ describe('the ring of changes', () => {
     expect(ring.sinceMs).toBe(5500);
   });
 
+  it('keeps all changes while it grows to its capacity', () => {
+    const ring = new HistoryRing(8192);
+    for (let at = 1; at <= 8193; at++) ring.add(change(at, at, at * 1000));
+    for (const at of [2, 1024, 1025, 4096, 4097, 8192, 8193]) {
+      expect(ring.find(at, -7, 15, 10)).toEqual([change(at, at, at * 1000)]);
+    }
+    expect(ring.find(1, -7, 15, 10)).toEqual([]);
+  });
+
   it('forgets changes that were undone', () => {
     const ring = new HistoryRing(4);
     for (let at = 1; at <= 3; at++) ring.add(change(at, at, at * 1000));
