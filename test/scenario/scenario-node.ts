@@ -1,4 +1,5 @@
 /** A node in a scenario: a simulated machine, and what a test can do to it. */
+import type { Server } from 'node:http';
 import type { TgError } from '../../src/errors.js';
 import { HttpListener } from '../../src/http/http-listener.js';
 import type { NodeHost } from '../../src/node/node-host.js';
@@ -17,6 +18,18 @@ export interface ScenarioNodeOptions {
   readonly seed: number;
   readonly port: number;
   readonly given: Given;
+}
+
+/**
+ * Ends the real timer with which node:http looks for slow requests. A node that is killed does not
+ * end it, so it would keep all memory of that node.
+ */
+class ScenarioHttp extends HttpListener {
+  override open(): Promise<void> {
+    const opened = super.open();
+    (this as unknown as { readonly http: Server }).http.close();
+    return opened;
+  }
 }
 
 export class ScenarioNode extends TestNode {
@@ -46,7 +59,7 @@ export class ScenarioNode extends TestNode {
     });
     this.sim = new SimNode(id, {
       ...{ scheduler, logger, network: links.network, rate: 1, diskMs: 1 },
-      ...{ clients: { wires, region: this.region }, Http: HttpListener },
+      ...{ clients: { wires, region: this.region }, Http: ScenarioHttp },
       random: stream(seed, port),
       config: () => {
         const config = nodeConfig(asFlags(this.given));

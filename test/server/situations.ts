@@ -9,6 +9,7 @@ import {
   until,
   waitFor,
 } from '../scenario/index.js';
+import { SimLogStore } from '../sim/sim-disk.js';
 
 export const clientsOf = (node: TestNode) => [...node.server.clients.values()];
 
@@ -61,8 +62,18 @@ export async function missing(
 /** Starts a node again, which loads its data until `node.disk.release()` is called. */
 export async function restartLoading(node: ScenarioNode): Promise<void> {
   node.crash();
-  node.disk.hold({ loading: true });
+  node.disk.hold();
+  const { load } = SimLogStore.prototype;
+  const spy = vi.spyOn(SimLogStore.prototype, 'load');
+  // The disk holds only writes, so the read of the log is queued after one.
+  spy.mockImplementation(async function (this: SimLogStore, ...args) {
+    const life = { alive: true, enter: (run: () => void) => node.sim.enter(run) };
+    await node.disk.submit('log', life, async () => {});
+    return load.apply(this, args);
+  });
   await node.start();
+  await until(() => spy.mock.calls.length > 0);
+  spy.mockRestore();
 }
 
 /** Starts the only node of a cluster again with further flags or settings. */
