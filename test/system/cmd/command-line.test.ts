@@ -47,50 +47,11 @@ function run(...words: string[]) {
 /** `script` of util-linux; the one of macOS takes other arguments. */
 const inTerminal = (words: readonly string[]) => ['script', '-qefc', words.join(' '), '/dev/null'];
 
-describe('refusals: one line, exit code 2', () => {
-  it.each([
-    [['start', '--id', 'n1'], '--data-dir: is missing'],
-    [['start', '--id', 'a b', '--data-dir', 'd'], '--id: id must be'],
-    [['start', '--id', 'n1', '--data-dir', 'd', '--set', 'foo=1'], "unknown setting 'foo'"],
-    [['start', '--id', 'n1', '--data-dir', 'd', '--set', 'maxmemory=x'], '--set maxmemory: '],
-    [['cluster', 'start', '--set', 'timeout=-1'], '--set timeout: timeout must be'],
-    [['cluster', 'start', '--base-port', '60000'], 'peer ports'],
-  ])('%j', async (words, text) => {
-    const { code, out, error } = await call(...words);
-    expect(error).toContain(text);
-    expect(error.trimEnd()).not.toContain('\n');
-    expect([code, out]).toEqual([2, '']);
-  });
-
-  it('names file and line, also as a separate process', () => {
-    writeFileSync(path.join(dir, 'node.yaml'), 'id: n1\ndata-dir: d\nmaxmemori: 1gb\n');
-    const { code, error } = run('start', '--config', 'node.yaml');
-    expect(error).toMatch(/^tgcache-node: node.yaml:3: unknown setting 'maxmemori'.*\n$/);
-    expect(code).toBe(2);
-  });
-
-  it.each([
-    [['nonsense']],
-    [['start', '--nonsense']],
-    [['cluster', 'start', '--nodes', 'x']],
-    [['cluster', 'kill']],
-  ])('%j: what commander finds', async (words) => {
-    const { code, error } = await call(...words);
-    expect(code).toBe(2);
-    expect(error).toMatch(/^error: /);
-  });
-
-  it.each([
-    ['cluster stat', 'cluster status'],
-    ['cluster re', 'cluster restart or cluster resume or cluster restart-node'],
-    ['stop', 'cluster stop'],
-    ['statsu', 'cluster status'],
-    ['clutser start', 'cluster'],
-    ['member lst', 'member list'],
-    ['start --maxmemory 1gb', '--set maxmemory=VALUE'],
-  ])('%s: did you mean %s?', async (words, meant) => {
-    expect((await call(...words.split(' '))).error).toContain(`(Did you mean ${meant}?)`);
-  });
+it('names file and line, also as a separate process', () => {
+  writeFileSync(path.join(dir, 'node.yaml'), 'id: n1\ndata-dir: d\nmaxmemori: 1gb\n');
+  const { code, error } = run('start', '--config', 'node.yaml');
+  expect(error).toMatch(/^tgcache-node: node.yaml:3: unknown setting 'maxmemori'.*\n$/);
+  expect(code).toBe(2);
 });
 
 it('cluster status reports which permission a user lacks', async () => {

@@ -163,7 +163,7 @@ describe('the refusals of redis-server', () => {
 
   beforeAll(async () => {
     redis = await RedisProcess.start();
-    const nodes = await startHttpCluster();
+    const nodes = await startHttpCluster(['durability=os']);
     stop = () => nodes.cluster.destroy();
     const { cluster } = nodes;
     const [leader, [follower]] = [await cluster.leader(), await cluster.followers()];

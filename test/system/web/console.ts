@@ -1,6 +1,6 @@
 /**
  * Opens the console in Chromium, with a real cluster or a single server. The tests check its texts,
- * and save pictures of the pages in dist/pictures.
+ * and can save pictures of the pages in dist/pictures.
  */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -69,8 +69,9 @@ async function empty(page: Page): Promise<void> {
   unused.push(page);
 }
 
-/** Saves a picture as dist/pictures/NAME.png. */
+/** Saves a picture as dist/pictures/NAME.png, if PICTURES=1 is set. */
 export async function picture(page: Page, name: string): Promise<void> {
+  if (process.env.PICTURES !== '1') return;
   mkdirSync(folder, { recursive: true });
   await page.screenshot({ path: path.join(folder, `${name}.png`) });
 }

@@ -1,8 +1,7 @@
-/** The page Log, served by a follower, while other nodes are paused and killed. */
+/** The page Log, served by a follower, also while another node is paused. */
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { closePages, startBrowser } from '../browser.js';
-import { defaultElections } from '../harness.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
 import { type ConsolePage, openConsole, picture, pictures } from './console.js';
 
@@ -12,7 +11,7 @@ describe('the log in the console', () => {
   let opened: ConsolePage;
   let at: string;
   beforeAll(async () => {
-    [nodes, browser] = await Promise.all([startHttpCluster([defaultElections]), startBrowser()]);
+    [nodes, browser] = await Promise.all([startHttpCluster(), startBrowser()]);
     [at] = (await nodes.cluster.followers()) as [string];
     opened = await openConsole(browser, nodes.urlOf(at), 'log');
   });

@@ -1,0 +1,33 @@
+/** Errors that keep a node from its data are distinguished from damage. */
+import { describe, expect, it } from 'vitest';
+import { diskTrouble, readFailed } from '../../src/errors.js';
+
+describe('errors of the operating system', () => {
+  const level = (text: string) =>
+    new Error('Database failed to open', {
+      cause: Object.assign(new Error(`IO error: /d/log/000003.log: ${text}`), {
+        code: 'LEVEL_IO_ERROR',
+      }),
+    });
+  const node = (code: string) => Object.assign(new Error(`${code}: x, open 'y'`), { code });
+
+  // Texts of glibc, musl and macOS.
+  it.each([
+    ['full', level('No space left on device')],
+    ['full', level('Disk quota exceeded')],
+    ['full', level('Disc quota exceeded')],
+    ['full', node('EDQUOT')],
+    ['read-only', level('Read-only file system')],
+    ['no-rights', node('EPERM')],
+    ['no-files', level('Too many open files in system')],
+    ['no-files', level('No file descriptors available')],
+    ['device', level('I/O error')],
+    ['device', node('EIO')],
+    [null, level('No such file or directory')],
+    [null, new Error('Corruption: bad entry in block')],
+  ])('%s: %s', (trouble, error) => {
+    expect(diskTrouble(error)).toBe(trouble);
+    const syscall = 'code' in error ? Object.assign(error, { syscall: 'open' }) : error;
+    expect(readFailed('/d', syscall).code).toBe(trouble === null ? 'CORRUPT' : 'STORAGE_FAILED');
+  });
+});
