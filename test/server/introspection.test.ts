@@ -106,7 +106,7 @@ describe('LATENCY', () => {
     await call('KEYS', '*');
     const [event] = (await call('LATENCY', 'LATEST')) as [string, number, number, number][];
     expect(event![0]).toBe('command');
-    expect(event![2]).toBeCloseTo(600, -0.5);
+    expect(event![2]).toBe(600);
     expect(event![3]).toBe(event![2]);
     expect(await call('LATENCY', 'HISTORY', 'command')).toEqual([[event![1], event![2]]]);
     expect(await call('LATENCY', 'GRAPH', 'command')).toMatch(/^command - high \d+ ms, low \d+ ms/);

@@ -10,7 +10,7 @@ import {
   startNode,
   until,
 } from '../scenario/index.js';
-import { clientsOf, pendingAt, restartWith } from './situations.js';
+import { clientsOf, eventually, pendingAt, restartWith } from './situations.js';
 
 let node: ScenarioNode;
 
@@ -119,7 +119,7 @@ describe('commands without answers', () => {
     client.socket.resetAndDestroy();
     await until(() => node.server.clients.size === 0);
     node.disk.release();
-    expect(await node.command('GET', 'a')).toBe('10');
+    await eventually(() => node.command('GET', 'a'), '10');
   });
 });
 

@@ -62,7 +62,7 @@ describe('CLUSTER', () => {
     await cutOff(cluster, node);
     const nodes = String(await redis.cluster('NODES')).split('\n');
     expect(nodes[0]).toMatch(/ myself,slave /);
-    expect(nodes[1]).toMatch(/ master,fail - \d+ \d+ \d+ (dis)?connected 0-16383$/);
+    expect(nodes[1]).toMatch(` master,fail - 0 0 ${term()} connected 0-16383`);
     const [shard] = (await redis.cluster('SHARDS')) as [[string, number[], string, string[][]]];
     expect(shard[1]).toEqual([0, 16_383]);
     const roles = shard[3].map((node) => [node[1], node[7], node[9]]);
@@ -85,9 +85,12 @@ describe('CLUSTER', () => {
     const nodes = String(await redis.cluster('NODES'))
       .trim()
       .split('\n');
-    for (const line of nodes)
-      expect(line).toMatch(/master(,fail\?)? - \d+ \d+ \d+ (dis)?connected$/);
-    expect(nodes).toHaveLength(3);
+    const unreachable = `master,fail? - 0 0 ${term()} disconnected`;
+    expect(nodes.map((line) => line.split(' ').slice(2).join(' '))).toEqual([
+      `myself,master - 0 0 ${term()} connected`,
+      unreachable,
+      unreachable,
+    ]);
     await expect(redis.cluster('SLOTS')).rejects.toThrow(/^CLUSTERDOWN /);
   });
 

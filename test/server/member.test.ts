@@ -24,7 +24,7 @@ describe('TGCACHE MEMBER', () => {
     };
     expect(await add('learner')).toBe('OK n2 is a learner');
     expect(await add('SPARE')).toBe('OK n3 is a spare, which replaces a lost member');
-    expect(await add()).toMatch(/^OK n4 is a learner.+voter/);
+    expect(await add()).toBe('OK n4 is a learner; it becomes a voter once it has caught up');
     await expect(tgcache('MEMBER', 'PROMOTE', 'n2')).rejects.toThrow(
       'TRYAGAIN n2 has not caught up',
     );

@@ -3,6 +3,7 @@
  * existed. This holds for any writes, at whichever nodes it continues and from whichever entry.
  */
 import { expect, it, vi } from 'vitest';
+import { howMany } from '../../full.js';
 import { newestLevel } from '../../../src/levels.js';
 import { type Reply, ReplyReader } from '../../../src/resp/reply.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
@@ -187,8 +188,9 @@ it('a reader always has a state of the log, and the newest one at each mark', as
   const log = maker.machine.entries;
   const states: State[] = [{ keys: new Map(), nowMs: 0 }];
   const events = new Set<string | undefined>();
-  for (const [seed, prefix] of [commonPrefix, commonPrefix, 'k1'].entries()) {
-    const draw = new Draw(seed + 1);
+  const runs = [[1, commonPrefix], [3, 'k1'], [2, commonPrefix]] as const;
+  for (const [seed, prefix] of runs.slice(0, howMany(2, 3))) {
+    const draw = new Draw(seed);
     const nodes = new Nodes(log, states);
     let [copy, id, begun, marks] = [new Copy(nodes, prefix), '0-0', 0, 0];
     while (!nodes.isOver) {
