@@ -2,14 +2,14 @@
  * Lets the client library and other packages take part in a scenario. Nodes get their clock and
  * network as arguments, but applications use those of the process, so these are replaced.
  */
+import { syncBuiltinESMExports } from 'node:module';
 import net, { type TcpNetConnectOpts } from 'node:net';
 import timers from 'node:timers/promises';
 import { onTestFinished, TestRunner } from 'vitest';
 import { replace } from '../sim/guard.js';
 import { stream } from '../sim/profile.js';
-import type { Scheduler } from '../sim/scheduler.js';
 import { epochMs } from '../sim/sim-clock.js';
-import { scenario } from './scenario.js';
+import { type Scenario, scenario } from './scenario.js';
 
 /** Node.js takes longer delays as 1 ms. */
 const delayMsMax = 2 ** 31 - 1;
@@ -18,7 +18,7 @@ class VirtualTimer {
   private starts = 0;
 
   constructor(
-    private readonly scheduler: Scheduler,
+    private readonly scenario: Scenario,
     private readonly run: () => void,
     private readonly delayMs: number,
     private readonly repeats: boolean,
@@ -28,12 +28,12 @@ class VirtualTimer {
 
   refresh(): this {
     const start = ++this.starts;
-    this.scheduler.after(this.delayMs, () => {
+    const fire = () => {
       if (start !== this.starts) return;
       if (this.repeats) this.refresh();
       this.run();
-      this.scheduler.settled();
-    });
+    };
+    this.scenario.scheduler.after(this.delayMs, () => this.scenario.runTimer(fire));
     return this;
   }
 
@@ -50,24 +50,19 @@ class VirtualTimer {
   }
 }
 
-function virtualTimers(scheduler: Scheduler) {
+function virtualTimers(scenario: Scenario) {
   type Run = (...args: unknown[]) => void;
   const start =
     (repeats: boolean) =>
     (run: Run, ms = 0, ...args: unknown[]) =>
-      new VirtualTimer(
-        scheduler,
-        () => run(...args),
-        ms >= 1 && ms <= delayMsMax ? ms : 1,
-        repeats,
-      );
+      new VirtualTimer(scenario, () => run(...args), ms >= 1 && ms <= delayMsMax ? ms : 1, repeats);
   const clear = (real: (timer: never) => void) => (timer: unknown) =>
     timer instanceof VirtualTimer ? timer.cancel() : real(timer as never);
   return {
     setTimeout: start(false),
     setInterval: start(true),
     setImmediate: (run: Run, ...args: unknown[]) =>
-      new VirtualTimer(scheduler, () => run(...args), 0, false),
+      new VirtualTimer(scenario, () => run(...args), 0, false),
     clearTimeout: clear(clearTimeout),
     clearInterval: clear(clearInterval),
     clearImmediate: clear(clearImmediate),
@@ -75,12 +70,12 @@ function virtualTimers(scheduler: Scheduler) {
 }
 
 /**
- * From now on the timers, clocks, chance and sockets of this process are those of the scenario. In
- * a test that lasts until its end. `beforeAll` must return the result, which undoes it.
+ * From now on the timers, clocks, chance and sockets of this process are those of the scenario. That
+ * lasts until the end of the test, or of the file if `beforeAll` has called it.
  */
-export function hostApplications(): () => void {
+export function hostApplications(): void {
   const { scheduler, network } = scenario();
-  const virtual = virtualTimers(scheduler);
+  const virtual = virtualTimers(scenario());
   const random = stream(1, 0);
   const connect = (options: TcpNetConnectOpts | number, host = '127.0.0.1') => {
     const given = typeof options === 'number' ? { port: options, host } : options;
@@ -104,9 +99,11 @@ export function hostApplications(): () => void {
     [net, 'createConnection', connect],
   ];
   const restore = values.map(([owner, name, value]) => replace({ owner, name }, value));
+  syncBuiltinESMExports();
   const undo = () => {
     for (const back of restore.splice(0)) back();
+    syncBuiltinESMExports();
   };
+  scenario().onEnd(undo);
   if (TestRunner.getCurrentTest() !== undefined) onTestFinished(undo);
-  return undo;
 }

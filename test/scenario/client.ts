@@ -61,9 +61,14 @@ export class Client {
 
   /** Sends a command and returns its reply. Rejects if that is an error, or does not come. */
   async call(...words: readonly (string | number)[]): Promise<Value> {
-    const [reply] = await this.pipeline([words]);
+    const reply = await this.reply(...words);
     if (reply instanceof Error) throw reply;
-    return reply!;
+    return reply;
+  }
+
+  /** Sends a command and returns its reply, which may be an error. */
+  async reply(...words: readonly (string | number)[]): Promise<Value> {
+    return (await this.pipeline([words]))[0]!;
   }
 
   /** Sends commands in one piece and returns their replies, including errors. */

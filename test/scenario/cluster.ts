@@ -108,7 +108,9 @@ export class Cluster {
       if (2 * voters.length <= core.configuration.voters.length) return false;
       if (known !== leader) [known, index] = [leader, core.lastLogIndex];
       const follows = ({ sim, machine, parts }: ScenarioNode) =>
-        sim.core?.leader === leader.id && machine.appliedIndex >= index && !parts.state.loading;
+        sim.core?.leader === leader.id &&
+        machine.appliedIndex >= index &&
+        parts.sharedSettings.settingsKnown === 'current';
       return near.every(follows);
     });
     return known!;
@@ -126,8 +128,12 @@ export class Cluster {
     const target = to ?? this.followers[0]!;
     if (target === leader) return leader;
     this.scenario.story.tell(`the leadership is transferred to ${target.region}`);
-    const outcome = await leader.sim.membership!.transferLeadership(target.id);
-    if (outcome.kind !== 'done') throw new Error(`no transfer: ${JSON.stringify(outcome)}`);
+    // After a fault the leader needs a moment to notice that the node is reachable again.
+    await waitFor('the transfer', async () => {
+      const outcome = await leader.sim.membership!.transferLeadership(target.id);
+      if (outcome.kind !== 'done') throw new Error(JSON.stringify(outcome));
+      return true;
+    });
     return this.ready();
   }
 

@@ -28,7 +28,10 @@ interface Wait {
 
 export class Scenario {
   readonly scheduler = new Scheduler(Number.POSITIVE_INFINITY);
-  readonly wires = new Wires(this.scheduler, () => wireMs);
+  readonly wires = new Wires(
+    this.scheduler,
+    (from, to) => this.delays.get(`${from} ${to}`) ?? wireMs,
+  );
   readonly story = new Story(this.scheduler);
   /** The network as the test and its clients see it. */
   readonly network: Network;
@@ -38,8 +41,16 @@ export class Scenario {
   failure: unknown = null;
   isOver = false;
   private readonly waits = new Set<Wait>();
+  private readonly delays = new Map<string, number>();
+  private readonly endings: (() => void)[] = [];
   private endsAtMs = testMsMax;
-  private readonly endpoint: Endpoint = { region: testRegion, enter: (run) => run() };
+  /** What is due in the process of the clients while it is busy. Null while it is not. */
+  private backlog: { readonly timers: (() => void)[]; readonly input: (() => void)[] } | null =
+    null;
+  private readonly endpoint: Endpoint = {
+    region: testRegion,
+    enter: (run) => (this.backlog === null ? run() : void this.backlog.input.push(run)),
+  };
 
   constructor() {
     this.network = this.wires.networkOf(this.endpoint);
@@ -95,6 +106,36 @@ export class Scenario {
   end(): void {
     this.isOver = true;
     this.waits.clear();
+    for (const run of this.endings.splice(0)) run();
+  }
+
+  onEnd(run: () => void): void {
+    this.endings.push(run);
+  }
+
+  /** Sets the time that bytes of clients and links take between two regions, in each direction. */
+  setDistance(one: string, other: string, ms: number): void {
+    this.delays.set(`${one} ${other}`, ms).set(`${other} ${one}`, ms);
+  }
+
+  /** Runs a timer of the clients now, or when they are no longer busy. */
+  runTimer(run: () => void): void {
+    if (this.backlog === null) run();
+    else this.backlog.timers.push(run);
+    this.scheduler.settled();
+  }
+
+  /**
+   * Lets time pass as if the process of the clients were computing. Afterwards, as in Node.js, its
+   * timers run before it reads what has arrived.
+   */
+  async keepClientsBusy(ms: number): Promise<void> {
+    const backlog = { timers: [] as (() => void)[], input: [] as (() => void)[] };
+    this.backlog = backlog;
+    await this.pass(ms);
+    this.backlog = null;
+    for (const run of backlog.timers) this.scheduler.after(0, () => this.runTimer(run));
+    for (const run of backlog.input) this.scheduler.after(0, run);
   }
 
   /** Called when a test begins or ends. */

@@ -32,6 +32,8 @@ export class SimDisk {
   clusterId: string | null = null;
   /** The lease that the process has promised to leaders, see PeerHello.leaseMs. */
   leasePromiseMs = 0;
+  /** When the node last knew a leader, in Unix ms. Null if it never has. */
+  lastLeaderMs: number | null = null;
   snapshots = 0;
   /** The maximum delay of an operation in ms. */
   delayMs = 1;

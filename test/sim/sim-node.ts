@@ -224,7 +224,7 @@ export class SimNode {
       level: this.level,
       clock,
       chance,
-      directory: this.directory(life),
+      directory: this.directory(life, clock),
       transport: this.gated(this.transport),
       server: (services) => {
         this.membership = services.membership;
@@ -358,7 +358,7 @@ export class SimNode {
     return disk;
   }
 
-  private directory(life: LifeState): NodeAdapters['directory'] {
+  private directory(life: LifeState, clock: Clock): NodeAdapters['directory'] {
     const { disk, id } = this;
     return {
       get identity() {
@@ -376,8 +376,10 @@ export class SimNode {
         disk.submit('identity', life, async () => {
           disk.leasePromiseMs = promisedMs;
         }),
-      lastLeaderMs: async () => null,
-      recordLeader: () => {},
+      lastLeaderMs: async () => disk.lastLeaderMs,
+      recordLeader: () => {
+        disk.lastLeaderMs = clock.wallMs();
+      },
       close: async () => {},
     };
   }
