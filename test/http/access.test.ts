@@ -1,27 +1,31 @@
 /** Authentication over HTTP, and as whom. */
+
 import { once } from 'node:events';
-import http, { Agent } from 'node:http';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import type http from 'node:http';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Access } from '../../src/http/access.js';
 import { Caller } from '../../src/http/caller.js';
 import type { HttpError } from '../../src/http/http-error.js';
-import { RawClient, until } from '../server/harness.js';
-import { type Answer, type HttpWorld, startHttp } from './world.js';
+import {
+  type Answer,
+  type Client,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+  until,
+} from '../scenario/index.js';
+import { beginRequest } from './requests.js';
 
-let world: HttpWorld;
-let admin: RawClient;
+let node: ScenarioNode;
+let admin: Client;
 beforeEach(async () => {
-  world = await startHttp();
-  admin = await RawClient.open(world.port);
-});
-afterEach(async () => {
-  admin.close();
-  await world.stop();
+  node = await startNode({ 'http-advertise': 'node.example:8001' });
+  admin = await node.connect();
 });
 
 async function status(path: string, headers: Record<string, string>, method = 'GET') {
-  return (await world.send(method, path, { headers })).status;
+  return (await node.http(method, path, { headers })).status;
 }
 
 async function command(line: string): Promise<string> {
@@ -61,8 +65,8 @@ describe('protected mode means the same as for Redis clients', () => {
     headers: Record<string, string>,
     socket: object = { remoteAddress: '192.0.2.9' },
   ) => {
-    const access = new Access(world.server, new Set());
-    const caller = new Caller(world.server, socket);
+    const access = new Access(node.server, new Set());
+    const caller = new Caller(node.server, socket);
     const request = { headers: { host: '192.0.2.1:8001', ...headers }, socket };
     try {
       await access.check(request as unknown as http.IncomingMessage, caller, { access: 'user' });
@@ -128,38 +132,44 @@ describe('with users', () => {
   });
 
   it('a node that has just started waits for logins that it may not know yet', async () => {
-    const [, token] = (await command('TGCACHE TOKEN CREATE ann')).split('\r\n');
-    const login = await world.send('POST', '/v1/login', {
-      body: JSON.stringify({ user: 'ann', password: 'secret' }),
-    });
-    const cookie = login.headers['set-cookie']![0]!.split(';')[0]!;
-    const { shared } = world.group;
-    const all = [...shared];
-    const ways = [
-      { authorization: `Bearer ${token}` },
-      { authorization: basic('ann:secret') },
-      { cookie },
-    ];
-    const forget = () => {
-      const recent = all.filter(([name]) => name !== 'user:default');
-      world.group.share(recent.map(([name]) => [name, '']));
-      world.group.settingsKnown = 'recovered';
+    const cluster = await startCluster({ set: { requirepass: 'other' } });
+    const [leader, late] = [cluster.node('n1'), cluster.node('n3')];
+    const operator = await leader.connect();
+    await operator.call('AUTH', 'other');
+    /** Creates logins while the node is down, and starts it where no other node reaches it. */
+    const missLogins = async (user: string) => {
+      late.crash();
+      await operator.call('ACL', 'SETUSER', user, 'on', '>secret', '~a:*', '+set');
+      const token = await operator.call('TGCACHE', 'TOKEN', 'CREATE', user);
+      const body = JSON.stringify({ user, password: 'secret' });
+      const login = await leader.http('POST', '/v1/login', { body });
+      cluster.isolate(late);
+      await late.start();
+      await until(() => !late.parts.state.loading);
+      expect(late.server.acl.find(user)).toBe(null);
+      return [
+        { authorization: `Bearer ${token}` },
+        { authorization: basic(`${user}:secret`) },
+        { cookie: login.headers['set-cookie']![0]!.split(';')[0]! },
+      ];
     };
-    for (const way of ways) {
-      forget();
-      const answer = status('/set/a:1/v', way);
-      await until(() => world.server.acl.find('ann') === null);
-      await sleep(150);
-      world.group.share(all);
-      world.group.settingsKnown = 'current';
-      expect([way, await answer]).toEqual([way, 200]);
-      forget();
-      expect([way, await status('/set/a:1/v', way)]).toEqual([way, 503]);
-    }
-    world.group.settingsKnown = 'current';
-    expect(await Promise.all(ways.map((way) => status('/set/a:1/v', way)))).toEqual([
-      401, 401, 401,
-    ]);
+    const statuses = (ways: readonly Record<string, string>[]) =>
+      Promise.all(
+        ways.map(async (headers) => {
+          const agent = late.newAgent();
+          return (await late.http('GET', '/set/a:1/v', { agent, headers })).status;
+        }),
+      );
+    const waiting = statuses(await missLogins('ann'));
+    await pass(150);
+    cluster.heal();
+    expect(await waiting).toEqual([200, 200, 200]);
+    const ways = await missLogins('bob');
+    expect(await statuses(ways)).toEqual([503, 503, 503]);
+    await operator.call('ACL', 'DELUSER', 'bob');
+    cluster.heal();
+    await cluster.ready();
+    expect(await statuses(ways)).toEqual([401, 401, 401]);
   });
 
   it('pages of other sites may use their own token if the operator allows them', async () => {
@@ -168,10 +178,10 @@ describe('with users', () => {
     const bearer = { ...page, authorization: `Bearer ${token}` };
     expect(await status('/get/a:1', bearer)).toBe(403);
     expect(await command('CONFIG SET http-allow-origin https://app.example')).toBe('+OK\r\n');
-    const got = await world.send('GET', '/get/a:1', { headers: bearer });
+    const got = await node.http('GET', '/get/a:1', { headers: bearer });
     expect([got.status, got.headers['access-control-allow-origin']]).toEqual([200, page.origin]);
     const asked = { ...page, 'access-control-request-headers': 'authorization,content-type' };
-    const preflight = await world.send('OPTIONS', '/pipeline', { headers: asked });
+    const preflight = await node.http('OPTIONS', '/pipeline', { headers: asked });
     expect(preflight.status).toBe(204);
     expect(preflight.headers['access-control-allow-headers']).toBe('authorization,content-type');
     expect(await status('/get/a:1', { ...bearer, origin: 'https://other.example' })).toBe(403);
@@ -187,7 +197,7 @@ describe('with users', () => {
 
   it('a cookie is valid for pages of this node, until the password changes', async () => {
     const login = (password: string) =>
-      world.send('POST', '/v1/login', { body: JSON.stringify({ user: 'ann', password }) });
+      node.http('POST', '/v1/login', { body: JSON.stringify({ user: 'ann', password }) });
     expect((await login('wrong')).status).toBe(401);
     const [given] = (await login('secret')).headers['set-cookie']!;
     expect(given).toMatch(/HttpOnly; SameSite=Strict$/);
@@ -211,37 +221,35 @@ describe('with users', () => {
     [...jar].map(([name, value]) => `${name}=${value}`).join('; ');
 
   it('a login lasts when the browser logs in and out at another cluster on this host', async () => {
-    const other = await startHttp({ requirepass: 'other' });
-    other.group.clusterId = '0000ffff';
+    const other = await startNode({ requirepass: 'other' });
     const jar = new Map<string, string>();
     const ann = { body: JSON.stringify({ user: 'ann', password: 'secret' }) };
-    keepCookies(jar, await world.send('POST', '/v1/login', ann));
+    keepCookies(jar, await node.http('POST', '/v1/login', ann));
     const password = { body: JSON.stringify({ password: 'other' }) };
-    keepCookies(jar, await other.send('POST', '/v1/login', password));
+    keepCookies(jar, await other.http('POST', '/v1/login', password));
     expect(await status('/get/a:1', { cookie: sent(jar) })).toBe(200);
     const headers = { cookie: sent(jar) };
-    expect((await other.send('GET', '/get/a', { headers })).status).toBe(200);
-    keepCookies(jar, await other.send('POST', '/v1/logout', { headers }));
-    expect((await other.send('GET', '/get/a', { headers: { cookie: sent(jar) } })).status).toBe(
+    expect((await other.http('GET', '/get/a', { headers })).status).toBe(200);
+    keepCookies(jar, await other.http('POST', '/v1/logout', { headers }));
+    expect((await other.http('GET', '/get/a', { headers: { cookie: sent(jar) } })).status).toBe(
       401,
     );
     expect(await status('/get/a:1', { cookie: sent(jar) })).toBe(200);
-    await other.stop();
   });
 
   it('a page that another site has linked may continue at the other nodes', async () => {
     const address = '127.0.0.1:8002';
-    const nodes = world.group.nodes();
-    vi.spyOn(world.group, 'nodes').mockReturnValue([
+    const nodes = node.group.nodes();
+    vi.spyOn(node.group, 'nodes').mockReturnValue([
       { ...nodes[0]!, id: 'n2', self: false, httpAddress: address },
     ]);
     const body = JSON.stringify({ user: 'ann', password: 'secret' });
-    const login = await world.send('POST', '/v1/login', { body });
+    const login = await node.http('POST', '/v1/login', { body });
     // The browser sends only these cookies then.
     const lax = login.headers['set-cookie']!.filter((cookie) => cookie.endsWith('SameSite=Lax'));
     const cookie = lax.map((each) => each.split(';')[0]).join('; ');
     const policy = async (headers: Record<string, string>) => {
-      const page = await world.send('GET', '/', {
+      const page = await node.http('GET', '/', {
         headers: { ...headers, 'sec-fetch-site': 'cross-site' },
       });
       return page.headers['content-security-policy'];
@@ -256,7 +264,7 @@ describe('with users', () => {
   it('a cookie of the default user is invalid after requirepass changes', async () => {
     await command('CONFIG SET requirepass first');
     const body = JSON.stringify({ password: 'first' });
-    const [given] = (await world.send('POST', '/v1/login', { body })).headers['set-cookie']!;
+    const [given] = (await node.http('POST', '/v1/login', { body })).headers['set-cookie']!;
     const cookie = given!.split(';')[0]!;
     expect(await status('/get/a', { cookie })).toBe(200);
     await command('CONFIG SET requirepass second');
@@ -265,15 +273,14 @@ describe('with users', () => {
 
   it('a request keeps its user while its body arrives, however slowly', async () => {
     await command('ACL SETUSER default nopass');
-    const clients = () => [...world.server.clients.values()];
+    const clients = () => [...node.server.clients.values()];
     const put = async (key: string, whileItComes: (request: http.ClientRequest) => unknown) => {
       const path = `/v1/keys/${key}`;
       const headers = { authorization: basic('ann:secret') };
-      const { port } = world.http;
-      const request = http.request({ host: '127.0.0.1', port, method: 'PUT', path, headers });
+      const request = beginRequest(node, path, { method: 'PUT', headers });
       request.write('a');
       await until(() => clients().some(({ user }) => user.name === 'ann'));
-      await sleep(50);
+      await pass(50);
       await whileItComes(request);
       request.end('b');
       const [response] = (await once(request, 'response')) as [http.IncomingMessage];
@@ -290,17 +297,17 @@ describe('with users', () => {
     const writeOn = async (request: http.ClientRequest) => {
       for (let times = 0; times < 5; times++) {
         request.write('a');
-        await sleep(300);
+        await pass(300);
       }
     };
     expect(await put('a:1', writeOn)).toBe(204);
   });
 
   it('each request of a connection has its own user', async () => {
-    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
+    const agent = node.newAgent({ keepAlive: true, maxSockets: 1 });
     const ask = async (path: string, authorization?: string) => {
       const headers = authorization === undefined ? {} : { authorization };
-      return (await world.send('GET', path, { agent, headers })).status;
+      return (await node.http('GET', path, { agent, headers })).status;
     };
     const [, token] = (await command('TGCACHE TOKEN CREATE ann')).split('\r\n');
     const [ann, all] = [basic('ann:secret'), basic(':other')];
@@ -318,6 +325,5 @@ describe('with users', () => {
     await command('ACL DELUSER ann');
     expect(await ask('/get/a:1', ann)).toBe(401);
     expect(await ask('/get/a:1', all)).toBe(200);
-    agent.destroy();
   });
 });

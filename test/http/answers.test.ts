@@ -1,9 +1,10 @@
 /** Sends requests to every route, and compares each answer with the OpenAPI document. */
-import http from 'node:http';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { beforeAll, describe, expect, it } from 'vitest';
+import { type Cluster, type ScenarioNode, startCluster, until } from '../scenario/index.js';
 import { useLimits } from '../sim/profile.js';
 import { expectDescribed, type GivenAnswer, operations } from './described-answers.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { beginRequest, runAll } from './requests.js';
 
 interface Sample {
   /** The part of the path after `/v1`, or the whole path if it begins with a slash. */
@@ -27,17 +28,15 @@ const samples: Readonly<Record<string, readonly Sample[]>> = {
   ],
   setKey: [{ path: '/v1/keys/new', body: 'value', status: 204 }],
   deleteKey: [{ path: '/v1/keys/new', status: 204 }],
-  expireKey: [{ path: '/v1/keys/text/expire?ttl=100', status: 204 }],
+  expireKey: [{ path: '/v1/keys/text/expire?ttl=1000', status: 204 }],
   getKeyFacts: [{ path: '/v1/key-facts/text' }],
   getKeyHistory: [{ path: '/v1/key-history/text' }],
   runCommand: [{ body: ['HGETALL', 'timed'] }, { body: ['LPUSH', 'text', 'x'], status: 409 }],
   listClosestMembers: [{ path: '/closest/48/11' }],
-  // Only real nodes have a log; log.test.ts compares their answers.
-  listLogEntries: [{ status: 503 }],
   closeClient: [{ path: '/v1/clients/n1/999', status: 404 }],
-  addMember: [{ body: { id: 'n9', address: '127.0.0.1:7999' }, status: 204 }],
-  promoteMember: [{ path: '/v1/cluster/members/n3/promote', status: 204 }],
-  removeMember: [{ path: '/v1/cluster/members/n9', status: 204 }],
+  addMember: [{ body: { id: 'n4', address: '127.0.0.1:17004', learner: true }, status: 204 }],
+  promoteMember: [{ path: '/v1/cluster/members/n4/promote', status: 204 }],
+  removeMember: [{ path: '/v1/cluster/members/n4', status: 204 }],
   transferLeadership: [{ body: { id: 'n2' }, status: 204 }],
   logIn: [{ body: { user: 'ann', password: 'pw' }, status: 204 }],
   logOut: [{ status: 204 }],
@@ -61,38 +60,47 @@ const samples: Readonly<Record<string, readonly Sample[]>> = {
   putCommandInPath: [{ path: '/set/posted', body: 'x' }],
 };
 
-let world: HttpWorld;
-let restoreLimits: () => void;
+let cluster: Cluster;
+let node: ScenarioNode;
+/** A node of another cluster, which knows no leader. */
+let leaderless: ScenarioNode;
 beforeAll(async () => {
-  // Otherwise requests would wait for the leader.
-  restoreLimits = useLimits({ waitMsMax: 20 });
-  world = await startHttp();
-  const run = async (...words: string[]) => {
-    const { status } = await world.send('POST', '/', { body: JSON.stringify(words) });
-    expect([words, status]).toEqual([words, 200]);
-  };
-  await run('SET', 'text', 'value');
-  await run('HSET', 'hash', 'a', '1');
-  await run('HSET', 'timed', 'a', '1', 'b', '2');
-  await run('HEXPIRE', 'timed', '100', 'FIELDS', '1', 'a');
-  await run('ZADD', 'scores', '1.5', 'a', 'inf', 'b');
-  await run('ACL', 'SETUSER', 'ann', 'on', '>pw', '~*', '+@all');
-  await run('ACL', 'SETUSER', 'bob', 'on', '>pw');
-});
-afterAll(async () => {
-  restoreLimits();
-  await world.stop();
+  cluster = await startCluster();
+  node = cluster.leader;
+  await runAll(
+    node,
+    ['SET', 'text', 'value'],
+    ['HSET', 'hash', 'a', '1'],
+    ['HSET', 'timed', 'a', '1', 'b', '2'],
+    ['HEXPIRE', 'timed', '1000', 'FIELDS', '1', 'a'],
+    ['ZADD', 'scores', '1.5', 'a', 'inf', 'b'],
+    ['ACL', 'SETUSER', 'ann', 'on', '>pw', '~*', '+@all'],
+    ['ACL', 'SETUSER', 'bob', 'on', '>pw'],
+  );
+  await cluster.place({}).start();
+  const other = await startCluster();
+  leaderless = other.node('n3');
+  for (const lost of ['n1', 'n2']) other.node(lost).crash();
+  await until(() => leaderless.group.leader() === null);
+  // Otherwise each request would wait long for a leader.
+  return useLimits({ waitMsMax: 20 });
 });
 
 /** Sends a request. A stream of events has no end, so only its head is read. */
-function ask(method: string, path: string, user: string, body?: unknown): Promise<GivenAnswer> {
+function ask(
+  method: string,
+  path: string,
+  user: string,
+  body?: unknown,
+  at = node,
+): Promise<GivenAnswer> {
   const authorization =
     user === 'anyone' ? 'Bearer any' : `Basic ${Buffer.from(user).toString('base64')}`;
   return new Promise((resolve, reject) => {
     const bytes = Buffer.from(typeof body === 'string' ? body : (JSON.stringify(body) ?? ''));
     const headers = { authorization, 'content-length': bytes.length };
-    const options = { port: world.http.port, method, path, headers };
-    const request = http.request({ host: '127.0.0.1', ...options }, async (response) => {
+    const request = beginRequest(at, path, { method, headers });
+    request.on('response', async (response) => {
       const { statusCode: status = 0, headers } = response;
       const isStream = headers['content-type']?.startsWith('text/event-stream') === true;
       if (isStream) {
@@ -137,11 +145,6 @@ describe.each(operations)('$method $path', ({ path, method, operation }) => {
     const more = `${target}${target.includes('?') ? '&' : '?'}unknown=1`;
     expectDescribed(operation, await ask(method, more, 'anyone', sample.body));
     if (method !== 'GET') expectDescribed(operation, await ask(method, target, 'anyone', '{'));
-    world.group.refusal = 'no-leader';
-    try {
-      expectDescribed(operation, await ask(method, target, 'anyone', sample.body));
-    } finally {
-      world.group.refusal = null;
-    }
+    expectDescribed(operation, await ask(method, target, 'anyone', sample.body, leaderless));
   });
 });

@@ -1,40 +1,37 @@
 /** The busiest keys, merged over three nodes, for those who may read them. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { beforeAll, expect, it } from 'vitest';
 import type { BusiestKeyPage } from '../../src/http/shapes/busiest-keys.js';
-import { waitFor } from '../system/harness.js';
-import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
+import { type Cluster, startCluster } from '../scenario/index.js';
+import { getJson, runAll } from './requests.js';
 
-let world: HttpCluster;
+let cluster: Cluster;
 beforeAll(async () => {
-  world = await startHttpCluster();
+  cluster = await startCluster();
 });
-afterAll(() => world.cluster.destroy());
 
-async function ask(id: string, path: string, headers: Record<string, string> = {}) {
-  const { status, body } = await world.send(id, 'GET', path, { headers });
-  expect([status, body.toString()]).toEqual([200, expect.any(String)]);
-  return body.toString();
-}
-
-/** Returns the answer of a node once it holds the uses at all nodes. */
-function busiestAt(id: string, more = '', user?: string): Promise<BusiestKeyPage> {
+/** Returns the answer of a node, which must hold the uses at all nodes. */
+async function busiestAt(id: string, more = '', user?: string): Promise<BusiestKeyPage> {
   const basic = { authorization: `Basic ${Buffer.from(`${user}:pw`).toString('base64')}` };
-  return waitFor('the uses at all nodes', async () => {
-    const text = await ask(id, `/v1/busiest-keys${more}`, user === undefined ? {} : basic);
-    const page = JSON.parse(text) as BusiestKeyPage;
-    return page.silent.length === 0 ? page : null;
-  });
+  const path = `/v1/busiest-keys${more}`;
+  const page = await getJson<BusiestKeyPage>(
+    cluster.node(id),
+    path,
+    user === undefined ? {} : basic,
+  );
+  expect(page.silent).toEqual([]);
+  return page;
 }
 
 /** Runs a command several times at a node, as a client that is no browser. */
 const run = (id: string, times: number, ...command: readonly string[]) =>
-  world.run(id, ...new Array<readonly string[]>(times).fill(command));
+  runAll(cluster.node(id), ...new Array<readonly string[]>(times).fill(command));
 
 const namesIn = ({ keys }: BusiestKeyPage) => keys.map(({ key }) => key);
 
 it('adds the uses at all nodes, whichever node is asked', async () => {
-  const leader = await world.cluster.ready();
-  const ids = world.cluster.nodes.map(({ id }) => id);
+  const leader = cluster.leader.id;
+  const ids = cluster.nodes.map(({ id }) => id);
   for (const id of ids) {
     await run(id, 10, 'GET', 'user:1');
     await run(id, 5, 'SET', 'cart/7', 'x');
@@ -56,7 +53,10 @@ it('adds the uses at all nodes, whichever node is asked', async () => {
 
 it('does not count what the console reads', async () => {
   const console = { 'sec-fetch-site': 'same-origin' };
-  for (let nth = 0; nth < 30; nth++) await ask('n1', '/v1/keys/other', console);
+  for (let nth = 0; nth < 30; nth++) {
+    const { status } = await cluster.leader.http('GET', '/v1/keys/other', { headers: console });
+    expect(status).toBe(200);
+  }
   expect(namesIn(await busiestAt('n1'))).toEqual(['user%3A1', 'cart%2F7', 'other']);
   await run('n2', 30, 'GET', 'other');
   expect(namesIn(await busiestAt('n1'))[0]).toBe('other');

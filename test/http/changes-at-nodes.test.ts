@@ -1,21 +1,10 @@
 /** The stream of changes means the same at every node, so it outlives the one that was read. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import type { ChangesPart } from '../../src/http/shapes/changes.js';
-import { waitFor } from '../system/harness.js';
-import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
+import { type ScenarioNode, startCluster, until } from '../scenario/index.js';
 import { type EventSource, listen } from './events.js';
-import { exchange } from './world.js';
 
-let world: HttpCluster;
-beforeAll(async () => {
-  world = await startHttpCluster();
-});
-afterAll(() => world.cluster.destroy());
-
-const until = (isSo: () => boolean) => waitFor('the changes', () => isSo() || null);
-
-const follow = (id: string, query = '') =>
-  listen(world.ports.get(id)!, `/v1/changes?match=n:*${query}`);
+const follow = (node: ScenarioNode, query = '') => listen(node, `/v1/changes?match=n:*${query}`);
 
 const changesIn = ({ events }: EventSource) =>
   events.flatMap(({ data }) => (data === null ? [] : (data as ChangesPart).changes));
@@ -23,21 +12,19 @@ const keysIn = (sources: readonly EventSource[]) =>
   sources.flatMap((source) => changesIn(source).map(({ key }) => Number(key!.slice(4))));
 
 it('continues at another node without a gap or repetition when one is killed', async () => {
-  const leader = await world.cluster.leader();
-  const others = world.cluster.nodes.map(({ id }) => id).filter((id) => id !== leader);
+  const { leader, followers: others } = await startCluster();
   const [first, whole] = [await follow(leader), await follow(others[0]!)];
   let [written, isOver] = [0, false];
   const done: number[] = [];
   const writer = (async () => {
     while (!isOver) {
       const path = `/v1/keys/n:${++written}`;
-      const port = world.ports.get(others[1]!)!;
-      const { status } = await exchange({ port, method: 'PUT', path, body: 'x' });
+      const { status } = await others[1]!.http('PUT', path, { body: 'x' });
       if (status === 204) done.push(written);
     }
   })();
   await until(() => changesIn(first).length > 20);
-  await world.cluster.kill(leader);
+  leader.crash();
   await until(() => first.isOver);
   const after = first.events.at(-1)!.id;
   // That node had no reader of its own, and has held the changes all the same.

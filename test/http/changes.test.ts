@@ -1,30 +1,19 @@
 /** The stream of changes as events. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import type { ChangesPart } from '../../src/http/shapes/changes.js';
 import { limits } from '../../src/limits.js';
-import { until } from '../server/harness.js';
+import { type ScenarioNode, startNode, until } from '../scenario/index.js';
 import { type EventSource, listen } from './events.js';
-import { type HttpWorld, startHttp } from './world.js';
 
-let world: HttpWorld;
-let open: EventSource[] = [];
+let node: ScenarioNode;
 beforeEach(async () => {
-  world = await startHttp();
-});
-afterEach(async () => {
-  for (const source of open) source.close();
-  open = [];
-  await world.stop();
+  node = await startNode();
 });
 
-async function follow(query = '', headers = {}): Promise<EventSource> {
-  const source = await listen(world.http.port, `/v1/changes${query}`, headers);
-  open.push(source);
-  return source;
-}
+const follow = (query = '', headers = {}) => listen(node, `/v1/changes${query}`, headers);
 
 async function run(...words: readonly string[]): Promise<void> {
-  const { status, body } = await world.send('POST', '/', { body: JSON.stringify(words) });
+  const { status, body } = await node.http('POST', '/', { body: JSON.stringify(words) });
   expect([status, body.toString()]).toEqual([200, expect.not.stringContaining('error')]);
 }
 
@@ -36,15 +25,17 @@ const keysIn = (source: EventSource) =>
   changesIn(source).map(({ event, key }) => `${event} ${key}`);
 
 it('reports the changes of a key, and continues after the id of an event', async () => {
+  const index = node.machine.appliedIndex;
   const first = await follow();
   await until(() => first.events.length === 1);
-  expect(first.events[0]).toEqual({ id: '0', name: 'message', data: null });
+  expect(first.events[0]).toEqual({ id: `${index}`, name: 'message', data: null });
+  const sentMs = node.wallMs;
   await run('SET', 'user:1', 'Ann', 'EX', '60');
   await until(() => changesIn(first).length === 1);
   const { timeMs, ...change } = changesIn(first)[0]!;
-  expect(Math.abs(timeMs - Date.now())).toBeLessThan(60_000);
+  expect(Math.abs(timeMs - sentMs)).toBeLessThanOrEqual(2);
   expect(change).toEqual({
-    position: '1-1',
+    position: `${index + 1}-1`,
     event: 'set',
     key: 'user%3A1',
     db: 0,
@@ -58,7 +49,7 @@ it('reports the changes of a key, and continues after the id of an event', async
   const second = await follow('', { 'last-event-id': first.events.at(-1)!.id! });
   await until(() => changesIn(second).length === 2);
   expect(keysIn(second)).toEqual(['del user%3A1', 'set job%3A1']);
-  const third = await follow('?after=2&match=job:*');
+  const third = await follow(`?after=${index + 2}&match=job:*`);
   await until(() => changesIn(third).length === 1);
   expect(keysIn(third)).toEqual(['set job%3A1']);
 });
@@ -94,7 +85,7 @@ it('a client that stops reading is disconnected after an event with the reason',
   const key = 'k'.repeat(900_000);
   const count = limits.changesBytesMax / key.length + 20;
   for (let each = 0; each < count; each++) {
-    await world.send('POST', '/', { body: JSON.stringify(['SET', `${each}${key}`, 'x']) });
+    await node.http('POST', '/', { body: JSON.stringify(['SET', `${each}${key}`, 'x']) });
   }
   slow.resume();
   await until(() => slow.isOver);
@@ -117,7 +108,7 @@ it('for the console it sends only the newest changes, with the number of the oth
 
 it('XREAD returns them as one answer', async () => {
   await run('SET', 'n:1', 'x');
-  const { status, body } = await world.send('GET', '/xread/streams/tgcache:changes:n:/0');
+  const { status, body } = await node.http('GET', '/xread/streams/tgcache:changes:n:/0');
   const { result } = JSON.parse(body.toString());
   expect([status, result]).toEqual([
     200,

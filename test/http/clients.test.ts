@@ -1,35 +1,44 @@
 /** Clients and slow commands of all nodes, as /v1/clients and /v1/slow-commands tell them. */
-import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { afterEach, beforeAll, expect, it, vi } from 'vitest';
 import type { ClientPage, SlowCommandPage } from '../../src/http/shapes/clients.js';
-import { encode, RawClient, until } from '../server/harness.js';
-import { type HttpWorld, startHttp } from './world.js';
+import {
+  type Client,
+  type Cluster,
+  encode,
+  now,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  until,
+} from '../scenario/index.js';
 
 const basic = (user: string) => ({
   authorization: `Basic ${Buffer.from(`${user}:secret`).toString('base64')}`,
 });
 const admin = basic('default');
-let world: HttpWorld;
+let cluster: Cluster;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp({ requirepass: 'secret' });
+  cluster = await startCluster({ set: { requirepass: 'secret' } });
+  node = cluster.leader;
   await run('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
 });
 afterEach(() => vi.restoreAllMocks());
-afterAll(() => world.stop());
 
 async function run(...words: string[]): Promise<unknown> {
-  const answer = await world.send('POST', '/', { headers: admin, body: JSON.stringify(words) });
+  const answer = await node.http('POST', '/', { headers: admin, body: JSON.stringify(words) });
   expect(answer.status).toBe(200);
   return JSON.parse(answer.body.toString()).result;
 }
 
 async function get<T>(path: string, headers = admin): Promise<T> {
-  const answer = await world.send('GET', path, { headers });
+  const answer = await node.http('GET', path, { headers });
   expect(answer.status).toBe(200);
   return JSON.parse(answer.body.toString());
 }
 
-async function open(name: string, then = ''): Promise<RawClient> {
-  const client = await RawClient.open(world.port);
+async function open(name: string, then = ''): Promise<Client> {
+  const client = await node.connect();
   await client.ask(`AUTH secret\r\n${encode('CLIENT', 'SETNAME', name)}`, 10);
   if (then !== '') client.send(then);
   return client;
@@ -41,25 +50,26 @@ it('lists the busiest clients first, with everything that they report', async ()
   const calm = await open('<b>"calm"');
   const busy = await open('busy', 'HELLO 3\r\nCLIENT TRACKING on\r\nSELECT 2\r\nSUBSCRIBE a b\r\n');
   busy.send('CLIENT SETINFO lib-name mine\r\nCLIENT SETINFO lib-ver 1.2\r\n');
-  const begunAtMs = performance.now();
+  const begunAtMs = now();
   await clients();
   busy.send('PING\r\n'.repeat(200));
   await until(() => busy.received.endsWith('+PONG\r\n'.repeat(200)));
+  await pass(1000);
   const { total, found, clients: rows, silent } = await clients();
-  const seconds = (performance.now() - begunAtMs) / 1000;
-  expect([total, found, silent]).toEqual([3, 3, ['n2', 'n3']]);
+  const seconds = (now() - begunAtMs) / 1000;
+  expect([total, found, silent]).toEqual([3, 3, []]);
   expect(rows[0]).toMatchObject({
     ...{ node: 'n1', name: 'busy', user: 'default', library: 'mine 1.2', tracks: true },
     ...{ database: 2, subscriptions: 2 },
   });
-  expect(rows[0]!.perSecond).toBeGreaterThan(100 / seconds);
+  expect(rows[0]!.perSecond).toBeCloseTo(200 / seconds, 0);
   expect(rows.find(({ name }) => name === '<b>"calm"')?.perSecond).toBe(0);
   const few = await clients('?count=1&match=MINE');
   expect([few.total, few.found, few.clients.length]).toEqual([3, 1, 1]);
   expect((await clients('?match=127.0.0.1&count=2')).clients.length).toBe(2);
   calm.close();
   busy.close();
-  await until(() => world.server.clients.size === 1);
+  await until(() => node.server.clients.size === 1);
 });
 
 it('leaves out the users of the console', async () => {
@@ -73,7 +83,7 @@ it('lists a few hundred of ten thousand clients without delaying the others', as
     ...{ takesLate: false, inputBytes: 0, inputBufferBytes: 0, unsentBytes: 0 },
     ...{ hasInputRoom: true, send() {}, next() {}, end() {}, close() {} },
   };
-  const many = Array.from({ length: 10_000 }, () => world.server.connections.admit(link, {}));
+  const many = Array.from({ length: 10_000 }, () => node.server.connections.admit(link, {}));
   await clients();
   many[7777]!.commands += 500;
   const { total, clients: rows, most } = await clients('?count=500');
@@ -91,7 +101,7 @@ it('adds the clients of other nodes, unless their report is invalid', async () =
     ['n2', { total: 20_000, found: 20_000, clients: [row, { id: 8 }] }],
     ['n3', { total: 'many' }],
   ]);
-  vi.spyOn(world.server.others, 'askAll').mockResolvedValue(answers);
+  vi.spyOn(node.server.others, 'askAll').mockResolvedValue(answers);
   const { total, clients: rows, silent } = await clients();
   expect([total, rows[0], rows.length, silent]).toEqual([
     20_001,
@@ -102,7 +112,7 @@ it('adds the clients of other nodes, unless their report is invalid', async () =
 });
 
 const end = async (path: string, headers = admin) =>
-  (await world.send('DELETE', `/v1/clients/${path}`, { headers })).status;
+  (await node.http('DELETE', `/v1/clients/${path}`, { headers })).status;
 
 it('disconnects a client at this node or another one', async () => {
   const client = await open('doomed');
@@ -110,7 +120,7 @@ it('disconnects a client at this node or another one', async () => {
   expect(await end(`n1/${rows[0]!.id}`)).toBe(204);
   await until(() => client.closed);
   expect(await end(`n1/${rows[0]!.id}`)).toBe(404);
-  const ask = vi.spyOn(world.server.others, 'ask').mockResolvedValue(true);
+  const ask = vi.spyOn(node.server.others, 'ask').mockResolvedValue(true);
   expect(await end('n2/7')).toBe(204);
   expect(ask).toHaveBeenCalledWith('n2', 'end-client', 7);
   ask.mockResolvedValue(false);
@@ -118,7 +128,7 @@ it('disconnects a client at this node or another one', async () => {
   ask.mockResolvedValue(undefined);
   expect(await end('n2/7')).toBe(504);
   ask.mockClear();
-  world.group.lost.add('n3');
+  cluster.node('n3').crash();
   expect([await end('n3/7'), await end('n9/7'), await end('n2/x')]).toEqual([503, 404, 400]);
   await run('ACL', 'SETUSER', 'looker', 'on', '>secret', '+client|list');
   expect([await end('n2/7', basic('looker')), await end('n1/7', basic('looker'))]).toEqual([
@@ -152,7 +162,7 @@ it('reports why a command was slow, and shows its arguments', async () => {
     moreWords: 4970,
   });
   expect(of('del')!.words!.length).toBe(31);
-  expect([slowerThanUs, lately]).toEqual([{ n1: 0 }, total]);
+  expect([slowerThanUs, lately]).toEqual([{ n1: 0, n2: 10_000 }, total]);
   const slowest = await get<SlowCommandPage>('/v1/slow-commands?order=slowest&count=5');
   const times = slowest.commands.map(({ ms }) => ms);
   expect(times).toEqual([...times].sort((a, b) => b - a));
@@ -167,8 +177,8 @@ it('shows a user only the arguments of commands that the user may run', async ()
   const { commands } = await get<SlowCommandPage>('/v1/slow-commands', basic('some'));
   const gets = commands.filter(({ command }) => command === 'get').map(({ words }) => words);
   expect(gets.sort()).toEqual([['GET', 'app%3A1'], null, null]);
-  const refused = await world.send('GET', '/v1/slow-commands', { headers: basic('looker') });
+  const refused = await node.http('GET', '/v1/slow-commands', { headers: basic('looker') });
   expect(refused.status).toBe(403);
-  const wrong = await world.send('GET', '/v1/slow-commands?order=best', { headers: admin });
+  const wrong = await node.http('GET', '/v1/slow-commands?order=best', { headers: admin });
   expect(wrong.status).toBe(400);
 });

@@ -1,18 +1,17 @@
 /** Hashes, sets, sorted sets, lists and streams are exported as JSON, and imported as they were. */
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { type HttpWorld, startHttp } from './world.js';
+import { beforeAll, beforeEach, expect, it } from 'vitest';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 const run = async (...words: string[]) =>
-  JSON.parse((await world.send('POST', '/', { body: JSON.stringify(words) })).body.toString());
+  JSON.parse((await node.http('POST', '/', { body: JSON.stringify(words) })).body.toString());
 beforeEach(() => run('FLUSHALL'));
 
 async function exported(): Promise<Buffer> {
-  const { status, body } = await world.send('GET', '/v1/export');
+  const { status, body } = await node.http('GET', '/v1/export');
   expect(status).toBe(200);
   return body;
 }
@@ -21,7 +20,7 @@ async function importFile(lines: readonly object[] | Buffer, query = '') {
   const body = Buffer.isBuffer(lines)
     ? lines
     : lines.map((line) => JSON.stringify(line)).join('\n');
-  const answer = await world.send('POST', `/v1/import${query}`, { body });
+  const answer = await node.http('POST', `/v1/import${query}`, { body });
   expect(answer.status).toBe(200);
   return JSON.parse(answer.body.toString());
 }
@@ -141,7 +140,7 @@ it('only for users who may dump them', async () => {
   expect(token).toBe('OK');
   const headers = { authorization: `Basic ${Buffer.from('ann:pw').toString('base64')}` };
   for (const method of ['GET', 'HEAD']) {
-    const refused = await world.send(method, '/v1/export', { headers });
+    const refused = await node.http(method, '/v1/export', { headers });
     expect(refused.status).toBe(403);
     if (method === 'GET') {
       expect(refused.body.toString()).toMatch(/would not contain all keys: .* is a .* DUMP on it/);
@@ -149,28 +148,28 @@ it('only for users who may dump them', async () => {
   }
   // Nothing is missing from these exports.
   for (const query of ['type=string', 'match=t?xt']) {
-    const { status, body } = await world.send('GET', `/v1/export?${query}`, { headers });
+    const { status, body } = await node.http('GET', `/v1/export?${query}`, { headers });
     expect([status, rows(body).map(({ key }) => key)]).toEqual([200, ['text']]);
   }
   await run('ACL', 'SETUSER', 'ann', '+type');
-  const { body } = await world.send('GET', '/v1/key-count', { headers });
+  const { body } = await node.http('GET', '/v1/key-count', { headers });
   expect(JSON.parse(body.toString())).toMatchObject({ keys: 7, notExportable: 6 });
 });
 
 it('are what GET of a key returns', async () => {
   await importFile(samples);
-  const { status, headers, body } = await world.send('GET', '/v1/keys/scores');
+  const { status, headers, body } = await node.http('GET', '/v1/keys/scores');
   expect([status, headers['content-type']]).toEqual([200, 'application/json; charset=utf-8']);
   expect(headers.etag).toMatch(/^"/);
   expect(JSON.parse(body.toString())).toEqual({ type: 'zset', value: samples[4]!.value });
-  const head = await world.send('HEAD', '/v1/keys/scores');
+  const head = await node.http('HEAD', '/v1/keys/scores');
   expect([head.status, Number(head.headers['content-length'])]).toEqual([200, body.length]);
   const accept = { accept: 'application/octet-stream' };
-  const onlyBytes = await world.send('GET', '/v1/keys/scores', { headers: accept });
+  const onlyBytes = await node.http('GET', '/v1/keys/scores', { headers: accept });
   expect(onlyBytes.status).toBe(409);
   await run('ACL', 'SETUSER', 'ann', 'on', '>pw', '~*', '+get');
   const ann = { authorization: `Basic ${Buffer.from('ann:pw').toString('base64')}` };
-  const refused = await world.send('GET', '/v1/keys/scores', { headers: ann });
+  const refused = await node.http('GET', '/v1/keys/scores', { headers: ann });
   expect([refused.status, refused.body.toString()]).toEqual([
     403,
     expect.stringMatching('NOPERM .* DUMP'),
@@ -179,7 +178,7 @@ it('are what GET of a key returns', async () => {
 
 it('a key whose JSON needs more than texts has all members, and the payload of DUMP', async () => {
   const valueAt = async (key: string) =>
-    JSON.parse((await world.send('GET', `/v1/keys/${key}`)).body.toString());
+    JSON.parse((await node.http('GET', `/v1/keys/${key}`)).body.toString());
   const commands = [
     "'HSET', 'hash', 'a', '1', b, b",
     "'SADD', 'set', b",

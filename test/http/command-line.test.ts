@@ -1,19 +1,18 @@
 /** /v1/command: one command, whose words and answers keep every byte and their kinds. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 /** As a page does it: without a token. */
 async function send(words: unknown, query = '') {
   const headers = { authorization: 'none' };
   const body = JSON.stringify(words);
-  const answer = await world.send('POST', `/v1/command${query}`, { body, headers });
+  const answer = await node.http('POST', `/v1/command${query}`, { body, headers });
   return [answer.status, JSON.parse(answer.body.toString())] as const;
 }
 

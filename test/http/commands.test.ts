@@ -1,16 +1,15 @@
 /** Commands over HTTP, as the SDKs of Upstash send them. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type HttpWorld, type Sent, startHttp } from './world.js';
+import { beforeAll, expect, it, vi } from 'vitest';
+import { type ScenarioNode, type Sent, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 async function send(method: string, path: string, body?: unknown, headers: Sent['headers'] = {}) {
   const sent = body === undefined ? {} : { body: JSON.stringify(body) };
-  const answer = await world.send(method, path, { ...sent, headers });
+  const answer = await node.http(method, path, { ...sent, headers });
   return [answer.status, JSON.parse(answer.body.toString())];
 }
 
@@ -20,7 +19,7 @@ it('one command, as an array or as a path', async () => {
   expect(await send('GET', '/set/a%2Fb/c%20d?EX=100&NX')).toEqual([200, { result: 'OK' }]);
   expect(await send('GET', '/get/a%2Fb')).toEqual([200, { result: 'c d' }]);
   expect(await send('GET', '/mget/k/none')).toEqual([200, { result: ['vé', null] }]);
-  const raw = await world.send('POST', '/set/raw?PX=50000', { body: Buffer.from([0, 255]) });
+  const raw = await node.http('POST', '/set/raw?PX=50000', { body: Buffer.from([0, 255]) });
   expect(raw.status).toBe(200);
   const base64 = { 'upstash-encoding': 'base64' };
   expect(await send('GET', '/get/raw', undefined, base64)).toEqual([200, { result: 'AP8=' }]);
@@ -55,17 +54,18 @@ it('accepts as many arguments as Redis', async () => {
 
 it('arguments nested too deeply are refused', async () => {
   const body = `["SET","k",${'['.repeat(50_000)}${']'.repeat(50_000)}]`;
-  const answer = await world.send('POST', '/', { body });
+  const answer = await node.http('POST', '/', { body });
   expect([answer.status, answer.body.toString()]).toEqual([400, expect.stringMatching(/deeply/)]);
 });
 
 it('a sync token that is newer than this node is resolved by another one', async () => {
-  const [{ headers }, asked] = [await world.send('GET', '/incr/token'), world.group.catchUps];
+  const { headers } = await node.http('GET', '/incr/token');
   const token = Number(headers['upstash-sync-token']);
+  const catchUp = vi.spyOn(node.group, 'catchUp');
   await send('GET', '/get/token', undefined, { 'upstash-sync-token': String(token) });
-  expect(world.group.catchUps).toBe(asked);
+  expect(catchUp).toHaveBeenCalledTimes(0);
   await send('GET', '/get/token', undefined, { 'upstash-sync-token': String(token + 1) });
-  expect(world.group.catchUps).toBe(asked + 1);
+  expect(catchUp).toHaveBeenCalledTimes(1);
 });
 
 it.each([

@@ -1,18 +1,24 @@
 /** Several requests of one connection, and connections that end or go wrong in the middle. */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
-import { RawClient, until } from '../server/harness.js';
-import { type HttpWorld, startHttp } from './world.js';
 
-let world: HttpWorld;
-let client: RawClient;
+import { beforeEach, describe, expect, it } from 'vitest';
+import { limits } from '../../src/limits.js';
+import {
+  type Client,
+  type Cluster,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  until,
+} from '../scenario/index.js';
+import { hasPendingCommand, holdAnswers, untilPending } from './requests.js';
+
+let cluster: Cluster;
+let node: ScenarioNode;
+let client: Client;
 beforeEach(async () => {
-  world = await startHttp({ maxclients: '3', 'proto-max-bulk-len': '1mb' });
-  client = await RawClient.open(world.http.port);
-});
-afterEach(async () => {
-  client.close();
-  await world.stop();
+  cluster = await startCluster({ set: { maxclients: '3', 'proto-max-bulk-len': '1mb' } });
+  node = cluster.leader;
+  client = await node.connect({ port: node.httpPort });
 });
 
 /** As it stands on the wire. */
@@ -39,19 +45,18 @@ describe('requests of one connection', () => {
 
   it('are refused if too many wait, and all are answered', async () => {
     const count = limits.httpPipelinedMax + 300;
-    world.group.held = true;
+    const release = holdAnswers(cluster);
     client.send(request('GET /get/k').repeat(count));
-    await until(() => world.group.waitingCount > 0);
-    // The server reads more requests in each iteration of the event loop.
-    for (let nth = 0; nth < 20; nth++) await new Promise((done) => setTimeout(done, 5));
-    world.group.release();
+    await untilPending(node);
+    await pass(100);
+    release();
     const all = await answers(count);
     expect(all.slice(0, limits.httpPipelinedMax).every((status) => status === '200')).toBe(true);
     expect(new Set(all)).toEqual(new Set(['200', '503']));
   });
 
   it('do not change the database of the next request', async () => {
-    await world.send('PUT', '/v1/keys/k?db=3', { body: 'x' });
+    await node.http('PUT', '/v1/keys/k?db=3', { body: 'x' });
     client.send(request('GET /v1/keys/k?db=3'));
     await client.until(() => client.received.endsWith('x'));
     client.send(request('GET /get/k'));
@@ -68,16 +73,16 @@ describe('a client that disconnects during a request', () => {
     request('PUT /v1/keys/k', 'x', 'if-match: "1"\r\n'),
     `${request('GET /wait/9/0')}${request('GET /subscribe/news')}`,
   ])('leaves nothing behind: %j', async (text) => {
-    world.group.held = true;
+    const release = holdAnswers(cluster);
     client.send(text);
-    const isAtWork = () => [...world.server.clients.values()].some(({ stall }) => stall === 'busy');
-    await until(() => world.group.waitingCount > 0 || isAtWork());
+    const isAtWork = () => [...node.server.clients.values()].some(({ stall }) => stall === 'busy');
+    await until(() => hasPendingCommand(node) || isAtWork());
     client.close();
-    await until(() => world.server.clients.size === 0);
-    world.group.release();
+    await until(() => node.server.clients.size === 0);
+    release();
     // A promise that nobody looks at would end the process; here it fails the run.
-    for (let turns = 0; turns < 20; turns++) await new Promise((done) => setImmediate(done));
-    expect(world.server.clients.size).toBe(0);
+    await pass(100);
+    expect(node.server.clients.size).toBe(0);
   });
 });
 
@@ -87,14 +92,14 @@ it('a client that disconnects while it reads a long value keeps no memory', asyn
   for (let times = 0; times < 5; times++)
     client.send(request('POST /append/long', 'x'.repeat(1_000_000)));
   await answers(6);
-  const reader = await RawClient.open(world.http.port);
+  const reader = await node.connect({ port: node.httpPort });
   reader.socket.pause();
   reader.send(request('GET /v1/keys/long').repeat(3));
-  await until(() => world.server.clients.size === 2);
-  await new Promise((done) => setTimeout(done, 100));
+  await until(() => node.server.clients.size === 2);
+  await pass(100);
   expect(reader.received).toBe('');
   reader.close();
-  await until(() => world.server.clients.size === 1);
+  await until(() => node.server.clients.size === 1);
   client.send(request('DELETE /v1/keys/long'));
   expect((await answers(7)).at(-1)).toBe('204');
 });
@@ -111,7 +116,7 @@ describe('an invalid request', () => {
   });
 
   it('does not affect the answer of the request before it', async () => {
-    world.group.held = true;
+    holdAnswers(cluster);
     client.send(`${request('PUT /v1/keys/k', 'x')}nonsense\r\n\r\n`);
     expect(await client.rest()).toBe('');
   });
@@ -153,7 +158,7 @@ describe('a request that is refused before its body arrived', () => {
 it('the oldest idle connection is closed if there are too many', async () => {
   client.send(request('GET /livez'));
   await answers(1);
-  const others = await Promise.all([1, 2, 3].map(() => RawClient.open(world.http.port)));
+  const others = await Promise.all([1, 2, 3].map(() => node.connect({ port: node.httpPort })));
   expect(await client.rest()).toMatch(/ok\n$/);
   for (const other of others) {
     other.send(request('GET /livez'));
@@ -169,8 +174,8 @@ it('a path may contain the address of the node, as proxies send it', async () =>
 });
 
 it('health checks are answered also if there are too many clients', async () => {
-  const others = [1, 2, 3].map(() => RawClient.open(world.port));
-  await until(() => world.server.clients.size === 3);
+  const others = [1, 2, 3].map(() => node.connect());
+  await until(() => node.server.clients.size === 3);
   client.send(`${request('GET /get/k')}${request('GET /livez')}${request('GET /readyz')}`);
   expect(await answers(3)).toEqual(['503', '200', '200']);
   for (const other of others) (await other).close();

@@ -1,15 +1,14 @@
 /** Generated requests get only the answers that the OpenAPI document names, errors as JSON. */
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import type { Parameter } from '../../src/http/route.js';
 import { howMany } from '../full.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 interface Operation {
   readonly parameters: readonly { readonly name: string; readonly in: string }[];
@@ -29,7 +28,7 @@ const values: Readonly<Record<Parameter['name'], fc.Arbitrary<string>>> = {
 };
 const anyValue = fc.oneof(fc.constantFrom('', '0', '1', '3', '100', 'string', '*'), key);
 it('holds for all paths of keys', async () => {
-  const answer = await world.send('GET', '/v1/openapi.json');
+  const answer = await node.http('GET', '/v1/openapi.json');
   const { paths } = JSON.parse(answer.body.toString());
   const operations = Object.entries<Record<string, Operation>>(paths)
     .filter(([path]) => path.startsWith('/v1/keys'))
@@ -53,7 +52,7 @@ it('holds for all paths of keys', async () => {
     const headers = sent.filter(({ place }) => place === 'header');
     const target = `${path.replace('{key}', named)}?${words.join('&')}`;
     const body = described.requestBody === undefined ? {} : { body: data(fc.string) };
-    const got = await world.send(method.toUpperCase(), target, {
+    const got = await node.http(method.toUpperCase(), target, {
       headers: Object.fromEntries(headers.map(({ name, value }) => [name, value])),
       ...body,
     });

@@ -2,14 +2,12 @@
  * Each way to end a user's access against each way in, at every node: what was begun before, and
  * who logs in again as soon as the change is answered. One follower is paused meanwhile.
  */
-import { once } from 'node:events';
-import http from 'node:http';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import type http from 'node:http';
+import { beforeAll, expect, it } from 'vitest';
 import type { Jobs } from '../../src/http/shapes/jobs.js';
-import { full } from '../full.js';
-import { defaultElections, waitFor } from '../system/harness.js';
-import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
-import { type Answer, PlainClient } from '../system/plain-client.js';
+import { type Cluster, type Sent, startCluster, waitFor } from '../scenario/index.js';
+import { getJson, responseTo } from './requests.js';
 
 type Credential = 'password' | 'token' | 'cookie';
 const credentials: readonly Credential[] = ['password', 'token', 'cookie'];
@@ -28,32 +26,18 @@ interface Way {
   readonly isIn: () => Promise<boolean>;
 }
 
-let world: HttpCluster;
+let cluster: Cluster;
+const ids = ['n1', 'n2', 'n3'];
 /** So many that a job on them is not done before its node stands still. */
-const jobKeys = 10_000;
+const jobKeys = 2000;
 const makeKeys = `for at = 1, ${jobKeys} do redis.call('SET', ARGV[1] .. at, 'v') end`;
 
-const portOf = (id: string) => world.ports.get(id)!;
-const isValue = (answer: Answer) => answer === 'v';
+const admin = async (...words: string[]) => String(await cluster.leader.command(...words));
 
-function clientAt(id: string): PlainClient {
-  const port = world.cluster.port(id);
-  return new PlainClient([port], port);
-}
-
-/** Runs a command at the leader. It is repeated after an election, which does no harm here. */
-const admin = (...words: string[]) =>
-  waitFor(words.join(' '), async () =>
-    String(await world.cluster.command(await world.cluster.leader(), ...words)),
-  );
-
-/** The answer to a command, which is repeated while there is no leader. */
-async function answerOf(client: PlainClient, ...words: string[]): Promise<Answer> {
-  for (;;) {
-    const answer = await client.command(...words);
-    const text = answer instanceof Error ? answer.message : '';
-    if (!/^(CLUSTERDOWN|TRYAGAIN|UNCERTAIN) /.test(text)) return answer;
-  }
+/** Sends a request on a connection of its own. */
+function send(id: string, method: string, path: string, options: Sent = {}) {
+  const node = cluster.node(id);
+  return node.http(method, path, { ...options, agent: node.newAgent() });
 }
 
 /** Through a proxy: who comes from this machine needs no password. */
@@ -63,7 +47,7 @@ async function newPerson(name: string): Promise<Person> {
   await admin('ACL', 'SETUSER', name, 'on', '>pw', '~*', '&*', '+@all');
   const token = await admin('TGCACHE', 'TOKEN', 'CREATE', name);
   const body = JSON.stringify({ user: name, password: 'pw' });
-  const login = await world.send('n1', 'POST', '/v1/login', { body });
+  const login = await send('n1', 'POST', '/v1/login', { body });
   const basic = Buffer.from(`${name}:pw`).toString('base64');
   const headers = {
     password: { authorization: `Basic ${basic}` },
@@ -77,21 +61,20 @@ async function newPerson(name: string): Promise<Person> {
 function newcomers(id: string, { name, headers }: Person): readonly Way[] {
   const logIn = (...words: string[]) => {
     return async () => {
-      const client = clientAt(id);
-      const isIn =
-        !((await answerOf(client, ...words)) instanceof Error) &&
-        isValue(await answerOf(client, 'GET', 'k'));
+      const client = await cluster.node(id).connect();
+      const [login] = await client.pipeline([words]);
+      const isIn = !(login instanceof Error) && (await client.pipeline([['GET', 'k']]))[0] === 'v';
       client.close();
       return isIn;
     };
   };
   const ask = (method: string, path: string, by: Credential) => async () => {
-    for (;;) {
-      // The leader takes no writes from a node that has other users yet.
-      const { status } = await world.send(id, method, path, { headers: headers[by] });
-      // An election leaves the result of a write unknown.
-      if (status !== 504) return status < 300;
-    }
+    const request = () => send(id, method, path, { headers: headers[by] });
+    // A node that learns of a deleted user closes its clients, and what they have sent gets 504.
+    const first = await request();
+    const { status, body } = first.status === 504 ? await request() : first;
+    expect([200, 204, 401, 403], `${id} ${method} ${name}: ${body}`).toContain(status);
+    return status < 300;
   };
   return [
     { name: 'AUTH', by: 'password', isIn: logIn('AUTH', name, 'pw') },
@@ -106,9 +89,10 @@ function newcomers(id: string, { name, headers }: Person): readonly Way[] {
 
 async function stream(id: string, path: string, headers: http.OutgoingHttpHeaders) {
   let isOpen = true;
-  const request = http.get({ host: '127.0.0.1', port: portOf(id), path, headers });
-  const [response] = (await once(request, 'response')) as [http.IncomingMessage];
+  const response = await responseTo(cluster.node(id), path, headers);
   expect(response.statusCode).toBe(200);
+  // A stream may also end by a broken connection.
+  response.on('error', () => {});
   response.resume().on('close', () => {
     isOpen = false;
   });
@@ -117,12 +101,11 @@ async function stream(id: string, path: string, headers: http.OutgoingHttpHeader
 
 async function startJob(id: string, prefix: string, headers: http.OutgoingHttpHeaders) {
   const body = JSON.stringify({ action: 'delete', match: `${prefix}:*` });
-  const begun = await world.send(id, 'POST', '/v1/jobs', { headers, body });
+  const begun = await send(id, 'POST', '/v1/jobs', { headers, body });
   expect([begun.status, begun.body.toString()]).toEqual([201, expect.anything()]);
   const own = JSON.parse(begun.body.toString()).id;
   return async () => {
-    const { body } = await world.send(id, 'GET', '/v1/jobs');
-    const { jobs } = JSON.parse(body.toString()) as Jobs;
+    const { jobs } = await getJson<Jobs>(cluster.node(id), '/v1/jobs');
     const { done, state } = jobs.find((each) => each.id === own)!;
     return done === jobKeys || ['counts', 'works', 'waits'].includes(state);
   };
@@ -130,10 +113,9 @@ async function startJob(id: string, prefix: string, headers: http.OutgoingHttpHe
 
 /** Begins what goes on by itself. */
 async function begin(id: string, { name, headers }: Person): Promise<Way[]> {
-  const client = clientAt(id);
-  expect(await answerOf(client, 'AUTH', name, 'pw')).toBe('OK');
-  // It would come again as somebody else.
-  const isIn = async () => (await client.command('ACL', 'WHOAMI').catch(() => null)) === name;
+  const client = await cluster.node(id).connect();
+  expect(await client.call('AUTH', name, 'pw')).toBe('OK');
+  const isIn = async () => (await client.call('ACL', 'WHOAMI').catch(() => null)) === name;
   const ways: Way[] = [{ name: 'a connection', by: 'connection', isIn }];
   for (const by of credentials) {
     const [changes, messages] = ['/v1/changes?match=none', '/subscribe/news'].map((path) =>
@@ -193,8 +175,8 @@ const endings: readonly Ending[] = [
   {
     what: 'a logout',
     end: async ({ headers }) => {
-      const leader = await world.cluster.leader();
-      const { status } = await world.send(leader, 'POST', '/v1/logout', {
+      const leader = cluster.leader.id;
+      const { status } = await send(leader, 'POST', '/v1/logout', {
         headers: headers.cookie,
       });
       expect(status).toBe(204);
@@ -214,7 +196,6 @@ interface Story extends Ending {
 }
 
 async function atEachNode<T>(make: (id: string) => Promise<T> | T): Promise<Map<string, T>> {
-  const { ids } = world.cluster;
   const made = await Promise.all(ids.map(make));
   return new Map(ids.map((id, at) => [id, made[at]!]));
 }
@@ -236,33 +217,30 @@ async function beginJob({ person, begun, job: by }: Story, id: string): Promise<
 
 let stories: readonly Story[];
 beforeAll(async () => {
-  world = await startHttpCluster([defaultElections]);
-  const { cluster } = world;
+  cluster = await startCluster();
   await admin('SET', 'k', 'v');
   for (const ending of endings) await admin('EVAL', makeKeys, '0', `${nameFor(ending)}:`);
   stories = await Promise.all(endings.map(beginStory));
-  const [paused, ...others] = (await cluster.followers()) as [string, ...string[]];
-  const awake = [await cluster.leader(), ...others];
+  const [paused, awake] = ['n2', ['n1', 'n3']];
   const comeTo = async ({ logins, gotIn }: Story, id: string) => {
     gotIn.set(id, await stillIn(logins.get(id)!));
   };
   await Promise.all(stories.map((story) => beginJob(story, paused)));
-  cluster.pause(paused);
+  cluster.node(paused).pause();
   await Promise.all(
     stories.map(async (story) => {
       await story.end(story.person);
       for (const id of awake) await comeTo(story, id);
     }),
   );
-  cluster.resume(paused);
+  cluster.node(paused).resume();
   await Promise.all(stories.map((story) => comeTo(story, paused)));
 });
-afterAll(() => world.cluster.destroy());
 
-it.runIf(full).each(endings)('$what ends $ends', async ({ what, ends }) => {
+it.each(endings)('$what ends $ends', async ({ what, ends }) => {
   const { logins, begun, gotIn } = stories.find((story) => story.what === what)!;
   const allowed = (ways: readonly Way[]) => ways.filter(({ by }) => !ends.includes(by)).map(nameOf);
-  for (const id of world.cluster.ids) {
+  for (const id of ids) {
     expect(gotIn.get(id), id).toEqual(allowed(logins.get(id)!));
     const stays = allowed(begun.get(id)!);
     const left = await waitFor(`the end of what was begun at ${id}`, async () => {

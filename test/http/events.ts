@@ -1,5 +1,7 @@
 /** Reads server-sent events as they come, over node:http. */
-import http from 'node:http';
+import type { OutgoingHttpHeaders } from 'node:http';
+import type { ScenarioNode } from '../scenario/index.js';
+import { responseTo } from './requests.js';
 
 export interface ServerEvent {
   readonly id: string | null;
@@ -29,36 +31,33 @@ function eventOf(text: string): ServerEvent {
 }
 
 /** Resolves when the answer begins. */
-export function listen(
-  port: number,
+export async function listen(
+  node: ScenarioNode,
   path: string,
-  headers: http.OutgoingHttpHeaders = {},
+  headers: OutgoingHttpHeaders = {},
 ): Promise<EventSource> {
   const events: ServerEvent[] = [];
   let [rest, isOver] = ['', false];
-  return new Promise((resolve, reject) => {
-    const request = http.get({ host: '127.0.0.1', port, path, headers }, (response) => {
-      response.setEncoding('utf8');
-      response.on('data', (text: string) => {
-        const parts = (rest + text).split('\n\n');
-        rest = parts.pop()!;
-        events.push(...parts.map(eventOf));
-      });
-      response.on('error', () => {});
-      response.on('close', () => {
-        isOver = true;
-      });
-      resolve({
-        events,
-        status: response.statusCode!,
-        get isOver() {
-          return isOver;
-        },
-        pause: () => void response.pause(),
-        resume: () => void response.resume(),
-        close: () => void request.destroy(),
-      });
-    });
-    request.on('error', reject);
+  const response = await responseTo(node, path, headers);
+  response.setEncoding('utf8');
+  response.on('data', (text: string) => {
+    const parts = (rest + text).split('\n\n');
+    rest = parts.pop()!;
+    events.push(...parts.map(eventOf));
   });
+  // A stream that breaks is over, like one that ends.
+  response.on('error', () => {});
+  response.on('close', () => {
+    isOver = true;
+  });
+  return {
+    events,
+    status: response.statusCode!,
+    get isOver() {
+      return isOver;
+    },
+    pause: () => void response.pause(),
+    resume: () => void response.resume(),
+    close: () => void response.destroy(),
+  };
 }

@@ -1,25 +1,24 @@
 /** /v1/eviction: what leaves next, told to who may know. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import type { Eviction } from '../../src/http/shapes/eviction.js';
-import { type HttpWorld, type Sent, startHttp } from './world.js';
+import { type ScenarioNode, type Sent, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
   const words = ['on', '>secret', '+info', '+get', '%R~page:*'];
   await command('ACL', 'SETUSER', 'reader', ...words);
   await command('ACL', 'SETUSER', 'nobody', 'on', '>secret', '+get', '~*');
 });
-afterAll(() => world.stop());
 
 async function command(...words: string[]): Promise<unknown> {
-  const answer = await world.send('POST', '/', { body: JSON.stringify(words) });
+  const answer = await node.http('POST', '/', { body: JSON.stringify(words) });
   expect(answer.status, answer.body.toString()).toBe(200);
   return JSON.parse(answer.body.toString()).result;
 }
 
 async function look(query = '', options: Sent = {}): Promise<Eviction> {
-  const answer = await world.send('GET', `/v1/eviction${query}`, options);
+  const answer = await node.http('GET', `/v1/eviction${query}`, options);
   expect(answer.status).toBe(200);
   return JSON.parse(answer.body.toString());
 }
@@ -27,10 +26,6 @@ async function look(query = '', options: Sent = {}): Promise<Eviction> {
 const asUser = (name: string): Sent => ({
   headers: { authorization: `Basic ${btoa(`${name}:secret`)}` },
 });
-
-function limit(maxkeys: number): void {
-  world.group.machine.keyspace.configure({ maxmemory: 0, maxkeys, policy: 'allkeys-tlru' });
-}
 
 it('reports that no key is evicted without a limit', async () => {
   await command('SET', 'a', '1');
@@ -42,8 +37,8 @@ it('lists the next keys in order, with the reason', async () => {
   await command('FLUSHALL');
   for (const name of ['page:1', 'page:2', 'misc:3', 'page:é\n']) await command('SET', name, 'v');
   await command('SET', 'page:5', 'v', 'EX', '100');
-  for (const _ of [1, 2]) world.group.machine.keyspace.touch(1);
-  limit(5);
+  for (const _ of [1, 2]) node.machine.keyspace.touch(1);
+  await command('CONFIG', 'SET', 'maxkeys', '5');
   const found = await look('?count=5');
   expect(found).toMatchObject({ policy: 'allkeys-tlru', maxkeys: 5, nextFrom: 'probation' });
   expect(found.next.map(({ key, place, why }) => [key, place, why])).toEqual([
@@ -67,10 +62,10 @@ it('hides the names of keys that the user may not read, but keeps their position
   ]);
   expect(found.hidden).toBe(1);
   expect((await look('?db=1')).next).toEqual([]);
-  const refused = await world.send('GET', '/v1/eviction', asUser('nobody'));
+  const refused = await node.http('GET', '/v1/eviction', asUser('nobody'));
   expect(refused.status).toBe(403);
 });
 
 it.each(['?count=101', '?db=x', '?what=1'])('refuses %s', async (query) => {
-  expect((await world.send('GET', `/v1/eviction${query}`)).status).toBe(400);
+  expect((await node.http('GET', `/v1/eviction${query}`)).status).toBe(400);
 });

@@ -1,29 +1,20 @@
 /** Requests at the other nodes while the leader is killed, and while another one takes over. */
-import http from 'node:http';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { beforeEach, expect, it } from 'vitest';
 import type { Jobs } from '../../src/http/shapes/jobs.js';
-import { full } from '../full.js';
-import { waitFor } from '../system/harness.js';
-import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
-import { exchange } from './world.js';
+import {
+  type Cluster,
+  type ScenarioNode,
+  startCluster,
+  until,
+  waitFor,
+} from '../scenario/index.js';
+import { getJson, runAll } from './requests.js';
 
-let world: HttpCluster;
-const agent = new http.Agent({ keepAlive: true });
-beforeAll(async () => {
-  world = await startHttpCluster(['read-consistency=local']);
+let cluster: Cluster;
+beforeEach(async () => {
+  cluster = await startCluster({ set: { 'read-consistency': 'local' } });
 });
-afterAll(async () => {
-  agent.destroy();
-  await world.cluster.destroy();
-});
-
-const send = (id: string, method: string, path: string, options = {}) =>
-  exchange({ agent, port: world.ports.get(id)!, method, path, ...options });
-
-async function followers(): Promise<readonly string[]> {
-  const leader = await world.cluster.leader();
-  return world.cluster.nodes.map(({ id }) => id).filter((id) => id !== leader);
-}
 
 /** What answers promised of the writes of one key, each of which adds one to it. */
 interface Count {
@@ -33,30 +24,28 @@ interface Count {
 }
 
 /** One more, by whatever way; the status. */
-type Adding = (id: string) => Promise<number>;
+type Adding = (node: ScenarioNode) => Promise<number>;
 
-const incr: Adding = async (id) => (await send(id, 'GET', '/incr/incr')).status;
+const incr: Adding = async (node) => (await node.http('GET', '/incr/incr')).status;
 
-const swap: Adding = async (id) => {
-  const { status, headers, body } = await send(id, 'GET', '/v1/keys/swap');
+const swap: Adding = async (node) => {
+  const { status, headers, body } = await node.http('GET', '/v1/keys/swap');
   if (status !== 200) return 503;
   const condition = { 'if-match': headers.etag! };
   const next = String(Number(body) + 1);
-  return (await send(id, 'PUT', '/v1/keys/swap', { headers: condition, body: next })).status;
+  return (await node.http('PUT', '/v1/keys/swap', { headers: condition, body: next })).status;
 };
 
 async function addWhile(disturb: (count: Count) => Promise<void>, adding: Adding): Promise<Count> {
   const count: Count = { done: 0, unknown: 0, seen: new Set() };
   let isOver = false;
-  const workers = (await followers()).flatMap((id) => [id, id]);
-  const all = workers.map(async (id) => {
+  const workers = cluster.followers.flatMap((node) => [node, node]);
+  const all = workers.map(async (node) => {
     while (!isOver) {
-      const status = await adding(id).catch(() => null);
-      count.seen.add(status ?? 504);
-      if (status === null || status === 504) count.unknown++;
+      const status = await adding(node);
+      count.seen.add(status);
+      if (status === 504) count.unknown++;
       else if (status < 300) count.done++;
-      // An election had made this node the leader, and it was killed.
-      if (status === null) return;
     }
   });
   try {
@@ -70,25 +59,22 @@ async function addWhile(disturb: (count: Count) => Promise<void>, adding: Adding
 
 async function some(count: Count): Promise<void> {
   const before = count.done;
-  await waitFor('some writes', () => (count.done >= before + 10 ? true : null));
+  await until(() => count.done >= before + 10);
 }
 
 async function killLeader(count: Count): Promise<void> {
   await some(count);
-  const leader = await world.cluster.leader();
-  await world.cluster.kill(leader);
-  await waitFor('another leader', async () =>
-    (await world.cluster.leader()) !== leader ? true : null,
-  );
+  const { leader } = cluster;
+  leader.crash();
+  await cluster.ready();
   await some(count);
-  world.cluster.restart(leader);
-  await world.cluster.ready();
+  await leader.start();
+  await cluster.ready();
 }
 
 async function transferLeader(count: Count): Promise<void> {
   await some(count);
-  const leader = await world.cluster.leader();
-  expect((await send(leader, 'POST', '/v1/cluster/leader')).status).toBe(204);
+  expect((await cluster.leader.http('POST', '/v1/cluster/leader')).status).toBe(204);
   await some(count);
 }
 
@@ -98,11 +84,10 @@ async function expectTrueAnswers(
   adding: Adding,
   disturb: (count: Count) => Promise<void>,
 ): Promise<ReadonlySet<number>> {
-  const [id] = await followers();
-  expect((await world.send(id!, 'PUT', `/v1/keys/${key}`, { body: '0' })).status).toBe(204);
+  expect((await cluster.node('n2').http('PUT', `/v1/keys/${key}`, { body: '0' })).status).toBe(204);
   const { done, unknown, seen } = await addWhile(disturb, adding);
-  const leader = await world.cluster.leader();
-  const value = Number((await world.send(leader, 'GET', `/v1/keys/${key}`)).body);
+  await cluster.equalDigest();
+  const value = Number((await cluster.leader.http('GET', `/v1/keys/${key}`)).body);
   expect(value).toBeGreaterThanOrEqual(done);
   expect(value).toBeLessThanOrEqual(done + unknown);
   for (const status of seen) expect([200, 204, 412, 503, 504]).toContain(status);
@@ -114,57 +99,49 @@ const ways = [
   ['swap', swap],
 ] as const;
 
-it.each(full ? ways : [ways[0]])('each answer to %s is true after a kill', async (key, adding) => {
+it.each(ways)('each answer to %s is true after a kill', async (key, adding) => {
   await expectTrueAnswers(key, adding, killLeader);
 });
 
-// If a node hangs during the transfer, an election follows, which leaves some results unknown.
-it.runIf(full).each(ways)(
+it.each(ways)(
   'each answer to %s is true and certain while the leader is transferred',
-  { retry: 2 },
   async (key, adding) => {
     expect(await expectTrueAnswers(key, adding, transferLeader)).not.toContain(504);
   },
 );
 
-it.runIf(full)('a job deletes only the counted keys while the leader is killed', async () => {
+it('a job deletes only the counted keys while the leader is killed', async () => {
   const setMany = (from: number, to: number) => {
     const pairs = Array.from({ length: to - from }, (_, at) => [`job:${from + at}`, 'v']);
-    return world.run('n1', ['MSET', ...pairs.flat()]);
+    return runAll(cluster.leader, ['MSET', ...pairs.flat()]);
   };
   await setMany(0, 8000);
-  const counted = await world.send('n1', 'GET', '/v1/key-count?match=job:*');
+  const counted = await cluster.leader.http('GET', '/v1/key-count?match=job:*');
   const { keys, until } = JSON.parse(counted.body.toString());
   expect(keys).toBe(8000);
   await setMany(7900, 8100);
   const order = JSON.stringify({ action: 'delete', match: 'job:*', until });
-  const [id] = await followers();
-  expect((await world.send(id!, 'POST', '/v1/jobs', { body: order })).status).toBe(201);
-  const job = async () => {
-    const { body } = await send(id!, 'GET', '/v1/jobs');
-    return (JSON.parse(body.toString()) as Jobs).jobs[0]!;
-  };
+  const node = cluster.node('n2');
+  expect((await node.http('POST', '/v1/jobs', { body: order })).status).toBe(201);
+  const job = async () => (await getJson<Jobs>(node, '/v1/jobs')).jobs[0]!;
   await waitFor('some deletions', async () => ((await job()).done > 0 ? true : null));
-  const leader = await world.cluster.leader();
-  await world.cluster.kill(leader);
+  cluster.leader.crash();
   const ended = await waitFor('its end', async () => {
     const now = await job();
     return now.state === 'done' ? now : null;
   });
   expect(ended).toMatchObject({ keys: 7900, done: 7900, notKnown: 0, spared: 200 });
-  const left = await world.send(id!, 'GET', '/v1/key-count?match=job:*');
+  const left = await node.http('GET', '/v1/key-count?match=job:*');
   expect(JSON.parse(left.body.toString()).keys).toBe(200);
-  world.cluster.restart(leader);
-  await world.cluster.ready();
 });
 
 it('a client with a sync token reads its own writes at each node', async () => {
-  const nodes = world.cluster.nodes.map(({ id }) => id);
+  const { nodes } = cluster;
   for (let turn = 0; turn < 100; turn++) {
     const [writer, reader] = [nodes[turn % 3]!, nodes[(turn + 1) % 3]!];
-    const written = await world.send(writer, 'GET', `/set/mine/${turn}`);
+    const written = await writer.http('GET', `/set/mine/${turn}`);
     const token = String(written.headers['upstash-sync-token']);
-    const read = await world.send(reader, 'GET', '/get/mine', {
+    const read = await reader.http('GET', '/get/mine', {
       headers: { 'upstash-sync-token': token },
     });
     expect(read.body.toString()).toBe(`{"result":"${turn}"}`);

@@ -1,15 +1,26 @@
 /** What is done to many keys at once: the count before it, the job, and what it leaves alone. */
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+
+import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Job, Jobs, KeyCount } from '../../src/http/shapes/jobs.js';
 import { changeKeys } from '../../src/server/jobs/key-changes.js';
-import { until } from '../server/harness.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { generator } from '../raft/support.js';
+import {
+  type Cluster,
+  now,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  until,
+  waitFor,
+} from '../scenario/index.js';
+import { holdAnswers } from './requests.js';
 
-let world: HttpWorld;
+let cluster: Cluster;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  cluster = await startCluster();
+  node = cluster.leader;
 });
-afterAll(() => world.stop());
 beforeEach(async () => {
   await run('FLUSHALL');
 });
@@ -19,7 +30,7 @@ const logIn = (name: string) => ({
 });
 
 async function run(...words: string[]): Promise<unknown> {
-  const { status, body } = await world.send('POST', '/', { body: JSON.stringify(words) });
+  const { status, body } = await node.http('POST', '/', { body: JSON.stringify(words) });
   expect([status, body.toString()]).toEqual([200, expect.anything()]);
   return JSON.parse(body.toString()).result;
 }
@@ -31,18 +42,18 @@ async function setMany(prefix: string, count: number, ...more: string[]): Promis
     'v',
     ...more,
   ]);
-  const { status } = await world.send('POST', '/pipeline', { body: JSON.stringify(commands) });
+  const { status } = await node.http('POST', '/pipeline', { body: JSON.stringify(commands) });
   expect(status).toBe(200);
 }
 
 async function count(query: string): Promise<KeyCount> {
-  const { status, body } = await world.send('GET', `/v1/key-count?${query}`);
+  const { status, body } = await node.http('GET', `/v1/key-count?${query}`);
   expect(status).toBe(200);
   return JSON.parse(body.toString());
 }
 
 async function begin(order: object, headers = {}): Promise<Job> {
-  const { status, body } = await world.send('POST', '/v1/jobs', {
+  const { status, body } = await node.http('POST', '/v1/jobs', {
     body: JSON.stringify(order),
     headers,
   });
@@ -51,16 +62,16 @@ async function begin(order: object, headers = {}): Promise<Job> {
 }
 
 async function jobs(headers = {}): Promise<readonly Job[]> {
-  const { status, body } = await world.send('GET', '/v1/jobs', { headers });
+  const { status, body } = await node.http('GET', '/v1/jobs', { headers });
   expect(status).toBe(200);
   return (JSON.parse(body.toString()) as Jobs).jobs;
 }
 
-async function ended({ id }: Job): Promise<Job> {
-  for (;;) {
+function ended({ id }: Job): Promise<Job> {
+  return waitFor('the end of the job', async () => {
     const job = (await jobs()).find((each) => each.id === id)!;
-    if (['done', 'stopped', 'failed'].includes(job.state)) return job;
-  }
+    return ['done', 'stopped', 'failed'].includes(job.state) ? job : null;
+  });
 }
 
 it('a count returns what the user needs to know before the job', async () => {
@@ -90,20 +101,25 @@ describe('a job', () => {
 
   it('skips keys that change while it runs', async () => {
     await setMany('s:', 1000);
+    const client = await node.connect();
     const job = await begin({ action: 'delete', match: 's:*' });
-    const { keyspace } = world.group.machine;
+    const { keyspace } = node.machine;
+    const random = generator(1);
     const saved = new Set<string>();
     // Between the look at a key and its deletion, too.
     while (keyspace.size > saved.size) {
-      const key = Buffer.from(`s:${Math.floor(Math.random() * 1000)}`);
+      const key = Buffer.from(`s:${random(1000)}`);
       const slot = keyspace.find(key, 0, key.length);
       if (slot >= 0 && !saved.has(String(key))) {
-        keyspace.setDue(slot, 0);
-        saved.add(String(key));
+        const length = await client.call('APPEND', String(key), '+');
+        // The job may have come first, and then APPEND has created the key again.
+        if (length === 2) saved.add(String(key));
+        else await client.call('DEL', String(key));
       }
-      for (let turn = 0; turn < 9; turn++) await new Promise((resolve) => setImmediate(resolve));
+      await pass(0.5);
     }
     const { done, spared } = await ended(job);
+    expect(saved.size).toBeGreaterThan(0);
     expect([done, spared]).toEqual([1000 - saved.size, saved.size]);
     for (const key of saved) expect(await run('EXISTS', key)).toBe(1);
   });
@@ -121,27 +137,29 @@ describe('a job', () => {
 
   it('waits while there is no leader, and can be stopped', async () => {
     await setMany('s:', 300);
-    world.group.refusal = 'no-leader';
-    const { status } = await world.send('POST', '/v1/jobs', {
+    cluster.isolate(node);
+    await until(() => node.group.leader() === null);
+    const { status } = await node.http('POST', '/v1/jobs', {
       body: JSON.stringify({ action: 'delete', match: 's:*' }),
     });
     expect(status).toBe(503);
-    world.group.refusal = null;
+    cluster.heal();
+    await cluster.ready();
     const job = await begin({ action: 'delete', match: 's:*' });
-    world.group.refusal = 'no-leader';
-    await until(() => world.server.jobs.reports.at(-1)!.state === 'waits');
-    world.group.refusal = null;
-    world.group.changed();
+    cluster.isolate(node);
+    await until(() => node.server.jobs.reports.at(-1)!.state === 'waits');
+    cluster.heal();
+    await cluster.changeLeader(node);
     expect(await ended(job)).toMatchObject({ state: 'done', done: 300 });
     await setMany('s:', 300);
     const next = await begin({ action: 'delete', match: 's:*' });
-    world.group.held = true;
-    const stopped = await world.send('POST', `/v1/jobs/${next.id}/stop`);
+    const release = holdAnswers(cluster);
+    const stopped = await node.http('POST', `/v1/jobs/${next.id}/stop`);
     expect(stopped.status).toBe(204);
-    world.group.release();
+    release();
     expect((await ended(next)).state).toBe('stopped');
     expect(await run('DBSIZE')).toBeGreaterThan(0);
-    expect((await world.send('POST', `/v1/jobs/${next.id}/stop`)).status).toBe(404);
+    expect((await node.http('POST', `/v1/jobs/${next.id}/stop`)).status).toBe(404);
   });
 });
 
@@ -165,7 +183,7 @@ describe('the permissions of the user who started it', () => {
     await makeUser('cleaner', 'reset', 'on', '>pw', '+@all', '~*');
     for (const part of ['a', 'b', 'c', 'd']) await setMany(`s:${part}`, 1000);
     const job = await begin({ action: 'delete', match: 's:*' }, logIn('cleaner'));
-    await until(() => world.server.jobs.reports.at(-1)!.done > 0);
+    await until(() => node.server.jobs.reports.at(-1)!.done > 0);
     await makeUser('cleaner', ...rules);
     const last = await ended(job);
     expect(last).toMatchObject({ state: 'failed', why, keys: 4000 });
@@ -192,10 +210,10 @@ describe('the permissions of the user who started it', () => {
     const { id } = await ended(await begin({ action: 'delete', match: 's:*' }));
     expect((await jobs(logIn('other'))).map((job) => job.id)).not.toContain(id);
     const headers = logIn('other');
-    expect((await world.send('POST', `/v1/jobs/${id}/stop`, { headers })).status).toBe(404);
+    expect((await node.http('POST', `/v1/jobs/${id}/stop`, { headers })).status).toBe(404);
     await makeUser('reader', '+@read', '~*');
     const body = JSON.stringify({ action: 'delete', match: 's:*' });
-    const refused = await world.send('POST', '/v1/jobs', { body, headers: logIn('reader') });
+    const refused = await node.http('POST', '/v1/jobs', { body, headers: logIn('reader') });
     expect(refused.status).toBe(403);
   });
 });
@@ -211,7 +229,7 @@ it.each([
   [{ action: 'delete', match: '*', until: 7 }, 400],
   [{ action: 'delete', match: '*', until: '7-7' }, 409],
 ])('%j is refused with the cause', async (order, status) => {
-  const answer = await world.send('POST', '/v1/jobs', { body: JSON.stringify(order) });
+  const answer = await node.http('POST', '/v1/jobs', { body: JSON.stringify(order) });
   expect(answer.status).toBe(status);
   expect(JSON.parse(answer.body.toString()).error).toMatch(/\w{3}/);
 });
@@ -230,11 +248,11 @@ it('a job names the reason for which its transaction was refused', async () => {
 it('a job that scans keys for long is not idle', async () => {
   await run('CONFIG', 'SET', 'timeout', '1');
   await setMany('s:', 5);
-  const { keyScans } = world.server;
+  const { keyScans } = node.server;
   const look = keyScans.schedule.bind(keyScans);
   const spy = vi.spyOn(keyScans, 'schedule').mockImplementation(async (scan, isOver) => {
-    const untilMs = Date.now() + 2500;
-    while (Date.now() < untilMs && !isOver()) await new Promise((done) => setTimeout(done, 20));
+    const untilMs = now() + 2500;
+    while (now() < untilMs && !isOver()) await pass(20);
     return look(scan, isOver);
   });
   const job = await begin({ action: 'delete', match: 's:*' });

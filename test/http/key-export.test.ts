@@ -1,18 +1,17 @@
 /** Keys and values as lines of JSON, and back: no byte is lost, and only what may be read told. */
+
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
-import http from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { encodePart } from '../../src/http/percent.js';
 import { limits } from '../../src/limits.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
+import { responseTo } from './requests.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 interface Line {
   readonly key: string;
@@ -23,7 +22,7 @@ interface Line {
 }
 
 async function lines(path: string, headers = {}): Promise<readonly Line[]> {
-  const { status, body } = await world.send('GET', path, { headers });
+  const { status, body } = await node.http('GET', path, { headers });
   expect(status).toBe(200);
   const text = body.toString();
   return text === ''
@@ -44,7 +43,7 @@ it('contains every byte of keys and values, and their TTLs', async () => {
   ];
   for (const [at, body] of values.entries()) {
     const life = at === 0 ? '?ttl=100' : '';
-    const { status } = await world.send('PUT', `/v1/keys/%ff%0a${at}${life}`, { body });
+    const { status } = await node.http('PUT', `/v1/keys/%ff%0a${at}${life}`, { body });
     expect(status).toBe(204);
   }
   const all = await lines('/v1/export?match=%ff*');
@@ -58,16 +57,16 @@ it('contains every byte of keys and values, and their TTLs', async () => {
 });
 
 it('can be imported, and does not replace existing keys', async () => {
-  const exported = (await world.send('GET', '/v1/export?match=%ff*')).body;
-  await world.send('DELETE', '/v1/keys/%ff%0a3');
-  await world.send('PUT', '/v1/keys/%ff%0a4', { body: 'newer' });
+  const exported = (await node.http('GET', '/v1/export?match=%ff*')).body;
+  await node.http('DELETE', '/v1/keys/%ff%0a3');
+  await node.http('PUT', '/v1/keys/%ff%0a4', { body: 'newer' });
   const take = async (path: string, body: Buffer | string) =>
-    JSON.parse((await world.send('POST', path, { body })).body.toString());
+    JSON.parse((await node.http('POST', path, { body })).body.toString());
   const nothing = { expired: 0, refused: 0, notKnown: 0, why: null, refusals: [] };
   expect(await take('/v1/import', exported)).toEqual({ set: 1, kept: 4, ...nothing });
-  expect((await world.send('GET', '/v1/keys/%ff%0a4')).body.toString()).toBe('newer');
+  expect((await node.http('GET', '/v1/keys/%ff%0a4')).body.toString()).toBe('newer');
   expect(await take('/v1/import?replace', exported)).toEqual({ set: 5, kept: 0, ...nothing });
-  expect((await world.send('GET', '/v1/export?match=%ff*')).body.length).toBe(exported.length);
+  expect((await node.http('GET', '/v1/export?match=%ff*')).body.length).toBe(exported.length);
   const lines = [
     '{"key":"a%zz","keyEncoding":"percent","value":""}',
     '',
@@ -84,33 +83,31 @@ it('can be imported, and does not replace existing keys', async () => {
 
 it('contains many keys, and changed ones only once', async () => {
   const commands = Array.from({ length: 4000 }, (_, at) => ['SET', `m${at}`, 'x'.repeat(at % 300)]);
-  await world.send('POST', '/pipeline', { body: JSON.stringify(commands) });
+  await node.http('POST', '/pipeline', { body: JSON.stringify(commands) });
   const asked = lines('/v1/export?match=m*');
-  await world.send('POST', '/pipeline', { body: JSON.stringify(commands.slice(0, 2000)) });
+  await node.http('POST', '/pipeline', { body: JSON.stringify(commands.slice(0, 2000)) });
   const found = (await asked).map(({ key }) => key);
   expect(found.sort()).toEqual(commands.map(([, key]) => encodePart(Buffer.from(key!))).sort());
 });
 
 it('contains only keys that the user may read', async () => {
   const body = JSON.stringify(['ACL', 'SETUSER', 'some', 'on', '>pw', '+@read', '~m7*']);
-  await world.send('POST', '/', { body });
+  await node.http('POST', '/', { body });
   const headers = { authorization: `Basic ${Buffer.from('some:pw').toString('base64')}` };
   expect(await lines('/v1/export?match=*', headers)).toHaveLength(111);
 });
 
 it('is aborted when the user loses the permission to read', async () => {
   const value = Buffer.alloc(1_000_000, 'x');
-  for (let at = 0; at < 40; at++) await world.send('PUT', `/v1/keys/long${at}`, { body: value });
+  for (let at = 0; at < 40; at++) await node.http('PUT', `/v1/keys/long${at}`, { body: value });
   const setUser = async (...rules: string[]) => {
     const body = JSON.stringify(['ACL', 'SETUSER', 'leaving', ...rules]);
-    expect((await world.send('POST', '/', { body })).status).toBe(200);
+    expect((await node.http('POST', '/', { body })).status).toBe(200);
   };
   await setUser('on', '>pw', '+@read', '~*');
   const authorization = `Basic ${Buffer.from('leaving:pw').toString('base64')}`;
-  const { port } = world.http;
-  const request = http.get({ port, path: '/v1/export?match=long*', headers: { authorization } });
   // Nothing is read before the rights have changed, so most of it is still to come.
-  const [response] = (await once(request, 'response')) as [http.IncomingMessage];
+  const response = await responseTo(node, '/v1/export?match=long*', { authorization });
   expect(response.statusCode).toBe(200);
   await setUser('resetkeys', '~other:*');
   await expect(buffer(response)).rejects.toThrow('aborted');

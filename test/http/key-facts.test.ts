@@ -1,18 +1,16 @@
 /** What is told of a key beside its value. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import type { KeyFacts } from '../../src/http/shapes/key-facts.js';
 import type { WaitedKeyPage } from '../../src/http/shapes/waited-keys.js';
-import { waitFor } from '../system/harness.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode, waitFor } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 async function factsOf(key: string, headers: Record<string, string> = {}) {
-  const { status, body } = await world.send('GET', `/v1/key-facts/${key}`, { headers });
+  const { status, body } = await node.http('GET', `/v1/key-facts/${key}`, { headers });
   return { status, facts: JSON.parse(body.toString()) as KeyFacts };
 }
 
@@ -20,11 +18,11 @@ it('reports when a key was changed, by about which entry, and how often it is re
   expect((await factsOf('a%00b')).status).toBe(404);
   // What came before the server looked around first has no time.
   const { facts } = await waitFor('a time', async () => {
-    await world.send('PUT', '/v1/keys/a%00b', { body: '1' });
+    await node.http('PUT', '/v1/keys/a%00b', { body: '1' });
     const answer = await factsOf('a%00b');
     return answer.facts.changed === null ? null : answer;
   });
-  expect(facts.changed!.agoMs).toBeLessThan(60_000);
+  expect(facts.changed!.agoMs).toBeLessThanOrEqual(1000);
   expect(facts.changed!.entry).toBeGreaterThan(0);
   expect(facts).toMatchObject({ key: 'a%00b', type: 'string', ttlMs: null, uses: 0 });
   expect((await factsOf('a%00b?db=3')).status).toBe(404);
@@ -33,13 +31,13 @@ it('reports when a key was changed, by about which entry, and how often it is re
 it('reports how many clients wait for a key, and why it is never evicted', async () => {
   // Clients that wait have connections of their own.
   const run = (...words: string[]) => {
-    return world.send('POST', '/', { agent: false, body: JSON.stringify(words) });
+    return node.http('POST', '/', { agent: node.newAgent(), body: JSON.stringify(words) });
   };
   await run('RPUSH', 'filled', 'a');
   expect((await factsOf('filled')).facts).toMatchObject({ kept: null });
   const [one, other] = [run('BLPOP', 'jobs', 'none', '0'), run('BLPOP', 'jobs', '0')];
   const waited = async () => {
-    const { body } = await world.send('GET', '/v1/waited-keys');
+    const { body } = await node.http('GET', '/v1/waited-keys');
     return JSON.parse(body.toString()) as WaitedKeyPage;
   };
   const both = [
@@ -58,8 +56,8 @@ it('reports how many clients wait for a key, and why it is never evicted', async
 
 it('reports nothing about keys that the user may not read', async () => {
   const words = ['ACL', 'SETUSER', 'ann', 'on', '>pw', '~session:*', '+@all'];
-  await world.send('POST', '/', { body: JSON.stringify(words) });
-  for (const key of ['secret', 'session:1']) await world.send('PUT', `/v1/keys/${key}`);
+  await node.http('POST', '/', { body: JSON.stringify(words) });
+  for (const key of ['secret', 'session:1']) await node.http('PUT', `/v1/keys/${key}`);
   const authorization = `Basic ${Buffer.from('ann:pw').toString('base64')}`;
   expect((await factsOf('secret', { authorization })).status).toBe(403);
   expect((await factsOf('nothing', { authorization })).status).toBe(403);

@@ -1,26 +1,24 @@
 /** What happened to a key: the cause, the command and the client, also after the key is gone. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import type { KeyHistoryPage } from '../../src/http/shapes/key-history.js';
-import { RawClient } from '../server/harness.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { pass, type ScenarioNode, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 const basic = (text: string) => ({
   authorization: `Basic ${Buffer.from(text).toString('base64')}`,
 });
 
 async function run(...command: readonly string[]) {
-  const { status, body } = await world.send('POST', '/', { body: JSON.stringify(command) });
+  const { status, body } = await node.http('POST', '/', { body: JSON.stringify(command) });
   expect([status, body.toString()]).toEqual([200, expect.any(String)]);
 }
 
 async function historyOf(key: string, headers: Record<string, string> = {}) {
-  const { status, body } = await world.send('GET', `/v1/key-history/${key}`, { headers });
+  const { status, body } = await node.http('GET', `/v1/key-history/${key}`, { headers });
   return { status, history: JSON.parse(body.toString()) as KeyHistoryPage };
 }
 
@@ -56,35 +54,29 @@ it('follows renames, scripts and transactions', async () => {
 
 it('tells an expired key from one that was deleted', async () => {
   await run('SET', 'short', '1', 'PX', '1');
-  await expect
-    .poll(async () => {
-      // The time of the log goes on with its entries.
-      await run('SET', 'other', '1');
-      return (await historyOf('short')).history.changes[0];
-    })
-    .toMatchObject({ cause: 'expired', event: 'expired', command: null, client: null });
+  await pass(1000);
+  const [newest] = (await historyOf('short')).history.changes;
+  expect(newest).toMatchObject({ cause: 'expired', event: 'expired', command: null, client: null });
 });
 
 it('names no client for fields that expired, nor for a hash that has none left', async () => {
   await run('HSET', 'hash', 'a', '1', 'b', '2');
   await run('HPEXPIRE', 'hash', '1', 'FIELDS', '1', 'a');
   const newest = async () => {
-    await run('SET', 'other', '1');
+    await pass(1000);
     const { cause, event, command, client } = (await historyOf('hash')).history.changes[0]!;
     return [cause, event, command, client];
   };
-  await expect.poll(newest).toEqual(['changed', 'hexpired', null, null]);
+  expect(await newest()).toEqual(['changed', 'hexpired', null, null]);
   await run('HPEXPIRE', 'hash', '1', 'FIELDS', '1', 'b');
-  await expect.poll(newest).toEqual(['expired', 'del', null, null]);
+  expect(await newest()).toEqual(['expired', 'del', null, null]);
 });
 
 it('names no client for an evicted key, as none wanted that', async () => {
-  const { keyspace } = world.group.machine;
-  const limited = { maxmemory: 0, maxkeys: 1, policy: 'allkeys-tlru' } as const;
   await run('FLUSHALL');
-  keyspace.configure(limited);
+  await run('CONFIG', 'SET', 'maxkeys', '1');
   for (const key of ['evicted', 'other', 'another']) await run('SET', key, '1');
-  keyspace.configure({ ...limited, maxkeys: 0 });
+  await run('CONFIG', 'SET', 'maxkeys', '0');
   const { changes } = (await historyOf('evicted')).history;
   expect(changes).toMatchObject([
     { cause: 'evicted', command: null, client: null },
@@ -97,12 +89,12 @@ it('tells flushed keys, but not those that did not exist, and databases apart', 
   await run('FLUSHDB');
   expect(await storyOf('lost')).toEqual(['flushed flushdb', 'created set']);
   expect(await storyOf('never')).toEqual([]);
-  const { body } = await world.send('GET', '/v1/key-history/lost?db=3');
+  const { body } = await node.http('GET', '/v1/key-history/lost?db=3');
   expect(JSON.parse(body.toString()).changes).toEqual([]);
 });
 
 it('names the client as it was at that time, also when it has left', async () => {
-  const client = await RawClient.open(world.port);
+  const client = await node.connect();
   for (const line of ['CLIENT SETNAME worker', 'SET k 1', 'CLIENT SETNAME cleaner']) {
     expect(await client.ask(`${line}\r\n`, 5)).toBe('+OK\r\n');
   }

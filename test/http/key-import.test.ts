@@ -1,15 +1,14 @@
 /** Files are imported as people and spreadsheets save them, and each refused line has a reason. */
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 const run = async (...words: string[]) =>
-  JSON.parse((await world.send('POST', '/', { body: JSON.stringify(words) })).body.toString());
+  JSON.parse((await node.http('POST', '/', { body: JSON.stringify(words) })).body.toString());
 beforeEach(() => run('FLUSHALL'));
 
 interface Refusal {
@@ -19,7 +18,7 @@ interface Refusal {
 
 /** Sends the body in pieces, as a network does. */
 async function importFile(body: string | Buffer) {
-  const answer = await world.send('POST', '/v1/import', { body });
+  const answer = await node.http('POST', '/v1/import', { body });
   expect([answer.status, answer.body.toString()]).toEqual([200, expect.anything()]);
   return JSON.parse(answer.body.toString()) as {
     readonly set: number;
@@ -39,7 +38,7 @@ async function expectAll(body: string | Buffer): Promise<void> {
   expect(await importFile(body)).toMatchObject({ set: 4, refused: 0, refusals: [] });
   const { result } = await run('MGET', 'user:1', 'müsli', 'empty');
   expect(result).toEqual([rows[0]!.value, '0042', '']);
-  const { body: bytes } = await world.send('GET', '/v1/keys/bytes');
+  const { body: bytes } = await node.http('GET', '/v1/keys/bytes');
   expect(bytes).toEqual(Buffer.from([0xff, 0]));
   expect((await run('PTTL', 'müsli')).result).toBeGreaterThan(500_000);
   expect((await run('PTTL', 'empty')).result).toBe(-1);
@@ -171,7 +170,7 @@ it.each([
   ['a header in Latin-1', Buffer.from('key,value,gr\xf6\xdfe\n', 'latin1'), /^line 1: .*not UTF-8/],
   ['a first line without end', `"${'x'.repeat(100_000)}`, /^line 1: .*: this line is too long/],
 ])('refuses %s with one error', async (_name, body, why) => {
-  const answer = await world.send('POST', '/v1/import', { body });
+  const answer = await node.http('POST', '/v1/import', { body });
   const { error } = JSON.parse(answer.body.toString());
   expect([answer.status, error]).toEqual([400, expect.stringMatching(why)]);
   expect((await run('DBSIZE')).result).toBe(0);
@@ -243,7 +242,7 @@ it.each([
   [Buffer.from([0x1f, 0x8b, 8, 0, 0, 0]), /compressed with gzip: unpack it first/],
   [Buffer.from('PK\x03\x04....'), /save it as CSV/],
 ])('names the kind of a file that is not a text', async (body, why) => {
-  const answer = await world.send('POST', '/v1/import', { body });
+  const answer = await node.http('POST', '/v1/import', { body });
   expect([answer.status, JSON.parse(answer.body.toString()).error]).toEqual([
     400,
     expect.stringMatching(why),
@@ -259,9 +258,9 @@ it('imports an array on one line that is longer than a record may be', async () 
 
 it('imports an exported value that is longer than any other line may be', async () => {
   const value = Buffer.alloc(limits.httpJsonBytesMax + 1, 'long \xff', 'latin1');
-  await world.send('PUT', '/v1/keys/long', { body: value });
-  const exported = (await world.send('GET', '/v1/export')).body;
+  await node.http('PUT', '/v1/keys/long', { body: value });
+  const exported = (await node.http('GET', '/v1/export')).body;
   await run('DEL', 'long');
   expect(await importFile(exported)).toMatchObject({ set: 1, refused: 0 });
-  expect((await world.send('GET', '/v1/keys/long')).body.equals(value)).toBe(true);
+  expect((await node.http('GET', '/v1/keys/long')).body.equals(value)).toBe(true);
 });

@@ -1,34 +1,35 @@
 /** Pages of sorted keys, and folders: what is told after a look at all keys. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { decodePart } from '../../src/http/percent.js';
 import type { Folders, OrderedKeyPage } from '../../src/http/shapes/keys.js';
 import { limits } from '../../src/limits.js';
 import { ByteRange } from '../../src/statemachine/bytes/byte-ranges.js';
 import { Prng } from '../../src/statemachine/prng.js';
-import { until } from '../server/harness.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode, until } from '../scenario/index.js';
+import { useLimits } from '../sim/profile.js';
+import { epochMs } from '../sim/sim-clock.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 /** Straight into the keyspace, as many are needed. */
 function put(key: string, length = 1, dueMs = 0, database = 0): void {
   const name = new ByteRange(Buffer.from(key, 'latin1'));
   const value = new ByteRange(Buffer.alloc(length));
-  world.group.machine.keyspace.put(name, value, dueMs, database);
+  node.machine.keyspace.put(name, value, dueMs, database);
 }
 
 function remove(key: string, database = 0): void {
-  const { keyspace } = world.group.machine;
+  const { keyspace } = node.machine;
   const bytes = Buffer.from(key, 'latin1');
   keyspace.remove(keyspace.find(bytes, 0, bytes.length, database));
 }
 
 async function get<T>(path: string, headers = {}): Promise<T> {
-  const answer = await world.send('GET', path, { headers });
+  const answer = await node.http('GET', path, { headers });
   expect([answer.status, answer.body.toString().slice(0, 200)]).toEqual([200, expect.anything()]);
   return JSON.parse(answer.body.toString()) as T;
 }
@@ -39,11 +40,11 @@ const logIn = (name: string) => ({
 
 async function makeUser(name: string, ...rules: string[]): Promise<void> {
   const body = JSON.stringify(['ACL', 'SETUSER', name, 'on', '>pw', ...rules]);
-  expect((await world.send('POST', '/', { body })).status).toBe(200);
+  expect((await node.http('POST', '/', { body })).status).toBe(200);
 }
 
 describe('keys in order', () => {
-  const base = Date.now() + 1e7;
+  const base = epochMs + 1e7;
   const rows = Array.from({ length: 300 }, (_, at) => ({
     // Bytes of all kinds, some keys the beginning of others.
     key: `k${String.fromCharCode((at * 37) % 256)}${'x'.repeat(at % 3)}${at % 7}`,
@@ -163,7 +164,7 @@ describe('who may not read a key', () => {
   it('is refused without the right to SCAN', async () => {
     await makeUser('getter', '~*', '+get');
     for (const path of ['/v1/keys?order=key', '/v1/folders']) {
-      expect((await world.send('GET', path, { headers: logIn('getter') })).status).toBe(403);
+      expect((await node.http('GET', path, { headers: logIn('getter') })).status).toBe(403);
     }
   });
 });
@@ -171,19 +172,19 @@ describe('who may not read a key', () => {
 it('without permission for details of keys, they are missing and ACL LOG stays empty', async () => {
   put('plain', 1, 0, 7);
   await makeUser('plain', '~*', '+scan', '+type', '+get', '+select');
-  await world.send('POST', '/', { body: JSON.stringify(['ACL', 'LOG', 'RESET']) });
+  await node.http('POST', '/', { body: JSON.stringify(['ACL', 'LOG', 'RESET']) });
   const row = { key: 'plain', type: 'string', bytes: null };
   const header = logIn('plain');
   expect((await get<OrderedKeyPage>('/v1/keys?db=7&order=key', header)).keys).toEqual([row]);
   expect(await get('/v1/key-facts/plain?db=7', header)).toMatchObject({ ...row, changed: null });
-  const value = await world.send('GET', '/v1/keys/plain?db=7', { headers: header });
+  const value = await node.http('GET', '/v1/keys/plain?db=7', { headers: header });
   expect([value.status, value.headers.etag, value.headers['ttl-ms']]).toEqual([
     200,
     undefined,
     undefined,
   ]);
-  expect((await world.send('GET', '/v1/cluster', { headers: header })).status).toBe(403);
-  const log = await world.send('POST', '/', { body: JSON.stringify(['ACL', 'LOG']) });
+  expect((await node.http('GET', '/v1/cluster', { headers: header })).status).toBe(403);
+  const log = await node.http('POST', '/', { body: JSON.stringify(['ACL', 'LOG']) });
   expect(JSON.parse(log.body.toString()).result).toEqual([]);
 });
 
@@ -201,7 +202,7 @@ describe('who lacks a right that a page needs', () => {
     ['POST', '/v1/jobs', 'type'],
   ])('hears of it: %s %s without +%s', async (method, path, name) => {
     await makeUser('lacking', 'reset', 'on', '>pw', '~*', '+@all', `-${name}`);
-    const answer = await world.send(method, path, {
+    const answer = await node.http(method, path, {
       headers: logIn('lacking'),
       ...(method === 'POST' ? { body } : {}),
     });
@@ -213,8 +214,11 @@ describe('who lacks a right that a page needs', () => {
 });
 
 it('a look at all keys ends with its request, and there are not too many at once', async () => {
-  const { keyScans } = world.server;
-  const user = world.server.acl.defaultUser;
+  const { keyScans } = node.server;
+  // Each scan takes one step in an iteration of the event loop, so it lasts long enough.
+  onTestFinished(useLimits({ keyScanStepMs: 0 }));
+  for (let at = 0; at < 20_000; at++) put(`slow:${at}`, 1, 0, 5);
+  const user = node.server.acl.defaultUser;
   const wanted = { user, database: 5, match: null, type: null };
   let isOver = false;
   const all = Array.from({ length: limits.keyScansMax }, () =>
@@ -223,11 +227,11 @@ it('a look at all keys ends with its request, and there are not too many at once
       () => isOver,
     ),
   );
-  expect((await world.send('GET', '/v1/folders')).status).toBe(503);
+  expect((await node.http('GET', '/v1/folders')).status).toBe(503);
   isOver = true;
   expect(await Promise.all(all)).toContain(false);
   await until(() => !keyScans.isFull);
-  expect((await world.send('GET', '/v1/folders')).status).toBe(200);
+  expect((await node.http('GET', '/v1/folders')).status).toBe(200);
 });
 
 it.each([
@@ -237,7 +241,7 @@ it.each([
   '/v1/folders?separator=',
   '/v1/folders?match=a',
 ])('%s is refused with the cause', async (path) => {
-  const { status, body } = await world.send('GET', path);
+  const { status, body } = await node.http('GET', path);
   expect(status).toBe(400);
   expect(JSON.parse(body.toString()).error).toMatch(/\w{3}/);
 });

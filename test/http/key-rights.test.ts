@@ -1,8 +1,8 @@
 /** GET /v1/keys/{key} names the permission that a user lacks for a value with members. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type HttpWorld, startHttp } from './world.js';
+import { beforeAll, expect, it } from 'vitest';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 const values = {
   hash: ['HSET', 'hash', 'f', 'v'],
   set: ['SADD', 'set', 'm'],
@@ -13,7 +13,7 @@ const values = {
 const reader = ['on', '>pw', '~*', '+get', '+strlen', '+@hash', '+@set', '+@sortedset', '+@list'];
 
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
   const commands = [
     ...Object.values(values),
     ['SET', 'string', 'text'],
@@ -22,15 +22,14 @@ beforeAll(async () => {
     ['ACL', 'SETUSER', 'eve', ...reader, '(+dump ~other)'],
   ];
   for (const words of commands) {
-    expect((await world.send('POST', '/', { body: JSON.stringify(words) })).status).toBe(200);
+    expect((await node.http('POST', '/', { body: JSON.stringify(words) })).status).toBe(200);
   }
 });
-afterAll(() => world.stop());
 
 async function read(user: string, key: string, method = 'GET', more = {}) {
   const authorization = `Basic ${Buffer.from(`${user}:pw`).toString('base64')}`;
   const headers = { authorization, ...more };
-  const { status, body } = await world.send(method, `/v1/keys/${key}`, { headers });
+  const { status, body } = await node.http(method, `/v1/keys/${key}`, { headers });
   return [status, body.toString()] as const;
 }
 

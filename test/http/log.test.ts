@@ -1,23 +1,19 @@
-/** The log as each of three real nodes shows it, while nodes pause, end and come. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+/** The log as each of three nodes shows it, while nodes pause, end and come. */
+import { beforeAll, expect, it } from 'vitest';
 import type { LogEntry, LogPage } from '../../src/http/shapes/log.js';
-import { full } from '../full.js';
-import { defaultElections, waitFor } from '../system/harness.js';
-import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
+import { type Cluster, type Sent, startCluster, waitFor } from '../scenario/index.js';
 import { expectDescribed, operations } from './described-answers.js';
-import { exchange, type Sent } from './world.js';
 
-let world: HttpCluster;
+let cluster: Cluster;
 beforeAll(async () => {
-  world = await startHttpCluster([defaultElections]);
+  cluster = await startCluster();
 });
-afterAll(() => world.cluster.destroy());
 
-const command = async (...words: string[]) =>
-  world.cluster.command(await world.cluster.leader(), ...words);
+const command = (...words: string[]) => cluster.leader.command(...words);
+const ids = ['n1', 'n2', 'n3'];
 
 const ask = (id: string, path: string, options: Sent = {}) =>
-  exchange({ port: world.ports.get(id)!, method: 'GET', path, ...options });
+  cluster.node(id).http('GET', path, options);
 
 async function look(id: string, query = '', options: Sent = {}): Promise<LogPage> {
   const { status, body } = await ask(id, `/v1/log${query}`, options);
@@ -32,33 +28,33 @@ const throughOf = ({ disks }: LogPage, node: string) => {
 };
 
 it('shows an entry at each node, which nodes have it and how long it took', async () => {
-  const { cluster } = world;
   // Times are taken from the first look on.
-  for (const id of cluster.ids) await look(id);
+  for (const id of ids) await look(id);
+  const sentMs = cluster.leader.wallMs;
   await command('SET', 'first', '1');
-  for (const id of cluster.ids) {
+  for (const id of ids) {
     const page = await waitFor(`the entry at ${id}, on all disks`, async () => {
       const page = await look(id);
       const entry = page.entries.find((each) => keyOf(each) === 'first');
-      const isThere = cluster.ids.every((node) => throughOf(page, node) >= (entry?.index ?? 1e9));
+      const isThere = ids.every((node) => throughOf(page, node) >= (entry?.index ?? 1e9));
       return isThere && entry?.tookMs !== null ? page : null;
     });
     expect(page.disks.map(({ node }) => node)).toEqual(['n1', 'n2', 'n3']);
-    expect(page.leader).toBe(await cluster.leader());
+    expect(page.leader).toBe(cluster.leader.id);
     const entry = page.entries.find((each) => keyOf(each) === 'first')!;
-    expect(Math.abs(entry.at! - Date.now())).toBeLessThan(60_000);
+    expect(Math.abs(entry.at! - sentMs)).toBeLessThanOrEqual(2);
     expect(page.entries.map(({ did }) => did.kind)).toContain('term');
     expect(page.entries.at(-1)).toMatchObject({ index: 1, did: { kind: 'members' } });
   }
 });
 
-it('real nodes answer as the OpenAPI document says', async () => {
+it('all nodes answer as the OpenAPI document says', async () => {
   await command('SET', 'some', 'value');
   const readable = operations.filter(({ path, method }) => method === 'GET' && !path.includes('{'));
   for (const { path, operation } of readable) {
     // A stream without an end.
     if (path === '/v1/changes') continue;
-    for (const id of world.cluster.ids) {
+    for (const id of ids) {
       const { status, headers, body } = await ask(id, path);
       expectDescribed(operation, { status, headers, text: body.toString() });
       expect([path, status]).toEqual([path, 200]);
@@ -106,11 +102,9 @@ it('shows only keys that the user may read, and requires permission', async () =
 });
 
 it('shows that a paused follower has nothing new', async () => {
-  const { cluster } = world;
-  const leader = await cluster.leader();
-  const [paused, other] = (await cluster.followers()) as [string, string];
-  cluster.pause(paused);
-  await cluster.command(leader, 'SET', 'while-paused', '1');
+  const [leader, paused, other] = ids as [string, string, string];
+  cluster.node(paused).pause();
+  await command('SET', 'while-paused', '1');
   const seen = await waitFor('its silence', async () => {
     const page = await look(other);
     return page.disks.find(({ node }) => node === paused)!.answers ? null : page;
@@ -119,18 +113,16 @@ it('shows that a paused follower has nothing new', async () => {
   expect(throughOf(seen, paused)).toBeLessThan(index);
   expect(throughOf(seen, leader)).toBeGreaterThanOrEqual(index);
   expect(seen.commitIndex).toBeGreaterThanOrEqual(index);
-  cluster.resume(paused);
+  cluster.node(paused).resume();
   await waitFor(
     'it to catch up',
     async () => throughOf(await look(other), paused) >= index || null,
   );
 });
 
-it.runIf(full)('shows new members, and the new leader after the old one was killed', async () => {
-  const { cluster } = world;
-  await cluster.place('n4', cluster.joining());
-  cluster.restart('n4');
-  const old = await cluster.leader();
+it('shows new members, and the new leader after the old one was killed', async () => {
+  await cluster.place().start();
+  const old = cluster.leader.id;
   const changes = await waitFor('n4 to vote', async () => {
     const { entries } = await look(old, '?kind=members');
     const all = entries.flatMap(({ did }) => (did.kind === 'members' ? did.changes : []));
@@ -138,8 +130,8 @@ it.runIf(full)('shows new members, and the new leader after the old one was kill
   });
   expect(changes).toContainEqual({ node: 'n4', now: 'learns', isKnown: false });
   const { term } = await look(old);
-  await cluster.kill(old);
-  const leader = await cluster.leader();
+  cluster.node(old).crash();
+  const leader = (await cluster.ready()).id;
   const [newest] = (await look(leader, '?kind=terms')).entries;
   expect(newest).toMatchObject({ did: { kind: 'term', leader } });
   expect(newest!.term).toBeGreaterThan(term);

@@ -1,29 +1,28 @@
 /** Names of hundreds of kilobytes: lists are complete, in pages and pieces of limited size. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { jsonOfRows } from '../../src/http/long-json.js';
 import { decodePart } from '../../src/http/percent.js';
 import type { Eviction } from '../../src/http/shapes/eviction.js';
 import type { Folders, KeyPage } from '../../src/http/shapes/keys.js';
 import { limits } from '../../src/limits.js';
 import { ByteRange } from '../../src/statemachine/bytes/byte-ranges.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
 const length = 300_000;
 const beginning = Buffer.alloc(length, 'begin:% ');
 /** They differ only at their ends. */
 const names = Array.from({ length: 12 }, (_, at) => Buffer.from(`${beginning}${at * 7}`, 'latin1'));
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
   for (const name of names) {
-    world.group.machine.keyspace.put(new ByteRange(name), new ByteRange(Buffer.from('v')), 0);
+    node.machine.keyspace.put(new ByteRange(name), new ByteRange(Buffer.from('v')), 0);
   }
 });
-afterAll(() => world.stop());
 
 async function get<T>(path: string): Promise<T> {
-  const { status, body } = await world.send('GET', path);
+  const { status, body } = await node.http('GET', path);
   expect(status).toBe(200);
   return JSON.parse(body.toString()) as T;
 }
@@ -48,7 +47,7 @@ it.each(['', '&order=key', '&order=-bytes'])('pages%s contain each name once', a
 });
 
 it('an export contains them whole', async () => {
-  const { body } = await world.send('GET', '/v1/export');
+  const { body } = await node.http('GET', '/v1/export');
   const lines = body.toString().trimEnd().split('\n');
   const rows = lines.map((line) => JSON.parse(line) as { key: string; value: string });
   expect(sorted(rows.map(({ key }) => decodePart(key)))).toEqual(sorted(names));
@@ -59,8 +58,7 @@ it('other views leave out what is too long to show', async () => {
   const folders = await get<Folders>('/v1/folders?separator=0');
   expect(folders).toMatchObject({ folders: [], ownKeys: names.length });
   expect(await get('/v1/key-count?match=*')).toMatchObject({ keys: names.length, samples: [] });
-  const { keyspace } = world.group.machine;
-  keyspace.configure({ maxmemory: 0, maxkeys: names.length, policy: 'allkeys-tlru' });
+  await node.command('CONFIG', 'SET', 'maxkeys', names.length);
   const { next, hidden } = await get<Eviction>('/v1/eviction?count=12');
   expect(next.length).toBeLessThan(names.length);
   expect(next.length + hidden).toBe(names.length);

@@ -1,36 +1,22 @@
 /** Who may look at the nodes and change the members, and how a change gets to the leader. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
-import type { MemberOutcome, OtherNodes } from '../../src/server/membership.js';
-import { answerOf } from '../../src/server/other-nodes.js';
-import { RawClient } from '../server/harness.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { beforeEach, expect, it, vi } from 'vitest';
+import type { MemberOutcome } from '../../src/server/membership.js';
+import { type Cluster, type ScenarioNode, startCluster, until } from '../scenario/index.js';
 
-let world: HttpWorld;
-/** The HTTP server of the leader. */
-let leader: HttpWorld;
-const asked: string[] = [];
+let cluster: Cluster;
+/** A follower, which gets the requests. */
+let node: ScenarioNode;
 
 beforeEach(async () => {
-  [world, leader] = await Promise.all([startHttp(), startHttp()]);
-  asked.length = 0;
-  world.group.isLeader = false;
-  world.membership.refusal = 'not-leader';
-  const others: Partial<OtherNodes> = {
-    canAsk: (id) => id === 'n2',
-    ask: (to, about, details) => {
-      asked.push(`${to} ${about}`);
-      return answerOf(leader.server, about, JSON.parse(JSON.stringify(details)));
-    },
-  };
-  Object.assign(world.server.others, others);
-  for (const each of [world, leader]) {
-    const admin = await RawClient.open(each.port);
-    admin.send('ACL SETUSER looks on >s -@all +cluster|nodes\r\nACL SETUSER none on >s -@all\r\n');
-    await admin.take(10);
-    admin.close();
-  }
+  cluster = await startCluster();
+  node = cluster.node('n2');
+  await node.command('ACL', 'SETUSER', 'looks', 'on', '>s', '-@all', '+cluster|nodes');
+  await node.command('ACL', 'SETUSER', 'none', 'on', '>s', '-@all');
+  await cluster.place({}).start();
 });
-afterEach(() => Promise.all([world.stop(), leader.stop()]));
+
+const members = () => cluster.leader.sim.core!.configuration;
+const memberIds = () => members().members.map(({ id }) => id);
 
 function as(user: string) {
   return { authorization: `Basic ${Buffer.from(`${user}:s`).toString('base64')}` };
@@ -45,32 +31,50 @@ it.each([
 ])('%s: looks %i, changes %i', async (user, look, change) => {
   const headers = as(user);
   for (const path of ['/v1/cluster/nodes', '/v1/cluster/leaders']) {
-    expect((await world.send('GET', path, { headers })).status).toBe(look);
+    expect((await node.http('GET', path, { headers })).status).toBe(look);
   }
-  const { status } = await world.send('POST', '/v1/cluster/members', { headers, body: member });
-  expect([status, leader.membership.asked]).toEqual([change, []]);
+  const { status } = await node.http('POST', '/v1/cluster/members', { headers, body: member });
+  expect([status, memberIds()]).toEqual([change, ['n1', 'n2', 'n3']]);
+});
+
+async function change(method: string, path: string, body = ''): Promise<void> {
+  const answer = await node.http(method, `/v1/cluster/${path}`, { body });
+  expect([answer.status, answer.body.toString()]).toEqual([204, '']);
+}
+
+it('forwards the addition of a voter and its removal to the leader', async () => {
+  await change('POST', 'members', member);
+  await until(() => members().voters.includes('n4'));
+  await cluster.ready();
+  await change('DELETE', 'members/n4');
+  expect(memberIds()).toEqual(['n1', 'n2', 'n3']);
+});
+
+it('forwards the promotion of a learner to the leader', async () => {
+  await cluster.leader.command('TGCACHE', 'MEMBER', 'ADD', 'n4', '127.0.0.1:17004', 'LEARNER');
+  await cluster.ready();
+  expect(members().voters).toEqual(['n1', 'n2', 'n3']);
+  await change('POST', 'members/n4/promote');
+  expect(members().voters).toEqual(['n1', 'n2', 'n3', 'n4']);
 });
 
 it.each([
-  ['POST', 'members', member, 'add n4 127.0.0.1:17004 voter'],
-  ['POST', 'members/n4/promote', '', 'promote n4'],
-  ['DELETE', 'members/n4', '', 'remove n4'],
-  ['POST', 'leader', '{"id": "n3"}', 'transfer n3'],
-  ['POST', 'leader', '', 'transfer null'],
-])('carries %s %s to the leader', async (method, path, body, carried) => {
-  expect((await world.send(method, `/v1/cluster/${path}`, { body })).status).toBe(204);
-  expect(leader.membership.asked).toEqual([carried]);
+  ['{"id": "n3"}', /^n3$/],
+  ['', /^n[23]$/],
+])('forwards the transfer %j to the leader', async (body, leader) => {
+  await change('POST', 'leader', body);
+  expect(cluster.leader.id).toMatch(leader);
 });
 
 it('the leader checks the permissions again', async () => {
-  const admin = await RawClient.open(world.port);
-  admin.send('ACL SETUSER none +tgcache\r\n');
-  await admin.take(5);
-  admin.close();
+  // The follower acts as if it still had older rules, by which the user may change members.
+  const rules = node.server.acl.find('none')!;
+  vi.spyOn(rules, 'check').mockReturnValue(null);
+  const ask = vi.spyOn(node.server.others, 'ask');
   const headers = as('none');
-  const answer = await world.send('POST', '/v1/cluster/members', { headers, body: member });
-  expect([answer.status, leader.membership.asked]).toEqual([403, []]);
-  expect(asked.filter((each) => each !== 'n2 waiting-clients')).toEqual(['n2 member-order']);
+  const answer = await node.http('POST', '/v1/cluster/members', { headers, body: member });
+  expect([answer.status, memberIds()]).toEqual([403, ['n1', 'n2', 'n3']]);
+  expect(ask.mock.calls.map(([to, about]) => `${to} ${about}`)).toEqual(['n1 member-order']);
 });
 
 it.each<[MemberOutcome, number]>([
@@ -78,20 +82,26 @@ it.each<[MemberOutcome, number]>([
   [{ kind: 'error', text: 'UNCERTAIN it was not committed in time' }, 504],
   [{ kind: 'error', text: 'TRYAGAIN another change is under way' }, 503],
 ])('tells what the leader says: %j', async (outcome, status) => {
-  leader.membership.outcome = outcome;
-  expect((await world.send('POST', '/v1/cluster/members', addition)).status).toBe(status);
+  vi.spyOn(cluster.leader.sim.membership!, 'add').mockResolvedValue(outcome);
+  expect((await node.http('POST', '/v1/cluster/members', addition)).status).toBe(status);
 });
 
 it('reports an unknown result if the leader does not answer', async () => {
-  Object.assign(world.server.others, { ask: async () => undefined });
-  expect((await world.send('POST', '/v1/cluster/members', addition)).status).toBe(504);
+  const { leader } = cluster;
+  const membership = leader.sim.membership!;
+  const add = membership.add.bind(membership);
+  vi.spyOn(membership, 'add').mockImplementation((...order) => {
+    leader.pause();
+    return add(...order);
+  });
+  expect((await node.http('POST', '/v1/cluster/members', addition)).status).toBe(504);
 });
 
 it('names the leader if that one runs a version that cannot be asked', async () => {
-  Object.assign(world.server.others, { canAsk: () => false });
-  const { status, body } = await world.send('POST', '/v1/cluster/members', addition);
+  vi.spyOn(node.server.others, 'canAsk').mockReturnValue(false);
+  const { status, body } = await node.http('POST', '/v1/cluster/members', addition);
   expect([status, JSON.parse(body.toString()).error]).toEqual([
     421,
-    'n2 is the leader, but this node cannot forward requests to it',
+    'n1 is the leader, but this node cannot forward requests to it',
   ]);
 });

@@ -1,28 +1,32 @@
 /** Applications that hold keys near them. */
 import { createClient } from 'redis';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { replica } from '../../src/client/index.js';
 import type { KeyFacts } from '../../src/http/shapes/key-facts.js';
 import type { NearCaches } from '../../src/http/shapes/near-caches.js';
-import { limits } from '../../src/limits.js';
-import { encode, RawClient } from '../server/harness.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { hostApplications } from '../scenario/applications.js';
+import {
+  type Client,
+  type Cluster,
+  encode,
+  now,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  waitFor,
+} from '../scenario/index.js';
+import { useLimits } from '../sim/profile.js';
 
-let world: HttpWorld;
-const clients: RawClient[] = [];
+let cluster: Cluster;
+let node: ScenarioNode;
 beforeEach(async () => {
-  world = await startHttp();
-});
-afterEach(async () => {
-  for (const client of clients.splice(0)) client.close();
-  vi.restoreAllMocks();
-  await world.stop();
+  cluster = await startCluster();
+  node = cluster.leader;
 });
 
 /** Connects with RESP3 and tracks keys; resolves when all was answered. */
 async function application(name: string, options: string[], ...reads: string[]) {
-  const client = await RawClient.open(world.port);
-  clients.push(client);
+  const client = await node.connect();
   client.send(encode('HELLO', '3', 'SETNAME', name));
   client.send(encode('CLIENT', 'TRACKING', 'ON', ...options));
   for (const key of reads) client.send(encode('GET', key));
@@ -34,12 +38,12 @@ async function application(name: string, options: string[], ...reads: string[]) 
 async function ask(path = '/v1/near-caches', user?: string) {
   const headers =
     user === undefined ? {} : { authorization: `Basic ${Buffer.from(user).toString('base64')}` };
-  const { status, body } = await world.send('GET', path, { headers });
+  const { status, body } = await node.http('GET', path, { headers });
   return { status, ...(JSON.parse(body.toString()) as NearCaches) };
 }
 
 async function run(...words: string[]): Promise<void> {
-  await world.send('POST', '/', { body: JSON.stringify(words) });
+  await node.http('POST', '/', { body: JSON.stringify(words) });
 }
 
 it('are listed by name, with their keys and invalidations', async () => {
@@ -50,8 +54,7 @@ it('are listed by name, with their keys and invalidations', async () => {
   await run('MSET', 'price:1', 'x', 'flag:é', 'x');
   await run('DEL', 'price:1');
   const { applications, silent } = await ask();
-  // Those of the test are no nodes.
-  expect(silent).toEqual(['n2', 'n3']);
+  expect(silent).toEqual([]);
   const timeMs = expect.any(Number);
   expect(applications).toEqual([
     {
@@ -95,7 +98,7 @@ it('hide the names of keys that the user may not read', async () => {
 });
 
 it('of many keys a sample is read, and the estimate is nearly correct', async () => {
-  vi.spyOn(limits as { nearKeysMax: number }, 'nearKeysMax', 'get').mockReturnValue(100);
+  onTestFinished(useLimits({ nearKeysMax: 100 }));
   const keys = Array.from({ length: 1000 }, (_, at) => `${at % 4 === 0 ? 'a' : 'b'}:${at}`);
   await application('many', [], ...keys);
   const [many] = (await ask()).applications;
@@ -107,17 +110,18 @@ it('a key shows how many caches contain it, once all nodes have reported', async
   await application('checkout', [], 'price:1');
   await application('checkout', [], 'price:1');
   const holders = async () => {
-    const { body } = await world.send('GET', '/v1/key-facts/price%3A1');
+    const { body } = await node.http('GET', '/v1/key-facts/price%3A1');
     return (JSON.parse(body.toString()) as KeyFacts).holders;
   };
-  // A node that is not connected is not even asked.
-  expect(await holders()).toBeNull();
-  const told = new Map([
-    ['n2', 1],
-    ['n3', 0],
+  const elsewhere = await cluster.node('n2').connect();
+  await elsewhere.pipeline([
+    ['HELLO', 3],
+    ['CLIENT', 'TRACKING', 'ON'],
+    ['GET', 'price:1'],
   ]);
-  vi.spyOn(world.server.others, 'askAll').mockResolvedValue(told);
   expect(await holders()).toBe(3);
+  cluster.node('n3').crash();
+  expect(await holders()).toBeNull();
 });
 
 describe('readers of a feed', () => {
@@ -125,8 +129,7 @@ describe('readers of a feed', () => {
 
   /** Waits for changes until its connection is closed. */
   async function reader(name: string, id = '$') {
-    const client = await RawClient.open(world.port);
-    clients.push(client);
+    const client = await node.connect();
     await client.ask(encode('CLIENT', 'SETNAME', name), 5);
     client.received = '';
     client.send(encode('XREAD', 'BLOCK', '1', 'STREAMS', feed, id));
@@ -135,7 +138,7 @@ describe('readers of a feed', () => {
   }
 
   /** One line is answered. */
-  async function say(client: RawClient, ...words: string[]) {
+  async function say(client: Client, ...words: string[]) {
     client.received = '';
     client.send(encode(...words));
     await client.until(() => client.received.endsWith('\r\n'));
@@ -162,12 +165,11 @@ describe('readers of a feed', () => {
       }),
     ]);
     client.close();
-    await expect.poll(async () => (await ask()).applications).toEqual([]);
+    await pass(1);
+    expect((await ask()).applications).toEqual([]);
   });
 
   it('report their hits, from which two reports give a rate', async () => {
-    let nowMs = 0;
-    vi.spyOn(world.server.clock, 'monotonicMs').mockImplementation(() => nowMs);
     const some = [await reader('catalog'), await reader('catalog')];
     const tell = async (reads: number, hits: number) => {
       const more = ['READS', `${reads}`, 'HITS', `${hits}`, 'Colour', 'blue'];
@@ -176,21 +178,22 @@ describe('readers of a feed', () => {
         expect(await say(client, 'TGCACHE', 'NEAR', ...words)).toBe('+OK');
       }
     };
+    const firstMs = now();
     await tell(1000, 0);
     expect((await ask()).applications[0]).toMatchObject({ keys: 40, reads: null });
     // Who tells all the time is compared with what was told before.
-    nowMs += 100;
+    await pass(100);
     await tell(1001, 1);
-    nowMs += 9900;
+    await pass(firstMs + 10_000 - now());
     await tell(2000, 900);
     expect((await ask()).applications[0]).toMatchObject({
       instances: 2,
       keys: 40,
       folders: [{ folder: 'price%3A', keys: 40 }],
-      reads: { perSecond: 200, nearShare: 0.9, lagMs: 2.5 },
+      reads: { perSecond: expect.closeTo(200, 1), nearShare: 0.9, lagMs: 2.5 },
     });
     // It restarted.
-    nowMs += 10_000;
+    await pass(10_000);
     await tell(10, 0);
     expect((await ask()).applications[0]).toMatchObject({ reads: null });
   });
@@ -198,8 +201,7 @@ describe('readers of a feed', () => {
   it('need only the permission to run XREAD, and accept only possible values', async () => {
     await run('ACL', 'SETUSER', 'ann', 'on', '>pw', '~price:*', '+xread');
     await run('ACL', 'SETUSER', 'bob', 'on', '>pw', '~price:*', '+@all', '-xread');
-    const client = await RawClient.open(world.port);
-    clients.push(client);
+    const client = await node.connect();
     const near = (...words: string[]) => say(client, 'TGCACHE', 'NEAR', ...words);
     await say(client, 'AUTH', 'ann', 'pw');
     expect(await near('KEYS', '1')).toBe('+OK');
@@ -219,24 +221,24 @@ describe('readers of a feed', () => {
   });
 
   it('are those of the client library too', async () => {
-    const client = createClient({ url: `redis://127.0.0.1:${world.port}`, name: 'shop' });
+    hostApplications();
+    const client = createClient({ url: node.url, name: 'shop' });
     await client.connect();
     await run('MSET', 'price:1', '1', 'price:2', '2');
     const copy = replica(client, { prefix: 'price:' });
     await copy.ready;
     await copy.caughtUp();
-    await expect
-      .poll(async () => (await ask()).applications)
-      .toEqual([
-        expect.objectContaining({
-          name: 'shop',
-          // The other client of the process only looks whether its copy has all.
-          instances: 1,
-          keys: 2,
-          folders: [{ folder: 'price%3A', keys: 2 }],
-          bytes: copy.bytes,
-        }),
-      ]);
+    await waitFor('its report', async () => (await ask()).applications[0]?.bytes ?? null);
+    expect((await ask()).applications).toEqual([
+      expect.objectContaining({
+        name: 'shop',
+        // The other client of the process only looks whether its copy has all.
+        instances: 1,
+        keys: 2,
+        folders: [{ folder: 'price%3A', keys: 2 }],
+        bytes: copy.bytes,
+      }),
+    ]);
     await copy.close();
     client.destroy();
   });

@@ -1,16 +1,14 @@
 /** Paths and queries of any bytes. */
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 import { HttpError } from '../../src/http/http-error.js';
 import { decodePart, encodePart, Query } from '../../src/http/percent.js';
-import { RawClient } from '../server/harness.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 /** What stands on a request line, mostly with what means something there. */
 const onLine = fc
@@ -63,7 +61,7 @@ it('a node answers any path, and continues to serve', async () => {
   const method = fc.constantFrom('GET', 'HEAD', 'PUT', 'POST', 'DELETE', 'OPTIONS', 'PATCH');
   await fc.assert(
     fc.asyncProperty(method, onLine, async (name, target) => {
-      const client = await RawClient.open(world.http.port);
+      const client = await node.connect({ port: node.httpPort });
       client.send(`${name} /${target} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n`);
       const [head, body] = (await client.rest()).split('\r\n\r\n', 2) as [string, string];
       const status = Number(/^HTTP\/1.1 (\d+) /.exec(head)?.[1]);
@@ -73,5 +71,5 @@ it('a node answers any path, and continues to serve', async () => {
     }),
     { seed: 17, numRuns: 500 },
   );
-  expect((await world.send('GET', '/livez')).status).toBe(200);
+  expect((await node.http('GET', '/livez')).status).toBe(200);
 });

@@ -1,24 +1,23 @@
 /** Files of Redis and Valkey are imported as they are. */
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { database, expiry, moduleValue, rdb, string, text } from '../rdb/made-files.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
 const hour = 3_600_000;
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 async function run(...words: string[]) {
-  const { body } = await world.send('POST', '/', { body: JSON.stringify(words) });
+  const { body } = await node.http('POST', '/', { body: JSON.stringify(words) });
   return JSON.parse(body.toString()).result;
 }
 beforeEach(() => run('FLUSHALL'));
 
 async function importFile(body: Buffer, query = '') {
-  const { status, body: answer } = await world.send('POST', `/v1/import${query}`, { body });
+  const { status, body: answer } = await node.http('POST', `/v1/import${query}`, { body });
   return { status, ...JSON.parse(answer.toString()) };
 }
 
@@ -27,8 +26,8 @@ it('sets the keys of all databases with their expiry', async () => {
     [250, ...text('redis-ver'), ...text('7.2.4')],
     database(0),
     string('a', 'one'),
-    [...expiry(Date.now() + hour), ...string('b', 'two')],
-    [...expiry(Date.now() - hour), ...string('old', 'three')],
+    [...expiry(node.wallMs + hour), ...string('b', 'two')],
+    [...expiry(node.wallMs - hour), ...string('old', 'three')],
     [2, ...text('set'), 2, ...text('x'), ...text('y')],
     database(3),
     string('a', 'four'),
@@ -37,7 +36,7 @@ it('sets the keys of all databases with their expiry', async () => {
   expect(await run('MGET', 'a', 'b', 'old')).toEqual(['one', 'two', null]);
   expect(Math.round((await run('TTL', 'b')) / 3600)).toBe(1);
   expect((await run('SMEMBERS', 'set')).sort()).toEqual(['x', 'y']);
-  const { body } = await world.send('GET', '/v1/keys/a?db=3');
+  const { body } = await node.http('GET', '/v1/keys/a?db=3');
   expect(body.toString()).toBe('four');
 });
 
@@ -64,7 +63,7 @@ it('keeps existing keys, names what it cannot take, and continues after it', asy
 it('puts the keys of database 0 into the one that is named', async () => {
   await importFile(rdb(string('a', 'x')), '?db=2');
   expect(await run('GET', 'a')).toBeNull();
-  const { body } = await world.send('GET', '/v1/keys/a?db=2');
+  const { body } = await node.http('GET', '/v1/keys/a?db=2');
   expect(body.toString()).toBe('x');
 });
 

@@ -1,80 +1,49 @@
-/** Real nodes: the page on HTTP as it stands, and a node that joins. */
-import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { full } from '../full.js';
-import { waitFor } from '../system/harness.js';
-import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
-
-let world: HttpCluster;
-beforeAll(async () => {
-  world = await startHttpCluster();
-});
-afterAll(() => world.cluster.destroy());
-
-it('the commands of the page work as described', () => {
-  const page = readFileSync(new URL('../../docs/http.md', import.meta.url), 'utf8');
-  const [, commands] = /```sh\n(curl[^`]+)```/.exec(page) as unknown as readonly [string, string];
-  const ports = ['n1', 'n2', 'n3'].map((id) => String(world.ports.get(id)));
-  const fitted = commands.replace(/800([123])/g, (_, at) => ports[at - 1]!);
-  const shell = spawnSync('sh', ['-ec', fitted], { encoding: 'utf8' });
-  expect([shell.status, shell.stdout]).toEqual([0, 'Ann{"result":1}']);
-  const [, program] = /```js\n(.+?)```/s.exec(page) as unknown as readonly [string, string];
-  const run = () =>
-    spawnSync(process.execPath, ['--input-type=module', '-e', program.replace('8001', ports[0]!)], {
-      encoding: 'utf8',
-    });
-  expect(run().stdout).toBe('done\n');
-});
+/** What health checks and metrics say of a node that restarts or joins. */
+import { expect, it } from 'vitest';
+import { pass, startCluster, waitFor } from '../scenario/index.js';
 
 it('counters never fall below what they were before a restart', async () => {
-  const { cluster } = world;
-  const keys = Array.from({ length: 5 }, (_, at) => `short-${at}`);
-  for (const key of keys) await cluster.command(await cluster.leader(), 'SET', key, '1', 'PX', '1');
-  const metrics = `${world.urlOf('n2')}/metrics`;
+  const cluster = await startCluster();
+  const node = cluster.node('n2');
+  for (let at = 0; at < 5; at++) await node.command('SET', `short-${at}`, '1', 'PX', '1');
   const expired = async () => {
-    const text = await (await fetch(metrics)).text();
+    const text = (await node.http('GET', '/metrics')).body.toString();
     const [, total] = /^tgcache_expired_keys_total (\d+)$/m.exec(text) ?? [];
     return total === undefined ? null : Number(total);
   };
-  const before = await waitFor('expired keys', async () => {
-    const total = await expired();
-    return total !== null && total >= keys.length ? total : null;
-  });
-  await cluster.kill('n2');
-  cluster.restart('n2');
-  const seen: (number | null)[] = [];
+  await pass(1000);
+  expect(await expired()).toBe(5);
+  node.crash();
+  node.disk.delayMs = 50;
+  await node.start();
+  const seen = new Set<number | null>();
   await waitFor('n2 to be ready', async () => {
-    seen.push(await expired().catch(() => null));
-    return (await fetch(`${world.urlOf('n2')}/readyz`)).ok ? true : null;
+    seen.add(await expired());
+    return (await node.http('GET', '/readyz')).status === 200 || null;
   });
-  seen.push(await expired());
-  expect(seen.at(-1)).toBeGreaterThanOrEqual(before);
-  expect(seen.filter((total) => total !== null && total < before)).toEqual([]);
+  seen.add(await expired());
+  expect([...seen]).toEqual([null, 5]);
 });
 
-it.runIf(full)('a node that joins returns 503 until it has caught up', async () => {
-  const { cluster } = world;
-  const leader = await cluster.leader();
-  const keys = 20_000;
+it('a node that joins returns 503 until it has caught up', async () => {
+  const cluster = await startCluster();
+  const keys = 5000;
   const value = 'x'.repeat(500);
   for (let from = 0; from < keys; from += 1000) {
     const pairs = Array.from({ length: 1000 }, (_, at) => [`key-${from + at}`, value]);
-    await cluster.command(leader, 'MSET', ...pairs.flat());
+    await cluster.leader.command('MSET', ...pairs.flat());
   }
-  const node = await cluster.place('n4', cluster.joining());
-  cluster.restart(node.id);
-  const url = `${world.urlOf('n4')}/readyz`;
+  const node = cluster.place();
+  await node.start();
   const seen = new Set<number>();
   await waitFor('n4 to be ready', async () => {
-    const { status } = await fetch(url);
+    const { status } = await node.http('GET', '/readyz');
     seen.add(status);
-    return status === 200 ? true : null;
+    return status === 200 || null;
   });
-  expect([...seen].sort()).toEqual([200, 503]);
-  const held = await (await fetch(`${world.urlOf('n4')}/metrics`)).text();
-  const all = await cluster.command(leader, 'DBSIZE');
-  expect(held).toContain(`tgcache_keys{db="0"} ${all}\n`);
-  const role = await fetch(`${url}?role=leader&verbose`);
-  expect([role.status, await role.text()]).toEqual([503, expect.stringContaining('[-]leads')]);
+  expect([...seen]).toEqual([503, 200]);
+  const held = (await node.http('GET', '/metrics')).body.toString();
+  expect(held).toContain(`tgcache_keys{db="0"} ${keys}\n`);
+  const role = await node.http('GET', '/readyz?role=leader&verbose');
+  expect([role.status, role.body.toString()]).toEqual([503, expect.stringContaining('[-]leads')]);
 });

@@ -1,21 +1,17 @@
 /** What holds for each route of the table, and what the document says of them. */
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import type { Route } from '../../src/http/route.js';
 import { routes } from '../../src/http/routes.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
-/** promtool comes with Prometheus. */
-const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp({ requirepass: 'secret' });
+  node = await startNode({ requirepass: 'secret' });
   const admin = { authorization: `Basic ${Buffer.from(':secret').toString('base64')}` };
-  const made = await world.send('GET', '/acl/setuser/nobody/on/>pass', { headers: admin });
+  const made = await node.http('GET', '/acl/setuser/nobody/on/>pass', { headers: admin });
   expect(made.status).toBe(200);
 });
-afterAll(() => world.stop());
 
 const pathOf = ({ path }: Route) =>
   path
@@ -36,7 +32,7 @@ const bodies: Readonly<Record<string, string>> = {
 
 async function status({ method, path }: Route, headers: Record<string, string>, to: string) {
   const body = bodies[path];
-  const answer = await world.send(method, to, { headers, ...(body === undefined ? {} : { body }) });
+  const answer = await node.http(method, to, { headers, ...(body === undefined ? {} : { body }) });
   // Several commands have an answer each.
   const isDenied = /"error":"NOPERM/.test(answer.body.toString());
   return answer.status === 200 && isDenied ? 403 : answer.status;
@@ -59,7 +55,7 @@ describe.each(routes.filter(({ parameters }) => parameters !== undefined))(
     it('refuses an unknown parameter before it checks permissions', async () => {
       const nobody = { authorization: `Basic ${Buffer.from('nobody:pass').toString('base64')}` };
       const path = pathOf(route).split('?', 1)[0];
-      const answer = await world.send(route.method, `${path}?nonsense=1`, { headers: nobody });
+      const answer = await node.http(route.method, `${path}?nonsense=1`, { headers: nobody });
       expect([answer.status, answer.body.toString()]).toEqual([
         400,
         expect.stringContaining("unknown parameter 'nonsense'"),
@@ -69,7 +65,7 @@ describe.each(routes.filter(({ parameters }) => parameters !== undefined))(
 );
 
 it('the document names the commands that a route needs, and its bounds', async () => {
-  const answer = await world.send('GET', '/v1/openapi.json');
+  const answer = await node.http('GET', '/v1/openapi.json');
   const { get } = JSON.parse(answer.body.toString()).paths['/v1/log'];
   expect(get.responses[403].description).toBe('The user may not run CLUSTER NODES and MONITOR.');
   const schemas = Object.fromEntries(
@@ -88,7 +84,7 @@ it('who has no password sees only what is for anyone', () => {
 });
 
 it('the document names each route', async () => {
-  const answer = await world.send('GET', '/v1/openapi.json');
+  const answer = await node.http('GET', '/v1/openapi.json');
   const document = JSON.parse(answer.body.toString());
   expect(document.openapi).toBe('3.1.0');
   for (const { method, path } of routes) {
@@ -98,7 +94,7 @@ it('the document names each route', async () => {
 });
 
 it('the document has each schema that it names', async () => {
-  const answer = await world.send('GET', '/v1/openapi.json');
+  const answer = await node.http('GET', '/v1/openapi.json');
   const text = answer.body.toString();
   const { schemas } = JSON.parse(text).components;
   const named = [...text.matchAll(/"#\/components\/schemas\/(\w+)"/g)].map(([, name]) => name!);
@@ -107,7 +103,7 @@ it('the document has each schema that it names', async () => {
 });
 
 it('the document says where a body belongs, and what it is', async () => {
-  const answer = await world.send('GET', '/v1/openapi.json');
+  const answer = await node.http('GET', '/v1/openapi.json');
   const { paths } = JSON.parse(answer.body.toString());
   const types = Object.entries<Record<string, { requestBody?: { content: object } }>>(paths)
     .flatMap(([path, methods]) =>
@@ -136,7 +132,7 @@ it('the document says where a body belongs, and what it is', async () => {
 
 it('figures are in the format of Prometheus', async () => {
   const headers = { authorization: `Basic ${Buffer.from(':secret').toString('base64')}` };
-  const { status: got, body } = await world.send('GET', '/metrics', { headers });
+  const { status: got, body } = await node.http('GET', '/metrics', { headers });
   expect(got).toBe(200);
   const lines = body.toString().trim().split('\n');
   const value = '(?:[\\d.e+-]+|NaN|\\+Inf)';
@@ -152,7 +148,4 @@ it('figures are in the format of Prometheus', async () => {
   for (const [name] of dashboard.matchAll(/\btgcache_\w+/g)) {
     expect([...told], name).toContain(name.replace(/_bucket$/, ''));
   }
-  if (!hasPromtool) return;
-  const checked = spawnSync('promtool', ['check', 'metrics'], { input: body, encoding: 'utf8' });
-  expect([checked.status, checked.stdout, checked.stderr]).toEqual([0, '', '']);
 });

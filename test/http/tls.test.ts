@@ -5,39 +5,17 @@ import https from 'node:https';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { HttpListener } from '../../src/http/http-listener.js';
-import type { Logger } from '../../src/log.js';
-import { Credentials } from '../../src/net/tls/credentials.js';
-import { ServerTls } from '../../src/net/tls/server-tls.js';
-import type { Server } from '../../src/server/server.js';
 import {
   makeAuthority,
   type TestAuthority,
   type TestCertificate,
   writePem,
 } from '../net/certificates.js';
-import { RawClient, startServer, type World } from '../server/harness.js';
+import { type RealNode, startRealNode } from '../scenario/real-node.js';
 
-const logger = { info: () => {}, warn: () => {} } as unknown as Logger;
-const refused: string[] = [];
 let authority: TestAuthority;
 let folder: string;
-let world: World;
-let http: HttpListener;
-
-function secureListener(server: Server): HttpListener {
-  const settings = { get: (name: string) => server.settings.redisValue(name)! };
-  const tls = new ServerTls({
-    credentials: new Credentials({ settings, logger }),
-    clientCertificates: () => 'optional',
-    refusalText: (reason) => `HTTP/1.1 400 Bad Request\r\n\r\n${reason}`,
-    refusals: { refused: (reason) => void refused.push(reason) },
-  });
-  const onError = (what: string, error: unknown) => {
-    throw new Error(what, { cause: error });
-  };
-  return new HttpListener(server, { host: '127.0.0.1', port: 0, names: [], tls, onError });
-}
+let node: RealNode;
 
 beforeAll(async () => {
   authority = await makeAuthority();
@@ -48,13 +26,14 @@ beforeAll(async () => {
     ...{ 'tls-cert-file': files.cert, 'tls-key-file': files.key, 'tls-ca-cert-file': files.ca },
     ...{ 'tls-auth-clients-user': 'CN', requirepass: 'secret' },
   };
-  world = await startServer(settings, '127.0.0.1', (server) => {
-    http = secureListener(server);
-    return [http];
+  node = await startRealNode({
+    ...settings,
+    'http-tls': 'yes',
+    'http-tls-auth-clients': 'optional',
   });
 });
 afterAll(async () => {
-  await world?.stop();
+  await node?.stop();
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -70,14 +49,18 @@ function send(to: string, { method = 'GET', certificate, headers = {}, body = ''
   const options = { method, headers, ca: authority.cert, agent: agent ?? false, ...certificate };
   return new Promise<{ status: number; cookies: readonly string[]; text: string }>(
     (resolve, reject) => {
-      const request = https.request(`https://127.0.0.1:${http.port}${to}`, options, (response) => {
-        let text = '';
-        response.on('data', (chunk) => {
-          text += chunk;
-        });
-        const cookies = response.headers['set-cookie'] ?? [];
-        response.on('end', () => resolve({ status: response.statusCode!, cookies, text }));
-      });
+      const request = https.request(
+        `https://127.0.0.1:${node.httpPort}${to}`,
+        options,
+        (response) => {
+          let text = '';
+          response.on('data', (chunk) => {
+            text += chunk;
+          });
+          const cookies = response.headers['set-cookie'] ?? [];
+          response.on('end', () => resolve({ status: response.statusCode!, cookies, text }));
+        },
+      );
       request.on('error', reject);
       request.end(body);
     },
@@ -93,7 +76,7 @@ it('the cookie of a login is only sent with TLS', async () => {
 });
 
 it('a certificate names the user, but not for pages of other sites', async () => {
-  const redis = await RawClient.open(world.port);
+  const redis = await node.connect();
   redis.socket.write('AUTH secret\r\nACL SETUSER ada on allkeys +@all\r\n');
   await redis.take('+OK\r\n+OK\r\n'.length);
   const certificate = await authority.issue({ cn: 'ada' });
@@ -108,7 +91,7 @@ it('a certificate names the user, but not for pages of other sites', async () =>
 });
 
 it('an open connection follows the setting that says what a certificate names', async () => {
-  const redis = await RawClient.open(world.port);
+  const redis = await node.connect();
   const config = async (value: string) => {
     redis.socket.write(`AUTH secret\r\nCONFIG SET tls-auth-clients-user ${value}\r\n`);
     await redis.take('+OK\r\n+OK\r\n'.length);
@@ -127,9 +110,9 @@ it('an open connection follows the setting that says what a certificate names', 
 });
 
 it('plain text gets an error that says what to do', async () => {
-  const client = await RawClient.open(http.port);
+  const client = await node.connect({ port: node.httpPort });
   client.socket.write('GET /livez HTTP/1.1\r\nhost: localhost\r\n\r\n');
   const start = 'HTTP/1.1 400 Bad Request';
   expect(await client.take(start.length)).toBe(start);
-  expect(refused.at(-1)).toMatch('accepts only TLS');
+  expect(node.log.at(-1)!.fields.reason).toMatch('accepts only TLS');
 });

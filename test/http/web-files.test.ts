@@ -1,12 +1,11 @@
 /** The files of the console, as clients want them encoded. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type HttpWorld, startHttp } from './world.js';
+import { beforeAll, expect, it } from 'vitest';
+import { type ScenarioNode, startNode } from '../scenario/index.js';
 
-let world: HttpWorld;
+let node: ScenarioNode;
 beforeAll(async () => {
-  world = await startHttp();
+  node = await startNode();
 });
-afterAll(() => world.stop());
 
 it.each([
   ['gzip, deflate, br', 'gzip'],
@@ -18,7 +17,7 @@ it.each([
   ['br', undefined],
   ['', undefined],
 ])('%j gets %s', async (accepted, encoding) => {
-  const { status, headers } = await world.send('GET', '/', {
+  const { status, headers } = await node.http('GET', '/', {
     headers: { 'accept-encoding': accepted },
   });
   expect([status, headers['content-encoding']]).toEqual([200, encoding]);

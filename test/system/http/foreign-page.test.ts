@@ -3,23 +3,23 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { browserProgram, closePages, startBrowser } from '../system/browser.js';
-import { type HttpWorld, startHttp } from './world.js';
+import { type RealNode, startRealNode } from '../../scenario/real-node.js';
+import { closePages, startBrowser } from '../browser.js';
 
 /** The globals of the page, which TypeScript does not know here. */
 interface Page {
   readonly Image: new () => { onload: unknown; onerror: unknown; src: string };
 }
 
-describe.runIf(browserProgram !== null)('a foreign page', () => {
-  let world: HttpWorld;
+describe('a foreign page', () => {
+  let world: RealNode;
   let browser: Browser;
   let other: Server;
   let site: string;
 
   beforeAll(async () => {
-    world = await startHttp();
-    await world.send('PUT', '/v1/keys/secret', { body: 'mine' });
+    world = await startRealNode();
+    await world.http('PUT', '/v1/keys/secret', { body: 'mine' });
     other = createServer((_, response) => {
       response.setHeader('content-type', 'text/html');
       response.end('<p>A page</p>');
@@ -38,7 +38,7 @@ describe.runIf(browserProgram !== null)('a foreign page', () => {
   it.each(['127.0.0.1', 'localhost'])('at %s can neither read nor write', async (host) => {
     const page = await browser.newPage();
     await page.goto(`http://${host}${site}`);
-    const node = `http://127.0.0.1:${world.http.port}`;
+    const node = `http://127.0.0.1:${world.httpPort}`;
     const seen = await page.evaluate(async (url) => {
       const tries = [
         fetch(`${url}/v1/keys/secret`),
@@ -63,13 +63,13 @@ describe.runIf(browserProgram !== null)('a foreign page', () => {
     await Promise.all([page.waitForNavigation(), page.evaluate('document.forms[0].submit()')]);
     expect(await page.textContent('body')).toContain('DENIED');
     await page.close();
-    const written = await world.send('GET', '/mget/a/b/c/d/e');
+    const written = await world.http('GET', '/mget/a/b/c/d/e');
     expect(written.body.toString()).toBe('{"result":[null,null,null,null,null]}');
   });
 
   it('its own page can', async () => {
     const page = await browser.newPage();
-    await page.goto(`http://127.0.0.1:${world.http.port}/livez`);
+    await page.goto(`http://127.0.0.1:${world.httpPort}/livez`);
     const value = await page.evaluate(async () => (await fetch('/v1/keys/secret')).text());
     expect(value).toBe('mine');
     await page.close();

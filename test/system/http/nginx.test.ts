@@ -1,19 +1,18 @@
 /** The real nginx with the files of examples/nginx, while leaders are killed. */
-import { spawn, spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../full.js';
-import { freePorts, waitFor } from '../system/harness.js';
-import { type HttpCluster, startHttpCluster } from '../system/http-cluster.js';
-import { exchange } from './world.js';
+import { exchange } from '../../scenario/http.js';
+import { freePorts, waitFor } from '../harness.js';
+import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { needs } from '../tools.js';
 
 const streamModule = '/usr/lib/nginx/modules/ngx_stream_module.so';
-const isInstalled = spawnSync('nginx', ['-v']).status === 0 && existsSync(streamModule);
-const examples = fileURLToPath(new URL('../../examples/nginx/', import.meta.url));
+const examples = fileURLToPath(new URL('../../../examples/nginx/', import.meta.url));
 const headers = { authorization: `Basic ${Buffer.from('web:secret').toString('base64')}` };
 
 /** An example with the ports of this cluster in place of the usual ones. */
@@ -22,7 +21,7 @@ function fitted(name: string, ports: ReadonlyMap<number, number>): string {
   return text.replace(/127\.0\.0\.1:(\d+)/g, (_, port) => `127.0.0.1:${ports.get(Number(port))}`);
 }
 
-describe.runIf(isInstalled && full)('nginx before three nodes', () => {
+describe('nginx before three nodes', () => {
   let world: HttpCluster;
   let web: number;
   let redis: number;
@@ -30,6 +29,7 @@ describe.runIf(isInstalled && full)('nginx before three nodes', () => {
   const agent = new http.Agent({ keepAlive: true });
 
   beforeAll(async () => {
+    needs('nginx');
     world = await startHttpCluster(['follower-writes=forward']);
     const { clientPort } = world.cluster.nodes[0]!;
     const admin = new Redis(clientPort, '127.0.0.1');
@@ -140,8 +140,7 @@ describe.runIf(isInstalled && full)('nginx before three nodes', () => {
       expect((await send('GET', `/v1/keys/${key}`)).body.toString()).toBe(key);
   });
 
-  // If a node hangs during the transfer, an election follows, and requests may fail.
-  it('a planned stop fails no POST and no read', { retry: 2 }, async () => {
+  it('a planned stop fails no POST and no read', async () => {
     expect((await send('POST', '/', '["SET","posts","0"]')).status).toBe(200);
     const seen = new Map<string, number>();
     let isOver = false;
