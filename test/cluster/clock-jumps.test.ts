@@ -1,99 +1,63 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { afterEach, describe, expect, it } from 'vitest';
-import { Clocks } from '../../jepsen-lite/nemesis.js';
-import { compiled } from '../../jepsen-lite/node-cluster.js';
-import { full } from '../full.js';
-import { TestCluster, waitFor } from '../system/harness.js';
-import { Writers } from '../system/writers.js';
+/** Wall clocks that jump while nodes run. */
+import { expect, it } from 'vitest';
+import { now, pass, startCluster } from '../scenario/index.js';
+import { Writers } from './writers.js';
 
 const hourMs = 3_600_000;
-const ids = ['n1', 'n2', 'n3'];
 
-let cluster: TestCluster;
-let clocks: Clocks;
-let dir: string;
-afterEach(async () => {
-  await cluster.destroy();
-  rmSync(dir, { recursive: true, force: true });
+it('keys with an absolute deadline follow the wall clock, relative TTLs keep their length', async () => {
+  const cluster = await startCluster();
+  const { leader, nodes } = cluster;
+  const startMs = now();
+  /** Expects that the key ends this long after the start of the test. */
+  const expectEnd = async (key: string, hours: number) => {
+    const endMs = Number(await leader.command('PTTL', key)) + now() - startMs;
+    expect(Math.abs(endMs - hours * hourMs), key).toBeLessThan(2000);
+  };
+  const end = Math.round(leader.wallMs / 1000) + 6 * 3600;
+  await leader.command('SET', 'day', 'x', 'EXAT', end);
+  await leader.command('SET', 'life', 'x', 'EX', 6 * 3600);
+  // One clock alone is not believed.
+  leader.sim.wallOffsetMs = 3 * hourMs;
+  await pass(60_000);
+  await expectEnd('day', 6);
+  for (const node of nodes) node.sim.wallOffsetMs = 3 * hourMs;
+  await pass(60_000);
+  await expectEnd('day', 3);
+  await expectEnd('life', 6);
+  for (const node of nodes) node.sim.wallOffsetMs = 0;
+  await pass(60_000);
+  await expectEnd('day', 6);
+  expect(await leader.command('EXPIRETIME', 'day')).toBe(end);
+  await expectEnd('life', 6);
+  await cluster.equalDigest();
 });
 
-async function start(set: readonly string[]): Promise<void> {
-  dir = mkdtempSync(path.join(tmpdir(), 'tgcache-clocks-'));
-  clocks = new Clocks(dir);
-  for (const id of ids) clocks.set(id, 0);
-  const preload = `--import ${compiled('jepsen-lite/skewed-clock.js')}`;
-  const env = (at: number) => ({ NODE_OPTIONS: preload, SKEW_FILE: clocks.file(ids[at]!) });
-  cluster = await TestCluster.start({ set, env });
-}
-
-/** Sets the wall clock of a node and waits until the node has seen it. */
-async function jump(id: string, skewMs: number): Promise<void> {
-  clocks.set(id, skewMs);
-  await waitFor(`the clock of ${id} to jump`, async () => {
-    const [seconds] = (await cluster.command(id, 'TIME')) as [string];
-    return Math.abs(Number(seconds) * 1000 - Date.now() - skewMs) < hourMs / 10 || null;
-  });
-}
-
-describe('wall clocks that jump while nodes run', () => {
-  it.runIf(full)(
-    'keys with an absolute deadline follow the wall clock, relative TTLs keep their length',
-    async () => {
-      await start([]);
-      const leader = await cluster.leader();
-      const ttl = async (key: string) => Number(await cluster.command(leader, 'TTL', key));
-      const about = (key: string, seconds: number) =>
-        waitFor(`${key} to end in about ${seconds} s`, async () => {
-          return Math.abs((await ttl(key)) - seconds) < 120 || null;
-        });
-      const end = Math.round(Date.now() / 1000) + 6 * 3600;
-      await cluster.command(leader, 'SET', 'day', 'x', 'EXAT', String(end));
-      await cluster.command(leader, 'SET', 'life', 'x', 'EX', '21600');
-      // One clock alone is not believed: long enough that it would be.
-      await jump(leader, 3 * hourMs);
-      await new Promise((resolve) => setTimeout(resolve, 25_000));
-      await about('day', 21_600);
-      for (const id of ids) await jump(id, 3 * hourMs);
-      await about('day', 10_800);
-      await about('life', 21_600);
-      for (const id of ids) await jump(id, 0);
-      await about('day', 21_600);
-      expect(await cluster.command(leader, 'EXPIRETIME', 'day')).toBe(end);
-      await about('life', 21_600);
-      await cluster.equalDigest();
-    },
-  );
-
-  it.runIf(full).each(['linearizable', 'lease'])(
-    'requirement 60: no election, no effect on reads: %s',
-    async (consistency) => {
-      await start([`read-consistency=${consistency}`]);
-      const leader = await cluster.leader();
-      const term = (await cluster.raft(leader)).get('term');
-      await cluster.command(leader, 'SET', 'ttl', 'x', 'EX', '1000');
-      const writers = new Writers(cluster, 4);
-      const load = (writes: number) => {
-        const enough = writers.acknowledged.size + writes;
-        return waitFor('writes', () => writers.acknowledged.size > enough || null);
-      };
-      for (const skewMs of [hourMs, -hourMs, 0]) {
-        for (const id of ids) {
-          await jump(id, id === leader ? skewMs : -skewMs);
-          await load(50);
-          await cluster.command(leader, 'SET', 'read', `${id} ${skewMs}`);
-          expect(await cluster.command(leader, 'GET', 'read')).toBe(`${id} ${skewMs}`);
-        }
+it.each(['linearizable', 'lease'])(
+  'requirement 60: no election, no effect on reads: %s',
+  async (consistency) => {
+    const cluster = await startCluster({ set: { 'read-consistency': consistency } });
+    const { leader, nodes } = cluster;
+    const term = (await leader.info('raft')).get('term');
+    const startMs = now();
+    await leader.command('SET', 'ttl', 'x', 'EX', 1000);
+    const writers = new Writers(cluster, 4, 100);
+    for (const skewMs of [hourMs, -hourMs, 0]) {
+      for (const node of nodes) {
+        node.sim.wallOffsetMs = node === leader ? skewMs : -skewMs;
+        await writers.more(20);
+        await leader.command('SET', 'read', `${node.id} ${skewMs}`);
+        expect(await leader.command('GET', 'read')).toBe(`${node.id} ${skewMs}`);
       }
-      await writers.stop();
-      for (const id of ids) {
-        const raft = await cluster.raft(id);
-        expect([raft.get('leader_id'), raft.get('term')]).toEqual([leader, term]);
-      }
-      // The log's time follows no jump.
-      expect(Number(await cluster.command(leader, 'TTL', 'ttl'))).toBeGreaterThan(900);
-      await cluster.equalDigest();
-    },
-  );
-});
+    }
+    await writers.stop();
+    for (const node of nodes) {
+      const raft = await node.info('raft');
+      expect([raft.get('leader_id'), raft.get('term')]).toEqual([leader.id, term]);
+    }
+    // The time of the log follows no jump.
+    const leftMs = Number(await leader.command('PTTL', 'ttl'));
+    expect(Math.abs(leftMs + now() - startMs - 1_000_000)).toBeLessThan(100);
+    await cluster.equalDigest();
+  },
+);

@@ -1,32 +1,35 @@
-/** Every node answers every read, as new as at the leader: stock clients, real processes. */
-import { Cluster, Redis } from 'ioredis';
-import { afterEach, describe, expect, it } from 'vitest';
-import { full } from '../full.js';
-import { TestCluster, waitFor } from '../system/harness.js';
-import { PlainClient } from '../system/plain-client.js';
+/** Every node answers every read, as new as at the leader. */
+import { Cluster as ClusterClient } from 'ioredis';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { hostApplications } from '../scenario/applications.js';
+import {
+  type Cluster,
+  now,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  until,
+  waitFor,
+} from '../scenario/index.js';
 
-let cluster: TestCluster;
-const clients: Cluster[] = [];
-afterEach(async () => {
-  for (const client of clients.splice(0)) client.disconnect();
-  await cluster.destroy();
-});
+let cluster: Cluster;
 
-function connect(options = {}): Cluster {
-  const client = new Cluster(
-    cluster.addresses.map(({ host, port }) => ({ host, port })),
+function connect(options = {}): ClusterClient {
+  const client = new ClusterClient(
+    cluster.nodes.map(({ port }) => ({ host: '127.0.0.1', port })),
     options,
   );
+  // It reports each connection that breaks, and connects again.
   client.on('error', () => {});
-  clients.push(client);
+  onTestFinished(() => client.disconnect());
   return client;
 }
 
 /** Commands that read, as the nodes count them. */
-async function readsAt(ids: readonly string[]): Promise<number> {
+async function readsAt(nodes: readonly ScenarioNode[]): Promise<number> {
   const counts = await Promise.all(
-    ids.map(async (id) => {
-      const line = (await cluster.info(id, 'commandstats')).get('cmdstat_get') ?? 'calls=0,';
+    nodes.map(async (node) => {
+      const line = (await node.info('commandstats')).get('cmdstat_get') ?? 'calls=0,';
       return Number(/calls=(\d+)/.exec(line)![1]);
     }),
   );
@@ -34,9 +37,13 @@ async function readsAt(ids: readonly string[]): Promise<number> {
 }
 
 /** Writes with one client and reads with the other, until followers served so many reads. */
-async function oldReads(writer: Cluster, reader: Cluster, atFollowers: number): Promise<string[]> {
+async function oldReads(
+  writer: ClusterClient,
+  reader: ClusterClient,
+  atFollowers: number,
+): Promise<string[]> {
   const old: string[] = [];
-  const followers = (await cluster.followers()).filter((id) => cluster.isRunning(id));
+  const followers = cluster.followers;
   const before = await readsAt(followers);
   let version = Number(await writer.incr('version'));
   await waitFor(
@@ -55,104 +62,72 @@ async function oldReads(writer: Cluster, reader: Cluster, atFollowers: number): 
 }
 
 describe('reads at followers', () => {
-  it.runIf(full)('are never stale, also during a failover', async () => {
-    cluster = await TestCluster.start();
+  it('are never stale, also during a failover', async () => {
+    cluster = await startCluster();
+    hostApplications();
     const [reader, writer] = [connect({ scaleReads: 'all' }), connect()];
     await writer.set('version', 0);
     await reader.get('version');
-    const killed = await cluster.leader();
-    await cluster.kill(killed);
-    await cluster.leader();
+    const killed = cluster.leader;
+    killed.crash();
+    await cluster.ready();
     expect(await oldReads(writer, reader, 40)).toEqual([]);
-    cluster.restart(killed);
+    await killed.start();
     await cluster.ready();
     expect(await oldReads(writer, reader, 40)).toEqual([]);
   });
 
-  // Reads wait 1.5 s for the next leader. On a machine that gives the nodes no processor time, an
-  // election may take longer.
-  it('wait for the next leader and do not fail during a failover', { retry: 2 }, async () => {
-    cluster = await TestCluster.start();
-    const [follower] = (await cluster.followers()) as [string];
-    const leader = await cluster.leader();
-    await cluster.command(leader, 'SET', 'k', 'v');
-    const client = new PlainClient([cluster.port(follower)], cluster.port(follower));
-    let isOver = false;
-    try {
-      let answers = 0;
-      const wrong: string[] = [];
-      const untilTerm = Number((await cluster.raft(follower)).get('term')) + 1;
-      const reading = (async () => {
-        while (!isOver) {
-          const answer = await client.command('GET', 'k').catch(String);
-          if (answer !== 'v') wrong.push(String(answer));
-          answers++;
-        }
-      })();
-      await waitFor('reads', () => answers > 50 || null);
-      await cluster.kill(leader);
-      await waitFor('another leader', async () => {
-        const raft = await cluster.raft(follower);
-        return (Number(raft.get('term')) >= untilTerm && raft.get('leader_id') !== '') || null;
-      });
-      const before = answers;
-      await waitFor('reads through it', () => answers > before + 50 || null);
-      isOver = true;
-      await reading;
-      expect(wrong).toEqual([]);
-    } finally {
-      isOver = true;
-      client.close();
-    }
+  it('wait for the next leader and do not fail during a failover', async () => {
+    cluster = await startCluster();
+    const [follower] = cluster.followers as [ScenarioNode];
+    const leader = cluster.leader;
+    await leader.command('SET', 'k', 'v');
+    const client = await follower.connect();
+    const read = async () => {
+      for (let left = 50; left > 0; left--) expect(await client.reply('GET', 'k')).toBe('v');
+    };
+    await read();
+    const inFlight = client.reply('GET', 'k');
+    await until(() => [...follower.server.clients.values()].some(({ pending }) => pending > 0));
+    leader.crash();
+    expect(await inFlight).toBe('v');
+    await read();
+    expect(cluster.leader).not.toBe(leader);
   });
 
-  it.runIf(full)(
-    'replica-reads local: READONLY reads without a leader, for max-staleness-ms',
-    async () => {
-      const set = ['replica-reads=local', 'max-staleness-ms=6000'];
-      cluster = await TestCluster.start({ set });
-      const [alone] = (await cluster.followers()) as [string];
-      await cluster.command(await cluster.leader(), 'SET', 'k', 'v');
-      await cluster.equalDigest();
-      const client = new PlainClient([cluster.port(alone)], cluster.port(alone));
-      try {
-        expect(await client.command('READONLY')).toBe('OK');
-        // Elections on a busy machine leave it behind for a while.
-        await waitFor('a fresh follower', async () =>
-          (await client.command('GET', 'k')) === 'v' ? true : null,
-        );
-        await Promise.all(cluster.ids.filter((id) => id !== alone).map((id) => cluster.kill(id)));
-        expect(await client.command('GET', 'k')).toBe('v');
-        await expect(cluster.command(alone, 'GET', 'k')).rejects.toThrow(/^(CLUSTERDOWN|TRYAGAIN)/);
-        await waitFor('the end of its freshness', async () => {
-          const reply = await client.command('GET', 'k').catch(() => null);
-          return reply instanceof Error && reply.message.startsWith('TRYAGAIN') ? true : null;
-        });
-      } finally {
-        client.close();
-      }
-    },
-  );
+  it('replica-reads local: READONLY reads without a leader, for max-staleness-ms', async () => {
+    const set = { 'replica-reads': 'local', 'max-staleness-ms': '6000' };
+    cluster = await startCluster({ set });
+    const [alone] = cluster.followers as [ScenarioNode];
+    await cluster.leader.command('SET', 'k', 'v');
+    await cluster.equalDigest();
+    const client = await alone.connect();
+    expect(await client.reply('READONLY')).toBe('OK');
+    expect(await client.reply('GET', 'k')).toBe('v');
+    for (const node of cluster.nodes) if (node !== alone) node.crash();
+    const aloneSinceMs = now();
+    expect(await client.reply('GET', 'k')).toBe('v');
+    await expect(alone.command('GET', 'k')).rejects.toThrow(/^(CLUSTERDOWN|TRYAGAIN)/);
+    await pass(aloneSinceMs + 5500 - now());
+    expect(await client.reply('GET', 'k')).toBe('v');
+    await pass(500);
+    await expect(client.call('GET', 'k')).rejects.toThrow(/^TRYAGAIN/);
+  });
 
   it('send keymiss events if notify-keyspace-events contains them', async () => {
-    cluster = await TestCluster.start({ set: ['notify-keyspace-events=Km'] });
-    const [follower] = (await cluster.followers()) as [string];
-    const client = new Redis(cluster.port(follower), '127.0.0.1');
-    const listener = new Redis(cluster.port(follower), '127.0.0.1');
-    try {
-      const heard: string[] = [];
-      listener.on('message', (channel, message) => heard.push(`${channel} ${message}`));
-      await listener.subscribe('__keyspace@0__:none');
-      expect(await client.get('none')).toBeNull();
-      expect(await client.multi().get('none').scan(0).exec()).toEqual([
-        [null, null],
-        [null, ['0', []]],
-      ]);
-      await waitFor('both misses', () => heard.length === 2 || null);
-      expect(new Set(heard)).toEqual(new Set(['__keyspace@0__:none keymiss']));
-    } finally {
-      client.disconnect();
-      listener.disconnect();
-    }
+    cluster = await startCluster({ set: { 'notify-keyspace-events': 'Km' } });
+    const [follower] = cluster.followers as [ScenarioNode];
+    const client = follower.ioredis();
+    const listener = follower.ioredis();
+    const heard: string[] = [];
+    listener.on('message', (channel, message) => heard.push(`${channel} ${message}`));
+    await listener.subscribe('__keyspace@0__:none');
+    expect(await client.get('none')).toBeNull();
+    expect(await client.multi().get('none').scan(0).exec()).toEqual([
+      [null, null],
+      [null, ['0', []]],
+    ]);
+    await until(() => heard.length === 2);
+    expect(new Set(heard)).toEqual(new Set(['__keyspace@0__:none keymiss']));
   });
 });

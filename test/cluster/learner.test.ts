@@ -1,30 +1,32 @@
 /** A learner in a distant region: it holds all data, answers reads there, and never gets a vote. */
-import { connect } from 'tgcache';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster, waitFor } from '../system/harness.js';
 
-let cluster: TestCluster;
-beforeAll(async () => {
-  // Old reads shall work for the whole test.
-  cluster = await TestCluster.start({ set: ['replica-reads=local', 'max-staleness-ms=600000'] });
-  await cluster.place('n4', [...cluster.joining(), '--learner', '--zone', 'far']);
-  cluster.restart('n4');
-});
-afterAll(() => cluster?.destroy());
+import { connect } from 'tgcache';
+import { expect, it } from 'vitest';
+import { hostApplications } from '../scenario/applications.js';
+import { type ScenarioNode, startCluster, waitFor } from '../scenario/index.js';
 
 it('answers clients of its region from its own data, also without the others', async () => {
-  const fields = (id: string) =>
-    cluster.raft(id).then((info) => [info.get('voters'), info.get('learners'), info.get('spares')]);
+  const cluster = await startCluster({ set: { 'replica-reads': 'local' } });
+  const learner = cluster.place({ ...cluster.joining(), learner: 'yes', zone: 'far' });
+  await learner.start();
+  const fields = (node: ScenarioNode) =>
+    node
+      .info('raft')
+      .then((info) => [info.get('voters'), info.get('learners'), info.get('spares')]);
   const wanted = ['n1,n2,n3', 'n4', ''];
-  await waitFor('the learner', async () => (await fields('n4')).join() === wanted.join() || null);
+  await waitFor(
+    'the learner',
+    async () => (await fields(learner)).join() === wanted.join() || null,
+  );
 
-  await cluster.kill('n4');
-  cluster.restart('n4');
+  learner.crash();
+  await learner.start();
+  await cluster.ready();
   await cluster.equalDigest();
-  expect(await fields(await cluster.leader())).toEqual(wanted);
+  expect(await fields(cluster.leader)).toEqual(wanted);
 
-  const { host, port } = cluster.address('n1');
-  const servers = [`redis://${host}:${port}`];
+  hostApplications();
+  const servers = [cluster.node('n1').url];
   const client = await connect({ servers, zone: 'far', readonly: true });
   try {
     await waitFor('the node of the region', async () =>
@@ -34,7 +36,7 @@ it('answers clients of its region from its own data, also without the others', a
       expect(await client.incr('n')).toBe(count);
       expect(await client.get('n')).toBe(`${count}`);
     }
-    await Promise.all(['n1', 'n2', 'n3'].map((id) => cluster.kill(id)));
+    for (const node of cluster.nodes) if (node !== learner) node.crash();
     expect(await client.get('n')).toBe('20');
   } finally {
     client.destroy();

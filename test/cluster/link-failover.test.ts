@@ -1,60 +1,49 @@
 /** A link between clusters of three nodes whose leaders are killed while clients write. */
-import { Redis } from 'ioredis';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { full, howMany } from '../full.js';
-import { TestCluster, waitFor } from '../system/harness.js';
+import { expect, it } from 'vitest';
+import { howMany } from '../full.js';
+import { type Cluster, pass, startCluster, waitFor } from '../scenario/index.js';
 
-const set = ['follower-writes=forward', 'snapshot-threshold-bytes=1048576'];
-const clusters: TestCluster[] = [];
+const set = { 'follower-writes': 'forward', 'snapshot-threshold-bytes': '1048576' };
 const writers = 4;
-const rounds = howMany(1, 4);
-
-beforeAll(async () => {
-  if (full) clusters.push(await TestCluster.start({ set }), await TestCluster.start({ set }));
-});
-afterAll(async () => {
-  for (const cluster of clusters) await cluster.destroy();
-});
+const rounds = howMany(2, 8);
 
 /** Writes through one node after the other. Returns the last acknowledged value of each key. */
-async function write(cluster: TestCluster, worker: number, isOver: () => boolean) {
+async function write(cluster: Cluster, worker: number, isOver: () => boolean) {
   const known = new Map<string, string>();
   for (let nth = 0; !isOver(); nth++) {
-    const id = cluster.ids[(nth >> 6) % cluster.ids.length]!;
-    const client = new Redis({
-      ...{ port: cluster.port(id), commandTimeout: 5000 },
-      ...{ retryStrategy: null, lazyConnect: true },
-    });
-    client.on('error', () => {});
+    const node = cluster.nodes[(nth + worker) % cluster.nodes.length]!;
     try {
-      await client.connect();
-      for (let each = 0; each < 200 && !isOver(); each++) {
-        const [key, value] = [`k:${worker}:${each % 50}`, `${nth} ${each}`];
+      const client = await node.connect();
+      for (let each = 0; each < 40 && !isOver(); each++) {
+        const [key, value] = [`k:${worker}:${each % 20}`, `${nth} ${each}`];
         // Until it is acknowledged, the value may be the old or the new one.
         known.delete(key);
-        await client.set(key, value);
+        await client.call('SET', key, value);
         known.set(key, value);
-        await client.hset(`k:hash${worker}`, `field ${(nth * 200 + each) % 3000}`, value);
+        await client.call('HSET', `k:hash${worker}`, `field ${(nth * 40 + each) % 3000}`, value);
+        await pass(10);
       }
-    } catch {
-      // The node was killed.
+      client.close();
+    } catch (error) {
+      expect(String(error)).toMatch(
+        /ECONNREFUSED|connection was closed|UNCERTAIN|TRYAGAIN|LOADING/,
+      );
     }
-    client.disconnect();
   }
   return known;
 }
 
-const digest = async (cluster: TestCluster) =>
-  String(await cluster.command(await cluster.leader(), 'TGCACHE', 'LINK-READ', 'DIGEST', 'k:'));
+const digest = async (cluster: Cluster) =>
+  String(await cluster.leader.command('TGCACHE', 'LINK-READ', 'DIGEST', 'k:'));
 
-it.runIf(full)('loses and repeats nothing', async () => {
-  const [eu, us] = clusters as [TestCluster, TestCluster];
-  const servers = eu.addresses.map(({ port }) => `127.0.0.1:${port}`).join();
+it('loses and repeats nothing', async () => {
+  const [eu, us] = [await startCluster({ set }), await startCluster({ set })];
+  const servers = eu.nodes.map(({ port }) => `127.0.0.1:${port}`).join();
   const added = ['LINK', 'ADD', 'eu', servers, 'AS', 'us', 'PREFIX', 'k:'];
-  await us.command('n1', 'TGCACHE', ...added);
+  await us.leader.command('TGCACHE', ...added);
   const report = async () =>
-    JSON.parse(String(await us.command(await us.leader(), 'TGCACHE', 'LINK', 'LIST'))).links[0];
-  const port = eu.port(await eu.leader());
+    JSON.parse(String(await us.leader.command('TGCACHE', 'LINK', 'LIST'))).links[0];
+  const port = eu.leader.port;
   await waitFor('a link to a follower', async () => {
     const { state, server } = await report();
     return state === 'follows' && !server.endsWith(`:${port}`) ? true : null;
@@ -63,11 +52,12 @@ it.runIf(full)('loses and repeats nothing', async () => {
   const written = Array.from({ length: writers }, (_, nth) => write(eu, nth, () => isOver));
   for (let round = 0; round < rounds; round++) {
     for (const cluster of round % 2 === 0 ? [eu, us] : [us]) {
-      const leader = await cluster.leader();
-      await cluster.kill(leader);
-      await cluster.leader();
-      cluster.restart(leader);
+      const leader = cluster.leader;
+      leader.crash();
       await cluster.ready();
+      await leader.start();
+      await cluster.ready();
+      await pass(300);
     }
   }
   isOver = true;
@@ -76,8 +66,8 @@ it.runIf(full)('loses and repeats nothing', async () => {
   await waitFor('equal keys', async () =>
     (await digest(eu)) === (await digest(us)) ? true : null,
   );
-  const leader = await us.leader();
-  for (const [key, value] of known) expect(await us.command(leader, 'GET', key)).toBe(value);
+  const leader = us.leader;
+  for (const [key, value] of known) expect(await leader.command('GET', key)).toBe(value);
   await us.equalDigest();
   // All changes were recorded, so no leader had to copy all keys again.
   expect((await report()).copies).toBeLessThanOrEqual(1);

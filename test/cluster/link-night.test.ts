@@ -2,27 +2,20 @@
  * Three clusters that are linked to each other in a bad night. Whatever fails, the command line
  * says what is wrong and what to do.
  */
-import { afterAll, beforeAll, expect, it } from 'vitest';
+
+import { expect, it } from 'vitest';
 import { call } from '../cmd/call.js';
-import { full } from '../full.js';
-import { TestCluster, waitFor } from '../system/harness.js';
+import { hostApplications } from '../scenario/applications.js';
+import { type ScenarioNode, startNode, waitFor } from '../scenario/index.js';
 
 const names = ['eu', 'us', 'asia'] as const;
 type Name = (typeof names)[number];
-const clusters = new Map<Name, TestCluster>();
-const of = (name: Name) => clusters.get(name)!;
-const addressOf = (name: Name) => `127.0.0.1:${of(name).port('n1')}`;
-const command = (name: Name, ...words: string[]) => of(name).command('n1', ...words);
+const nodes = new Map<Name, ScenarioNode>();
+const of = (name: Name) => nodes.get(name)!;
+const addressOf = (name: Name) => `127.0.0.1:${of(name).port}`;
+const command = (name: Name, ...words: string[]) => of(name).command(...words);
 const link = (name: Name, ...words: string[]) =>
   call('link', ...words, '--connect', addressOf(name));
-
-beforeAll(async () => {
-  if (!full) return;
-  for (const name of names) clusters.set(name, await TestCluster.start({ nodes: 1 }));
-});
-afterAll(async () => {
-  for (const cluster of clusters.values()) await cluster.destroy();
-});
 
 /** Waits until the list of links contains this. */
 function shows(name: Name, pattern: RegExp): Promise<string> {
@@ -32,7 +25,9 @@ function shows(name: Name, pattern: RegExp): Promise<string> {
   });
 }
 
-it.runIf(full)('three linked clusters say what is wrong, and what to do', async () => {
+it('three linked clusters say what is wrong, and what to do', async () => {
+  for (const name of names) nodes.set(name, await startNode());
+  hostApplications();
   const rules = ['on', '>first', '~user:*', '+tgcache|link-read'];
   await command('eu', 'ACL', 'SETUSER', 'link', ...rules);
   await command('eu', 'SET', 'user:1', 'a');
@@ -60,22 +55,22 @@ it.runIf(full)('three linked clusters say what is wrong, and what to do', async 
   expect(refused.error).toMatch(/home stays in the cluster 'eu', .* WRONGPASS .* --force$/m);
   for (const name of ['us', 'asia'] as const) await add(name, 'eu', ...login('second'));
 
-  of('eu').pause('n1');
+  of('eu').pause();
   const silent = await link('us', 'home', 'user:', 'us');
   expect(silent.error).toMatch(/home stays in the cluster 'eu', .* nothing was received for 10 s/);
   expect(await link('us', 'home', 'user:', 'us', '--force')).toMatchObject({ code: 0 });
   expect(await command('us', 'SET', 'user:1', 'b')).toBe('OK');
-  of('eu').resume('n1');
+  of('eu').resume();
   for (const name of ['eu', 'asia'] as const) {
     await shows(name, /us +follows.*'user:' is written in 'us'/s);
     await expect(command(name, 'SET', 'user:1', 'x')).rejects.toThrow(/^NOTHOME .* 'us'/);
   }
 
-  await of('us').kill('n1');
+  of('us').crash();
   const lost = await link('asia', 'home', 'user:', 'asia');
   expect(lost.error).toMatch(/ECONNREFUSED.*Only if that cluster is lost, take over with --force/);
   expect(await link('asia', 'home', 'user:', 'asia', '--force')).toMatchObject({ code: 0 });
-  of('us').restart('n1');
+  await of('us').start();
   for (const name of ['eu', 'us'] as const) {
     await shows(name, /asia +follows.*'user:' is written in 'asia'/s);
     await waitFor('the value', async () => (await command(name, 'GET', 'user:1')) === 'b' || null);

@@ -2,36 +2,36 @@
  * Three clusters of one node, linked in a ring: each copies from the one before it, over
  * connections with delays that the test cuts.
  */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
-import { Redis } from 'ioredis';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { Links } from '../../jepsen-lite/links.js';
-import { Relay } from '../../jepsen-lite/relay.js';
-import { Prng } from '../../src/statemachine/prng.js';
-import { full } from '../full.js';
-import { freePorts, program, TestCluster, waitFor } from '../system/harness.js';
+import type { Redis } from 'ioredis';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { call } from '../cmd/call.js';
+import { hostApplications } from '../scenario/applications.js';
+import { pass, type ScenarioNode, startNode, waitFor } from '../scenario/index.js';
+import { scenario } from '../scenario/scenario.js';
 
 const names = ['eu', 'us', 'asia'] as const;
 type Name = (typeof names)[number];
 
-const network = new Links(new Prng());
-const clusters = new Map<Name, TestCluster>();
+const nodes = new Map<Name, ScenarioNode>();
 const clients = new Map<Name, Redis>();
-const relays: Relay[] = [];
 
 /** The time that bytes take to each cluster from the one before it, in ms. */
-const delays: Readonly<Record<Name, number>> = full
-  ? { us: 40, asia: 80, eu: 150 }
-  : { us: 4, asia: 8, eu: 15 };
+const delays: Readonly<Record<Name, number>> = { us: 40, asia: 80, eu: 150 };
 
+const nodeOf = (name: Name) => nodes.get(name)!;
 const at = (name: Name) => clients.get(name)!;
 const before = (name: Name) => names[(names.indexOf(name) + 2) % 3]!;
 
-function connect(name: Name): Redis {
-  const client = new Redis({ port: clusters.get(name)!.port('n1'), maxRetriesPerRequest: null });
-  client.on('error', () => {});
-  return client;
+async function start(name: Name): Promise<void> {
+  await nodeOf(name).start();
+  clients.set(name, nodeOf(name).ioredis({ enableReadyCheck: false }));
+}
+
+/** Cuts or heals both directions between a cluster and the one before it. */
+function change(how: 'cut' | 'heal', name: Name): void {
+  const [one, other] = [nodeOf(name).region, nodeOf(before(name)).region];
+  scenario().wires[how](one, other);
+  scenario().wires[how](other, one);
 }
 
 interface Report {
@@ -45,22 +45,16 @@ async function report(name: Name): Promise<Report> {
 
 beforeAll(async () => {
   for (const name of names) {
-    const set = ['snapshot-threshold-bytes=1048576'];
-    clusters.set(name, await TestCluster.start({ nodes: 1, set }));
-    clients.set(name, connect(name));
+    nodes.set(name, await startNode({ 'snapshot-threshold-bytes': '1mb' }));
+    clients.set(name, nodeOf(name).ioredis());
   }
-  const ports = await freePorts(names.length);
   // The source of the first link becomes the home.
-  for (const [nth, name] of (['us', 'asia', 'eu'] as const).entries()) {
+  for (const name of ['us', 'asia', 'eu'] as const) {
     const source = before(name);
-    const target = clusters.get(source)!.port('n1');
-    const distance = { delayMs: delays[name], stallPermille: 2 };
-    network.set(name, source, distance);
-    network.set(source, name, distance);
-    relays.push(await Relay.start(network, source, target, ports[nth]!, name));
+    scenario().setDistance(nodeOf(name).region, nodeOf(source).region, delays[name]);
     const words = [
       source,
-      `127.0.0.1:${ports[nth]}`,
+      `127.0.0.1:${nodeOf(source).port}`,
       'AS',
       name,
       'PREFIX',
@@ -73,11 +67,6 @@ beforeAll(async () => {
       (await report(name)).homes['user:'] === 'eu' ? true : null,
     );
   }
-});
-afterAll(async () => {
-  for (const client of clients.values()) client.disconnect();
-  for (const relay of relays) await relay.close();
-  for (const cluster of clusters.values()) await cluster.destroy();
 });
 
 async function isHome(name: Name): Promise<true | null> {
@@ -124,11 +113,13 @@ describe('links in a ring', () => {
     expect(written).toBe(1);
   });
 
-  it.runIf(full)('are managed from the command line', async () => {
+  it('are managed from the command line', async () => {
+    hostApplications();
     const run = async (...words: string[]) => {
-      const address = `127.0.0.1:${clusters.get('us')!.port('n1')}`;
-      const args = [program, 'link', ...words, '--connect', address];
-      return (await promisify(execFile)(process.execPath, args)).stdout;
+      const address = `127.0.0.1:${nodeOf('us').port}`;
+      const { code, out, error } = await call('link', ...words, '--connect', address);
+      if (code !== 0) throw new Error(error);
+      return out;
     };
     expect(await run('list')).toMatch(/this cluster is 'us'.*eu +follows/s);
     expect(await run('compare', 'eu', 'user:')).toMatch(/^5 keys here, 5 in 'eu': equal$/m);
@@ -148,18 +139,19 @@ describe('links in a ring', () => {
       for (let nth = 0; !isOver; nth++) {
         await eu.set(`user:w${worker}:${nth % 300}`, `${nth} ${'x'.repeat(200)}`);
         await eu.rpush('q:list', nth);
+        await pass(20);
         if (nth % 7 === 0) await eu.del(`user:w${worker}:${(nth + 100) % 300}`);
       }
     };
     const writers = [1, 2, 3, 4].map(write);
-    const rest = () => new Promise((resolve) => setTimeout(resolve, 300));
+    const rest = () => pass(300);
     for (const name of ['us', 'asia'] as const) {
-      network.cutBoth(name, before(name));
+      change('cut', name);
       await rest();
-      await clusters.get(name)!.kill('n1');
-      network.heal();
+      nodeOf(name).crash();
+      change('heal', name);
       await rest();
-      clusters.get(name)!.restart('n1');
+      await start(name);
       await rest();
     }
     // There are a few keys of other tests too, and each writer may still delete one.
@@ -179,18 +171,18 @@ describe('links in a ring', () => {
     await at('us').set('user:us', '1');
     expect(await equal()).toBe(2);
     await expect(at('eu').set('user:eu', '1')).rejects.toThrow(/^NOTHOME .* 'us'/);
-    await clusters.get('us')!.kill('n1');
+    nodeOf('us').crash();
     await expect(at('asia').set('user:asia', '1')).rejects.toThrow(/^NOTHOME/);
     await at('asia').call('TGCACHE', 'LINK', 'HOME', 'user:', 'asia', 'FORCE');
     expect(await at('asia').set('user:asia', '1')).toBe('OK');
     await waitFor('the news', async () =>
       (await report('eu')).homes['user:'] === 'asia' ? true : null,
     );
-    clusters.get('us')!.restart('n1');
+    await start('us');
     // It accepts no write before it has asked.
     const refusal = await waitFor('its knowledge of the home', async () => {
       const answer = await at('us').set('user:us', '2').catch(String);
-      return answer.includes('TRYAGAIN') ? null : answer;
+      return /TRYAGAIN|LOADING/.test(answer) ? null : answer;
     });
     expect(refusal).toMatch(/NOTHOME .* 'asia'/);
     expect(await equal()).toBe(3);

@@ -3,19 +3,23 @@
  * arrives. Checked with versions that only grow: what a client has seen of a key, from any source,
  * never goes back once its own invalidation is behind it.
  */
-import net from 'node:net';
-import { afterEach, describe, expect, it } from 'vitest';
-import { encode } from '../../cmd/resp-client.js';
-import { type TextReply as Reply, readTexts } from '../../src/resp/reply.js';
-import { full, howMany } from '../full.js';
-import { TestCluster, waitFor } from '../system/harness.js';
 
-let cluster: TestCluster;
-const caches: NearCache[] = [];
-afterEach(async () => {
-  for (const cache of caches.splice(0)) cache.close();
-  await cluster.destroy();
-});
+import type { Socket } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { type TextReply as Reply, readTexts } from '../../src/resp/reply.js';
+import { howMany } from '../full.js';
+import {
+  type Cluster,
+  encode,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  until,
+  waitFor,
+} from '../scenario/index.js';
+import { useLimits } from '../sim/profile.js';
+
+let cluster: Cluster;
 
 /**
  * RESP2 parser of the library over RESP3: pushes are turned into arrays by their first byte.
@@ -26,13 +30,13 @@ class NearCache {
   hits = 0;
   invalidations = 0;
   private readonly waiting: ((reply: Reply) => void)[] = [];
-  private readonly socket: net.Socket;
+  private readonly socket: Socket;
 
   constructor(
-    port: number,
+    node: ScenarioNode,
     private readonly deaf = false,
   ) {
-    this.socket = net.connect({ host: '127.0.0.1', port, noDelay: true });
+    this.socket = node.dial();
     const read = readTexts((reply) => this.take(reply));
     this.socket.on('data', (chunk) => {
       const text = chunk.toString('latin1');
@@ -42,7 +46,6 @@ class NearCache {
     });
     this.socket.on('error', () => this.drop());
     this.socket.on('close', () => this.drop());
-    caches.push(this);
   }
 
   async start(...mode: string[]): Promise<void> {
@@ -73,7 +76,7 @@ class NearCache {
   }
 
   command(...words: string[]): Promise<Reply> {
-    this.socket.write(encode(words));
+    this.socket.write(encode(...words));
     return new Promise((resolve) =>
       this.waiting.push((reply) => {
         // In the same step as the reply arrives: an invalidation behind it takes it out again.
@@ -112,15 +115,15 @@ function numbers(seed: number): (below: number) => number {
 }
 
 const keys = 20;
-const versionsPerRound = howMany(600, 1500);
+const versionsPerRound = howMany(200, 1500);
 
 /** Writes versions from `first` on, some of which expire soon. */
 async function writeVersions(
-  port: number,
+  node: ScenarioNode,
   random: (below: number) => number,
   first: number,
 ): Promise<void> {
-  const writer = new NearCache(port);
+  const writer = new NearCache(node);
   for (let version = first; version < first + versionsPerRound; version++) {
     const options = random(5) === 0 ? ['PX', String(1 + random(30))] : [];
     await writer.command('SET', `k${random(keys)}`, String(version), ...options);
@@ -143,41 +146,41 @@ async function readVersions(
     // 0: expired; later versions are larger all the same.
     if (version !== 0 && version < before) wentBack.push(`${key}: ${version} after ${before}`);
     seen.set(key, Math.max(before, version));
-    if (random(20) === 0) await new Promise((resolve) => setImmediate(resolve));
+    await pass(0.5);
   }
   return wentBack;
 }
 
-async function staleEntries(cache: NearCache, leader: string): Promise<string[]> {
+async function staleEntries(cache: NearCache, leader: ScenarioNode): Promise<string[]> {
   await cache.command('PING');
   const stale: string[] = [];
   for (const [key, version] of cache.held) {
-    const current = Number((await cluster.command(leader, 'GET', key)) ?? 0);
+    const current = Number((await leader.command('GET', key)) ?? 0);
     if (current !== version) stale.push(`${key}: held ${version}, is ${current}`);
   }
   return stale;
 }
 
 async function round(seed: number, deafAt: number | null): Promise<string[]> {
-  const leader = await cluster.leader();
+  const leader = cluster.leader;
   const modes = [[], ['BCAST'], ['NOLOOP']];
-  const readers = cluster.ids.map((id, at) => new NearCache(cluster.port(id), at === deafAt));
+  const readers = cluster.nodes.map((node, at) => new NearCache(node, at === deafAt));
   for (const [at, reader] of readers.entries()) await reader.start(...modes[at]!);
   let writing = true;
   const reading = readers.map((reader, at) =>
     readVersions(reader, numbers(seed * 10 + at), () => writing),
   );
-  await writeVersions(cluster.port(leader), numbers(seed), seed * versionsPerRound);
+  await writeVersions(leader, numbers(seed), seed * versionsPerRound);
   writing = false;
   const wrong = (await Promise.all(reading)).flat();
   await waitFor('the last expiry', async () => {
-    const keyspace = await cluster.info(leader, 'keyspace');
+    const keyspace = await leader.info('keyspace');
     return /expires=0,/.test(keyspace.get('db0') ?? 'expires=0,') ? true : null;
   });
-  const applied = String(await cluster.command(leader, 'TGCACHE', 'APPLIED'));
+  const applied = String(await leader.command('TGCACHE', 'APPLIED'));
   await waitFor('all nodes to have applied everything', async () => {
-    for (const id of cluster.ids) {
-      const mine = String(await cluster.command(id, 'TGCACHE', 'APPLIED'));
+    for (const node of cluster.nodes) {
+      const mine = String(await node.command('TGCACHE', 'APPLIED'));
       if (Number(mine.split(',')[0]) < Number(applied.split(',')[0])) return null;
     }
     return true;
@@ -191,78 +194,78 @@ async function round(seed: number, deafAt: number | null): Promise<string[]> {
 }
 
 describe('a near cache', () => {
-  it.runIf(full)(
-    'contains no value after its invalidation arrived, at leader and followers',
-    async () => {
-      cluster = await TestCluster.start();
-      for (const seed of full ? [1, 2] : [1]) expect(await round(seed, null)).toEqual([]);
-      await Promise.all(
-        cluster.ids.map((id) => cluster.command(id, 'CONFIG', 'SET', 'replica-reads', 'local')),
-      );
-      expect(await round(3, null)).toEqual([]);
-    },
-  );
+  it('contains no value after its invalidation arrived, at leader and followers', async () => {
+    cluster = await startCluster();
+    for (const seed of [1, 2]) expect(await round(seed, null)).toEqual([]);
+    await Promise.all(
+      cluster.nodes.map((node) => node.command('CONFIG', 'SET', 'replica-reads', 'local')),
+    );
+    expect(await round(3, null)).toEqual([]);
+  });
 
-  it.runIf(full)('the same test detects a client that ignores invalidations', async () => {
-    cluster = await TestCluster.start();
+  it('the same test detects a client that ignores invalidations', async () => {
+    cluster = await startCluster();
     expect((await round(4, 1)).length).toBeGreaterThan(0);
   });
 
-  it.runIf(full)('is invalidated completely when a snapshot replaces the state', async () => {
-    cluster = await TestCluster.start({ set: ['snapshot-threshold-bytes=64kb'] });
-    const [away] = (await cluster.followers()) as [string];
-    const cache = new NearCache(cluster.port(away));
+  it('is invalidated completely when a snapshot replaces the state', async () => {
+    onTestFinished(useLimits({ logTailBytes: 0, logWindowBytesMax: 100_000 }));
+    cluster = await startCluster({ set: { 'snapshot-threshold-bytes': '64kb' } });
+    const [away] = cluster.followers as [ScenarioNode];
+    const cache = new NearCache(away);
     await cache.start();
-    const leader = await cluster.leader();
-    await cluster.command(leader, 'SET', 'k1', '1');
+    const leader = cluster.leader;
+    await leader.command('SET', 'k1', '1');
     await waitFor('the value', async () => ((await cache.get('k1')) === 1 ? true : null));
-    cluster.pause(away);
-    await cluster.command(leader, 'SET', 'k1', '2');
+    cluster.isolate(away);
+    await leader.command('SET', 'k1', '2');
     const filler = 'x'.repeat(400_000);
-    for (let at = 0; at < 120; at++) await cluster.command(leader, 'SET', 'filler', filler);
-    cluster.resume(away);
-    await waitFor('the invalidation', () => (cache.held.has('k1') ? null : true));
+    for (let at = 0; at < 10; at++) await leader.command('SET', 'filler', filler);
+    await pass(2000);
+    const { snapshots } = away.sim;
+    cluster.heal();
+    await until(() => !cache.held.has('k1'));
+    expect(away.sim.snapshots).toBe(snapshots + 1);
     await waitFor('the new value', async () => ((await cache.get('k1')) === 2 ? true : null));
   });
 
-  it.runIf(full).each(['NOLOOP', 'NOLOOP BCAST'])(
+  it.each(['NOLOOP', 'NOLOOP BCAST'])(
     'with %s learns that its write has evicted a key',
     async (mode) => {
-      cluster = await TestCluster.start({ nodes: 1, set: ['maxkeys=1'] });
-      const cache = new NearCache(cluster.port('n1'));
+      cluster = await startCluster({ nodes: 1, set: { maxkeys: '1' } });
+      const cache = new NearCache(cluster.node('n1'));
       await cache.start(...mode.split(' '));
       await cache.command('SET', 'k1', '1');
       expect(await cache.get('k1')).toBe(1);
       for (let at = 2; at < 20; at++) await cache.command('SET', `k${at}`, '1');
-      expect(await cluster.command('n1', 'EXISTS', 'k1')).toBe(0);
-      expect(await staleEntries(cache, 'n1')).toEqual([]);
+      expect(await cluster.node('n1').command('EXISTS', 'k1')).toBe(0);
+      expect(await staleEntries(cache, cluster.leader)).toEqual([]);
     },
   );
 
-  it.runIf(full).each([1, 3])('keeps its keys while %i nodes are idle', async (nodes) => {
-    cluster = await TestCluster.start({ nodes });
-    const readers = cluster.ids.map((id) => new NearCache(cluster.port(id)));
-    await cluster.command('n1', 'SET', 'k1', '1');
+  it.each([1, 3])('keeps its keys while %i nodes are idle', async (nodes) => {
+    cluster = await startCluster({ nodes });
+    const readers = cluster.nodes.map((node) => new NearCache(node));
+    await cluster.node('n1').command('SET', 'k1', '1');
     for (const reader of readers) {
       await reader.start();
       await reader.get('k1');
     }
-    // The key expires after `max-staleness-ms` has passed.
-    await cluster.command('n1', 'SET', 'clock', '1', 'PX', '6000');
-    await waitFor('the expiry', async () => !(await cluster.command('n1', 'GET', 'clock')) || null);
+    // This is much longer than `max-staleness-ms`.
+    await pass(20_000);
     expect(readers.filter(({ held }) => !held.has('k1'))).toEqual([]);
   });
 
-  it.runIf(full).each(['leader', 'follower'])('is emptied at a %s that is alone', async (role) => {
-    cluster = await TestCluster.start({ set: ['max-staleness-ms=1000'] });
-    const leader = await cluster.leader();
-    const alone = role === 'leader' ? leader : (await cluster.followers())[0]!;
-    const cache = new NearCache(cluster.port(alone));
+  it.each(['leader', 'follower'])('is emptied at a %s that is alone', async (role) => {
+    cluster = await startCluster({ set: { 'max-staleness-ms': '1000' } });
+    const leader = cluster.leader;
+    const alone = role === 'leader' ? leader : cluster.followers[0]!;
+    const cache = new NearCache(alone);
     await cache.start();
-    await cluster.command(leader, 'SET', 'k1', '1');
+    await leader.command('SET', 'k1', '1');
     expect(await cache.get('k1')).toBe(1);
-    for (const id of cluster.ids) if (id !== alone) cluster.pause(id);
-    await waitFor('the invalidation', () => cache.invalidations > 0 || null);
+    for (const node of cluster.nodes) if (node !== alone) node.pause();
+    await until(() => cache.invalidations > 0, 2500);
     expect(cache.held.size).toBe(0);
   });
 });

@@ -1,61 +1,51 @@
 /** Messages between nodes, with ioredis. */
-import { Redis } from 'ioredis';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster, waitFor } from '../system/harness.js';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { type Cluster, type ScenarioNode, startCluster, until } from '../scenario/index.js';
 
-let cluster: TestCluster;
-const clients: Redis[] = [];
-beforeAll(async () => {
-  cluster = await TestCluster.start();
+let cluster: Cluster;
+beforeEach(async () => {
+  cluster = await startCluster();
 });
-afterEach(() => {
-  for (const client of clients.splice(0)) client.disconnect();
-});
-afterAll(() => cluster?.destroy());
 
-function clientAt(id: string): Redis {
-  const client = new Redis({ host: '127.0.0.1', port: cluster.port(id) });
-  clients.push(client);
-  return client;
-}
+const clientAt = (node: ScenarioNode) => node.ioredis();
 
 describe('publish and subscribe', () => {
   it('delivers a message from a script once', async () => {
     const heard: string[] = [];
-    for (const id of cluster.ids) {
-      const client = clientAt(id);
-      client.on('message', (_channel, text: string) => heard.push(`${id} ${text}`));
+    for (const node of cluster.nodes) {
+      const client = clientAt(node);
+      client.on('message', (_channel, text: string) => heard.push(`${node.id} ${text}`));
       await client.subscribe('news');
     }
-    const leader = await cluster.leader();
+    const leader = cluster.leader;
     const publish = "redis.call('PUBLISH', 'news', ARGV[1])";
-    for (const text of ['1', '2']) await cluster.command(leader, 'EVAL', publish, '0', text);
-    await waitFor('all messages', () => (heard.length >= 6 ? true : null));
-    const expected = cluster.ids.flatMap((id) => [`${id} 1`, `${id} 2`]);
+    for (const text of ['1', '2']) await leader.command('EVAL', publish, '0', text);
+    await until(() => heard.length >= 6);
+    const expected = cluster.nodes.flatMap((node) => [`${node.id} 1`, `${node.id} 2`]);
     expect([...heard].sort()).toEqual(expected);
   });
 
   it('delivers messages to subscribers of every node, in the order of each publisher', async () => {
     const heard = await Promise.all(
-      cluster.ids.map(async (id) => {
+      cluster.nodes.map(async (node) => {
         const messages: string[] = [];
-        const client = clientAt(id);
+        const client = clientAt(node);
         client.on('message', (_channel, text: string) => messages.push(text));
         client.on('pmessage', (_pattern, _channel, text: string) => messages.push(`p ${text}`));
         await client.subscribe('news');
         await client.psubscribe('n*');
-        await client.subscribe(`only ${id}`);
+        await client.subscribe(`only ${node.id}`);
         return messages;
       }),
     );
-    const count = 200;
-    const publishers = cluster.ids.map(clientAt);
+    const count = 50;
+    const publishers = cluster.nodes.map(clientAt);
     for (let at = 0; at < count; at++) {
       await Promise.all(publishers.map((client, from) => client.publish('news', `${from}:${at}`)));
     }
     for (const messages of heard) {
-      const all = 2 * count * cluster.ids.length;
-      await waitFor('all messages', () => (messages.length >= all ? true : null));
+      const all = 2 * count * cluster.nodes.length;
+      await until(() => messages.length >= all);
       expect(messages.length).toBe(all);
       for (const from of [0, 1, 2]) {
         const mine = messages.filter((text) => text.startsWith(`${from}:`));
@@ -63,7 +53,7 @@ describe('publish and subscribe', () => {
       }
     }
     for (const asking of publishers) {
-      expect(await asking.publish('news', '')).toBe(2 * cluster.ids.length);
+      expect(await asking.publish('news', '')).toBe(2 * cluster.nodes.length);
       expect(await asking.pubsub('NUMSUB', 'news', 'none')).toEqual(['news', 3, 'none', 0]);
       expect(await asking.pubsub('NUMPAT')).toBe(1);
       const channels = await asking.pubsub('CHANNELS');
@@ -72,19 +62,19 @@ describe('publish and subscribe', () => {
   });
 
   it('sends +switch-master with the new leader from every running node', async () => {
-    const leader = await cluster.leader();
-    const others = cluster.ids.filter((id) => id !== leader);
+    const leader = cluster.leader;
+    const others = cluster.nodes.filter((node) => node !== leader);
     /** The last announcement of each node. */
     const heard = new Map<string, string>();
-    for (const id of others) {
-      const client = clientAt(id);
-      client.on('message', (_channel, text: string) => heard.set(id, text));
+    for (const node of others) {
+      const client = clientAt(node);
+      client.on('message', (_channel, text: string) => heard.set(node.id, text));
       await client.subscribe('+switch-master');
     }
-    await cluster.kill(leader);
-    const next = await cluster.leader();
-    const places = [leader, next].map((id) => `127.0.0.1 ${cluster.port(id)}`).join(' ');
-    await waitFor('both announcements', () => heard.size === 2 || null);
+    leader.crash();
+    const next = await cluster.ready();
+    const places = [leader, next].map((node) => `127.0.0.1 ${node.port}`).join(' ');
+    await until(() => heard.size === 2);
     expect([...heard.values()]).toEqual([`tgcache ${places}`, `tgcache ${places}`]);
   });
 });

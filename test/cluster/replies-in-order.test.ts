@@ -2,11 +2,13 @@
  * Random pipelines of clients that write on before they read, with short and long values, against a
  * plain copy of what they wrote: each byte of each reply is checked, and pushes come between them.
  */
-import { connect, type Socket } from 'node:net';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+
+import type { Socket } from 'node:net';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../src/statemachine/prng.js';
 import { howMany } from '../full.js';
-import { defaultElections, TestCluster } from '../system/harness.js';
+import { type Cluster, pass, type ScenarioNode, startCluster } from '../scenario/index.js';
+import { scenario } from '../scenario/scenario.js';
 
 const channel = 'news';
 const push = Buffer.from(`>3\r\n$7\r\nmessage\r\n$4\r\n${channel}\r\n$5\r\nhello\r\n`);
@@ -15,17 +17,14 @@ const lengths = [0, 3, 700, 20_000, 70_000, 300_000, 1_100_000, 2_300_000];
 /** Values are parts of it. */
 const noise = Buffer.alloc(4_000_000);
 
-let cluster: TestCluster;
+let cluster: Cluster;
 
 beforeAll(async () => {
   const prng = new Prng();
   prng.seed(1);
   for (let at = 0; at < noise.length; at += 4) noise.writeInt32LE(prng.next() | 0, at);
-  cluster = await TestCluster.start();
-  await cluster.leader();
+  cluster = await startCluster();
 });
-
-afterAll(() => cluster.destroy());
 
 type Word = string | Buffer;
 
@@ -193,16 +192,9 @@ class Checked {
   }
 }
 
-function opened(port: number): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    const socket = connect(port, '127.0.0.1', () => resolve(socket));
-    socket.once('error', reject);
-  });
-}
-
 /** Resolves once all replies have come, and a push among them. */
-async function client(port: number, database: number, seed: number): Promise<void> {
-  const socket = await opened(port);
+async function client(node: ScenarioNode, database: number, seed: number): Promise<void> {
+  const socket = node.dial();
   socket.write(encoded(['HELLO', '3']));
   await new Promise((resolve) => socket.once('data', resolve));
   const copy = new PlainCopy(seed);
@@ -226,7 +218,7 @@ async function client(port: number, database: number, seed: number): Promise<voi
       if (allSent && checked.isDone && checked.pushes > 0) resolve();
       if (pauses.next() % 20 > 0) return;
       socket.pause();
-      setTimeout(() => socket.resume(), pauses.next() % 20);
+      scenario().scheduler.after(pauses.next() % 20, () => socket.resume());
     });
   });
   send([encoded(['SUBSCRIBE', channel])], [Buffer.from(subscribed)]);
@@ -236,7 +228,7 @@ async function client(port: number, database: number, seed: number): Promise<voi
       const { sent, replies } = copy.next();
       send(sent, replies);
       // Long values take long to make: others go on meanwhile.
-      if (left % 10 === 0) await new Promise((resolve) => setImmediate(resolve));
+      if (left % 10 === 0) await pass(1);
     }
     send([encoded(['PING'])], [Buffer.from('+PONG\r\n')]);
     allSent = true;
@@ -247,40 +239,30 @@ async function client(port: number, database: number, seed: number): Promise<voi
 }
 
 /** Sends one message after the other until the socket ends. */
-async function publisher(port: number): Promise<Socket> {
-  const socket = await opened(port);
+function publisher(node: ScenarioNode): Socket {
+  const socket = node.dial();
   const publish = () => socket.write(encoded(['PUBLISH', channel, 'hello']));
-  socket.on('data', publish);
+  socket.on('data', () => scenario().scheduler.after(5, publish));
   publish();
   return socket;
 }
 
 it('replies are correct and in order, however slowly clients read', async () => {
-  const leader = await cluster.leader();
-  const port = cluster.port(leader);
-  const news = await publisher(port);
+  const leader = cluster.leader;
+  const news = publisher(leader);
   for (let seed = 1; seed <= howMany(1, 5); seed++) {
-    await cluster.command(leader, 'FLUSHALL');
-    await Promise.all([1, 2, 3].map((database) => client(port, database, 10 * seed + database)));
+    await leader.command('FLUSHALL');
+    await Promise.all([1, 2, 3].map((database) => client(leader, database, 10 * seed + database)));
   }
   news.destroy();
   await cluster.equalDigest();
 });
 
-// See `defaultElections`.
-describe('a long argument never costs the leader its place', { retry: 2 }, () => {
-  beforeAll(async () => {
-    await cluster.destroy();
-    cluster = await TestCluster.start({ set: [defaultElections] });
-  });
-
+describe('a long argument', () => {
   it('MONITOR shows it completely', async () => {
-    const leader = await cluster.leader();
-    const { term } = Object.fromEntries(await cluster.raft(leader));
-    const [monitor, writer] = [
-      await opened(cluster.port(leader)),
-      await opened(cluster.port(leader)),
-    ];
+    const leader = cluster.leader;
+    const { term } = Object.fromEntries(await leader.info('raft'));
+    const [monitor, writer] = [leader.dial(), leader.dial()];
     monitor.write(encoded(['MONITOR']));
     await new Promise((resolve) => monitor.once('data', resolve));
     const text = 'plain "text"\n'.repeat(150_000);
@@ -296,13 +278,13 @@ describe('a long argument never costs the leader its place', { retry: 2 }, () =>
     writer.write(encoded(['PING']));
     await isSeen;
     expect(seen.includes(shown)).toBe(true);
-    expect((await cluster.raft(leader)).get('term')).toBe(term);
+    expect((await leader.info('raft')).get('term')).toBe(term);
     for (const socket of [monitor, writer]) socket.destroy();
   });
 
   it('may stand in place of a command name', async () => {
-    const leader = await cluster.leader();
-    const { term } = Object.fromEntries(await cluster.raft(leader));
+    const leader = cluster.leader;
+    const { term } = Object.fromEntries(await leader.info('raft'));
     const value = 'v'.repeat(8_000_000);
     for (const words of [
       ['NO-COMMAND', value],
@@ -310,8 +292,8 @@ describe('a long argument never costs the leader its place', { retry: 2 }, () =>
       ['CLIENT', value],
       ['OBJECT', value, 'k'],
     ]) {
-      await expect(cluster.command(leader, ...words)).rejects.toThrow(/^ERR unknown .*v{100}/);
+      await expect(leader.command(...words)).rejects.toThrow(/^ERR unknown .*v{100}/);
     }
-    expect((await cluster.raft(leader)).get('term')).toBe(term);
+    expect((await leader.info('raft')).get('term')).toBe(term);
   });
 });

@@ -1,25 +1,33 @@
 /** The password of the default user, where each node is started with another one. */
-import { startLocal } from 'tgcache/testing';
 import { expect, it } from 'vitest';
-import { full } from '../full.js';
-import { PlainClient } from '../system/plain-client.js';
+import { type ScenarioNode, startCluster } from '../scenario/index.js';
 
-it.runIf(full)('a password of ACL SETUSER replaces requirepass on all nodes for good', async () => {
-  await using cluster = await startLocal({ nodes: 3, settings: { requirepass: 'old' } });
-  const ports = cluster.urls.map((url) => Number(new URL(url).port));
-  const accepted = async (port: number) => {
-    const client = new PlainClient([port], port);
-    const answers = [await client.command('AUTH', 'old'), await client.command('AUTH', 'new')];
-    client.close();
+it('a password of ACL SETUSER replaces requirepass on all nodes for good', async () => {
+  const cluster = await startCluster({ set: { requirepass: 'old' } });
+  const accepted = async (node: ScenarioNode) => {
+    const client = await node.connect();
+    const answers = [await client.reply('AUTH', 'old'), await client.reply('AUTH', 'new')];
     return answers.map((answer) => answer === 'OK');
   };
-  for (const port of ports) expect(await accepted(port)).toEqual([true, false]);
-  const admin = new PlainClient(ports, ports[0]!);
-  expect(await admin.command('AUTH', 'old')).toBe('OK');
-  const words = ['ACL', 'SETUSER', 'default', 'resetpass', '>new'];
-  expect(await admin.command(...words)).toBe('OK');
-  admin.close();
-  for (const port of ports) expect(await accepted(port)).toEqual([false, true]);
-  await cluster.restart(cluster.nodes[1]!);
-  expect(await accepted(ports[1]!)).toEqual([false, true]);
+  for (const node of cluster.nodes) expect(await accepted(node)).toEqual([true, false]);
+  const admin = await cluster.leader.connect();
+  await admin.call('AUTH', 'old');
+  expect(await admin.call('ACL', 'SETUSER', 'default', 'resetpass', '>new')).toBe('OK');
+  for (const node of cluster.nodes) expect(await accepted(node)).toEqual([false, true]);
+  const restarted = cluster.node('n2');
+  await restarted.stop();
+  await restarted.start();
+  // While the node loads its data it knows only the old password, but that login does not last.
+  const early = await restarted.connect();
+  const replies = await early
+    .pipeline([
+      ['AUTH', 'old'],
+      ['SET', 'k', 'v'],
+    ])
+    .catch(() => null);
+  await cluster.ready();
+  expect(replies?.[1]).not.toBe('OK');
+  await expect(early.call('GET', 'k')).rejects.toThrow(/^NOAUTH|was closed/);
+  expect(cluster.leader.machine.keyspace.size).toBe(0);
+  expect(await accepted(restarted)).toEqual([false, true]);
 });

@@ -2,11 +2,9 @@
  * Sends writes within TGCACHE ONCE over raw sockets, all at once, and each again until it is
  * answered: after every break, at whatever node there is.
  */
-import net from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { encode } from '../../cmd/resp-client.js';
-import { readTexts } from '../../src/resp/reply.js';
-import type { Answer } from './plain-client.js';
+import { type TextReply as Answer, readTexts } from '../../src/resp/reply.js';
+import { dial, pass } from '../scenario/index.js';
 
 /** Nothing is known yet of what became of it. */
 const isOpen = /^(MOVED|UNCERTAIN|TRYAGAIN|CLUSTERDOWN|LOADING) /;
@@ -28,7 +26,7 @@ export class RetryingClient {
 
   /** Sends them and never reads an answer. Resolves when they have left. */
   async sendDeaf(port: number, open: Open): Promise<void> {
-    const socket = net.connect({ host: '127.0.0.1', port, noDelay: true });
+    const socket = dial({ port });
     socket.on('error', () => {});
     await new Promise<void>((resolve) => socket.write(this.textOf(open), () => resolve()));
   }
@@ -43,7 +41,7 @@ export class RetryingClient {
         open.delete(number);
         answers.set(number, answer);
       });
-      if (open.size > 0) await sleep(10);
+      if (open.size > 0) await pass(10);
     }
     return [...commands.keys()].map((number) => answers.get(number)!);
   }
@@ -61,7 +59,7 @@ export class RetryingClient {
   ): Promise<void> {
     const waiting = [...open.keys()];
     return new Promise((resolve) => {
-      const socket = net.connect({ host: '127.0.0.1', port, noDelay: true });
+      const socket = dial({ port });
       const hear = (answer: Answer) => {
         const number = waiting.shift()!;
         if (!(answer instanceof Error && isOpen.test(answer.message))) take(number, answer);

@@ -1,46 +1,45 @@
 /** A spare replaces a lost member while clients write, and the member returns as a spare. */
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { TestCluster, waitFor } from '../system/harness.js';
-import { missing, Writers } from '../system/writers.js';
+import { beforeAll, expect, it } from 'vitest';
+import { type Cluster, startCluster, waitFor } from '../scenario/index.js';
+import { Writers } from './writers.js';
 
-let cluster: TestCluster;
+let cluster: Cluster;
 beforeAll(async () => {
   // The least time is five election timeouts.
-  const set = ['election-timeout-ms=400', 'heartbeat-interval-ms=50', 'replace-after=2'];
-  cluster = await TestCluster.start({ set });
+  const set = { 'election-timeout-ms': '400', 'heartbeat-interval-ms': '50', 'replace-after': '2' };
+  cluster = await startCluster({ set });
 });
-afterAll(() => cluster?.destroy());
 
 /** Waits until the leader reports this value in INFO raft. */
 function reported(field: string, value: string): Promise<true> {
   return waitFor(`${field}:${value}`, async () => {
-    const info = await cluster.raft(await cluster.leader());
+    const info = await cluster.leader.info('raft');
     return info.get(field) === value || null;
   });
 }
 
 it('a spare replaces a lost leader, which becomes a spare when it returns', async () => {
-  await cluster.place('n4', [...cluster.joining(), '--spare']);
-  cluster.restart('n4');
+  const spare = cluster.place({ ...cluster.joining(), spare: 'yes' });
+  await spare.start();
   await reported('spares', 'n4');
-  const writers = new Writers(cluster, 4);
-  const lost = await cluster.leader();
-  const staying = cluster.ids.filter((id) => id !== lost);
-  await cluster.kill(lost);
-  await reported('voters', staying.join(','));
-  await reported('replaced', lost);
-  const logs = staying.map((id) => cluster.log(id)).join('');
+  const writers = new Writers(cluster, 4, 50);
+  const lost = cluster.leader;
+  const staying = cluster.nodes.filter((node) => node !== lost);
+  lost.crash();
+  await reported('voters', 'n2,n3,n4');
+  await reported('replaced', lost.id);
+  const logs = staying.flatMap(({ log }) => log.map(({ text }) => text)).join('\n');
   expect(logs).toMatch(
-    new RegExp(`${lost} has been unreachable for \\d+ s: the spare n4 replaces it`),
+    new RegExp(`${lost.id} has been unreachable for \\d+ s: the spare n4 replaces it`),
   );
 
   // The returning node does not know the new member yet, and only the leader can take it back.
-  await cluster.changeLeader('n4');
-  cluster.restart(lost);
-  await reported('spares', lost);
+  await cluster.changeLeader(spare);
+  await lost.start();
+  await reported('spares', lost.id);
   await reported('replaced', '');
   await writers.stop();
-  expect(await missing(cluster, writers.acknowledged)).toEqual([]);
+  expect(await writers.missing()).toEqual([]);
   await cluster.equalDigest();
-  expect((await cluster.raft(lost)).get('state')).toBe('learner');
+  expect((await lost.info('raft')).get('state')).toBe('learner');
 });

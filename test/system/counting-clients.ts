@@ -2,7 +2,6 @@
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { onTestFinished } from 'vitest';
-import type { TestCluster } from './harness.js';
 
 export interface Counter {
   incr(key: string): Promise<unknown>;
@@ -56,10 +55,9 @@ export class CountingClients {
   private readonly clients: Counter[] = [];
   private readonly loops: Promise<void>[] = [];
 
-  /** One of each kind at each of the given nodes, each with a key of its own and one for all. */
+  /** One of each kind at each of the given addresses, each with a key of its own and one for all. */
   static async start(
-    cluster: TestCluster,
-    nodes: readonly string[],
+    addresses: readonly Parameters<CounterKind>[0][],
     ...kinds: readonly CounterKind[]
   ): Promise<CountingClients> {
     const counting = new CountingClients();
@@ -67,10 +65,10 @@ export class CountingClients {
       counting.running = false;
       counting.close();
     });
-    for (const id of nodes) {
+    for (const address of addresses) {
       for (const connect of kinds) {
         // Each failed command rejects by itself; a connection that ends has no other voice.
-        const client = await connect(cluster.address(id), ({ message }) =>
+        const client = await connect(address, ({ message }) =>
           counting.note(`connection: ${message}`),
         );
         counting.clients.push(client);

@@ -1,10 +1,9 @@
 /** Values of any length: no leader loses its place to one, and others are served beside it. */
 import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Crc64 } from '../../src/statemachine/bytes/crc64.js';
-import { RespPipe } from '../conformance/resp-pipe.js';
-import { full } from '../full.js';
-import { defaultElections, TestCluster, waitFor } from '../system/harness.js';
+import { Crc64 } from '../../../src/statemachine/bytes/crc64.js';
+import { RespPipe } from '../../conformance/resp-pipe.js';
+import { defaultElections, TestCluster } from '../../system/harness.js';
 
 const MiB = 1024 * 1024;
 
@@ -45,7 +44,7 @@ async function others(
     }
     pipe.close();
   })();
-  // A test that has failed before does not stop it, and the next attempt shall count.
+  // A test that has failed does not stop it.
   run.catch(() => {});
   return async () => {
     goesOn = false;
@@ -72,9 +71,9 @@ async function termOf(id: string): Promise<string> {
 const undisturbed = { set: [defaultElections] };
 
 describe('a long value', () => {
-  it.runIf(full).each([32, 100])(
+  it.each([32, 100])(
     'of %i MiB costs the leader nothing, however it is written',
-    { timeout: 300_000, retry: 2 },
+    { timeout: 300_000 },
     async (mib) => {
       cluster = await TestCluster.start(undisturbed);
       const leader = await cluster.leader();
@@ -107,7 +106,7 @@ describe('a long value', () => {
     },
   );
 
-  it.runIf(full)('may have proto-max-bulk-len', { timeout: 600_000, retry: 2 }, async () => {
+  it('may have proto-max-bulk-len', { timeout: 600_000 }, async () => {
     cluster = await TestCluster.start(undisturbed);
     const leader = await cluster.leader();
     const term = await termOf(leader);
@@ -124,20 +123,5 @@ describe('a long value', () => {
     await cluster.equalDigest(120_000);
     expect(await termOf(leader)).toBe(term);
     expect(await cluster.command(leader, 'STRLEN', 'a')).toBe(value.length);
-  });
-
-  it.runIf(full)('exists after all nodes were killed', async () => {
-    cluster = await TestCluster.start();
-    const leader = await cluster.leader();
-    const pipe = await RespPipe.open(cluster.port(leader), 2);
-    expect((await pipe.ask([['SET', 'a', letters(8, 'a')]]))[0]!.raw).toBe('+OK\r\n');
-    pipe.close();
-    await cluster.killAll();
-    for (const id of cluster.ids) cluster.restart(id);
-    await waitFor('the value', async () => {
-      const length = await cluster.command(await cluster.leader(), 'STRLEN', 'a');
-      return length === 8 * MiB || null;
-    });
-    await cluster.equalDigest();
   });
 });

@@ -3,10 +3,9 @@
  * nodes run without compiled code, so that a second of work needs no millions of keys.
  */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { deletesAll } from '../../bench/long-commands.js';
-import { type Reply, RespPipe } from '../conformance/resp-pipe.js';
-import { undisturbed } from '../full.js';
-import { defaultElections, TestCluster } from '../system/harness.js';
+import { deletesAll } from '../../../bench/long-commands.js';
+import { type Reply, RespPipe } from '../../conformance/resp-pipe.js';
+import { defaultElections, TestCluster } from '../../system/harness.js';
 
 const many = 100_000;
 const keys = Array.from({ length: many }, (_, at) => `key:${at}`);
@@ -95,10 +94,9 @@ describe('a command that takes longer than an election timeout', () => {
   }, 120_000);
   afterAll(() => cluster?.destroy());
 
-  it.runIf(undisturbed).each([...usual, ...others])(
+  it.each([...usual, ...others])(
     '$name: the leader stays',
-    // See `defaultElections`.
-    { timeout: 300_000, retry: 2 },
+    { timeout: 300_000 },
     async ({ before = [], commands, answer }) => {
       const leader = await cluster.leader();
       const pipe = await RespPipe.open(cluster.port(leader), 2);

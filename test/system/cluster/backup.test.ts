@@ -9,13 +9,12 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { connect, nearCache, replica } from '../../src/client/index.js';
-import { groupId } from '../../src/node/restore/restore.js';
-import { applyLog } from '../../src/node/restore/survivor.js';
-import { StateMachine } from '../../src/statemachine/state-machine.js';
-import { DataDirectory } from '../../src/storage/data-directory.js';
-import { full } from '../full.js';
-import { program, TestCluster, waitFor } from '../system/harness.js';
+import { connect, nearCache, replica } from '../../../src/client/index.js';
+import { groupId } from '../../../src/node/restore/restore.js';
+import { applyLog } from '../../../src/node/restore/survivor.js';
+import { StateMachine } from '../../../src/statemachine/state-machine.js';
+import { DataDirectory } from '../../../src/storage/data-directory.js';
+import { program, TestCluster, waitFor } from '../harness.js';
 
 let cluster: TestCluster;
 let dir: string;
@@ -74,7 +73,7 @@ async function digestAt(id: string, index: number): Promise<string> {
   }
 }
 
-it.runIf(full)('a backup under load is the state at one index; all know its age', async () => {
+it('a backup under load is the state at one index; all know its age', async () => {
   const leader = await cluster.leader();
   let isDone = false;
   onTestFinished(() => {
@@ -114,7 +113,7 @@ it.runIf(full)('a backup under load is the state at one index; all know its age'
   await cluster.ready();
 });
 
-it.runIf(full)('each node writes its own backups regularly', async () => {
+it('each node writes its own backups regularly', async () => {
   const names = await waitFor('a backup of each node', () => {
     const found = readdirSync(fileOf('regular')).filter((name) => name.endsWith('.backup'));
     return found.length === cluster.ids.length ? found.sort() : null;
@@ -123,7 +122,7 @@ it.runIf(full)('each node writes its own backups regularly', async () => {
   expect(await run('backup', '--check', path.join('regular', names[0]!))).toEqual(done);
 });
 
-it.runIf(full)('a backup goes through a pipe; damaged ones are refused, with why', async () => {
+it('a backup goes through a pipe; damaged ones are refused, with why', async () => {
   const piped = spawn(
     'sh',
     ['-c', '"$0" "$@" > b2', process.execPath, program, 'backup', '-', ...connected()],
@@ -148,48 +147,45 @@ it.runIf(full)('a backup goes through a pipe; damaged ones are refused, with why
   expect(existsSync(fileOf('new'))).toBe(false);
 });
 
-it.runIf(full)(
-  'one survivor of three becomes a cluster with everything that it acknowledged',
-  async () => {
-    const [survivor, ...lost] = (await cluster.followers()).concat(await cluster.leader());
-    const keys = Array.from({ length: 100 }, (_, nth) => `kept:${nth}`);
-    await Promise.all(keys.map((key) => cluster.command(survivor!, 'SET', key, 'v')));
-    const digest = await cluster.equalDigest();
-    const size = await cluster.command(survivor!, 'DBSIZE');
-    const recover = ['recover', '--data-dir', dataDir(survivor!)];
-    expect((await run(...recover)).error).toContain('another process uses');
-    await cluster.terminate(survivor!);
-    const refused = await run(...recover, '--yes');
-    expect(refused).toMatchObject({ code: 1, error: expect.stringContaining(`${lost[0]} at `) });
-    for (const id of lost) await cluster.drop(id);
-    const asked = await run(...recover);
-    expect(asked.error).toContain(`Writes that other members (${[...lost].sort().join(', ')}) `);
-    expect(asked.error).toContain('Nothing was changed: add --yes');
-    expect(await run(...recover, '--yes')).toEqual(done);
-    cluster.restart(survivor!);
-    await cluster.ready();
-    expect(await cluster.command(survivor!, 'DBSIZE')).toBe(size);
-    expect(await cluster.equalDigest()).not.toBe(digest);
+it('one survivor of three becomes a cluster with everything that it acknowledged', async () => {
+  const [survivor, ...lost] = (await cluster.followers()).concat(await cluster.leader());
+  const keys = Array.from({ length: 100 }, (_, nth) => `kept:${nth}`);
+  await Promise.all(keys.map((key) => cluster.command(survivor!, 'SET', key, 'v')));
+  const digest = await cluster.equalDigest();
+  const size = await cluster.command(survivor!, 'DBSIZE');
+  const recover = ['recover', '--data-dir', dataDir(survivor!)];
+  expect((await run(...recover)).error).toContain('another process uses');
+  await cluster.terminate(survivor!);
+  const refused = await run(...recover, '--yes');
+  expect(refused).toMatchObject({ code: 1, error: expect.stringContaining(`${lost[0]} at `) });
+  for (const id of lost) await cluster.drop(id);
+  const asked = await run(...recover);
+  expect(asked.error).toContain(`Writes that other members (${[...lost].sort().join(', ')}) `);
+  expect(asked.error).toContain('Nothing was changed: add --yes');
+  expect(await run(...recover, '--yes')).toEqual(done);
+  cluster.restart(survivor!);
+  await cluster.ready();
+  expect(await cluster.command(survivor!, 'DBSIZE')).toBe(size);
+  expect(await cluster.equalDigest()).not.toBe(digest);
 
-    // A former member returns with its data: it is refused, and changes nothing.
-    const [former] = lost;
-    cluster.adopt(former!);
-    cluster.restart(former!);
-    await waitFor(
-      'the refusal',
-      () => /this is cluster \w+, not \w+/.test(cluster.log(former!)) || null,
-    );
-    expect((await cluster.raft(survivor!)).get('voters')).toBe(survivor);
-    await cluster.kill(former!);
-    cluster.wipe(former!);
-    cluster.restart(former!);
-    await waitFor(
-      'the new member',
-      async () => (await cluster.raft(survivor!)).get('voters')!.includes(former!) || null,
-    );
-    await cluster.equalDigest();
-  },
-);
+  // A former member returns with its data: it is refused, and changes nothing.
+  const [former] = lost;
+  cluster.adopt(former!);
+  cluster.restart(former!);
+  await waitFor(
+    'the refusal',
+    () => /this is cluster \w+, not \w+/.test(cluster.log(former!)) || null,
+  );
+  expect((await cluster.raft(survivor!)).get('voters')).toBe(survivor);
+  await cluster.kill(former!);
+  cluster.wipe(former!);
+  cluster.restart(former!);
+  await waitFor(
+    'the new member',
+    async () => (await cluster.raft(survivor!)).get('voters')!.includes(former!) || null,
+  );
+  await cluster.equalDigest();
+});
 
 it('a near cache and a replica that live through a restore show the restored values', async () => {
   const [first, second, ...others] = cluster.ids;

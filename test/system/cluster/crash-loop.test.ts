@@ -1,14 +1,18 @@
 /** Processes that are killed again and again; in full as often as requirement 58 asks for. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { full, howMany } from '../full.js';
-import { generator } from '../raft/support.js';
-import { TestCluster, waitFor } from '../system/harness.js';
-import { missing, Writers } from '../system/writers.js';
+import { RespPipe } from '../../conformance/resp-pipe.js';
+import { howMany } from '../../full.js';
+import { generator } from '../../raft/support.js';
+import { TestCluster, waitFor } from '../harness.js';
+import { missing, Writers } from '../writers.js';
 
 const kills = howMany(10, 50);
 /** No machine may need longer from the start of a process until it follows or leads. */
 const startMaxMs = 30_000;
+
+const MiB = 1024 * 1024;
 
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());
@@ -22,34 +26,45 @@ async function startTime(id: string): Promise<number> {
 }
 
 describe('a crash loop', () => {
-  it.runIf(full)(
-    `requirement 58: ${kills} kills -9 at random moments under load`,
-    async () => {
-      cluster = await TestCluster.start({ set: ['snapshot-threshold-bytes=64kb'] });
-      const random = generator(58);
-      const writers = new Writers(cluster, 16);
-      const startMs: number[] = [];
-      for (let kill = 0; kill < kills; kill++) {
-        const enough = writers.acknowledged.size + random(400);
-        await waitFor('load', () => writers.acknowledged.size > enough || null);
-        const id = cluster.ids[random(3)]!;
+  it(`requirement 58: ${kills} kills -9 at random moments under load`, async () => {
+    cluster = await TestCluster.start({ set: ['snapshot-threshold-bytes=64kb'] });
+    const random = generator(58);
+    const writers = new Writers(cluster, 16);
+    const startMs: number[] = [];
+    for (let kill = 0; kill < kills; kill++) {
+      const enough = writers.acknowledged.size + random(400);
+      await waitFor('load', () => writers.acknowledged.size > enough || null);
+      const id = cluster.ids[random(3)]!;
+      await cluster.kill(id);
+      if (random(3) === 0) {
+        // Again, somewhere in its start.
+        cluster.restart(id);
+        await sleep(random(500));
         await cluster.kill(id);
-        if (random(3) === 0) {
-          // Again, somewhere in its start.
-          cluster.restart(id);
-          await sleep(random(500));
-          await cluster.kill(id);
-        }
-        startMs.push(Math.round(await startTime(id)));
       }
-      await writers.stop();
-      startMs.sort((a, b) => a - b);
-      const median = startMs[startMs.length >> 1];
-      console.log(`${kills} starts after kill -9, ms: median ${median}, worst ${startMs.at(-1)}`);
-      expect(startMs).toHaveLength(kills);
-      expect(await missing(cluster, writers.acknowledged)).toEqual([]);
-      await cluster.equalDigest();
-    },
-    900_000,
-  );
+      startMs.push(Math.round(await startTime(id)));
+    }
+    await writers.stop();
+    startMs.sort((a, b) => a - b);
+    const median = startMs[startMs.length >> 1];
+    console.log(`${kills} starts after kill -9, ms: median ${median}, worst ${startMs.at(-1)}`);
+    expect(startMs).toHaveLength(kills);
+    expect(await missing(cluster, writers.acknowledged)).toEqual([]);
+    await cluster.equalDigest();
+  }, 900_000);
+
+  it('a long value exists after all nodes were killed', async () => {
+    cluster = await TestCluster.start();
+    const leader = await cluster.leader();
+    const pipe = await RespPipe.open(cluster.port(leader), 2);
+    expect((await pipe.ask([['SET', 'a', 'a'.repeat(8 * MiB)]]))[0]!.raw).toBe('+OK\r\n');
+    pipe.close();
+    await cluster.killAll();
+    for (const id of cluster.ids) cluster.restart(id);
+    await waitFor('the value', async () => {
+      const length = await cluster.command(await cluster.leader(), 'STRLEN', 'a');
+      return length === 8 * MiB || null;
+    });
+    await cluster.equalDigest();
+  });
 });

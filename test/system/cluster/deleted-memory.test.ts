@@ -3,22 +3,24 @@
  * the processes stay small. test/statemachine/deleted-memory.test.ts is the short form.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RespPipe } from '../conformance/resp-pipe.js';
-import { full, howMany, undisturbed } from '../full.js';
-import { largeChanges } from '../statemachine/large-changes.js';
-import { TestCluster } from '../system/harness.js';
+import { RespPipe } from '../../conformance/resp-pipe.js';
+import { howMany } from '../../full.js';
+import { largeChanges } from '../../statemachine/large-changes.js';
+import { TestCluster } from '../harness.js';
 
 const MiB = 1024 * 1024;
 const maxmemoryMb = 128;
-const roundsInAll = howMany(0, 200, 10);
+const roundsInAll = howMany(10, 200, 10);
+/** The short form tries every fourth write. */
+const stride = 4 / howMany(1, 4, 1);
 const roundsTogether = 5;
 /** Members of each value; all values together have about 20 MB. */
 const members = 16_000;
 
-describe.runIf(full)('large values that are replaced again and again', () => {
+describe('large values that are replaced again and again', () => {
   const { sources, rounds } = largeChanges(members);
   // Writes that stand side by side in the list leave the same kinds of values.
-  const tried = Object.entries(rounds).filter((_, at) => undisturbed || at % 4 === 0);
+  const tried = Object.entries(rounds).filter((_, at) => at % stride === 0);
   let cluster: TestCluster;
 
   beforeAll(async () => {

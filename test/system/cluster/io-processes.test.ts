@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { howMany } from '../full.js';
-import { TestCluster, waitFor } from '../system/harness.js';
-import { PlainClient } from '../system/plain-client.js';
+import { howMany } from '../../full.js';
+import { TestCluster, waitFor } from '../harness.js';
+import { PlainClient } from '../plain-client.js';
 
 let cluster: TestCluster;
 beforeAll(async () => {

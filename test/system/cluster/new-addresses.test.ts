@@ -1,7 +1,6 @@
 /** Nodes that come back with their data under other addresses, as pods do. */
 import { afterEach, expect, it } from 'vitest';
-import { full } from '../full.js';
-import { TestCluster, waitFor } from '../system/harness.js';
+import { TestCluster, waitFor } from '../harness.js';
 
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());
@@ -24,7 +23,7 @@ async function followed(): Promise<void> {
   });
 }
 
-it.runIf(full)('all members can move to new addresses, one after the other', async () => {
+it('all members can move to new addresses, one after the other', async () => {
   cluster = await TestCluster.start();
   expect(await cluster.command(await cluster.leader(), 'SET', 'k', 'kept')).toBe('OK');
   for (const id of cluster.ids) {
@@ -37,22 +36,19 @@ it.runIf(full)('all members can move to new addresses, one after the other', asy
   expect(await cluster.command(await cluster.ready(), 'GET', 'k')).toBe('kept');
 });
 
-it.runIf(full).each(['--initial-cluster', '--join'])(
-  'all at once, by what %s says',
-  async (flag) => {
-    cluster = await TestCluster.start();
-    expect(await cluster.command(await cluster.leader(), 'SET', 'k', 'kept')).toBe('OK');
-    await cluster.killAll();
-    for (const id of cluster.ids) await cluster.move(id);
-    const told = flag === '--join' ? cluster.joining() : initial();
-    for (const id of cluster.ids) cluster.tell(id, told);
-    for (const id of cluster.ids) cluster.restart(id);
-    await followed();
-    expect(await cluster.command(await cluster.ready(), 'GET', 'k')).toBe('kept');
-  },
-);
+it.each(['--initial-cluster', '--join'])('all at once, by what %s says', async (flag) => {
+  cluster = await TestCluster.start();
+  expect(await cluster.command(await cluster.leader(), 'SET', 'k', 'kept')).toBe('OK');
+  await cluster.killAll();
+  for (const id of cluster.ids) await cluster.move(id);
+  const told = flag === '--join' ? cluster.joining() : initial();
+  for (const id of cluster.ids) cluster.tell(id, told);
+  for (const id of cluster.ids) cluster.restart(id);
+  await followed();
+  expect(await cluster.command(await cluster.ready(), 'GET', 'k')).toBe('kept');
+});
 
-it.runIf(full)('an operator can set the new address of a stopped member', async () => {
+it('an operator can set the new address of a stopped member', async () => {
   cluster = await TestCluster.start();
   const [away] = (await cluster.followers()) as [string];
   await cluster.kill(away);
@@ -67,20 +63,17 @@ it.runIf(full)('an operator can set the new address of a stopped member', async 
   await cluster.ready();
 });
 
-it.runIf(full)(
-  'two at once, told of nobody, though one of them leads before it finds the other',
-  async () => {
-    const timeoutMs = (at: number) => (at === 2 ? '8000' : '500');
-    cluster = await TestCluster.start({
-      env: (at) => ({ TGCACHE_ELECTION_TIMEOUT_MS: timeoutMs(at) }),
-    });
-    const moving = ['n1', 'n2'];
-    await Promise.all(moving.map((id) => cluster.kill(id)));
-    for (const id of moving) {
-      await cluster.move(id);
-      cluster.tell(id, []);
-    }
-    for (const id of moving) cluster.restart(id);
-    await followed();
-  },
-);
+it('two at once, told of nobody, though one of them leads before it finds the other', async () => {
+  const timeoutMs = (at: number) => (at === 2 ? '8000' : '500');
+  cluster = await TestCluster.start({
+    env: (at) => ({ TGCACHE_ELECTION_TIMEOUT_MS: timeoutMs(at) }),
+  });
+  const moving = ['n1', 'n2'];
+  await Promise.all(moving.map((id) => cluster.kill(id)));
+  for (const id of moving) {
+    await cluster.move(id);
+    cluster.tell(id, []);
+  }
+  for (const id of moving) cluster.restart(id);
+  await followed();
+});

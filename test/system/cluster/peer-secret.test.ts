@@ -1,7 +1,6 @@
 /** Nodes of a cluster with a secret let in only those that know it. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { full } from '../full.js';
-import { TestCluster, waitFor } from '../system/harness.js';
+import { TestCluster, waitFor } from '../harness.js';
 
 const secret = 'a secret of the cluster';
 let cluster: TestCluster;
@@ -44,7 +43,7 @@ describe('a cluster with a secret', () => {
     ['none', '', 'this node requires a cluster-secret'],
   ] as const;
 
-  it.runIf(full).each(strangers)('admits no node that knows %s', async (_, other, text) => {
+  it.each(strangers)('admits no node that knows %s', async (_, other, text) => {
     cluster = await start((at) => (at < 3 ? secret : other));
     const members = [...cluster.ids];
     await cluster.place('n4', cluster.joining());

@@ -2,19 +2,19 @@
  * A redis-server follows a cluster through `tgcache-node export --listen`, while all kinds of
  * writes arrive in all databases and leaders are killed. It ends up with the same keys.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { CommandGenerator } from '../conformance/command-generator.js';
-import { RedisProcess, redisVersion } from '../conformance/redis-process.js';
-import { type Command, RespPipe } from '../conformance/resp-pipe.js';
-import { expectSameKeys } from '../conformance/same-keys.js';
-import { howMany } from '../full.js';
-import { random } from '../statemachine/keyspace-helpers.js';
-import { freePorts, program, TestCluster, waitFor } from '../system/harness.js';
+import { CommandGenerator } from '../../conformance/command-generator.js';
+import { RedisProcess } from '../../conformance/redis-process.js';
+import { type Command, RespPipe } from '../../conformance/resp-pipe.js';
+import { expectSameKeys } from '../../conformance/same-keys.js';
+import { howMany } from '../../full.js';
+import { random } from '../../statemachine/keyspace-helpers.js';
+import { freePorts, program, TestCluster, waitFor } from '../harness.js';
+import { needs } from '../tools.js';
 
-const version = redisVersion();
-if (version === null) console.warn('redis-follower: skipped, there is no redis-server');
 /** Commands of each writer, and the number of leaders that are killed meanwhile. */
 const commands = howMany(300, 40_000);
 const kills = howMany(1, 10);
@@ -28,7 +28,7 @@ let said = '';
 let redis: RedisProcess;
 
 beforeAll(async () => {
-  if (version === null) return;
+  needs('redis-server');
   cluster = await TestCluster.start({ set: ['durability=os'] });
   [port] = (await freePorts(1)) as [number];
   const connect = cluster.ids.map((id) => `127.0.0.1:${cluster.port(id)}`).join(',');
@@ -75,35 +75,31 @@ async function write(writer: number): Promise<void> {
   pipe?.close();
 }
 
-it.runIf(version !== null)(
-  'a redis-server has the same keys after writes of all kinds and the loss of leaders',
-  async () => {
-    await write(writers);
-    const follower = new Redis(redis.port);
-    await follower.replicaof('127.0.0.1', port);
-    const writing = Promise.all(Array.from({ length: writers }, (_, at) => write(at)));
-    for (let killed = 0; killed < kills; killed++) {
-      const leader = await cluster.leader();
-      await cluster.kill(leader);
-      cluster.restart(leader);
-      await cluster.ready();
-    }
-    await writing;
-    const listener = await RespPipe.open(port, 2);
-    expect((await listener.ask([['WAIT', '1', '0']]))[0]!.raw).toBe(':1\r\n');
-    const own = await RespPipe.open(cluster.port(await cluster.leader()), 2);
-    const theirs = await RespPipe.open(redis.port, 2);
-    // Some keys may expire while they are compared.
-    await waitFor('the same keys', async () => {
-      await expectSameKeys(own, theirs);
-      return true;
-    });
-    // Which databases have keys depends on the order of the last flushes and on expiry.
-    expect(await follower.info('keyspace')).toMatch(/^db\d+:keys=[1-9]/m);
-    expect(await follower.replicaof('NO', 'ONE')).toBe('OK');
-    expect(await follower.set('written', 'here')).toBe('OK');
-    for (const each of [listener, own, theirs]) each.close();
-    follower.disconnect();
-  },
-  600_000,
-);
+it('a redis-server has the same keys after writes of all kinds and the loss of leaders', async () => {
+  await write(writers);
+  const follower = new Redis(redis.port);
+  await follower.replicaof('127.0.0.1', port);
+  const writing = Promise.all(Array.from({ length: writers }, (_, at) => write(at)));
+  for (let killed = 0; killed < kills; killed++) {
+    const leader = await cluster.leader();
+    await cluster.kill(leader);
+    cluster.restart(leader);
+    await cluster.ready();
+  }
+  await writing;
+  const listener = await RespPipe.open(port, 2);
+  expect((await listener.ask([['WAIT', '1', '0']]))[0]!.raw).toBe(':1\r\n');
+  const own = await RespPipe.open(cluster.port(await cluster.leader()), 2);
+  const theirs = await RespPipe.open(redis.port, 2);
+  // Some keys may expire while they are compared.
+  await waitFor('the same keys', async () => {
+    await expectSameKeys(own, theirs);
+    return true;
+  });
+  // Which databases have keys depends on the order of the last flushes and on expiry.
+  expect(await follower.info('keyspace')).toMatch(/^db\d+:keys=[1-9]/m);
+  expect(await follower.replicaof('NO', 'ONE')).toBe('OK');
+  expect(await follower.set('written', 'here')).toBe('OK');
+  for (const each of [listener, own, theirs]) each.close();
+  follower.disconnect();
+}, 600_000);

@@ -1,10 +1,9 @@
 /** Real nodes change from plain text to TLS under load, and then send nothing readable. */
 import { connect } from 'tgcache';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../full.js';
-import { TestCluster, waitFor } from '../system/harness.js';
-import { NodeCertificates } from '../system/node-certificates.js';
-import { Recorder } from '../system/recorder.js';
+import { TestCluster, waitFor } from '../harness.js';
+import { NodeCertificates } from '../node-certificates.js';
+import { Recorder } from '../recorder.js';
 
 type Mode = 'no' | 'optional' | 'yes';
 const ids = ['n1', 'n2', 'n3'];
@@ -61,35 +60,32 @@ describe('three nodes in plain text', () => {
     return secrets;
   }
 
-  it.runIf(full)(
-    'change to TLS one by one, without a failed write, and keep their secrets then',
-    async () => {
-      expect(recorder.seen(await writeSecrets())).toContain('the-secret-value');
-      expect(await plainTextPeers()).toEqual([2, 2, 2]);
-      const servers = cluster.addresses.map(({ host, port }) => `redis://${host}:${port}`);
-      const client = await connect({ servers, commandOptions: { timeout: 60_000 } });
-      let written = 0;
-      let isRunning = true;
-      const load = (async () => {
-        while (isRunning) expect(await client.incr('counter')).toBe(++written);
-      })();
-      try {
-        await change('optional');
-        await waitFor(
-          'no plain text',
-          async () => (await plainTextPeers()).join() === '0,0,0' || null,
-        );
-        await change('yes');
-      } finally {
-        isRunning = false;
-        await load;
-        client.destroy();
-      }
-      expect(written).toBeGreaterThan(100);
-      expect(await cluster.command(await cluster.leader(), 'GET', 'counter')).toBe(String(written));
-      expect(await plainTextPeers()).toEqual([0, 0, 0]);
-      recorder.seen([]);
-      expect(recorder.seen(await writeSecrets())).toEqual([]);
-    },
-  );
+  it('change to TLS one by one, without a failed write, and keep their secrets then', async () => {
+    expect(recorder.seen(await writeSecrets())).toContain('the-secret-value');
+    expect(await plainTextPeers()).toEqual([2, 2, 2]);
+    const servers = cluster.addresses.map(({ host, port }) => `redis://${host}:${port}`);
+    const client = await connect({ servers, commandOptions: { timeout: 60_000 } });
+    let written = 0;
+    let isRunning = true;
+    const load = (async () => {
+      while (isRunning) expect(await client.incr('counter')).toBe(++written);
+    })();
+    try {
+      await change('optional');
+      await waitFor(
+        'no plain text',
+        async () => (await plainTextPeers()).join() === '0,0,0' || null,
+      );
+      await change('yes');
+    } finally {
+      isRunning = false;
+      await load;
+      client.destroy();
+    }
+    expect(written).toBeGreaterThan(100);
+    expect(await cluster.command(await cluster.leader(), 'GET', 'counter')).toBe(String(written));
+    expect(await plainTextPeers()).toEqual([0, 0, 0]);
+    recorder.seen([]);
+    expect(recorder.seen(await writeSecrets())).toEqual([]);
+  });
 });

@@ -1,0 +1,25 @@
+/** A restart of all nodes on real sockets. test/cluster has the other planned changes. */
+import { afterEach, expect, it } from 'vitest';
+import { CountingClients, ioredis, nodeRedis } from '../counting-clients.js';
+import { throughRestarts } from '../elections.js';
+import { TestCluster, waitFor } from '../harness.js';
+
+let cluster: TestCluster;
+afterEach(() => cluster.destroy());
+
+async function moreCommands(clients: CountingClients): Promise<void> {
+  const before = clients.total;
+  await waitFor('load', () => clients.total > before + 500 || null);
+}
+
+it('all nodes restarted in turn: no command fails, the counters are exact', async () => {
+  cluster = await TestCluster.start();
+  const kinds = [nodeRedis({ RESP: 3, maintNotifications: 'enabled' }), ioredis];
+  const clients = await CountingClients.start(cluster.addresses, ...kinds);
+  await moreCommands(clients);
+  await throughRestarts(cluster, () => moreCommands(clients));
+  const values = await clients.stop();
+  expect([...clients.errors]).toEqual([]);
+  expect(values).toEqual(clients.acknowledged);
+  expect(clients.total).toBe(clients.commands);
+});
