@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Cluster } from 'ioredis';
 import { freeBasePort } from '../dist/src/testing/ports.js';
-import { complaintsAbout, loaded } from '../dist/test/client/installed.js';
+import { complaintsAbout, loaded } from '../dist/test/system/client/installed.js';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-install-'));

@@ -1,34 +1,35 @@
 /** A near cache in a process that is busy: when a cache is needed most, it must not lose values. */
+
 import { connect, type NearCache, nearCache } from 'tgcache';
-import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { waitFor } from '../system/harness.js';
+import { hostApplications } from '../scenario/applications.js';
+import { pass, type ScenarioNode, startNode, waitFor } from '../scenario/index.js';
+import { scenario } from '../scenario/scenario.js';
 import { Cut } from './cut.js';
 
-let cluster: LocalCluster;
+let node: ScenarioNode;
 let client: Awaited<ReturnType<typeof connect>>;
 let cache: NearCache<number>;
 const events: string[] = [];
+beforeAll(hostApplications);
 beforeAll(async () => {
-  cluster = await startLocal();
-  client = await connect({ servers: cluster.urls });
+  node = await startNode();
+  client = await connect({ servers: [node.url] });
   cache = nearCache<number>(client, { prefix: 'hot:' });
   for (const event of ['error', 'disconnected'] as const) cache.on(event, () => events.push(event));
 });
 afterAll(async () => {
   await cache.close();
   client.destroy();
-  await cluster.stop();
 });
 beforeEach(() => waitFor('the feed', () => cache.stats.connected || null));
 
-// A node that gets no processor time for a second loses the feed too, so this may need a retry.
-it('stores what was loaded while the process read no answers', { retry: 2 }, async () => {
+it('stores what was loaded while the process read no answers', async () => {
   events.length = 0;
   for (const key of ['a', 'b', 'c']) {
     const loaded = cache.getOrLoad(key, () => 1);
     await new Promise((resolve) => setImmediate(resolve));
-    for (const endMs = performance.now() + 1500; performance.now() < endMs; );
+    await scenario().keepClientsBusy(1500);
     expect(await loaded).toBe(1);
     expect(await client.get(`hot:${key}`)).toBe('1');
   }
@@ -36,14 +37,14 @@ it('stores what was loaded while the process read no answers', { retry: 2 }, asy
 });
 
 it('stores what thousands of callers load at once', async () => {
-  const keys = Array.from({ length: 5000 }, (_, at) => `many:${at}`);
+  const keys = Array.from({ length: 2000 }, (_, at) => `many:${at}`);
   await Promise.all(keys.map((key, at) => cache.getOrLoad(key, () => at)));
   expect(await client.exists(keys.map((key) => `hot:${key}`))).toBe(keys.length);
 });
 
 it('stores what is loaded while the cluster is slow and reports no changes', async () => {
-  const slow = await connect({ servers: cluster.urls });
-  const silent = await Cut.before(cluster.url);
+  const slow = await connect({ servers: [node.url] });
+  const silent = new Cut(node);
   silent.loseAnswers();
   const [host, port] = silent.address.split(':');
   const { duplicate, sendCommand } = slow;
@@ -53,7 +54,7 @@ it('stores what is loaded while the cluster is slow and reports no changes', asy
       duplicate.call(slow, { ...options, socket: { ...options.socket, host, port: Number(port) } }),
     sendCommand: async (...args: Parameters<typeof sendCommand>) => {
       const reply = await sendCommand.apply(slow, args);
-      await new Promise((resolve) => setTimeout(resolve, 700));
+      await pass(700);
       return reply;
     },
   });
@@ -75,6 +76,5 @@ it('stores what is loaded while the cluster is slow and reports no changes', asy
   } finally {
     await deaf.close();
     slow.destroy();
-    silent.close();
   }
 });

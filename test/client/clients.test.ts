@@ -1,16 +1,18 @@
-/** Near cache and replica over each client that applications have, on a real cluster. */
-import { Cluster, Redis } from 'ioredis';
-import { createClient, createClientPool, createCluster, createSentinel } from 'redis';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { connect, nearCache, type RedisClient, replica } from '../../src/client/index.js';
-import { TestCluster, waitFor } from '../system/harness.js';
+/** Near cache and replica over each client that applications have, on a whole cluster. */
 
-let cluster: TestCluster;
+import { Cluster as ClusterClient, Redis } from 'ioredis';
+import { createClient, createClientPool, createCluster, createSentinel } from 'redis';
+import { beforeAll, expect, it } from 'vitest';
+import { connect, nearCache, type RedisClient, replica } from '../../src/client/index.js';
+import { hostApplications } from '../scenario/applications.js';
+import { type Cluster, startCluster, waitFor } from '../scenario/index.js';
+
+let cluster: Cluster;
+beforeAll(hostApplications);
 beforeAll(async () => {
   // So that clients that know but one node can write there.
-  cluster = await TestCluster.start({ set: ['follower-writes=forward'] });
+  cluster = await startCluster({ set: { 'follower-writes': 'forward' } });
 });
-afterAll(() => cluster.destroy());
 
 interface Connected {
   readonly client: RedisClient;
@@ -58,14 +60,14 @@ const kinds: Record<string, (port: number) => Promise<Connected>> = {
     return { client, end: () => client.disconnect() };
   },
   'a cluster of ioredis': async (port) => {
-    const client = new Cluster([{ host: '127.0.0.1', port }]);
+    const client = new ClusterClient([{ host: '127.0.0.1', port }]);
     return { client, end: () => client.disconnect() };
   },
 };
 
 it.each(Object.entries(kinds))('works with %s', async (name, connected) => {
-  const [follower] = await cluster.followers();
-  const { client, end } = await connected(cluster.port(follower!));
+  const [follower] = cluster.followers;
+  const { client, end } = await connected(follower!.port);
   const prefix = `${name}:`;
   const copy = replica<unknown>(client, { prefix });
   const cache = nearCache<unknown>(client, { prefix });
@@ -96,15 +98,15 @@ it.each(Object.entries(kinds))('works with %s', async (name, connected) => {
 
 it('writes through a client that stays connected to a follower', async () => {
   const everywhere = async (mode: string) => {
-    for (const id of cluster.ids) {
-      await cluster.command(id, 'CONFIG', 'SET', 'follower-writes', mode);
+    for (const node of cluster.nodes) {
+      await node.command('CONFIG', 'SET', 'follower-writes', mode);
     }
   };
   await everywhere('redirect');
-  const [follower] = await cluster.followers();
+  const [follower] = cluster.followers;
   // Clients that ask for maintenance notifications never receive MOVED.
   const client = createClient({
-    url: urlOf(cluster.port(follower!)),
+    url: urlOf(follower!.port),
     maintNotifications: 'disabled',
   });
   await client.connect();

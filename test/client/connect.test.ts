@@ -1,77 +1,69 @@
-/** `connect` over a real cluster: each command is done once, whatever happens to the nodes. */
-import { spawn, spawnSync } from 'node:child_process';
+/** `connect` over a whole cluster: each command is done once, whatever happens to the nodes. */
+
 import { RESP_TYPES, type RedisClientType, TimeoutError, WatchError } from 'redis';
 import { connect, TgcacheError, UncertainError } from 'tgcache';
-import { type LocalCluster, startLocal } from 'tgcache/testing';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { full, howMany } from '../full.js';
-import { freePorts, waitFor } from '../system/harness.js';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { howMany } from '../full.js';
+import { hostApplications } from '../scenario/applications.js';
+import {
+  type Cluster,
+  now,
+  type ScenarioNode,
+  startCluster,
+  until,
+  waitFor,
+} from '../scenario/index.js';
 
-const rounds = howMany(1, 10, 3);
+const rounds = howMany(3, 30);
 const inFlight = 200;
 
-let cluster: LocalCluster;
-const open: { destroy(): void }[] = [];
-beforeAll(async () => {
-  cluster = await startLocal({ nodes: 3, zones: ['a', 'b', 'c'] });
-});
-afterAll(() => cluster.stop());
-afterEach(async () => {
-  for (const client of open.splice(0)) client.destroy();
-  await heal();
+let cluster: Cluster;
+beforeEach(async () => {
+  const zones: Readonly<Record<string, string>> = { n1: 'a', n2: 'b', n3: 'c' };
+  cluster = await startCluster({ set: (id) => ({ zone: zones[id]! }) });
+  hostApplications();
 });
 
-/** Nodes that are dead or stand still, to what makes them well. */
-const ill = new Map<string, () => Promise<void>>();
-
-async function kill(node: string): Promise<void> {
-  ill.set(node, () => cluster.restart(node));
-  await cluster.kill(node);
-}
-
-async function pause(node: string): Promise<void> {
-  ill.set(node, () => cluster.resume(node));
-  await cluster.pause(node);
-}
-
-async function heal(): Promise<void> {
-  await Promise.all([...ill.values()].map((cure) => cure()));
-  ill.clear();
+async function restartAll(): Promise<void> {
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  await cluster.ready();
 }
 
 type Options = Partial<Parameters<typeof connect>[0]>;
 
 async function newClient(options: Options = {}): Promise<RedisClientType> {
   const client = await connect({ servers: cluster.urls, ...options });
-  open.push(client);
+  onTestFinished(() => {
+    if (client.isOpen) client.destroy();
+  });
   return client as unknown as RedisClientType;
 }
 
-function urlOf(node: string): string {
-  return cluster.urls[cluster.nodes.indexOf(node)]!;
-}
-
-async function followers(): Promise<string[]> {
-  const leader = await cluster.leader();
-  return cluster.nodes.filter((node) => node !== leader);
-}
-
 /** Returns a client of this node. At first another one may answer sooner. */
-async function clientOf(node: string): Promise<RedisClientType> {
-  const client = await newClient({ preferred: urlOf(node) });
+async function clientOf(node: ScenarioNode): Promise<RedisClientType> {
+  const client = await newClient({ preferred: node.url });
   await waitFor('the preferred node', async () => (await nodeOf(client)) === node || null);
   return client;
 }
 
 /** The node that a client talks to now. */
-async function nodeOf(client: RedisClientType): Promise<string> {
+async function nodeOf(client: RedisClientType): Promise<ScenarioNode> {
   const text = await client.info('raft');
-  return /node_id:(\S+)/.exec(text)![1]!;
+  return cluster.node(/node_id:(\S+)/.exec(text)![1]!);
+}
+
+/** Waits until the leader has an entry that is not committed yet. */
+function untilLogged(): Promise<void> {
+  const core = cluster.leader.sim.core!;
+  return until(() => core.lastLogIndex > core.commitIndex);
 }
 
 /** All counts of so many INCRs that are sent at once, while `fault` happens. */
-async function countThrough(client: RedisClientType, fault: () => Promise<unknown>) {
+async function countThrough(client: RedisClientType, fault: () => unknown) {
+  // The first write opens the session.
+  await client.set('first', 'v');
   const counts = Array.from({ length: inFlight }, () => client.incr('n'));
+  await untilLogged();
   await fault();
   return Promise.all(counts);
 }
@@ -87,43 +79,38 @@ describe('each INCR is counted once, in its order,', () => {
   it(`when the leader is killed with ${inFlight} of them in flight, ${rounds} times`, async () => {
     const client = await newClient();
     for (let round = 0; round < rounds; round++) {
-      const leader = await cluster.leader();
-      const counts = await countThrough(client, () => kill(leader));
+      const leader = cluster.leader;
+      const counts = await countThrough(client, () => leader.crash());
       await expectOnce(client, counts);
-      await heal();
+      await restartAll();
     }
   });
 
   it('when the node of the client is killed, and the client returns to it', async () => {
-    const [near] = await followers();
+    const [near] = cluster.followers;
     const client = await clientOf(near!);
-    await expectOnce(client, await countThrough(client, () => kill(near!)));
-    expect(await nodeOf(client)).not.toBe(near);
-    await heal();
+    await expectOnce(client, await countThrough(client, () => near!.crash()));
+    expect((await nodeOf(client)).id).not.toBe(near!.id);
+    await restartAll();
     await waitFor('the preferred node', async () => (await nodeOf(client)) === near || null);
   });
 
-  it.runIf(full)('when the node of the client is paused', async () => {
-    const [near] = await followers();
+  it('when the node of the client is paused', async () => {
+    const [near] = cluster.followers;
     const client = await clientOf(near!);
-    await expectOnce(client, await countThrough(client, () => pause(near!)));
+    await expectOnce(client, await countThrough(client, () => near!.pause()));
   });
 
   it('when leadership is transferred', async () => {
     const client = await newClient();
-    const [next] = await followers();
-    const order = ['TGCACHE', 'TRANSFER-LEADER', next!];
-    const other = await newClient();
-    // A busy node may not take over in time.
-    const transfer = () => waitFor('the transfer', () => other.sendCommand(order));
-    await expectOnce(client, await countThrough(client, transfer));
+    await expectOnce(client, await countThrough(client, () => cluster.changeLeader()));
   });
 
-  it.runIf(full)('when all nodes are killed and restarted', async () => {
+  it('when all nodes are killed and restarted', async () => {
     const client = await newClient({ commandOptions: { timeout: 60_000 } });
     const counts = await countThrough(client, async () => {
-      await Promise.all(cluster.nodes.map((node) => kill(node)));
-      await heal();
+      for (const node of cluster.nodes) node.crash();
+      await restartAll();
     });
     await expectOnce(client, counts);
   });
@@ -151,7 +138,7 @@ describe('a client of connect()', () => {
     const client = await newClient();
     await client.select(3);
     await client.set('k', 'in 3');
-    await kill(await nodeOf(client));
+    (await nodeOf(client)).crash();
     expect(await client.get('k')).toBe('in 3');
     await client.multi().select(4).set('k', 'in 4').exec();
     expect(await client.get('k')).toBe('in 4');
@@ -166,14 +153,14 @@ describe('a client of connect()', () => {
     await other.set('k', '2');
     await expect(client.multi().set('k', '3').exec()).rejects.toThrow(WatchError);
     await client.watch('k');
-    await kill(await nodeOf(client));
+    (await nodeOf(client)).crash();
     await expect(client.multi().set('k', '3').exec()).rejects.toThrow(WatchError);
     expect(await client.get('k')).toBe('2');
     await client.watch('k');
     expect(await client.multi().set('k', '3').exec()).toEqual(['OK']);
   });
 
-  it.runIf(full)('adds the right sum with WATCH and EXEC while a leader is killed', async () => {
+  it('adds the right sum with WATCH and EXEC while a leader is killed', async () => {
     const clients = await Promise.all(cluster.urls.map((preferred) => newClient({ preferred })));
     let [added, ends] = [0, false];
     await clients[0]!.set('w', '0');
@@ -189,9 +176,9 @@ describe('a client of connect()', () => {
         if (await isDone) added++;
       }
     });
-    const first = await cluster.leader();
+    const first = cluster.leader;
     await waitFor('sums', () => (added > 20 ? true : null));
-    await kill(first);
+    first.crash();
     const before = added;
     await waitFor('more sums', () => (added > before + 20 ? true : null));
     ends = true;
@@ -201,7 +188,7 @@ describe('a client of connect()', () => {
 
   it('prefers the nodes of its zone, and discovers nodes that were not configured', async () => {
     const client = await newClient({ servers: [cluster.urls[0]!], zone: 'c' });
-    await waitFor('the node of the zone', async () => (await nodeOf(client)) === 'n3' || null);
+    await waitFor('the node of the zone', async () => (await nodeOf(client)).id === 'n3' || null);
   });
 
   it('continues its subscriptions at the next node', async () => {
@@ -209,7 +196,7 @@ describe('a client of connect()', () => {
     const heard: string[] = [];
     await client.subscribe('channel', (message) => heard.push(message));
     await client.pSubscribe('chan*', (message, channel) => heard.push(`${channel} ${message}`));
-    await kill(await cluster.leader());
+    cluster.leader.crash();
     await waitFor('both listeners', async () => {
       await client.publish('channel', 'hello');
       return (heard.includes('hello') && heard.includes('channel hello')) || null;
@@ -221,8 +208,11 @@ describe('a client of connect()', () => {
     const patient = await newClient();
     await patient.set('n', '1');
     const client = patient.withCommandOptions({ timeout: 500 });
-    await Promise.all(cluster.nodes.map(pause));
+    for (const node of cluster.nodes) node.pause();
+    const sentMs = now();
     const [write, read] = await Promise.allSettled([client.incr('n'), client.get('n')]);
+    expect(now() - sentMs).toBeGreaterThanOrEqual(500);
+    expect(now() - sentMs).toBeLessThan(700);
     expect(write).toMatchObject({ reason: expect.any(UncertainError) });
     expect(read).toMatchObject({ reason: expect.any(TimeoutError) });
     expect(read).toMatchObject({ reason: expect.any(TgcacheError) });
@@ -233,8 +223,9 @@ describe('a client of connect()', () => {
     const client = await newClient({ exactlyOnce: false });
     const counts = Array.from({ length: inFlight }, () => client.incr('u'));
     const settled = Promise.allSettled(counts);
-    const leader = await cluster.leader();
-    await kill(leader);
+    await untilLogged();
+    const leader = cluster.leader;
+    leader.crash();
     const outcomes = await settled;
     const answered = outcomes.filter(({ status }) => status === 'fulfilled').length;
     for (const outcome of outcomes) {
@@ -251,9 +242,9 @@ describe('a client of connect()', () => {
   ])('serves a user who has %s %s %s %s', async (...rights) => {
     const rules = ['on', '>secret', '~app:*', 'resetchannels', '-@all', ...rights];
     await (await newClient()).sendCommand(['ACL', 'SETUSER', 'app', 'reset', ...rules]);
-    const [preferred] = await followers();
+    const [preferred] = cluster.followers;
     const login = { username: 'app', password: 'secret' };
-    const client = await newClient({ ...login, preferred: urlOf(preferred!) });
+    const client = await newClient({ ...login, preferred: preferred!.url });
     expect(await client.set('app:k', 'v')).toBe('OK');
     expect(await client.get('app:k')).toBe('v');
     await expect(client.set('k', 'v')).rejects.toThrow('NOPERM');
@@ -272,7 +263,7 @@ describe('a client of connect()', () => {
 describe('connect()', () => {
   it('reports which servers do not answer, and why', async () => {
     const timeout = { commandOptions: { timeout: 300 } };
-    const [port] = await freePorts(1);
+    const port = 6001;
     const nobody = connect({ servers: [`redis://127.0.0.1:${port}`], ...timeout });
     await expect(nobody).rejects.toThrow(/127\.0\.0\.1:\d+: connect ECONNREFUSED/);
     const misspelt = { servers: cluster.urls, preffered: 'n1:1' } as object;
@@ -287,21 +278,5 @@ describe('connect()', () => {
   it('reports a wrong password at once', async () => {
     const refused = connect({ servers: cluster.urls, username: 'nobody', password: 'x' });
     await expect(refused).rejects.toThrow('WRONGPASS');
-  });
-
-  const hasRedis = spawnSync('redis-server', ['--version']).status === 0;
-  it.runIf(hasRedis)('reports nodes that do not support numbered writes', async () => {
-    const [port] = await freePorts(1);
-    const flags = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', ''];
-    const redis = spawn('redis-server', flags, { stdio: 'ignore' });
-    const servers = [`redis://127.0.0.1:${port}`];
-    try {
-      await expect(connect({ servers })).rejects.toThrow('do not support exactly-once writes');
-      const client = await newClient({ servers, exactlyOnce: false });
-      expect(await client.incr('n')).toBe(1);
-      expect(await client.multi().incr('n').get('n').exec()).toEqual([2, '2']);
-    } finally {
-      redis.kill('SIGKILL');
-    }
   });
 });

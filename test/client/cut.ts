@@ -1,29 +1,27 @@
 /**
  * A relay in front of a node that loses its answers, like a network that breaks at a bad moment.
  */
-import net from 'node:net';
-import { freePorts } from '../system/harness.js';
+import type { Socket } from 'node:net';
+import { dial, type ScenarioNode, scenario } from '../scenario/index.js';
 
 export class Cut {
+  readonly address: string;
   /** True while the answers of the node are lost. */
   private isDeaf = false;
-  private readonly sockets = new Set<net.Socket>();
+  private readonly sockets = new Set<Socket>();
 
-  private constructor(
-    private readonly server: net.Server,
-    readonly address: string,
-  ) {}
-
-  static async before(url: string, givenPort?: number): Promise<Cut> {
-    const port = givenPort ?? (await freePorts(1))[0];
-    const server = net.createServer((client) => cut.join(client, Number(new URL(url).port)));
-    const cut = new Cut(server, `127.0.0.1:${port}`);
-    await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
-    return cut;
+  constructor(
+    private readonly node: ScenarioNode,
+    readonly port = 6001,
+  ) {
+    this.address = `127.0.0.1:${port}`;
+    scenario()
+      .network.createServer({}, (client) => this.join(client))
+      .listen(port, '127.0.0.1', () => {});
   }
 
-  private join(client: net.Socket, port: number): void {
-    const node = net.connect(port, '127.0.0.1');
+  private join(client: Socket): void {
+    const node = dial({ port: this.node.port });
     client.on('data', (bytes) => node.write(bytes));
     node.on('data', (bytes) => {
       if (!this.isDeaf) client.write(bytes);
@@ -49,10 +47,5 @@ export class Cut {
   end(): void {
     this.isDeaf = false;
     for (const socket of this.sockets) socket.destroy();
-  }
-
-  close(): void {
-    this.end();
-    this.server.close();
   }
 }

@@ -3,23 +3,23 @@
  * released, the keys of the line are evicted and the cluster restarts, in an order that a seed
  * decides.
  */
-import { setTimeout as pause } from 'node:timers/promises';
+
 import { connect, locks } from 'tgcache';
-import { startLocal } from 'tgcache/testing';
 import { expect, it } from 'vitest';
 import { Prng } from '../../src/statemachine/prng.js';
-import { full } from '../full.js';
-import { waitFor } from '../system/harness.js';
+import { howMany } from '../full.js';
+import { hostApplications } from '../scenario/applications.js';
+import { pass, startNode, until } from '../scenario/index.js';
 
-it.each(full ? [1, 2, 3, 4] : [1])(
+it.each(Array.from({ length: howMany(1, 40, 4) }, (_, at) => at + 1))(
   'one lock has one holder, and everybody gets it (seed %i)',
   async (seed) => {
-    const cluster = await startLocal();
+    const node = await startNode();
+    hostApplications();
     const random = new Prng();
     random.seed(seed);
     const below = (count: number) => random.next() % count;
-    // Commands wait for the restart of the only node, which takes long on a busy machine.
-    const open = () => connect({ servers: cluster.urls, commandOptions: { timeout: 60_000 } });
+    const open = () => connect({ servers: [node.url] });
     const clients = await Promise.all([open(), open(), open()]);
     const managers = clients.map((client) => locks(client, { ttl: '1m' }));
     const [client] = clients;
@@ -33,12 +33,11 @@ it.each(full ? [1, 2, 3, 4] : [1])(
     const hold = async ({ signal }: { readonly signal: AbortSignal }) => {
       if (++holders > 1) faults.push(`${holders} holders after ${served}`);
       served++;
-      await pause(below(3));
+      await pass(below(3));
       holders--;
       if (signal.aborted) faults.push(`the lock was lost after ${served}`);
     };
     const work = async (at: number) => {
-      // On a slow machine fewer calls with a time limit get the lock, so it takes more rounds.
       for (let round = 0; round < 20 || served <= 100; round++) {
         const deed = below(8);
         const manager = managers[at % 3]!;
@@ -58,18 +57,21 @@ it.each(full ? [1, 2, 3, 4] : [1])(
     const vanish = async () => {
       const leaving = await open();
       const call = locks(leaving).acquire('a');
-      await pause(below(20));
+      await pass(below(20));
       leaving.destroy();
       await call.catch(() => {});
     };
     const restart = async () => {
-      await waitFor('some holders', () => served > 50 || null);
-      await cluster.kill('n1');
-      await cluster.restart('n1');
+      await until(() => served > 50);
+      node.crash();
+      await node.start();
     };
     let isOver = false;
     const releaseLost = async () => {
-      while (!isOver) expect(await lost.release()).toBe(false);
+      while (!isOver) {
+        expect(await lost.release()).toBe(false);
+        await pass(10);
+      }
     };
     const releasing = releaseLost();
     await Promise.all([...Array.from({ length: 9 }, (_, at) => work(at)), vanish(), restart()]);
@@ -78,6 +80,5 @@ it.each(full ? [1, 2, 3, 4] : [1])(
     expect(faults).toEqual([]);
     expect(served).toBeGreaterThan(100);
     for (const each of clients) each.destroy();
-    await cluster.stop();
   },
 );

@@ -1,21 +1,22 @@
-/** Locks on a real cluster: one holder at a time, and a fencing token that only grows. */
-import { connect, type Locks, locks } from 'tgcache';
-import { type LocalCluster, startLocal } from 'tgcache/testing';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { waitFor } from '../system/harness.js';
+/** Locks on a whole cluster: one holder at a time, and a fencing token that only grows. */
 
-let cluster: LocalCluster;
+import { connect, type Locks, locks } from 'tgcache';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { hostApplications } from '../scenario/applications.js';
+import { pass, type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
+
+let node: ScenarioNode;
 let client: Awaited<ReturnType<typeof connect>>;
 let both: readonly [Locks, Locks];
+beforeAll(hostApplications);
 beforeAll(async () => {
-  cluster = await startLocal();
-  client = await connect({ servers: cluster.urls });
+  node = await startNode();
+  client = await connect({ servers: [node.url] });
   both = [locks(client, { ttl: 5000 }), locks(client, { ttl: 5000 })];
 });
 afterAll(async () => {
   for (const each of both) await each.close();
   client.destroy();
-  await cluster.stop();
 });
 
 it('let one run at a time, with growing tokens', async () => {
@@ -39,8 +40,7 @@ it('let one run at a time, with growing tokens', async () => {
 it('are kept for longer than their TTL while the process runs', async () => {
   const lock = await both[0].acquire('b');
   const holder = await client.get('lock:b');
-  await client.set('clock', '1', { PX: 6000 });
-  await waitFor('the end of the clock', async () => (await client.get('clock')) === null || null);
+  await pass(3 * 5000);
   expect(await client.get('lock:b')).toBe(holder);
   for (const wait of [0, 50, '50ms']) {
     await expect(both[1].acquire('b', { wait })).rejects.toMatchObject({ code: 'LOCKED' });
@@ -53,7 +53,7 @@ it('tell their holder when they are lost', async () => {
   const lock = await both[0].acquire('c');
   await client.del('lock:c');
   const next = await both[1].acquire('c');
-  await waitFor('the signal', () => lock.signal.aborted || null);
+  await until(() => lock.signal.aborted);
   expect(lock.signal.reason).toMatchObject({ code: 'LOCK_LOST' });
   expect(await lock.release()).toBe(false);
   expect(next.token).toBeGreaterThan(lock.token);
@@ -124,10 +124,9 @@ it('are passed on and renewed while the memory is full', async () => {
   const first = await short.acquire('g');
   const next = both[1].acquire('g');
   await waitFor('the place in line', async () => (await client.exists('lock:\0line:g')) || null);
-  await client.set('clock', '1', { PX: 7000 });
   await client.configSet({ maxmemory: '1', 'maxmemory-policy': 'noeviction' });
   await expect(client.set('full', '1')).rejects.toThrow('OOM');
-  await waitFor('the end of the clock', async () => (await client.get('clock')) === null || null);
+  await pass(3 * 6000);
   expect(first.signal.aborted).toBe(false);
   expect(await first.release()).toBe(true);
   expect(await (await next).release()).toBe(true);
@@ -138,7 +137,7 @@ it('are passed on and renewed while the memory is full', async () => {
 it('work for users who may read the line and not change it', async () => {
   const rights = ['on', '>secret', '~*', '+@read', '+set', '+delex', '+tgcache'];
   await client.aclSetUser('worker', rights);
-  const worker = await connect({ servers: cluster.urls, username: 'worker', password: 'secret' });
+  const worker = await connect({ servers: [node.url], username: 'worker', password: 'secret' });
   const theirs = locks(worker);
   const first = await theirs.acquire('h');
   const next = both[0].acquire('h');

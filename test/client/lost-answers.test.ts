@@ -2,29 +2,29 @@
  * Writes that were done and whose answer was lost, when the next try is refused or cannot be made:
  * nobody hears "not done" then, and nothing is done twice.
  */
+
 import { createClient, RESP_TYPES, type RedisClientType } from 'redis';
 import { connect, nearCache, UncertainError } from 'tgcache';
-import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { waitFor } from '../system/harness.js';
+import { hostApplications } from '../scenario/applications.js';
+import { type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
 import { Cut } from './cut.js';
 
-let cluster: LocalCluster;
+let node: ScenarioNode;
 let cut: Cut;
 let admin: RedisClientType;
 const open: { destroy(): void }[] = [];
 
+beforeAll(hostApplications);
 beforeAll(async () => {
   const memory = { maxmemory: '8mb', 'maxmemory-policy': 'noeviction' };
-  cluster = await startLocal({ settings: { ...memory, 'client-query-buffer-limit': '1mb' } });
-  cut = await Cut.before(cluster.url);
-  admin = createClient({ url: cluster.url }) as unknown as RedisClientType;
+  node = await startNode({ ...memory, 'client-query-buffer-limit': '1mb' });
+  cut = new Cut(node);
+  admin = createClient({ url: node.url }) as unknown as RedisClientType;
   await admin.connect();
 });
 afterAll(async () => {
   admin.destroy();
-  cut.close();
-  await cluster.stop();
 });
 beforeEach(async () => {
   await admin.flushAll();
@@ -131,7 +131,7 @@ it('a transaction does not publish twice', async () => {
   // No log has this one.
   cut.loseAnswers();
   const alone = Promise.allSettled([client.multi().publish('channel', 'alone').exec()]);
-  await waitFor('the message', async () => heard.includes('alone') || null);
+  await until(() => heard.includes('alone'));
   cut.end();
   expect(await alone).toMatchObject([uncertain]);
   expect(heard).toEqual(['known', 'alone']);

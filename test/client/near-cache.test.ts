@@ -1,4 +1,5 @@
-/** What applications do with near caches, several processes of them, on a real cluster. */
+/** What applications do with near caches, several processes of them, on a whole cluster. */
+
 import { createClient } from 'redis';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -7,23 +8,24 @@ import {
   nearCache,
   replica,
 } from '../../src/client/index.js';
-import { TestCluster, waitFor } from '../system/harness.js';
+import { hostApplications } from '../scenario/applications.js';
+import { type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
 
 type Client = ReturnType<typeof createClient>;
-let cluster: TestCluster;
+let node: ScenarioNode;
 let clients: Client[];
 let phase = 0;
 const caches: NearCache<unknown>[] = [];
 
+beforeAll(hostApplications);
 beforeAll(async () => {
-  cluster = await TestCluster.start({ nodes: 1 });
-  const url = `redis://127.0.0.1:${cluster.port('n1')}`;
+  node = await startNode();
+  const url = `redis://127.0.0.1:${node.port}`;
   clients = [createClient({ url }), createClient({ url })];
   await Promise.all(clients.map((client) => client.connect()));
 });
 afterAll(async () => {
   for (const client of clients) client.destroy();
-  await cluster.destroy();
 });
 beforeEach(() => {
   phase++;
@@ -85,7 +87,7 @@ describe('getOrLoad', () => {
     const [one, other] = pair<number>({ singleFlight: 'cluster' });
     let fail = (_: Error) => {};
     const failing = one.getOrLoad('a', () => new Promise((_, reject) => (fail = reject)));
-    await waitFor('the first loader', () => one.stats.loads === 1 || null);
+    await until(() => one.stats.loads === 1);
     const asked = other.getOrLoad('a', () => 8);
     fail(new Error('no connection to the database'));
     await expect(failing).rejects.toThrow('no connection to the database');
@@ -284,7 +286,7 @@ describe('has and clear', () => {
     expect((await one.getMany([...keys, 'even:new'])).size).toBe(keys.length / 2);
     await one.clear();
     expect((await one.getMany(keys)).size).toBe(0);
-    await waitFor('the other one to hear', () => other.peek('odd:1') === undefined || null);
+    await until(() => other.peek('odd:1') === undefined);
     expect(await neighbour.get('even:0')).toBe(1);
   });
 });
@@ -306,7 +308,7 @@ describe('tags', () => {
     );
     await one.invalidateTags('y', 'nobody has it');
     expect([...(await one.getMany(['a', 'b', 'c', 'd'])).keys()]).toEqual(['c', 'd']);
-    await waitFor('the other one to hear', () => other.peek('b') === undefined || null);
+    await until(() => other.peek('b') === undefined);
     expect([...(await other.getMany(['a', 'b', 'c', 'd'])).keys()]).toEqual(['c', 'd']);
     // A tag that was invalidated can be used again.
     await other.set('a', 5, { tags: ['y'] });
@@ -319,7 +321,7 @@ describe('tags', () => {
     expect(await other.get('a')).toBe(1);
     const [tagKey] = await clients[0]!.keys(`${phase}:*tag:x`);
     await clients[0]!.del(tagKey!);
-    await waitFor('the end', () => other.peek('a') === undefined || null);
+    await until(() => other.peek('a') === undefined);
     expect(await other.get('a')).toBe(undefined);
   });
 });
@@ -357,7 +359,7 @@ describe('update', () => {
 it('needs no more rights than its page says', async () => {
   const rights = ['+@read', '+@write', '+eval', '+evalsha', '~mine:*'];
   await clients[0]!.sendCommand(['ACL', 'SETUSER', 'app', 'on', '>secret', 'resetkeys', ...rights]);
-  const url = `redis://app:secret@127.0.0.1:${cluster.port('n1')}`;
+  const url = `redis://app:secret@127.0.0.1:${node.port}`;
   const client = createClient({ url, disableClientInfo: true });
   await client.connect();
   const cache = nearCache<number>(client, { prefix: 'mine:' });
@@ -369,7 +371,7 @@ it('needs no more rights than its page says', async () => {
     expect(await cache.update('a', (old) => old! + 1)).toBe(2);
     await cache.invalidateTags('x');
     expect(await cache.getMany(['a', 'b'])).toEqual(new Map([['b', 2]]));
-    await waitFor('the feed', () => cache.stats.connected || null);
+    await until(() => cache.stats.connected);
     expect(errors).toEqual([]);
   } finally {
     await cache.close();
@@ -380,7 +382,7 @@ it('needs no more rights than its page says', async () => {
 it('is not disturbed by a key that the user may not read', async () => {
   const rights = ['+@all', '-pttl', 'resetkeys', `~${phase}:a*`];
   await clients[0]!.sendCommand(['ACL', 'SETUSER', 'partly', 'on', '>secret', ...rights]);
-  const client = createClient({ url: `redis://partly:secret@127.0.0.1:${cluster.port('n1')}` });
+  const client = createClient({ url: `redis://partly:secret@127.0.0.1:${node.port}` });
   await client.connect();
   const cache = nearCache<number>(client, { prefix: `${phase}:`, staleFor: '1m' });
   const unhandled: unknown[] = [];
@@ -403,7 +405,7 @@ it('is not disturbed by a key that the user may not read', async () => {
 });
 
 it('says of a client that is closed that nothing was done', async () => {
-  const client = createClient({ url: `redis://127.0.0.1:${cluster.port('n1')}` });
+  const client = createClient({ url: `redis://127.0.0.1:${node.port}` });
   const cache = nearCache<number>(client, { missTtl: '1m' });
   caches.push(cache as NearCache<unknown>);
   await expect(cache.get('a')).rejects.toThrow('The client is closed');

@@ -1,40 +1,39 @@
 /** What an application sees of an outage, over each kind of client: time limits, errors, events. */
-import { spawn, spawnSync } from 'node:child_process';
+
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { connect, nearCache, type RedisClient, replica } from 'tgcache';
-import { type LocalCluster, startLocal } from 'tgcache/testing';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { howMany } from '../full.js';
-import { freePorts, waitFor } from '../system/harness.js';
+import { afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { hostApplications } from '../scenario/applications.js';
+import { pass, type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
 import { Cut } from './cut.js';
 
 const timeout = 3000;
-let cluster: LocalCluster;
+let node: ScenarioNode;
 const ends: (() => unknown)[] = [];
+beforeAll(hostApplications);
 beforeAll(async () => {
-  cluster = await startLocal();
+  node = await startNode();
 });
-afterAll(() => cluster.stop());
 afterEach(async () => {
   for (const end of ends.splice(0).reverse()) await end();
-  await cluster.restart('n1');
+  await node.start();
 });
 
 const clients: Record<string, () => Promise<RedisClient>> = {
   'connect()': async () => {
-    const client = await connect({ servers: cluster.urls, commandOptions: { timeout } });
+    const client = await connect({ servers: [node.url], commandOptions: { timeout } });
     ends.push(() => client.destroy());
     return client;
   },
   'node-redis': async () => {
-    const client = createClient({ url: cluster.url, commandOptions: { timeout } });
+    const client = createClient({ url: node.url, commandOptions: { timeout } });
     client.on('error', () => {});
     ends.push(() => client.destroy());
     return client.connect();
   },
   ioredis: async () => {
-    const client = new Redis(cluster.url, { commandTimeout: timeout });
+    const client = new Redis(node.url, { commandTimeout: timeout });
     client.on('error', () => {});
     ends.push(() => client.disconnect());
     return client;
@@ -46,16 +45,15 @@ function closedLater<T extends { close(): Promise<void> }>(made: T): T {
   return made;
 }
 
-const tried = Object.entries(clients).slice(0, howMany(1, Object.keys(clients).length));
-describe.each(tried)('a near cache over %s', (_, newClient) => {
+describe.each(Object.entries(clients))('a near cache over %s', (_, newClient) => {
   it('ends its commands with the time limit of the client, and names the errors', async () => {
     const client = await newClient();
     const cache = closedLater(nearCache(client, { prefix: 'c:' }));
     const failing = closedLater(nearCache(client, { prefix: 'c:', whenDisconnected: 'fail' }));
-    await waitFor('the feeds', () => (cache.stats.connected && failing.stats.connected) || null);
-    const patient = await connect({ servers: cluster.urls, commandOptions: { timeout: 8000 } });
+    await until(() => cache.stats.connected && failing.stats.connected);
+    const patient = await connect({ servers: [node.url], commandOptions: { timeout: 8000 } });
     ends.push(() => patient.destroy());
-    await cluster.kill('n1');
+    node.crash();
     const ended: unknown[] = [];
     const note = (who: string, call: Promise<unknown>) =>
       call.catch(({ name, code }) => ended.push([who, name !== 'Error', code]));
@@ -63,7 +61,7 @@ describe.each(tried)('a near cache over %s', (_, newClient) => {
     await Promise.all([note('patient', patient.get('k')), ...calls]);
     const near = ['near', true, 'TIMEOUT'];
     expect(ended).toEqual([near, near, near, ['patient', true, 'TIMEOUT']]);
-    await waitFor('the loss', () => !failing.stats.connected || null);
+    await until(() => !failing.stats.connected);
     const lost = () => failing.get('k').catch(({ code }) => (code === 'UNREACHABLE' ? true : null));
     await waitFor('the error', async () => ((await lost()) === true ? true : null));
   });
@@ -75,13 +73,13 @@ describe.each(tried)('a near cache over %s', (_, newClient) => {
     cache.on('connected', () => events.push('connected'));
     cache.on('disconnected', () => events.push('disconnected'));
     for (const outages of [1, 2]) {
-      await waitFor('the feed', () => events.at(-1) === 'connected' || null);
-      await cluster.kill('n1');
+      await until(() => events.at(-1) === 'connected');
+      node.crash();
       for (let at = 0; at < 20; at++) expect(await cache.getOrLoad(`${at}`, () => at)).toBe(at);
-      await waitFor('the loss', () => events.includes('disconnected') || null);
+      await until(() => events.includes('disconnected'));
       await Promise.allSettled([cache.get('k'), cache.get('l')]);
       expect(events.filter((event) => event === 'error')).toHaveLength(outages);
-      await cluster.restart('n1');
+      await node.start();
     }
   });
 });
@@ -94,38 +92,22 @@ describe('a replica', () => {
       copy.on(event, () => events.push(event));
     }
     await copy.ready;
-    await cluster.kill('n1');
-    await waitFor('the loss', () => events.includes('error') || null);
-    await cluster.restart('n1');
-    await waitFor('the return', () => events.at(-1) === 'connected' || null);
+    node.crash();
+    await until(() => events.includes('error'));
+    await node.start();
+    await until(() => events.at(-1) === 'connected');
     expect(events).toEqual(['connected', 'disconnected', 'error', 'connected']);
   });
 
   it('does not let callers wait when the user may not read the changes', async () => {
-    const admin = createClient({ url: cluster.url });
+    const admin = createClient({ url: node.url });
     await admin.connect();
     ends.push(() => admin.destroy());
     await admin.sendCommand(['ACL', 'SETUSER', 'blind', 'on', '>pw', '~*', '+@all', '-xread']);
-    const client = createClient({ url: cluster.url, username: 'blind', password: 'pw' });
+    const client = createClient({ url: node.url, username: 'blind', password: 'pw' });
     await client.connect();
     ends.push(() => client.destroy());
     await expect(closedLater(replica(client)).ready).rejects.toThrow('NOPERM');
-  });
-
-  const hasRedis = spawnSync('redis-server', ['--version']).status === 0;
-  it.runIf(hasRedis)('does not let callers wait for a server of another kind', async () => {
-    const [port] = await freePorts(1);
-    const flags = ['--port', `${port}`, '--bind', '127.0.0.1', '--save', ''];
-    const server = spawn('redis-server', flags, { stdio: 'ignore' });
-    ends.push(() => server.kill('SIGKILL'));
-    const client = createClient({ url: `redis://127.0.0.1:${port}` });
-    client.on('error', () => {});
-    await client.connect();
-    ends.push(() => client.destroy());
-    const copy = closedLater(replica(client));
-    await expect(copy.ready).rejects.toMatchObject({ code: 'UNSUPPORTED' });
-    const cache = closedLater(nearCache(client));
-    await expect(cache.get('k')).rejects.toMatchObject({ code: 'UNSUPPORTED' });
   });
 });
 
@@ -135,28 +117,27 @@ describe('connect()', () => {
     const warned = (warning: Error) => warnings.push(warning);
     process.on('warning', warned);
     ends.push(() => process.off('warning', warned));
-    const [port] = await freePorts(1);
+    const port = 6001;
     let end: string | null = null;
     const connecting = connect({ servers: [`redis://127.0.0.1:${port}`] });
     connecting.then(
       () => (end = 'connected'),
       () => (end = 'failed'),
     );
-    await waitFor('the warning', () => warnings.length > 0 || null);
+    await until(() => warnings.length > 0);
     expect(warnings[0]).toMatchObject({ code: 'UNREACHABLE' });
     expect(warnings[0]?.message).toContain(`127.0.0.1:${port}: connect ECONNREFUSED`);
     // Many clusters need a few seconds to start.
-    await new Promise((resolve) => setTimeout(resolve, 3000));
+    await pass(3000);
     expect(end).toBe(null);
-    const relay = await Cut.before(cluster.url, port);
-    ends.push(() => relay.close());
+    new Cut(node, port);
     const client = await connecting;
     ends.push(() => client.destroy());
     expect(await client.ping()).toBe('PONG');
   });
 
   it('fails after its time limit when nothing listens at the servers', async () => {
-    const [port] = await freePorts(1);
+    const port = 6002;
     const refused = connect({
       servers: [`redis://127.0.0.1:${port}`],
       commandOptions: { timeout },

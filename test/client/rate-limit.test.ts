@@ -1,19 +1,20 @@
-/** Limits on a real cluster: exact over all processes and nodes, also through a failover. */
-import { connect, rateLimit } from 'tgcache';
-import { type LocalCluster, startLocal } from 'tgcache/testing';
-import { afterAll, beforeAll, expect, it } from 'vitest';
-import { waitFor } from '../system/harness.js';
+/** Limits on a whole cluster: exact over all processes and nodes, also through a failover. */
 
-let cluster: LocalCluster;
+import { connect, rateLimit } from 'tgcache';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { hostApplications } from '../scenario/applications.js';
+import { type Cluster, startCluster, until, waitFor } from '../scenario/index.js';
+
+let cluster: Cluster;
 const open = (preferred: string) => connect({ servers: cluster.urls, preferred });
 let clients: Awaited<ReturnType<typeof open>>[];
+beforeAll(hostApplications);
 beforeAll(async () => {
-  cluster = await startLocal({ nodes: 3 });
+  cluster = await startCluster();
   clients = await Promise.all(cluster.urls.map(open));
 });
 afterAll(async () => {
   for (const client of clients) client.destroy();
-  await cluster.stop();
 });
 
 it('allow as many requests as they say, at all nodes together and through a failover', async () => {
@@ -24,7 +25,9 @@ it('allow as many requests as they say, at all nodes together and through a fail
   expect(before.every(({ allowed }) => allowed)).toBe(true);
   expect(before.map(({ remaining }) => remaining).sort((a, b) => a - b)[0]).toBe(20);
   const during = requests(40);
-  await cluster.kill('leader');
+  const core = cluster.leader.sim.core!;
+  await until(() => core.lastLogIndex > core.commitIndex);
+  cluster.leader.crash();
   expect((await during).filter(({ allowed }) => allowed)).toHaveLength(20);
 
   const { allowed, remaining, resetMs, headers } = await limits[0]!.request('Ada');
@@ -54,9 +57,9 @@ it('allow one more when the oldest request has left the window', async () => {
   expect(await limit.request('a')).toMatchObject({ allowed: true, remaining: 0 });
   const refused = await limit.request('a');
   expect(refused.allowed).toBe(false);
-  expect(Math.abs(refused.resetMs - hour / 2)).toBeLessThan(hour / 10);
+  expect(Math.abs(refused.resetMs - hour / 2)).toBeLessThan(1100);
   const lower = rateLimit(client!, { limit: 1, window: '1h', prefix: 'r:' });
-  expect(Math.abs((await lower.request('a')).resetMs - hour)).toBeLessThan(hour / 10);
+  expect(Math.abs((await lower.request('a')).resetMs - hour)).toBeLessThan(1100);
   await lower.close();
   await limit.close();
 });

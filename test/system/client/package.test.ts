@@ -19,10 +19,9 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { build, type Rolldown } from 'vite';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../full.js';
 import { complaintsAbout, loaded } from './installed.js';
 
-const root = path.dirname(path.dirname(path.dirname(fileURLToPath(import.meta.url))));
+const root = fileURLToPath(new URL('../../..', import.meta.url));
 let dir: string;
 
 /** A project that has tgcache and, of the packages of this clone, those it names. */
@@ -116,7 +115,7 @@ export async function near(): Promise<Replica<boolean>> {
 }
 `;
 
-  it.runIf(full)('has types for each codec, and for loaders that may find nothing', async () => {
+  it('has types for each codec, and for loaders that may find nothing', async () => {
     const typed = `import { codecs, nearCache, type RedisClient, replica } from 'tgcache';
 import type { NearCache } from 'tgcache';
 import { Packr } from 'msgpackr';
@@ -141,7 +140,7 @@ await users.getOrLoad('9', () => 9);
     expect(await complaintsAbout(folder, typed, compilation)).toBe('');
   });
 
-  it.runIf(full)('can be installed next to an older version of redis', () => {
+  it('can be installed next to an older version of redis', () => {
     const folder = path.join(dir, 'older');
     const { name, version, peerDependencies, peerDependenciesMeta } = JSON.parse(
       readFileSync(path.join(root, 'package.json'), 'utf8'),
@@ -160,13 +159,13 @@ await users.getOrLoad('9', () => 9);
     execFileSync('npm', words, { cwd: path.join(folder, 'application'), stdio: 'pipe' });
   });
 
-  it.runIf(full)('has types for ES modules and CommonJS', async () => {
+  it('has types for ES modules and CommonJS', async () => {
     const folder = project('node16', ['redis']);
     const compilation = { module: 'node16', moduleResolution: 'node16' };
     expect(await complaintsAbout(folder, program, compilation)).toBe('');
   });
 
-  it.runIf(full).each([
+  it.each([
     { module: 'nodenext', moduleResolution: 'nodenext' },
     { module: 'esnext', moduleResolution: 'bundler' },
     { module: 'commonjs', moduleResolution: 'node10' },
@@ -175,7 +174,7 @@ await users.getOrLoad('9', () => 9);
     expect(await complaintsAbout(folder, program, compilation)).toBe('');
   });
 
-  it.runIf(full).each(['redis', 'ioredis'])('has sound types with %s alone', async (installed) => {
+  it.each(['redis', 'ioredis'])('has sound types with %s alone', async (installed) => {
     const folder = project(`only-${installed}`, [installed]);
     const strictest = { module: 'nodenext', moduleResolution: 'nodenext', strictest: true };
     expect(await complaintsAbout(folder, program, strictest)).toBe('');

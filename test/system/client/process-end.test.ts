@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { compiled } from '../../jepsen-lite/node-cluster.js';
-import { TestCluster } from '../system/harness.js';
+import { compiled } from '../../../jepsen-lite/node-cluster.js';
+import { TestCluster } from '../harness.js';
 
 const run = promisify(execFile);
 let cluster: TestCluster;

@@ -7,14 +7,17 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type NearCachesOptions, nearCaches } from '../../jepsen-lite/applications/near-caches.js';
-import { nemeses } from '../../jepsen-lite/catalog.js';
-import { eviction } from '../../jepsen-lite/eviction.js';
-import { runPhase } from '../../jepsen-lite/phase.js';
-import { type Rig, startRig } from '../../jepsen-lite/rig.js';
-import type { MakeWorkload } from '../../jepsen-lite/workload.js';
-import { Prng } from '../../src/statemachine/prng.js';
-import { full, howMany } from '../full.js';
+import {
+  type NearCachesOptions,
+  nearCaches,
+} from '../../../jepsen-lite/applications/near-caches.js';
+import { nemeses } from '../../../jepsen-lite/catalog.js';
+import { eviction } from '../../../jepsen-lite/eviction.js';
+import { runPhase } from '../../../jepsen-lite/phase.js';
+import { type Rig, startRig } from '../../../jepsen-lite/rig.js';
+import type { MakeWorkload } from '../../../jepsen-lite/workload.js';
+import { Prng } from '../../../src/statemachine/prng.js';
+import { howMany } from '../../full.js';
 
 let rig: Rig;
 beforeAll(async () => {
@@ -55,17 +58,17 @@ async function problems(
 }
 
 const harmful = ['kill-leader', 'pause-minority', 'pause-leader', 'partition-leader', 'kill-all'];
-it.runIf(full).each(harmful)('holds through %s', async (name) => {
+it.each(harmful)('holds through %s', async (name) => {
   expect(await problems(name)).toEqual([]);
 });
 
-it.runIf(full)('detects a cache that misses some changes', async () => {
+it('detects a cache that misses some changes', async () => {
   expect((await problems('none', { fault: 'deaf' })).join()).toMatch(
     /^application \d: (get|peek) /,
   );
 });
 
-it.runIf(full)('holds while keys are evicted all the time', async () => {
+it('holds while keys are evicted all the time', async () => {
   const { cluster } = rig.harm;
   await cluster.command(await cluster.leader(), 'CONFIG', 'SET', 'maxmemory', '300kb');
   expect(await problems('pause-leader', { evicts: true }, eviction)).toEqual([]);

@@ -4,8 +4,7 @@ import { createClient } from 'redis';
 import { connect, nearCache, type RedisClient, replica } from 'tgcache';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { full } from '../full.js';
-import { waitFor } from '../system/harness.js';
+import { waitFor } from '../harness.js';
 
 let cluster: LocalCluster;
 const closers: (() => unknown)[] = [];
@@ -65,7 +64,7 @@ describe('a near cache and a replica', () => {
     ],
   ];
 
-  it.each(kinds.slice(0, full ? 3 : 1))('follow changes through %s', async (name, open) => {
+  it.each(kinds)('follow changes through %s', async (name, open) => {
     const client = await open();
     const prefix = `${name}:`;
     const cache = nearCache<string>(client, { prefix });
