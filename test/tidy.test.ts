@@ -532,6 +532,12 @@ describe('documents', () => {
     expect(settingsPage).toContain(`\`${name}\``);
   });
 
+  it('test/README.md shows a scenario that runs', () => {
+    const text = (name: string) => readFileSync(path.join(root, name), 'utf8');
+    const [, shown] = /```ts\n(.+?)```/s.exec(text('test/README.md'))!;
+    expect(text('test/cluster/example.test.ts')).toContain(shown);
+  });
+
   it('the README gives the two commands', () => {
     expect(readme).toContain('npm start');
     expect(readme).toContain('npm test');

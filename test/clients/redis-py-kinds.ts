@@ -1,7 +1,7 @@
 /** redis-py, in a process of its own. */
 
-import type { CounterKind } from '../system/counting-clients.js';
 import { needs, pipPython, python } from '../system/tools.js';
+import type { CounterKind } from './counting-clients.js';
 import type { ClientKind } from './fleet.js';
 import { type Address, programWith, startClient } from './process-client.js';
 

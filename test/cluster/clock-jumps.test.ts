@@ -5,7 +5,7 @@ import { Writers } from './writers.js';
 
 const hourMs = 3_600_000;
 
-it('keys with an absolute deadline follow the wall clock, relative TTLs keep their length', async () => {
+it('absolute deadlines follow the wall clock, relative TTLs keep their length', async () => {
   const cluster = await startCluster();
   const { leader, nodes } = cluster;
   const startMs = now();

@@ -5,6 +5,7 @@
 
 import { createCluster } from 'redis';
 import { describe, expect, it } from 'vitest';
+import { CountingClients, ioredis, nodeRedis } from '../clients/counting-clients.js';
 import { howMany } from '../full.js';
 import { hostApplications } from '../scenario/applications.js';
 import {
@@ -15,7 +16,6 @@ import {
   waitFor,
 } from '../scenario/index.js';
 import type { Given } from '../scenario/test-node.js';
-import { CountingClients, ioredis, nodeRedis } from '../system/counting-clients.js';
 
 const transfers = howMany(2, 6);
 

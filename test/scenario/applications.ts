@@ -70,8 +70,8 @@ function virtualTimers(scenario: Scenario) {
 }
 
 /**
- * From now on the timers, clocks, chance and sockets of this process are those of the scenario. That
- * lasts until the end of the test, or of the file if `beforeAll` has called it.
+ * From now on the timers, clocks, chance and sockets of this process are those of the scenario.
+ * That lasts until the end of the test, or of the file if `beforeAll` has called it.
  */
 export function hostApplications(): void {
   const { scheduler, network } = scenario();

@@ -3,7 +3,6 @@
  * existed. This holds for any writes, at whichever nodes it continues and from whichever entry.
  */
 import { expect, it, vi } from 'vitest';
-import { howMany } from '../../full.js';
 import { newestLevel } from '../../../src/levels.js';
 import { type Reply, ReplyReader } from '../../../src/resp/reply.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
@@ -12,6 +11,7 @@ import { FeedRead } from '../../../src/server/changes/feed-read.js';
 import { typeOfValue } from '../../../src/statemachine/commands/value-types.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { isTree } from '../../../src/statemachine/keyspace/trees/collection.js';
+import { howMany } from '../../full.js';
 import { LogMaker } from '../../statemachine/log-maker.js';
 import { Draw } from '../../statemachine/write-samples.js';
 import { type Entry, entriesIn, isGrowing } from './feed-entry.js';
@@ -188,7 +188,11 @@ it('a reader always has a state of the log, and the newest one at each mark', as
   const log = maker.machine.entries;
   const states: State[] = [{ keys: new Map(), nowMs: 0 }];
   const events = new Set<string | undefined>();
-  const runs = [[1, commonPrefix], [3, 'k1'], [2, commonPrefix]] as const;
+  const runs = [
+    [1, commonPrefix],
+    [3, 'k1'],
+    [2, commonPrefix],
+  ] as const;
   for (const [seed, prefix] of runs.slice(0, howMany(2, 3))) {
     const draw = new Draw(seed);
     const nodes = new Nodes(log, states);

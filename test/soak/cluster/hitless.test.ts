@@ -1,7 +1,7 @@
 /** Planned changes under the load of a redis-py that follows MOVING. */
 import { afterEach, expect, it } from 'vitest';
+import { CountingClients } from '../../clients/counting-clients.js';
 import { redisPyStock } from '../../clients/redis-py-kinds.js';
-import { CountingClients } from '../../system/counting-clients.js';
 import { throughRestarts } from '../../system/elections.js';
 import { TestCluster, waitFor } from '../../system/harness.js';
 

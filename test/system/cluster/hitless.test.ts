@@ -1,6 +1,6 @@
 /** A restart of all nodes on real sockets. test/cluster has the other planned changes. */
 import { afterEach, expect, it } from 'vitest';
-import { CountingClients, ioredis, nodeRedis } from '../counting-clients.js';
+import { CountingClients, ioredis, nodeRedis } from '../../clients/counting-clients.js';
 import { throughRestarts } from '../elections.js';
 import { TestCluster, waitFor } from '../harness.js';
 

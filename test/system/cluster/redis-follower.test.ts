@@ -75,7 +75,7 @@ async function write(writer: number): Promise<void> {
   pipe?.close();
 }
 
-it('a redis-server has the same keys after writes of all kinds and the loss of leaders', async () => {
+it('a redis-server has the same keys after all kinds of writes and lost leaders', async () => {
   await write(writers);
   const follower = new Redis(redis.port);
   await follower.replicaof('127.0.0.1', port);

@@ -55,7 +55,7 @@ export class CountingClients {
   private readonly clients: Counter[] = [];
   private readonly loops: Promise<void>[] = [];
 
-  /** One of each kind at each of the given addresses, each with a key of its own and one for all. */
+  /** Starts each kind at each address. A client counts in its own key and in a common one. */
   static async start(
     addresses: readonly Parameters<CounterKind>[0][],
     ...kinds: readonly CounterKind[]
