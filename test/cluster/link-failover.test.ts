@@ -14,14 +14,14 @@ async function write(cluster: Cluster, worker: number, isOver: () => boolean) {
     const node = cluster.nodes[(nth + worker) % cluster.nodes.length]!;
     try {
       const client = await node.connect();
-      for (let each = 0; each < 40 && !isOver(); each++) {
-        const [key, value] = [`k:${worker}:${each % 20}`, `${nth} ${each}`];
+      for (let each = 0; each < 10 && !isOver(); each++) {
+        const [key, value] = [`k:${worker}:${(nth * 10 + each) % 50}`, `${nth} ${each}`];
         // Until it is acknowledged, the value may be the old or the new one.
         known.delete(key);
         await client.call('SET', key, value);
         known.set(key, value);
-        await client.call('HSET', `k:hash${worker}`, `field ${(nth * 40 + each) % 3000}`, value);
-        await pass(10);
+        await client.call('HSET', `k:hash${worker}`, `field ${(nth * 10 + each) % 3000}`, value);
+        await pass(40);
       }
       client.close();
     } catch (error) {

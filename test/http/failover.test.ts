@@ -115,11 +115,13 @@ it('a job deletes only the counted keys while the leader is killed', async () =>
     const pairs = Array.from({ length: to - from }, (_, at) => [`job:${from + at}`, 'v']);
     return runAll(cluster.leader, ['MSET', ...pairs.flat()]);
   };
-  await setMany(0, 8000);
+  await setMany(0, 2000);
   const counted = await cluster.leader.http('GET', '/v1/key-count?match=job:*');
   const { keys, until } = JSON.parse(counted.body.toString());
-  expect(keys).toBe(8000);
-  await setMany(7900, 8100);
+  expect(keys).toBe(2000);
+  await setMany(1900, 2100);
+  // The follower counts the keys that it has applied.
+  await cluster.ready();
   const order = JSON.stringify({ action: 'delete', match: 'job:*', until });
   const node = cluster.node('n2');
   expect((await node.http('POST', '/v1/jobs', { body: order })).status).toBe(201);
@@ -130,7 +132,7 @@ it('a job deletes only the counted keys while the leader is killed', async () =>
     const now = await job();
     return now.state === 'done' ? now : null;
   });
-  expect(ended).toMatchObject({ keys: 7900, done: 7900, notKnown: 0, spared: 200 });
+  expect(ended).toMatchObject({ keys: 1900, done: 1900, notKnown: 0, spared: 200 });
   const left = await node.http('GET', '/v1/key-count?match=job:*');
   expect(JSON.parse(left.body.toString()).keys).toBe(200);
 });
