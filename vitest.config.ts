@@ -46,6 +46,14 @@ export default defineConfig({
     expect: { poll: { timeout: 60_000 } },
     // Each file of the source is compiled once, not once in each run.
     experimental: { fsModuleCache: true },
+    // `npm test -- --coverage` checks this.
+    coverage: {
+      include: ['src/{http,node,server}/**/*.ts'],
+      reporter: ['text-summary', 'html', 'json-summary'],
+      thresholds: Object.fromEntries(
+        ['http', 'node', 'server'].map((folder) => [`src/${folder}/**`, { lines: 90 }]),
+      ),
+    },
     projects: [
       {
         name: 'quick',
