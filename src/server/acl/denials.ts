@@ -36,14 +36,15 @@ export function execDenialText(denial: Denial): string {
   );
 }
 
-const askedWhileLoading: readonly string[] = ['info', 'role'];
+/** If MULTI were refused, commands that were sent with it could run outside of a transaction. */
+const allowedWhileLoading: readonly string[] = ['info', 'role', 'multi', 'discard'];
 
 /**
  * Returns whether a command may run before the users are read from the log: only commands that need
- * no right or show the state of the node and the cluster.
+ * no right, show the state of the node and the cluster, or begin or discard a transaction.
  */
 export function mayWhileLoading(spec: SpecBase): boolean {
   if (spec.flags.includes('no_auth') || spec.group === 'cluster') return true;
-  if (askedWhileLoading.includes(spec.name)) return true;
+  if (allowedWhileLoading.includes(spec.name)) return true;
   return spec.acl.includes('connection') && !spec.acl.includes('dangerous');
 }

@@ -8,8 +8,9 @@ import { TgError } from '../../errors.js';
 import type { Args } from '../../resp/args.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
 import { withKeysOfLevel } from '../../statemachine/key-arguments.js';
-import { scriptAsUser } from '../../statemachine/keyspace-commands.js';
+import { isExec, scriptAsUser, specByOpcode } from '../../statemachine/keyspace-commands.js';
 import type { Rights } from '../../statemachine/scripts/host.js';
+import { forEachQueued } from '../../statemachine/transaction.js';
 import type { AclCommands } from './acl-commands.js';
 import type { CheckedSpec, Denial } from './selector.js';
 import type { User } from './user.js';
@@ -87,4 +88,24 @@ export function withRights<Spec extends SpecBase>(
   if (twin === null) return { spec, args };
   const sender = `${nodeId} ${id} ${user.name} ${storedRights(user)}`;
   return { spec: twin, args: args.with(sender) };
+}
+
+/**
+ * Returns whether the result of withRights() is a script, or a transaction with one, whose user has
+ * other rights by now.
+ */
+export function hasOldRights(user: User, spec: SpecBase, args: Args): boolean {
+  if (isExec(spec)) {
+    let isOld = false;
+    forEachQueued(args, (opcode, queued) => {
+      isOld ||= hasOldRights(user, specByOpcode(opcode), queued);
+    });
+    return isOld;
+  }
+  const twin = spec.group === 'scripting' ? scriptAsUser(spec) : null;
+  if (twin === null) return false;
+  if (twin !== spec) return !user.unrestricted;
+  const { userName, rules } = senderIn(args.text(args.count - 1));
+  // AUTH inside the transaction may have changed the user since.
+  return userName === user.name && rules !== storedRights(user);
 }

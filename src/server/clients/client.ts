@@ -18,6 +18,7 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
 import { isExec } from '../../statemachine/keyspace-commands.js';
 import type { Login } from '../acl/login.js';
+import { hasOldRights } from '../acl/script-rights.js';
 import type { User } from '../acl/user.js';
 import type { Group, Origin, ReadTracker, Refusal, SessionReadSpec } from '../group.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
@@ -369,7 +370,12 @@ export class Client implements Origin, Subscriber {
 
   denied(spec: SpecBase, args: Args): string | null {
     if (!this.isAuthenticated) return noAuth;
-    if (this.session.user.unrestricted) return null;
+    const { user } = this.session;
+    const refusal = user.unrestricted ? null : this.refusalOf(spec, args);
+    return refusal ?? (hasOldRights(user, spec, args) ? usersChanging : null);
+  }
+
+  private refusalOf(spec: SpecBase, args: Args): string | null {
     const { acl } = this.parts;
     return isExec(spec) ? acl.queuedRefusal(this, args) : acl.refusal(this, spec, args);
   }
