@@ -4,14 +4,11 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { KeyListener } from '../../src/statemachine/keyspace/key-listener.js';
-import { plainOrigin } from '../node/plain-origin.js';
-import { argsOf, specOf } from '../statemachine/words.js';
 import { quietCluster } from './quiet-cluster.js';
 import type { SimNode } from './sim-node.js';
 
 /** A script with a loop, whose duration is not known in advance. */
 const source = "local done repeat done = redis.call('SET', 'long', 'x') until done return done";
-const long = argsOf('eval', source, '0');
 
 /** Makes the node busy for this many ms when it applies a change of the key. */
 function slowedBy(node: SimNode, ms: number): KeyListener {
@@ -35,10 +32,9 @@ async function begun(to: 'leader' | 'follower', leaderMs: number, ...followersMs
     node.parts!.state.listen(slowedBy(node, followersMs[at]!));
   });
   const { term } = leader.core!;
-  const origin = { ...plainOrigin(), forwardsToLeader: () => true };
-  const receiver = to === 'leader' ? leader : followers[0]!;
-  receiver.enter(() => expect(receiver.group!.write(origin, specOf('eval'), long)).toBe(null));
-  return { ...cluster, term, origin };
+  const sender = cluster.client(to === 'leader' ? leader : followers[0]!);
+  sender.send('eval', source, '0');
+  return { ...cluster, term, sender };
 }
 
 describe('an entry that takes longer than an election timeout', () => {
@@ -48,7 +44,7 @@ describe('an entry that takes longer than an election timeout', () => {
     ['one follower applies it long before the others', 6000, [200, 6000]],
     ['all nodes take very long', 20_000, [25_000, 15_000]],
   ])('does not replace the leader if %s', async (_, leaderMs, followersMs) => {
-    const { nodes, leader, term, scheduler, reach, origin } = await begun(
+    const { nodes, leader, term, scheduler, reach, sender } = await begun(
       'leader',
       leaderMs,
       ...followersMs,
@@ -60,7 +56,7 @@ describe('an entry that takes longer than an election timeout', () => {
     expect(nodes.map(({ core }) => [core!.leader, core!.term])).toEqual(
       nodes.map(() => [leader.id, term]),
     );
-    expect(origin.reply.take()!.toString()).toBe('+OK\r\n');
+    expect(await sender.replies()).toEqual(['OK']);
   });
 
   it.each([
@@ -68,9 +64,8 @@ describe('an entry that takes longer than an election timeout', () => {
     ['the leader applies it first', 3000, [9000, 9000]],
     ['all nodes take very long', 20_000, [15_000, 25_000]],
   ])('is answered at the follower that forwarded it if %s', async (_, leaderMs, followersMs) => {
-    const { reach, origin } = await begun('follower', leaderMs, ...followersMs);
-    await reach(60_000, () => origin.pending === 0);
-    expect(origin.reply.take()!.toString()).toBe('+OK\r\n');
+    const { sender } = await begun('follower', leaderMs, ...followersMs);
+    expect(await sender.replies()).toEqual(['OK']);
   });
 
   it('does not keep a leader that stopped meanwhile', async () => {

@@ -2,12 +2,13 @@
  * Reads every key through the leader until each read was answered once, which reveals lost writes.
  */
 
-import { plainOrigin } from '../node/plain-origin.js';
+import type { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { History } from './history.js';
 import type { Operation } from './operations.js';
+import { namesOlderNodes } from './refusals.js';
 import { lists, readKey, scores } from './requests.js';
-import { ErrorReply, parseReply } from './resp.js';
+import { ErrorReply, type Reply } from './resp.js';
 import type { Scheduler } from './scheduler.js';
 import { accounts, counters, deadlines, manyKeys, registers, texts } from './sim-client.js';
 import type { SimNode } from './sim-node.js';
@@ -15,6 +16,8 @@ import type { SimNode } from './sim-node.js';
 export interface LastReaderOptions {
   readonly scheduler: Scheduler;
   readonly history: History;
+  readonly pool: ConnectionPool;
+  readonly nodes: readonly SimNode[];
   readonly leader: () => SimNode | null;
   readonly evicting: boolean;
   /** True if the TTLs of all keys have ended. */
@@ -54,7 +57,7 @@ export class LastReader {
     const { scheduler, leader } = this.options;
     const node = leader();
     if (node !== null) {
-      for (const key of this.missing) node.after(0, () => this.read(node, key));
+      for (const key of this.missing) this.read(node, key);
     }
     scheduler.after(retryMs, () => {
       if (!this.done) this.ask();
@@ -62,18 +65,22 @@ export class LastReader {
   }
 
   private read(node: SimNode, key: string): void {
-    const { scheduler, history } = this.options;
+    const { scheduler, history, pool, nodes } = this.options;
     const recorder = {
       now: scheduler.now,
       process: history.nextProcess++,
       add: (operation: Parameters<History['add']>[0]) => operation,
       drop: () => {},
     };
-    const { spec, args, operations, settle } = readKey(recorder, key);
+    const { commands, operations, settle } = readKey(recorder, key);
     const [operation] = operations as [Operation];
-    const origin = plainOrigin(() => {
-      const reply = parseReply(origin.reply.take()!);
-      if (reply instanceof ErrorReply || !this.missing.has(key)) return;
+    const take = (reply: Reply) => {
+      if (reply instanceof ErrorReply) {
+        // No client could write to this key either. Other refused reads are sent again.
+        if (namesOlderNodes(reply.text, nodes)) this.missing.delete(key);
+        return;
+      }
+      if (!this.missing.has(key)) return;
       const isOverdue = this.options.expired && deadlines.includes(key) && reply !== null;
       if (!isOverdue) this.missing.delete(key);
       else if (scheduler.now > this.goneAt) {
@@ -82,9 +89,7 @@ export class LastReader {
       settle(reply);
       operation.return = scheduler.now;
       history.add(operation);
-    });
-    const refusal = node.group?.read(origin, spec, args);
-    // No client could write to this key either. Other refused reads are sent again.
-    if (refusal === 'older-member') this.missing.delete(key);
+    };
+    pool.send(node, { commands, take });
   }
 }

@@ -2,6 +2,8 @@
 import type { NodeConfig } from '../../src/settings/node-config.js';
 import { Settings } from '../../src/settings/settings.js';
 
+export const clientPort = 2;
+
 /**
  * Settings without the usual lower limit of the snapshot threshold, which is too high for
  * simulations.
@@ -38,11 +40,11 @@ export function nodeConfig({ id, initial, join, isSpare, settings }: SimNodeConf
   const address = (port: number) => ({ host: id, port });
   return {
     ...{ id, dataDir: id, join, isSpare, isLearner: false, settings },
-    clientListen: address(2),
+    clientListen: address(clientPort),
     peerListen: address(1),
     httpListen: null,
     httpIsAsked: false,
-    clientAdvertise: address(2),
+    clientAdvertise: address(clientPort),
     clientTlsListen: null,
     clientTlsAdvertise: null,
     peerAdvertise: address(1),

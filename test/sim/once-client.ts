@@ -3,15 +3,15 @@
  * and each again to any node until it is answered. In the histories each write is one operation
  * with one effect.
  */
-import { openSessionSpec } from '../../src/statemachine/once/open-session.js';
-import { plainOrigin } from '../node/plain-origin.js';
-import { argsOf } from '../statemachine/words.js';
+import { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { Operation } from './operations.js';
+import { namesOlderNodes } from './refusals.js';
 import { plain, type Recorder, type Request, record, single, transfer } from './requests.js';
-import { ErrorReply, parseReply, type Reply } from './resp.js';
-import { accounts, type ClientOptions, counters, namesOlderNodes, texts } from './sim-client.js';
+import { type Command, ErrorReply, type Reply } from './resp.js';
+import { accounts, counters, texts } from './sim-client.js';
 import type { SimNode } from './sim-node.js';
+import type { Workload, WorkloadOptions } from './workload.js';
 
 const openMax = 5;
 /**
@@ -21,9 +21,8 @@ const patienceMs = 40;
 /** The result is unknown. */
 const isOpen = /^(UNCERTAIN|TRYAGAIN|MOVED|CLUSTERDOWN|LOADING) /;
 
-export type OnceClientOptions = Pick<ClientOptions, 'scheduler' | 'random' | 'history' | 'nodes'>;
-
-export class OnceClient implements Recorder {
+export class OnceClient implements Recorder, Workload {
+  private readonly pool: ConnectionPool;
   private session: string | null = null;
   private number = 0;
   /** The open requests by number. */
@@ -31,7 +30,8 @@ export class OnceClient implements Recorder {
   private nodes: readonly SimNode[];
   private stopped = false;
 
-  constructor(private readonly options: OnceClientOptions) {
+  constructor(private readonly options: WorkloadOptions) {
+    this.pool = new ConnectionPool(options.wires);
     this.nodes = options.nodes;
     this.act();
   }
@@ -87,15 +87,15 @@ export class OnceClient implements Recorder {
   }
 
   private openSession(): void {
-    const args = argsOf('tgcache', 'session', 'secret');
-    this.ask({ spec: openSessionSpec, args }, (reply) => {
+    this.ask([['tgcache', 'session']], (reply) => {
       this.session ??= plain(reply);
     });
   }
 
   private send(session: string, number: number, request: Request): void {
-    request.args.attempt = argsOf(session, String(number));
-    this.ask(request, (reply) => {
+    const { commands } = request;
+    const numbered = ['tgcache', 'once', session, String(number), ...commands.at(-1)!];
+    this.ask([...commands.slice(0, -1), numbered], (reply) => {
       // An earlier attempt was already answered. All attempts get the same answer.
       if (!this.open.delete(number)) return;
       request.settle(reply);
@@ -104,18 +104,15 @@ export class OnceClient implements Recorder {
   }
 
   /** Sends a command to any node. Refusals do not count as answers. */
-  private ask({ spec, args }: Pick<Request, 'spec' | 'args'>, take: (reply: Reply) => void): void {
-    const { scheduler, random } = this.options;
-    const node = this.nodes[random(this.nodes.length)]!;
-    const origin = plainOrigin(() => {
-      const reply = parseReply(origin.reply.take()!);
-      scheduler.trace(this.number);
-      if (!(reply instanceof ErrorReply)) return take(reply);
-      if (isOpen.test(reply.text) || namesOlderNodes(reply.text, this.options.nodes)) return;
-      scheduler.fail(new SimFailure('replies', reply.text));
-    });
-    node.after(0, () => {
-      if (spec.kind === 'write') node.group?.write(origin, spec, args);
+  private ask(commands: readonly Command[], take: (reply: Reply) => void): void {
+    const { random, nodes } = this.options;
+    this.pool.send(this.nodes[random(this.nodes.length)]!, {
+      commands,
+      take: (reply) => {
+        if (!(reply instanceof ErrorReply)) return take(reply);
+        if (isOpen.test(reply.text) || namesOlderNodes(reply.text, nodes)) return;
+        throw new SimFailure('replies', reply.text);
+      },
     });
   }
 }

@@ -5,7 +5,11 @@
  */
 import { limits } from '../../src/limits.js';
 import { generator } from '../raft/support.js';
-import { crashKinds, type Fault, type FaultKind, faultKinds } from './faults.js';
+import { crashKinds, type Fault, type FaultKind, faultKinds, memberKinds } from './faults.js';
+
+/** The clients that a run may have in addition to the usual ones. */
+export const workloadNames = ['once', 'replacing', 'queues', 'caches', 'users'] as const;
+export type WorkloadName = (typeof workloadNames)[number];
 
 export interface Profile {
   readonly seed: number;
@@ -14,6 +18,8 @@ export interface Profile {
   readonly spares: number;
   /** True if these nodes ask to join as spares at their first start. */
   readonly joinAsSpares: boolean;
+  /** Number of nodes that start as an older version, until a regular restart upgrades them. */
+  readonly olderNodes: number;
   readonly settings: Readonly<Record<string, string>>;
   readonly snapshotBytes: number;
   readonly limits: Readonly<Record<string, number>>;
@@ -29,6 +35,7 @@ export interface Profile {
   /** True if no process ends. */
   readonly calm: boolean;
   readonly clients: number;
+  readonly workloads: readonly WorkloadName[];
   readonly thinkMs: number;
   readonly pipelineMax: number;
   /** The time in ms without an answer after which a client uses another node. */
@@ -56,6 +63,16 @@ export function profileOf(seed: number): Profile {
   const profile = anyProfile(seed);
   const random = stream(seed, rushStream);
   return random(6) === 0 && !profile.evicting ? rushed(profile, random) : profile;
+}
+
+/** Returns a profile without clients and faults, on fast links and disks, with default settings. */
+export function quietProfile(seed: number): Profile {
+  return {
+    ...profileOf(seed),
+    ...{ voters: 3, spares: 0, olderNodes: 0, clients: 0, workloads: [] },
+    ...{ evicting: false, wildWalls: false },
+    ...{ loss: 0, duplicate: 0, delayMaxMs: 3, diskMs: 2, settings: {}, limits: {}, faults: [] },
+  };
 }
 
 const rushStream = 1_000_000;
@@ -99,11 +116,15 @@ function anyProfile(seed: number): Profile {
   const calm = one(6);
   const faultsMs = 3000;
   const evicting = one(6);
+  const faults = faultsOf(random, { earliestMs: one(6) ? 0 : 400, faultsMs, calm, wildWalls });
+  // Once no older node is a member any more, a removed one could not return.
+  const changesMembers = faults.some(({ kind }) => memberKinds.includes(kind));
   return {
     seed,
     voters,
     spares: one(2) ? 1 : 0,
     joinAsSpares: false,
+    olderNodes: one(3) && !changesMembers ? 1 + random(voters) : 0,
     settings: settingsOf(random, evicting),
     snapshotBytes: [300, 1000, 4000, 100_000][random(4)]!,
     limits: limitsOf(random),
@@ -116,13 +137,14 @@ function anyProfile(seed: number): Profile {
     wildWalls,
     calm,
     clients: 3 + random(3),
+    workloads: workloadNames.filter(() => one(3)),
     thinkMs: 10 + random(40),
     pipelineMax: 1 + random(5),
     patienceMs: [60, 250, 2500][random(3)]!,
     evicting,
     faultsMs,
     healAll: !one(3),
-    faults: faultsOf(random, { earliestMs: one(6) ? 0 : 400, faultsMs, calm, wildWalls }),
+    faults,
   };
 }
 
@@ -132,7 +154,7 @@ function settingsOf(random: Random, evicting: boolean): Record<string, string> {
     'heartbeat-interval-ms': '20',
     'max-staleness-ms': String([50, 500, 5000][random(3)]!),
     'read-consistency': random(3) === 0 ? 'lease' : 'linearizable',
-    'follower-writes': random(3) === 0 ? 'forward' : 'redirect',
+    'follower-writes': ['forward', 'auto', 'redirect', 'redirect'][random(4)]!,
     ...(evicting ? { maxkeys: String(4 + random(8)) } : {}),
     ...(evicting && random(3) === 0 ? { 'maxmemory-policy': 'tlru-due' } : {}),
     'replica-reads': random(3) === 0 ? 'local' : 'linearizable',
@@ -160,6 +182,8 @@ function limitsOf(random: Random): Record<string, number> {
     cascadePerEntryMax: pick(1, 3, limits.cascadePerEntryMax),
     evictPerWriteMax: pick(1, 4, limits.evictPerWriteMax),
     evictionStepsMax: pick(2, limits.evictionStepsMax),
+    waitMsMax: pick(10, 40, 150, limits.waitMsMax),
+    keyHistoryChangesMax: 16,
     bytesFreedPerEntry: 1,
     pacedBytesMin: 1000,
   };

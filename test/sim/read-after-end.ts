@@ -5,12 +5,8 @@
  * than the documented limit must not return a key, and none may return a key that an earlier read
  * has reported as expired.
  */
-import { newestLevel } from '../../src/levels.js';
-import { plainOrigin } from '../node/plain-origin.js';
-import { argsOf, specOf } from '../statemachine/words.js';
 import { SimFailure } from './failure.js';
-import { type Profile, profileOf, stream } from './profile.js';
-import { parseReply } from './resp.js';
+import { type Profile, quietProfile, stream } from './profile.js';
 import type { SimNode } from './sim-node.js';
 import { Simulation } from './simulation.js';
 
@@ -44,17 +40,14 @@ export class ReadsAfterEnd {
     this.random = random;
     const consistency = random(3) === 0 ? 'lease' : 'linearizable';
     const quiet: Profile = {
-      ...profileOf(seed),
-      ...{ voters: [3, 3, 5][random(3)]!, spares: 0, clients: 0, thinkMs: 1e9, evicting: false },
-      ...{ wildWalls: false, driftPpm: 50, loss: 0, duplicate: 0, delayMaxMs: 3, diskMs: 2 },
+      ...quietProfile(seed),
+      ...{ voters: [3, 3, 5][random(3)]!, driftPpm: 50 },
       settings: {
         ...{ 'election-timeout-ms': '100', 'heartbeat-interval-ms': '20' },
         'read-consistency': consistency,
       },
-      limits: {},
     };
     this.simulation = new Simulation(quiet, []);
-    for (const node of this.simulation.nodes) node.level = newestLevel();
   }
 
   async run(): Promise<void> {
@@ -75,7 +68,7 @@ export class ReadsAfterEnd {
   }
 
   private async write(round: number): Promise<void> {
-    const { nemesis, scheduler } = this.simulation;
+    const { nemesis, scheduler, pool } = this.simulation;
     this.written = [];
     const isDone = () => this.written.length === keysPerRound;
     const from = scheduler.now;
@@ -84,15 +77,18 @@ export class ReadsAfterEnd {
         throw new SimFailure('liveness', 'no node accepts a write');
       const name = `${round}:${this.written.length}`;
       const lifeMs = 50 + this.random(1500);
-      const origin = plainOrigin(() => {
-        if (origin.reply.take()?.toString() !== '+OK\r\n') return;
-        const endMs = scheduler.now + lifeMs;
-        this.written.push({ name, endMs, lifeMs, goneMs: Number.POSITIVE_INFINITY });
-      });
       const { leader } = nemesis;
-      const args = argsOf('set', name, 'v', 'PX', String(lifeMs));
-      leader?.enter(() => void leader.group?.write(origin, specOf('set'), args));
+      let isAnswered = leader === null;
+      if (leader !== null) {
+        pool.ask(leader, ['set', name, 'v', 'PX', String(lifeMs)], (reply) => {
+          isAnswered = true;
+          if (reply !== 'OK') return;
+          const endMs = scheduler.now + lifeMs;
+          this.written.push({ name, endMs, lifeMs, goneMs: Number.POSITIVE_INFINITY });
+        });
+      }
       await scheduler.run(scheduler.now + 20);
+      await scheduler.run(from + 10_001, () => isAnswered);
     }
   }
 
@@ -130,17 +126,15 @@ export class ReadsAfterEnd {
   }
 
   private read(node: SimNode, key: Written): void {
-    const { scheduler } = this.simulation;
+    const { scheduler, pool } = this.simulation;
     const sentMs = scheduler.now;
-    const origin = plainOrigin(() => {
-      const reply = parseReply(origin.reply.take()!);
+    const words = this.random(3) === 0 ? ['eval_ro', getScript, '1', key.name] : ['get', key.name];
+    pool.ask(node, words, (reply) => {
       if (reply === null) {
         this.answers.gone++;
         key.goneMs = Math.min(key.goneMs, scheduler.now);
       } else if (reply === 'v') this.found(key, sentMs);
     });
-    const words = this.random(3) === 0 ? ['eval_ro', getScript, '1', key.name] : ['get', key.name];
-    node.enter(() => void node.group?.read(origin, specOf(words[0]!), argsOf(...words)));
   }
 
   private found({ name, endMs, lifeMs, goneMs }: Written, sentMs: number): void {

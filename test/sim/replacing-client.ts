@@ -2,22 +2,28 @@
  * A client that replaces a large value again and again. `Invariants` checks that the memory of the
  * deleted ones does not grow.
  */
-import type { WriteSpec } from '../../src/statemachine/command-spec.js';
-import { plainOrigin } from '../node/plain-origin.js';
-import { argsOf, specOf } from '../statemachine/words.js';
-import { parseReply } from './resp.js';
-import type { ClientOptions } from './sim-client.js';
+import { ConnectionPool } from './connection.js';
+import type { SimNode } from './sim-node.js';
+import type { Workload, WorkloadOptions } from './workload.js';
 
 const elementsPerCommand = 30;
 const elementsMin = 400;
 const element = 'x'.repeat(60);
 
-export class ReplacingClient {
+export class ReplacingClient implements Workload {
+  private readonly pool: ConnectionPool;
+  private nodes: readonly SimNode[];
   private elements = 0;
   private stopped = false;
 
-  constructor(private readonly options: Pick<ClientOptions, 'scheduler' | 'random' | 'nodes'>) {
+  constructor(private readonly options: WorkloadOptions) {
+    this.pool = new ConnectionPool(options.wires);
+    this.nodes = options.nodes;
     this.act();
+  }
+
+  moveTo(nodes: readonly SimNode[]): void {
+    this.nodes = nodes;
   }
 
   stop(): void {
@@ -26,19 +32,14 @@ export class ReplacingClient {
 
   private act(): void {
     if (this.stopped) return;
-    const { scheduler, random, nodes } = this.options;
+    const { scheduler, random } = this.options;
     const isLarge = this.elements >= elementsMin;
     const words = isLarge
       ? ['SORT', 'large', 'BY', 'nosort', 'STORE', 'replaced']
       : ['RPUSH', 'large', ...Array<string>(elementsPerCommand).fill(element)];
-    const origin = plainOrigin(() => {
-      const reply = parseReply(origin.reply.take()!);
+    this.pool.ask(this.nodes[random(this.nodes.length)]!, words, (reply) => {
       if (typeof reply === 'string') this.elements = Number(reply);
     });
-    const node = nodes[random(nodes.length)]!;
-    node.after(0, () =>
-      node.group?.write(origin, specOf(words[0]!) as WriteSpec, argsOf(...words)),
-    );
     scheduler.after(5 + random(30), () => this.act());
   }
 }

@@ -3,19 +3,13 @@
  * records its operations with unknown results, and its reply, if one arrives, completes them.
  */
 
-import type { Args } from '../../src/resp/args.js';
-import type { Origin, SessionReadSpec } from '../../src/server/group.js';
-import type { KeyspaceSpec } from '../../src/statemachine/command-spec.js';
-import { execReadSpec, execSpec } from '../../src/statemachine/keyspace-commands.js';
-import { TransactionBuilder, watchVersion } from '../../src/statemachine/transaction.js';
-import { argsOf, specOf } from '../statemachine/words.js';
 import { SimFailure } from './failure.js';
 import type { Kind, Operation, Value } from './operations.js';
-import { ErrorReply, type Reply } from './resp.js';
+import { type Command, ErrorReply, type Reply } from './resp.js';
 
 export interface Request {
-  readonly spec: KeyspaceSpec | SessionReadSpec;
-  readonly args: Args;
+  /** One command, or a transaction from MULTI to EXEC. */
+  readonly commands: readonly Command[];
   readonly operations: readonly Operation[];
   /** Sets the results of the operations from a reply that is not an error. */
   readonly settle: (reply: Reply) => void;
@@ -64,7 +58,7 @@ export function single(
     operation.result = read(reply);
   };
   const sent = goesAsScript(operation) ? ['eval', sendWords, '0', ...words] : words;
-  return { spec: specOf(sent[0]!), args: argsOf(...sent), operations: [operation], settle };
+  return { commands: [sent], operations: [operation], settle };
 }
 
 export function plain(reply: Reply): Value {
@@ -100,35 +94,41 @@ export function okOrNil(reply: Reply): Value {
   return reply === null ? '0' : okay(reply);
 }
 
+/** Creates a request that is answered with OK and means nothing for the histories. */
+export function unrecorded(...command: Command): Request {
+  return { commands: [command], operations: [], settle: (reply) => void okay(reply) };
+}
+
+export function transaction(...commands: readonly Command[]): Command[] {
+  return [['multi'], ...commands, ['exec']];
+}
+
 export interface Watched {
-  readonly builder: TransactionBuilder;
   readonly key: string;
   /** Set by the read after the WATCH. */
   value: Value;
+  /** True if WATCH and the read have succeeded. */
   ready: boolean;
 }
 
 /** WATCH key, then GET key. */
-export function watch(recorder: Recorder, key: string, watched: Watched): Request[] {
-  const spec: SessionReadSpec = {
-    ...specOf('exists'),
-    kind: 'session-read',
-    beforeWrite: true,
-    name: 'watch',
-    run: (_origin: Origin, context, args, reply) => {
-      watched.builder.watch(new Uint8Array(args.view(1)), watchVersion(context, args, 1));
-      reply.ok();
-    },
-  };
+export function watch(recorder: Recorder, watched: Watched): Request[] {
+  const { key } = watched;
   const operation = record(recorder, 'read', key);
+  let isWatched = false;
   return [
-    { spec, args: argsOf('watch', key), operations: [], settle: (reply) => void okay(reply) },
+    {
+      ...unrecorded('watch', key),
+      settle: (reply) => {
+        isWatched = okay(reply) === '1';
+      },
+    },
     {
       ...single(operation, ['get', key], plain),
       settle: (reply) => {
         operation.result = plain(reply);
         watched.value = operation.result;
-        watched.ready = watched.builder.watchCount === 1;
+        watched.ready = isWatched;
       },
     },
   ];
@@ -136,8 +136,7 @@ export function watch(recorder: Recorder, key: string, watched: Watched): Reques
 
 /** EXEC of SET key value, if the key has not changed since its WATCH. */
 export function execSet(recorder: Recorder, watched: Watched, value: string): Request {
-  const { builder, key } = watched;
-  builder.queue(specOf('set'), argsOf('set', key, value));
+  const { key } = watched;
   const operation =
     watched.value === null
       ? record(recorder, 'setnx', key, value)
@@ -148,7 +147,7 @@ export function execSet(recorder: Recorder, watched: Watched, value: string): Re
     if (reply === null) recorder.drop(operation);
     else if (JSON.stringify(reply) !== '["OK"]') throw new SimFailure('replies', 'EXEC of a SET');
   };
-  return { spec: execSpec, args: builder.build(), operations: [operation], settle };
+  return { commands: transaction(['set', key, value]), operations: [operation], settle };
 }
 
 /** Transfers an amount from one account to another in a transaction. */
@@ -157,13 +156,8 @@ export function transfer(recorder: Recorder, from: string, to: string, amount: n
     record(recorder, 'incr', from, String(-amount)),
     record(recorder, 'incr', to, String(amount)),
   ];
-  const builder = new TransactionBuilder();
-  for (const { key, value } of moves) {
-    builder.queue(specOf('incrby'), argsOf('incrby', key, value));
-  }
   return {
-    spec: execSpec,
-    args: builder.build(),
+    commands: transaction(...moves.map(({ key, value }) => ['incrby', key, value])),
     operations: moves,
     settle: (reply) => settleEach(moves, reply),
   };
@@ -172,14 +166,16 @@ export function transfer(recorder: Recorder, from: string, to: string, amount: n
 /** Reads all accounts in a transaction. Their sum never changes. */
 export function audit(recorder: Recorder, accounts: readonly string[]): Request {
   const reads = accounts.map((key) => record(recorder, 'read', key));
-  const builder = new TransactionBuilder();
-  for (const key of accounts) builder.queue(specOf('get'), argsOf('get', key));
   const settle = (reply: Reply) => {
     settleEach(reads, reply);
     const sum = reads.reduce((total, { result }) => total + Number(result ?? 0), 0);
     if (sum !== 0) throw new SimFailure('transactions', `the accounts sum up to ${sum}`);
   };
-  return { spec: execReadSpec, args: builder.build(), operations: reads, settle };
+  return {
+    commands: transaction(...accounts.map((key) => ['get', key])),
+    operations: reads,
+    settle,
+  };
 }
 
 /** It ends at once below level 5, where `os` does not exist and its changes would remain. */
@@ -189,16 +185,15 @@ const endless =
 /** Does the same as audit() after a script that is ended, whose changes must have been undone. */
 export function auditAfterScript(recorder: Recorder, accounts: readonly string[]): Request {
   const { operations, settle } = audit(recorder, accounts);
-  const builder = new TransactionBuilder();
-  builder.queue(specOf('eval'), argsOf('eval', endless, '2', ...accounts));
-  for (const key of accounts) builder.queue(specOf('get'), argsOf('get', key));
+  const reads = accounts.map((key) => ['get', key]);
+  const commands = transaction(['eval', endless, '2', ...accounts], ...reads);
   const settleRest = (reply: Reply) => {
-    const [ended, ...values] = reply as readonly Reply[];
+    const [ended, ...values] = [reply].flat();
     const isEnded = ended instanceof ErrorReply && /nothing was changed|'os'/.test(ended.text);
     if (!isEnded) throw new SimFailure('replies', `a script answered ${JSON.stringify(ended)}`);
     settle(values);
   };
-  return { spec: execSpec, args: builder.build(), operations, settle: settleRest };
+  return { commands, operations, settle: settleRest };
 }
 
 function settleEach(operations: readonly Operation[], reply: Reply): void {

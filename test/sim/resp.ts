@@ -1,25 +1,23 @@
 /** Replies as simulated clients compare them: texts and integers are strings. */
-import { isBroken, type Reply as Parsed, ReplyReader } from '../../src/resp/reply.js';
+import type { Reply as RawReply } from '../conformance/resp-pipe.js';
 
 export class ErrorReply {
   constructor(readonly text: string) {}
 }
 
+/** Maps and push messages are arrays. */
 export type Reply = string | null | ErrorReply | readonly Reply[];
 
-/** Parses exactly one reply. */
-export function parseReply(bytes: Buffer): Reply {
-  const replies: Parsed[] = [];
-  new ReplyReader((reply) => replies.push(reply)).take(bytes);
-  const [reply] = replies;
-  if (replies.length !== 1 || reply === undefined || isBroken(reply)) {
-    throw new Error(`not one reply: ${bytes.toString('latin1')}`);
-  }
-  return asText(reply);
+export type Command = readonly string[];
+
+export function encode(command: Command): string {
+  const parts = command.map((word) => `$${word.length}\r\n${word}\r\n`);
+  return `*${command.length}\r\n${parts.join('')}`;
 }
 
-function asText(reply: Parsed): Reply {
-  if (reply === null || typeof reply === 'string') return reply;
-  if (reply instanceof Error) return new ErrorReply(reply.message);
-  return Buffer.isBuffer(reply) ? reply.toString('latin1') : reply.map(asText);
+export function decode({ raw, elements }: RawReply): Reply {
+  if (elements !== null) return elements.map(decode);
+  if (raw === '$-1\r\n' || raw === '*-1\r\n' || raw === '_\r\n') return null;
+  if (raw[0] === '$') return raw.slice(raw.indexOf('\n') + 1, -2);
+  return raw[0] === '-' ? new ErrorReply(raw.slice(1, -2)) : raw.slice(1, -2);
 }

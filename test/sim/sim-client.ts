@@ -3,12 +3,10 @@
  * request. It follows redirects only with new requests. A request without an answer when the
  * connection ends has an unknown result.
  */
-import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
-import type { Origin } from '../../src/server/group.js';
-import { TransactionBuilder } from '../../src/statemachine/transaction.js';
+import { Connection } from './connection.js';
 import { SimFailure } from './failure.js';
-import type { History } from './history.js';
 import type { Operation } from './operations.js';
+import { meaningOf } from './refusals.js';
 import {
   audit,
   auditAfterScript,
@@ -24,18 +22,15 @@ import {
   scores,
   single,
   transfer,
+  unrecorded,
   type Watched,
   watch,
 } from './requests.js';
-import { ErrorReply, parseReply } from './resp.js';
-import type { Scheduler } from './scheduler.js';
+import { ErrorReply, type Reply } from './resp.js';
 import type { SimNode } from './sim-node.js';
+import type { Workload, WorkloadOptions } from './workload.js';
 
-export interface ClientOptions {
-  readonly scheduler: Scheduler;
-  readonly random: (bound: number) => number;
-  readonly history: History;
-  readonly nodes: readonly SimNode[];
+export interface ClientOptions extends WorkloadOptions {
   /** Mean time between two pipelines in ms. */
   readonly thinkMs: number;
   readonly pipelineMax: number;
@@ -57,22 +52,6 @@ export interface ClientOptions {
   readonly latestExpiry: (ttlMs: number) => number | null;
 }
 
-/** The errors after which a command certainly had no effect. */
-const refusals = [
-  /^(TRYAGAIN|MOVED|CLUSTERDOWN|LOADING|OOM) /,
-  // Scripts cannot call a new command before the level of the cluster is raised.
-  /^ERR Unknown Redis command /,
-];
-
-/** Returns true if the error names only nodes that have run an older version. */
-export function namesOlderNodes(text: string, nodes: readonly SimNode[]): boolean {
-  const named = /^ERR '[\w|]+' is for clusters whose nodes all know it: (.+)$/.exec(text)?.[1];
-  const known = nodes
-    .filter(({ wasOlder }) => wasOlder)
-    .map(({ id }) => `${id} runs an older version`);
-  return named?.split(', ').every((each) => known.includes(each)) ?? false;
-}
-
 export const registers = ['r0', 'r1', 'r2'];
 export const deadlines = ['t0', 't1'];
 export const counters = ['c0', 'c1'];
@@ -80,36 +59,15 @@ export const texts = ['a0'];
 export const accounts = ['b0', 'b1'];
 export const manyKeys = Array.from({ length: 24 }, (_, at) => `k${at}`);
 
-/** A connection, as the node sees the client. */
-class Connection implements Origin {
-  readonly reply = new ReplyBuffer();
-  pending = 0;
-  lastWrite = 0;
-  readonly database = 0;
-  seenIndex = 0;
-  readonly protocol = 2;
-  readonly tracker = null;
-  readonly inFlight: Request[] = [];
-  closed = false;
-  /** The last values of the counters. They must not decrease even if reads may be stale. */
-  readonly seen = new Map<string, number>();
-
-  constructor(
-    readonly node: SimNode,
-    readonly life: number,
-    readonly process: number,
-    readonly stale: boolean,
-    private readonly onReply: (connection: Connection) => void,
-  ) {}
-
-  answered(): void {
-    if (!this.closed) this.onReply(this);
-  }
-}
-
-export class SimClient implements Recorder {
-  answers = 0;
+export class SimClient implements Recorder, Workload {
+  /** The number of the present connection in the histories. */
+  process = 0;
+  private answers = 0;
   private connection: Connection | null = null;
+  /** The last values of the counters on this connection. They must not decrease. */
+  private seen = new Map<string, number>();
+  /** True if the node has said that it is not the leader. */
+  private isRedirected = false;
   private watched: Watched | null = null;
   private written = 0;
   private askedAt = 0;
@@ -127,10 +85,6 @@ export class SimClient implements Recorder {
 
   get now(): number {
     return this.options.scheduler.now;
-  }
-
-  get process(): number {
-    return this.connection!.process;
   }
 
   add(operation: Operation): Operation {
@@ -162,113 +116,64 @@ export class SimClient implements Recorder {
   }
 
   private act(): void {
-    const { connection } = this;
-    if (connection !== null) {
-      const gone = connection.node.lives !== connection.life || !connection.node.up;
-      const late =
-        connection.inFlight.length > 0 && this.now - this.askedAt > this.options.patienceMs;
-      if (gone || late) return this.close();
-      if (connection.inFlight.length > 0) return;
-    } else if (!this.connect()) return;
+    const { random, pipelineMax, patienceMs, reads } = this.options;
+    if (this.connection?.isClosed === true) this.close();
+    if (this.connection?.isIdle === false) {
+      if (this.now - this.askedAt > patienceMs) this.close();
+      return;
+    }
+    if (this.isRedirected) this.close();
+    const requests = this.connection === null && reads !== null ? [unrecorded('readonly')] : [];
+    const connection = this.connection ?? this.connect();
+    if (connection === null) return;
     this.askedAt = this.now;
-    const count = 1 + this.options.random(this.options.pipelineMax);
-    const requests: Request[] = [];
+    const count = requests.length + 1 + random(pipelineMax);
     while (requests.length < count) requests.push(...this.choose());
-    this.hand(this.connection!, requests);
+    connection.send(
+      requests.map((request) => ({
+        commands: request.commands,
+        take: (reply) => this.settle(connection, request, reply),
+      })),
+    );
   }
 
-  private connect(): boolean {
+  private connect(): Connection | null {
     const { nodes } = this;
-    const { random, history, reads } = this.options;
+    const { random, history, wires } = this.options;
     const node = this.aim ?? nodes[random(nodes.length)]!;
     this.aim = null;
-    if (!node.up || node.group === null) return false;
-    const process = history.nextProcess++;
-    const stale = reads !== null;
-    this.connection = new Connection(node, node.lives, process, stale, (one) => this.take(one));
-    return true;
+    if (!node.up) return null;
+    this.process = history.nextProcess++;
+    this.connection = new Connection(wires, node);
+    return this.connection;
   }
 
   private close(): void {
-    const { connection } = this;
+    // Late replies make histories easier to decide, since they leave fewer outcomes unknown.
+    if (this.options.random(4) === 0) this.connection?.close();
+    else this.connection?.leave();
     this.connection = null;
     this.watched = null;
-    if (connection === null) return;
-    connection.closed = true;
-    connection.inFlight.length = 0;
+    this.isRedirected = false;
+    this.seen = new Map();
   }
 
-  /** Passes the commands to the node together, like the bytes of a pipeline. */
-  private hand(connection: Connection, requests: readonly Request[]): void {
-    const { node } = connection;
-    for (const request of requests) connection.inFlight.push(request);
-    node.after(0, () => {
-      for (const request of requests) {
-        if (connection.closed || node.group === null) return;
-        this.submit(connection, request);
-      }
-    });
-  }
-
-  private submit(connection: Connection, request: Request): void {
-    const { spec, args } = request;
-    const group = connection.node.group!;
-    const refusal =
-      spec.kind === 'write'
-        ? group.write(connection, spec, args)
-        : group.read(connection, spec, args);
-    if (refusal === null) return;
-    if (connection.pending > 0) return this.refusedBehind(connection, request);
-    connection.inFlight.shift();
-    for (const operation of request.operations) this.drop(operation);
-    if (refusal !== 'not-leader' && refusal !== 'no-leader') return;
-    const leader = group.leader();
-    // This includes a leader that is cut off from its peers, because clients may still reach it.
-    this.aim = this.options.nodes.find(({ id }) => id === leader?.id) ?? null;
-    if (connection.inFlight.length === 0) this.close();
-  }
-
-  /** Handles a request that was refused. Its reply comes after those that are still missing. */
-  private refusedBehind(connection: Connection, request: Request): void {
-    for (const operation of request.operations) this.drop(operation);
-    connection.node.group!.defer(connection, Buffer.from('-TRYAGAIN refused\r\n'));
-    // Only requests that the group has executed were pending.
-    if (connection.pending === 0) this.take(connection);
-  }
-
-  /**
-   * This is called from inside a node, so errors of the checks must not count as errors of the
-   * node.
-   */
-  private take(connection: Connection): void {
-    try {
-      this.settle(connection);
-    } catch (error) {
-      this.options.scheduler.fail(error);
-    }
-  }
-
-  private settle(connection: Connection): void {
-    const request = connection.inFlight.shift();
-    const bytes = connection.reply.take();
-    if (request === undefined || bytes === null) {
-      throw new SimFailure('replies', 'a reply without a request, or the other way round');
-    }
-    const reply = parseReply(bytes);
+  private settle(connection: Connection, request: Request, reply: Reply): void {
     this.answers++;
-    this.options.scheduler.trace(bytes.length);
-    if (reply instanceof ErrorReply) return this.failed(request, reply.text);
+    if (reply instanceof ErrorReply) return this.failed(connection, request, reply);
     request.settle(reply);
     for (const operation of request.operations) operation.return = this.now;
   }
 
-  private failed(request: Request, text: string): void {
-    if (text.startsWith('UNCERTAIN ')) return;
-    const isRefusal = refusals.some((refusal) => refusal.test(text));
-    if (!isRefusal && !namesOlderNodes(text, this.options.nodes)) {
-      throw new SimFailure('replies', text);
-    }
+  private failed(connection: Connection, request: Request, error: ErrorReply): void {
+    const { nodes } = this.options;
+    if (meaningOf(error, nodes) === 'unknown') return;
     for (const operation of request.operations) this.drop(operation);
+    if (connection !== this.connection || !/^(MOVED|CLUSTERDOWN) /.test(error.text)) return;
+    this.isRedirected = true;
+    // This includes a leader that is cut off from its peers, because clients may still reach it.
+    const leader = /^MOVED \d+ (\w+):/.exec(error.text)?.[1];
+    this.aim = nodes.find(({ id }) => id === leader) ?? null;
   }
 
   private choose(): Request[] {
@@ -281,6 +186,8 @@ export class SimClient implements Recorder {
     if (kind < 10) return [this.onDeadline(deadlines[random(deadlines.length)]!)];
     if (kind < 14) return [this.onCounter(counters[random(counters.length)]!)];
     if (kind < 16) return [this.onMembers()];
+    // Any other transaction would end the WATCH.
+    if (this.watched !== null) return this.goOn(this.watched);
     if (random(3) > 0) return [this.onAccounts()];
     const isAfterScript = Math.floor(this.now) % 3 === 0;
     return [(isAfterScript ? auditAfterScript : audit)(this, accounts)];
@@ -307,11 +214,9 @@ export class SimClient implements Recorder {
       case 3:
         return [single(record(this, 'del', key), ['del', key], plain)];
       case 4:
-      case 5: {
-        const builder = new TransactionBuilder();
-        this.watched = { builder, key, value: null, ready: false };
-        return watch(this, key, this.watched);
-      }
+      case 5:
+        this.watched = { key, value: null, ready: false };
+        return watch(this, this.watched);
       case 6:
       case 7:
       case 8:
@@ -324,7 +229,8 @@ export class SimClient implements Recorder {
   /** Returns the EXEC for an earlier WATCH when both answers have arrived. */
   private goOn(watched: Watched): Request[] {
     this.watched = null;
-    return watched.ready ? [execSet(this, watched, this.fresh())] : [this.get(watched.key)];
+    if (watched.ready) return [execSet(this, watched, this.fresh())];
+    return [unrecorded('unwatch'), this.get(watched.key)];
   }
 
   private onDeadline(key: string): Request {
@@ -411,15 +317,15 @@ export class SimClient implements Recorder {
   private staleRead(): Request {
     const { random } = this.options;
     const key = counters[random(counters.length)]!;
-    const connection = this.connection!;
+    const { seen } = this;
     const read = record(this, 'read', key);
     this.drop(read);
     const settle = (value: Operation['result']) => {
       const count = Number(value ?? 0);
-      if (count < (connection.seen.get(key) ?? 0)) {
+      if (count < (seen.get(key) ?? 0)) {
         throw new SimFailure('stale reads', `${key} went back to ${count} on one connection`);
       }
-      connection.seen.set(key, count);
+      seen.set(key, count);
     };
     return { ...single(read, ['get', key], plain), settle: (reply) => settle(plain(reply)) };
   }

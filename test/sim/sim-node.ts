@@ -43,8 +43,8 @@ export interface SimNodeOptions {
   readonly reaches: (from: NodeId, to: NodeId) => boolean;
   /** Called after each event of a node. */
   readonly onStep: (node: SimNode) => void;
-  /** The network of clients and the place of the node in it. If absent, it has no server. */
-  readonly clients?: { readonly wires: Wires; readonly region: string };
+  /** The network of clients and the place of the node in it. */
+  readonly clients: { readonly wires: Wires; readonly region: string };
   /** Needed if the configuration has an HTTP port. */
   readonly Http?: typeof HttpListener;
   /** If absent, the log is ignored. */
@@ -250,7 +250,6 @@ export class SimNode {
     machine: { readonly clock: Clock; readonly chance: Chance },
   ): ClientServer {
     const { clients, Http = null } = this.options;
-    if (clients === undefined) return noServer;
     const { wires, region } = clients;
     const { life, disk } = this;
     this.endpoint = { region, enter: (run) => life.enter(run) };
@@ -275,7 +274,7 @@ export class SimNode {
   crash(powerLoss: boolean): void {
     if (!this.life.alive) return;
     this.life.alive = false;
-    if (this.endpoint !== null) this.options.clients?.wires.ended(this.endpoint);
+    if (this.endpoint !== null) this.options.clients.wires.ended(this.endpoint);
     this.busyUntil = 0;
     this.host = null;
     this.parts = null;
@@ -419,14 +418,6 @@ function chanceOf(random: (bound: number) => number): Chance {
     bytes: (count) => Buffer.from(Array.from({ length: count }, () => random(256))),
   };
 }
-
-const noServer: ClientServer = {
-  parts: null as unknown as Server,
-  start: async () => {},
-  stop: async () => {},
-  deliver: () => {},
-  answer: async () => undefined,
-};
 
 const quiet = () => {};
 /** Ignores the log of a node, because a failing seed is replayed instead. */

@@ -8,8 +8,10 @@
 import { firstLevel } from '../../src/levels.js';
 import { limits } from '../../src/limits.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
+import { CachingClients } from './caching-clients.js';
+import { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
-import { type Covered, type Fault, memberKinds, Nemesis } from './faults.js';
+import { type Covered, type Fault, Nemesis } from './faults.js';
 import { forbidRealTime } from './guard.js';
 import { History } from './history.js';
 import { Invariants } from './invariants.js';
@@ -17,12 +19,24 @@ import { LastReader } from './last-reader.js';
 import { Links } from './links.js';
 import { nodeConfig, TinySettings } from './node-config.js';
 import { OnceClient } from './once-client.js';
-import { type Profile, profileOf, stream, useLimits } from './profile.js';
+import {
+  type Profile,
+  profileOf,
+  stream,
+  useLimits,
+  type WorkloadName,
+  workloadNames,
+} from './profile.js';
+import { QueueWorkload } from './queues/queue-workload.js';
 import { ReplacingClient } from './replacing-client.js';
+import { type Command, ErrorReply, type Reply } from './resp.js';
 import { Scheduler } from './scheduler.js';
 import { SimClient } from './sim-client.js';
 import { SimNode } from './sim-node.js';
 import { chooseSurvivors, leaveBroken } from './survivors.js';
+import { UserClients } from './user-clients.js';
+import { Wires } from './wires.js';
+import type { Recovered, Workload, WorkloadOptions } from './workload.js';
 
 export interface Report extends Covered {
   readonly seed: number;
@@ -57,6 +71,7 @@ const stepsMax = 1_000_000;
  */
 const commitsMs = 120;
 const failoverMs = 300;
+const retryMs = 60;
 
 /**
  * Runs a seed. Throws the error that a checker has found. Only one simulation may run in a process
@@ -76,16 +91,19 @@ export async function simulate(seed: number, variation: Variation = {}): Promise
   }
 }
 
-export class Simulation {
+export class Simulation implements Recovered {
   readonly scheduler = new Scheduler(stepsMax);
   readonly history = new History();
+  /** Only the bytes of workers take time. So the histories of other clients allow few orders. */
+  readonly wires = new Wires(this.scheduler, (from, to) => ([from, to].includes('app') ? 1 : 0));
+  readonly pool = new ConnectionPool(this.wires);
   readonly nodes: SimNode[];
   readonly links: Links;
   readonly nemesis: Nemesis;
   readonly invariants: Invariants;
-  private readonly clients: SimClient[];
-  private readonly onceClient: OnceClient | null;
-  private readonly replacingClient: ReplacingClient | null;
+  private readonly workloads: readonly Workload[];
+  /** What the workloads have counted. */
+  private readonly counts: Record<string, number> = {};
 
   constructor(
     readonly profile: Profile,
@@ -99,9 +117,10 @@ export class Simulation {
     this.nodes = this.makeNodes();
     this.invariants = new Invariants(this.nodes, 5, 97);
     this.nemesis = new Nemesis(this.nodes, this.links, scheduler);
-    this.clients = this.makeClients();
-    this.onceClient = this.makeOnceClient();
-    this.replacingClient = this.makeReplacingClient();
+    this.workloads = [
+      ...this.makeClients(),
+      ...profile.workloads.flatMap((name) => this.make(name)),
+    ];
   }
 
   async run(): Promise<Report> {
@@ -120,9 +139,8 @@ export class Simulation {
   }
 
   private makeNodes(): SimNode[] {
-    const { voters, spares, seed, driftPpm, wildWalls, diskMs } = this.profile;
+    const { voters, spares, seed, driftPpm, wildWalls, diskMs, olderNodes } = this.profile;
     const random = stream(seed, 2);
-    const older = this.olderNodes();
     return Array.from({ length: voters + spares }, (_, at) => {
       const node = new SimNode(`n${at + 1}`, {
         scheduler: this.scheduler,
@@ -133,23 +151,12 @@ export class Simulation {
         diskMs,
         reaches: (from, to) => !this.links.isCut(from, to) && !this.links.isCut(to, from),
         onStep: (one) => this.checked(() => this.invariants.check(one)),
+        clients: { wires: this.wires, region: 'nodes' },
       });
-      if (at < older) Object.assign(node, { level: firstLevel, wasOlder: true });
+      if (at < olderNodes) Object.assign(node, { level: firstLevel, wasOlder: true });
       if (wildWalls) node.wallOffsetMs = (random(1000) - 500) * 10_000;
       return node;
     });
-  }
-
-  /**
-   * Returns the number of nodes that start as an older version, in one of three runs, until they
-   * are upgraded by a regular restart. It is 0 where members are changed: once no older node is
-   * left, they could not return.
-   */
-  private olderNodes(): number {
-    const { seed, faults, voters, joinAsSpares } = this.profile;
-    const random = stream(seed, 4);
-    const leaves = joinAsSpares || faults.some(({ kind }) => memberKinds.includes(kind));
-    return random(3) > 0 || leaves ? 0 : 1 + random(voters);
   }
 
   /** Runs a check inside a node so that its error does not count as an error of the node. */
@@ -176,17 +183,18 @@ export class Simulation {
     });
   }
 
+  private optionsOf(streamNumber: number): WorkloadOptions {
+    const { scheduler, wires, history, nodes } = this;
+    return { scheduler, wires, history, nodes, random: stream(this.profile.seed, streamNumber) };
+  }
+
   private makeClients(): SimClient[] {
-    const { profile, scheduler, history, nodes } = this;
-    const { seed, thinkMs, pipelineMax, patienceMs, evicting } = profile;
-    return Array.from({ length: profile.clients + 1 }, (_, at) => {
-      const reads = at === profile.clients ? this.replicaReads : null;
+    const { clients, thinkMs, pipelineMax, patienceMs, evicting } = this.profile;
+    return Array.from({ length: clients === 0 ? 0 : clients + 1 }, (_, at) => {
+      const reads = at === clients ? this.replicaReads : null;
       return new SimClient(
         {
-          scheduler,
-          random: stream(seed, 200 + at),
-          history,
-          nodes,
+          ...this.optionsOf(200 + at),
           thinkMs,
           pipelineMax,
           patienceMs,
@@ -200,22 +208,24 @@ export class Simulation {
     });
   }
 
-  /** Creates a client for TGCACHE ONCE in one of three runs with clients. */
-  private makeOnceClient(): OnceClient | null {
-    const { seed, evicting, clients } = this.profile;
-    const random = stream(seed, 5);
-    if (clients === 0 || evicting || random(3) > 0) return null;
-    const { scheduler, history, nodes } = this;
-    return new OnceClient({ scheduler, random, history, nodes });
-  }
-
-  /** Creates a client that replaces large values in one of four runs with clients. */
-  private makeReplacingClient(): ReplacingClient | null {
-    const { seed, evicting, clients } = this.profile;
-    const random = stream(seed, 6);
-    if (clients === 0 || evicting || random(4) > 0) return null;
-    const { scheduler, nodes } = this;
-    return new ReplacingClient({ scheduler, random, nodes });
+  /** Returns no workload if its keys could be evicted, or if an older node lacks its commands. */
+  private make(name: WorkloadName): Workload[] {
+    const { profile } = this;
+    const { evicting } = profile;
+    const options = this.optionsOf(300 + workloadNames.indexOf(name));
+    switch (name) {
+      case 'once':
+        return evicting ? [] : [new OnceClient(options)];
+      case 'replacing':
+        return evicting ? [] : [new ReplacingClient(options)];
+      case 'queues':
+        if (evicting || profile.olderNodes > 0) return [];
+        return [new QueueWorkload(options, profile)];
+      case 'caches':
+        return [new CachingClients(options, profile)];
+      case 'users':
+        return [new UserClients(options)];
+    }
   }
 
   private get replicaReads(): 'linearizable' | 'local' | null {
@@ -247,18 +257,17 @@ export class Simulation {
     this.setWeather(0, 0, 2);
     leaveBroken(nodes, survivors, links, random);
     this.keepUp(survivors);
-    for (const client of this.clients) client.moveTo(survivors);
-    this.onceClient?.moveTo(survivors);
+    for (const workload of this.workloads) workload.moveTo(survivors);
     const before = this.invariants.safety.highestCommit;
     const progress = () => {
       const ready = this.nemesis.leader?.core?.readyToServe === true;
       return ready && this.invariants.safety.highestCommit > before + 1;
     };
     await this.reach('progress', progressMs + this.catchUpMs, progress);
-    for (const client of this.clients) client.stop();
-    this.onceClient?.stop();
-    this.replacingClient?.stop();
+    for (const workload of this.workloads) workload.stop();
     await this.readAll(survivors, false);
+    for (const workload of this.workloads)
+      Object.assign(this.counts, await workload.finish?.(this));
     if (survivors.length === nodes.length) await this.agree();
     // Operations in flight may still become writes whose whole TTL lies ahead.
     await scheduler.run(Math.max(scheduler.now, links.quietAt) + longestTtlMs * 1.1);
@@ -289,9 +298,30 @@ export class Simulation {
     this.scheduler.after(100, () => this.keepUp(survivors));
   }
 
+  waitFor(ms: number, isMet: () => boolean): Promise<boolean> {
+    return this.scheduler.run(this.scheduler.now + ms, isMet);
+  }
+
+  async ask(command: Command): Promise<Reply> {
+    let answer: Reply | undefined;
+    const send = () => {
+      if (answer !== undefined) return;
+      const { leader } = this.nemesis;
+      if (leader !== null) {
+        this.pool.ask(leader, command, (reply) => {
+          if (!(reply instanceof ErrorReply)) answer = reply;
+        });
+      }
+      this.scheduler.after(retryMs, send);
+    };
+    send();
+    const withinMs = progressMs + this.catchUpMs;
+    await this.reach(`answer to ${command[0]}`, withinMs, () => answer !== undefined);
+    return answer!;
+  }
+
   private async reach(what: string, withinMs: number, reached: () => boolean): Promise<void> {
-    const { scheduler } = this;
-    if (await scheduler.run(scheduler.now + withinMs, reached)) return;
+    if (await this.waitFor(withinMs, reached)) return;
     throw new SimFailure('liveness', `no ${what} within ${withinMs} ms: ${this.describe()}`);
   }
 
@@ -299,6 +329,8 @@ export class Simulation {
     const reader = new LastReader({
       scheduler: this.scheduler,
       history: this.history,
+      pool: this.pool,
+      nodes: this.nodes,
       leader: () => this.nemesis.leader,
       evicting: this.profile.evicting,
       expired,
@@ -353,6 +385,7 @@ export class Simulation {
       virtualMs: scheduler.now,
       voters: (nemesis.leader?.core?.configuration.voters ?? []).join(),
       ...nemesis.covered,
+      ...this.counts,
     };
   }
 }

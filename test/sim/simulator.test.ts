@@ -3,8 +3,6 @@
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { ElectionTimer } from '../../src/raft/election-timer.js';
-import { full, howMany } from '../full.js';
-import type { Fault, FaultKind } from './faults.js';
 import { forbidRealTime } from './guard.js';
 import { bugs } from './planted/bugs.js';
 import { replace } from './planted/plant.js';
@@ -14,58 +12,14 @@ import { simulate } from './simulation.js';
 import { judge } from './verdict.js';
 
 describe('a run', () => {
-  it.runIf(full)('has the same trace each time, and each seed has another one', async () => {
-    const seeds = howMany(2, 4);
-    const traces = new Set<string>();
-    for (let seed = 1; seed <= seeds; seed++) {
-      const first = await simulate(seed);
-      expect(await simulate(seed)).toEqual(first);
-      traces.add(first.trace);
-    }
-    expect(traces.size).toBe(seeds);
-  });
-
-  it.runIf(full)('has another trace without one of its faults, and the same profile', async () => {
+  it('has another trace without one of its faults, and the same profile', async () => {
     const { faults } = profileOf(3);
-    const whole = await simulate(3);
-    const less = await simulate(3, { without: new Set([faults[0]!.number]) });
+    const { number, atMs } = faults[0]!;
+    const change = (profile: Profile) => ({ ...profile, workloads: [], faultsMs: atMs + 1 });
+    const whole = await simulate(3, { change });
+    const less = await simulate(3, { change, without: new Set([number]) });
     expect(less.trace).not.toBe(whole.trace);
     expect(profileOf(3).faults).toEqual(faults);
-  });
-});
-
-function fault(atMs: number, kind: FaultKind, changes: Partial<Fault> = {}): Fault {
-  return { number: 0, atMs, kind, node: 0, other: 0, forMs: 0, amount: 0, ...changes };
-}
-
-describe('a process', () => {
-  it('that receives SIGTERM while it starts stops when the start is complete', async () => {
-    for (let atMs = 6; atMs <= 20; atMs++) {
-      const faults = [fault(atMs, 'stop', { node: 2 })];
-      const change = (profile: Profile) => ({ ...profile, diskMs: 10, faultsMs: 400, faults });
-      await simulate(2, { change });
-    }
-  });
-});
-
-describe('a bare promotion', () => {
-  const faults = [
-    fault(700, 'wipe', { node: 1, forMs: 50 }),
-    fault(900, 'operator-remove'),
-    fault(1000, 'add', { node: 1, amount: 1 }),
-    fault(1040, 'add', { node: 1, amount: 1 }),
-    fault(1046, 'crash-leader', { forMs: 100, amount: 1 }),
-  ];
-
-  it.runIf(full)('waits until the new directory is a member and has a vote', async () => {
-    const change = (profile: Profile): Profile => ({
-      ...profile,
-      ...{ voters: 3, spares: 0, calm: false, healAll: true, evicting: false, faults },
-      ...{ loss: 0, delayMaxMs: 19, diskMs: 6, snapshotBytes: 100_000, faultsMs: 1500 },
-      settings: { 'election-timeout-ms': '100', 'heartbeat-interval-ms': '20' },
-      limits: { ...profile.limits, appendBytesMax: 64, inflightAppendsMax: 1 },
-    });
-    for (let seed = 1; seed <= 12; seed++) await simulate(seed, { change });
   });
 });
 
@@ -103,7 +57,7 @@ describe('the guard', () => {
 
   it('is removed after a simulation, also if that failed', async () => {
     const { now } = Date;
-    const remove = bugs['vote not synced']!();
+    const remove = bugs['vote not synced']();
     await expect(simulate(1)).rejects.toThrow();
     remove();
     expect(Date.now).toBe(now);
@@ -112,7 +66,7 @@ describe('the guard', () => {
 
 describe('a failure', () => {
   it('is reported in one line, without the faults that it does not need', async () => {
-    const remove = bugs['vote not synced']!();
+    const remove = bugs['vote not synced']();
     try {
       const verdict = await judge(1);
       expect(verdict.ok).toBe(false);

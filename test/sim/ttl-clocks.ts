@@ -6,11 +6,8 @@
  * most wall clocks were wrong, for a key that ends by them.
  */
 
-import { newestLevel } from '../../src/levels.js';
-import { plainOrigin } from '../node/plain-origin.js';
-import { argsOf, specOf } from '../statemachine/words.js';
 import { SimFailure } from './failure.js';
-import { type Profile, profileOf, stream } from './profile.js';
+import { quietProfile, stream } from './profile.js';
 import { epochMs } from './sim-clock.js';
 import type { SimNode } from './sim-node.js';
 import { Simulation } from './simulation.js';
@@ -42,40 +39,33 @@ const kinds = [
 ] as const;
 type Kind = (typeof kinds)[number];
 
+/** A run with this has only one fault, which hits the leader or all nodes. */
+export interface ClockTrouble {
+  readonly voters: number;
+  readonly kind: Kind;
+}
+
 export class TtlClocks {
   readonly met = new Map<Kind, number>();
   readonly written: Written[] = [];
   private readonly simulation: Simulation;
   private readonly random: (bound: number) => number;
 
-  constructor(seed: number) {
+  constructor(
+    seed: number,
+    private readonly trouble: ClockTrouble | null = null,
+  ) {
     const random = stream(seed, 7);
     this.random = random;
-    const voters = [1, 3, 3, 5][random(4)]!;
-    const quiet: Profile = {
-      ...profileOf(seed),
-      ...{ voters, spares: 0, clients: 0, evicting: false, wildWalls: false, driftPpm: 50 },
-      ...{
-        loss: 0,
-        duplicate: 0,
-        delayMaxMs: 3,
-        diskMs: 2,
-        settings: {},
-        limits: {},
-        thinkMs: 1e9,
-      },
-    };
-    this.simulation = new Simulation(quiet, []);
-    // In a cluster with an older version, expiry times would only be as accurate as in that
-    // version.
-    for (const node of this.simulation.nodes) node.level = newestLevel();
+    const voters = trouble?.voters ?? [1, 3, 3, 5][random(4)]!;
+    this.simulation = new Simulation({ ...quietProfile(seed), voters, driftPpm: 50 }, []);
   }
 
   async run(): Promise<void> {
     const { nodes, scheduler } = this.simulation;
-    this.startWrong();
+    if (this.trouble === null) this.startWrong();
     for (const node of nodes) this.start(node);
-    for (let at = 0; at < 8; at++) {
+    for (let at = 0; at < (this.trouble === null ? 8 : 1); at++) {
       scheduler.at(5000 + this.random(faultsMs - 30_000), () => this.strike());
     }
     // Pauses extend the phase.
@@ -130,8 +120,8 @@ export class TtlClocks {
 
   private strike(): void {
     const { nodes } = this.simulation;
-    const kind = kinds[this.random(kinds.length)]!;
-    const node = nodes[this.random(nodes.length)]!;
+    const kind = this.trouble?.kind ?? kinds[this.random(kinds.length)]!;
+    const node = (this.trouble && this.leader) ?? nodes[this.random(nodes.length)]!;
     const forMs = 1000 + this.random(40_000);
     this.met.set(kind, (this.met.get(kind) ?? 0) + 1);
     switch (kind) {
@@ -257,12 +247,8 @@ export class TtlClocks {
     const leastMs = this.random(2) === 0 ? 2.5 * hourMs : 40 * hourMs;
     const lifeMs = leastMs + this.random(2 * hourMs);
     const time = byWall ? ['PXAT', String(epochMs + nowMs + lifeMs)] : ['PX', String(lifeMs)];
-    const origin = plainOrigin(() => {
-      if (origin.reply.take()?.toString() !== '+OK\r\n') return;
-      this.written.push({ key, byWall, endMs: nowMs + lifeMs, excused: false });
-    });
-    leader.enter(() => {
-      leader.group!.write(origin, specOf('set'), argsOf('set', key, 'v', ...time));
+    this.simulation.pool.ask(leader, ['set', key, 'v', ...time], (reply) => {
+      if (reply === 'OK') this.written.push({ key, byWall, endMs: nowMs + lifeMs, excused: false });
     });
   }
 

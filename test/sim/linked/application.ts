@@ -2,8 +2,9 @@
 import { LinkConnection } from '../../../src/node/links/link-connection.js';
 import type { Reply } from '../../../src/resp/reply.js';
 import { SimFailure } from '../failure.js';
+import { clientPort } from '../node-config.js';
+import type { SimNode } from '../sim-node.js';
 import type { Endpoint, Wires } from '../wires.js';
-import type { Region } from './region.js';
 
 /** The errors after which a command certainly had no effect. */
 const refusals = /^(TRYAGAIN|MOVED|CLUSTERDOWN|LOADING|OOM|NOTHOME|ERR unknown command)/;
@@ -13,9 +14,14 @@ export type Outcome =
   | { readonly kind: 'refused'; readonly text: string }
   | { readonly kind: 'unknown' };
 
+/** The nodes of a cluster that an application may use. */
+export interface Cluster {
+  readonly nodes: readonly SimNode[];
+}
+
 export class Application {
   private connection: LinkConnection | null = null;
-  private region: Region | null = null;
+  private cluster: Cluster | null = null;
   private readonly endpoint: Endpoint;
   private next = 0;
 
@@ -35,8 +41,8 @@ export class Application {
   }
 
   /** Sends a command to any node of the cluster, and gives up after `patienceMs`. */
-  async ask(region: Region, words: readonly string[], patienceMs = 1000): Promise<Outcome> {
-    const connection = this.connectionTo(region);
+  async ask(cluster: Cluster, words: readonly string[], patienceMs = 1000): Promise<Outcome> {
+    const connection = this.connectionTo(cluster);
     let isLate = false;
     const cancel = this.after(patienceMs, () => {
       isLate = true;
@@ -56,7 +62,7 @@ export class Application {
 
   /** The id of the node to which the last command was sent. */
   get node(): string {
-    return this.region!.nodes[this.next]!.id;
+    return this.cluster!.nodes[this.next]!.id;
   }
 
   close(): void {
@@ -64,16 +70,16 @@ export class Application {
     this.connection = null;
   }
 
-  private connectionTo(region: Region): LinkConnection {
-    if (region !== this.region || this.connection?.isClosed === true) this.close();
+  private connectionTo(cluster: Cluster): LinkConnection {
+    if (cluster !== this.cluster || this.connection?.isClosed === true) this.close();
     if (this.connection !== null) return this.connection;
-    this.region = region;
-    const { nodes } = region;
+    this.cluster = cluster;
+    const { nodes } = cluster;
     this.next = this.random(nodes.length);
     const clock = { after: (ms: number, run: () => void) => this.after(ms, run) };
     const { endpoint, wires } = this;
     const parts = { clock, connect: wires.networkOf(endpoint).connect };
-    const address = { host: nodes[this.next]!.id, port: 2 };
+    const address = { host: nodes[this.next]!.id, port: clientPort };
     this.connection = LinkConnection.open(address, null, parts);
     return this.connection;
   }

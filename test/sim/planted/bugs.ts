@@ -1,41 +1,100 @@
-/** All planted bugs by name, and the search for one of them. */
-import { simulatorFor } from '../simulators.js';
+/** All planted bugs by name, the runs that are aimed at each, and the search for one of them. */
 import { checkerOf } from '../verdict.js';
+import { type AimName, aims } from './aims.js';
+import { clockBugs } from './clocks.js';
 import { consensusBugs } from './consensus.js';
 import { linkBugs } from './links.js';
 import { operationBugs } from './operations.js';
-import type { Plant } from './plant.js';
 import { queueBugs } from './queues.js';
+import { serverBugs } from './server.js';
 import { stateBugs } from './state.js';
 
-export const bugs: Readonly<Record<string, Plant>> = {
+export const bugs = {
   ...consensusBugs,
   ...operationBugs,
   ...stateBugs,
+  ...serverBugs,
+  ...clockBugs,
   ...linkBugs,
   ...queueBugs,
 };
 
-export interface Caught {
-  readonly seed: number;
-  readonly checker: string;
-  readonly what: string;
-}
+export type BugName = keyof typeof bugs;
+export const bugNames = Object.keys(bugs) as BugName[];
 
-/** Runs seeds until one finds the bug with this name. Returns null if none does. */
-export async function hunt(name: string, firstSeed: number, seeds: number): Promise<Caught | null> {
-  const simulator = simulatorFor({ links: name in linkBugs, queues: name in queueBugs });
-  const remove = bugs[name]!();
+/** At least one of four seeds should find each bug. hunt.js measures that. */
+export const aimAt: Readonly<Record<BugName, AimName>> = {
+  'vote not synced': 'lost leaders',
+  'ack before fsync': 'lost leaders',
+  'nothing is synced': 'power losses',
+  'old-term commit by count': 'lost entries',
+  'read without a round': 'a frozen leader',
+  'round id reused': 'a frozen leader',
+  'truncate on any append': 'broken connections',
+  'last term ignored': 'a long old log',
+  'snapshot without configuration': 'members',
+  'two changes at once': 'members',
+  'truncation: still counted as durable': 'a long old log',
+  'a wiped member votes': 'lost directories',
+  'no check-quorum': 'a deaf leader',
+  'term forgotten at a snapshot': 'restarts',
+  'waiter by index only': 'a long old log',
+  'lease ignores pauses': 'a frozen leader with a lease',
+  'lease serves before apply': 'a lagging successor',
+  'reply mapping: reversed': 'slow followers',
+  'read joins a round already sent': 'a slow follower',
+  'pipelined read runs ahead of its session': 'slow followers',
+  'cut frame taken as whole': 'slow followers',
+  'log clock is the wall clock': 'wrong wall clocks',
+  'forwarded write logged twice': 'lost leaders',
+  'batch sent again while in doubt': 'broken connections',
+  'unknown outcome reported as refused': 'a deaf leader',
+  'confirmed read before its index is applied': 'a slow follower',
+  'a follower reads without asking': 'a slow follower',
+  'no pulse for deadlines': 'lost leaders',
+  'older members do not count': 'older nodes',
+  'TTL by local clock': 'wrong wall clocks',
+  'settings left out of the snapshot': 'restarts',
+  'sessions left out of the snapshot': 'restarts',
+  'answers to sessions are not kept': 'restarts',
+  'eviction order follows local reads': 'eviction',
+  'deleted values are freed slowly': 'large values',
+  'touch batch not sorted': 'eviction',
+  'snapshot view without copies': 'restarts',
+  'snapshot said to be of an earlier index': 'restarts',
+  'deleted keys are not invalidated': 'caches',
+  'a snapshot invalidates nothing': 'caches',
+  'a node that is cut off invalidates nothing': 'caches of a minority',
+  'a read that waited keeps its rights': 'users',
+  'a forwarded write keeps its rights': 'users',
+  'a login is not confirmed': 'users',
+  'wall clock never corrected': 'any wrong clocks',
+  "the leader's own wall clock counts": 'a step of one clock',
+  'a correction moves no deadline': 'any wrong clocks',
+  'suspended time does not count': 'a suspended machine',
+  'the log follows the wall clock': 'any wrong clocks',
+  'a copy accepts writes': 'links',
+  'elements are not kept until their clients have them': 'lost workers',
+  'elements of lost nodes do not return': 'lost workers',
+};
+
+/** Runs one seed with the bug. Returns the name of the check that has found it, or null. */
+export async function findWith(name: BugName, seed: number): Promise<string | null> {
+  const remove = bugs[name]();
   try {
-    for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
-      try {
-        await simulator.run(seed);
-      } catch (error) {
-        return { seed, checker: checkerOf(error), what: String(error).split('\n')[0]! };
-      }
-    }
+    await aims[aimAt[name]](seed);
     return null;
+  } catch (error) {
+    if (!isMisplanted(error)) return checkerOf(error);
+    throw new Error(`"${name}" no longer fits the code that it breaks`, { cause: error });
   } finally {
     remove();
   }
+}
+
+/** A bug that uses a private member which was renamed fails without being found. */
+function isMisplanted(error: unknown): boolean {
+  if (!(error instanceof Error)) return false;
+  const place = error.stack?.split('\n').find((line) => line.includes(' at ')) ?? '';
+  return (error instanceof TypeError && place.includes('planted')) || isMisplanted(error.cause);
 }

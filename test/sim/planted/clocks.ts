@@ -9,7 +9,7 @@ import { type Inside, type Plant, replace } from './plant.js';
 
 const nothing = () => () => {};
 
-export const livesBugs: Readonly<Record<string, Plant>> = {
+export const clockBugs = {
   'wall clock never corrected': replace(WallCorrection, 'check', nothing),
   "the leader's own wall clock counts": replace(
     WallClocks,
@@ -44,4 +44,4 @@ export const livesBugs: Readonly<Record<string, Plant>> = {
         return Math.floor(this.wall() ?? 0);
       },
   ),
-};
+} satisfies Record<string, Plant>;

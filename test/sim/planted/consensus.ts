@@ -169,7 +169,7 @@ const nothingSynced = replace(
     },
 );
 
-export const consensusBugs: Readonly<Record<string, Plant>> = {
+export const consensusBugs = {
   'vote not synced': voteNotSynced,
   'ack before fsync': ackBeforeFsync,
   'nothing is synced': nothingSynced,
@@ -184,4 +184,4 @@ export const consensusBugs: Readonly<Record<string, Plant>> = {
   'a wiped member votes': wipedMemberVotes,
   'no check-quorum': noCheckQuorum,
   'term forgotten at a snapshot': restoreKeepsOldLog,
-};
+} satisfies Record<string, Plant>;

@@ -1,7 +1,17 @@
 /** Bugs of links between clusters, which runs of linked clusters find. */
 import { Homes } from '../../../src/statemachine/links/homes.js';
-import { type Plant, replace } from './plant.js';
+import { type Inside, type Plant, replace } from './plant.js';
 
-export const linkBugs: Readonly<Record<string, Plant>> = {
-  'a copy accepts writes': replace(Homes, 'refusal', () => () => null),
-};
+const copyAcceptsWrites = replace(
+  Homes,
+  'use',
+  (use: Inside) =>
+    function (this: Homes, settings: Inside) {
+      use.call(this, settings);
+      this.elsewhere = [];
+    },
+);
+
+export const linkBugs = {
+  'a copy accepts writes': copyAcceptsWrites,
+} satisfies Record<string, Plant>;

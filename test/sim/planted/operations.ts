@@ -5,6 +5,7 @@ import { type LostReplies, OperationQueue } from '../../../src/node/operations/o
 import { PendingOperations } from '../../../src/node/operations/pending-operations.js';
 import { Pulse } from '../../../src/node/operations/pulse.js';
 import { CurrentReadFacts } from '../../../src/node/operations/read-facts.js';
+import { ReadTime } from '../../../src/node/operations/read-time.js';
 import { SentBatches } from '../../../src/node/operations/sent-batches.js';
 import { WaitingReads } from '../../../src/node/operations/waiting-reads.js';
 import { ClusterLevel } from '../../../src/node/shared-settings/cluster-level.js';
@@ -39,14 +40,18 @@ const leaseIgnoresPauses = together(
   ),
 );
 
-const leaseBeforeApply = replace(
-  LeaseGuard,
-  'valid',
-  (valid: Inside) =>
-    function (this: Inside, core: RaftCore) {
-      const view = Object.create(core, { lastApplied: { value: Number.POSITIVE_INFINITY } });
-      return valid.call(this, view);
-    },
+/** A state that is old also makes reads wait, because keys may have expired. That goes too. */
+const leaseBeforeApply = together(
+  replace(ReadTime, 'isPresentAt', () => () => true),
+  replace(
+    LeaseGuard,
+    'valid',
+    (valid: Inside) =>
+      function (this: Inside, core: RaftCore) {
+        const view = Object.create(core, { lastApplied: { value: Number.POSITIVE_INFINITY } });
+        return valid.call(this, view);
+      },
+  ),
 );
 
 const repliesReversed = replace(
@@ -143,7 +148,7 @@ const readsBeforeApply = replace(
     },
 );
 
-export const operationBugs: Readonly<Record<string, Plant>> = {
+export const operationBugs = {
   'waiter by index only': waiterByIndexOnly,
   'lease ignores pauses': leaseIgnoresPauses,
   'lease serves before apply': leaseBeforeApply,
@@ -159,4 +164,4 @@ export const operationBugs: Readonly<Record<string, Plant>> = {
   'a follower reads without asking': replace(CurrentReadFacts, 'takesOld', () => () => true),
   'no pulse for deadlines': replace(Pulse, 'tick', nothing),
   'older members do not count': replace(ClusterLevel, 'others', () => () => []),
-};
+} satisfies Record<string, Plant>;

@@ -79,7 +79,7 @@ const answersNotKept = replace(Sessions, 'keep', () => () => {});
 /** Only the start of each entry frees some blocks, as before level 5. */
 const freedSlowly = replace(Keyspace, 'keepPace', () => () => {});
 
-export const stateBugs: Readonly<Record<string, Plant>> = {
+export const stateBugs = {
   'TTL by local clock': ttlByLocalClock,
   'settings left out of the snapshot': settingsLeftOut,
   'sessions left out of the snapshot': sessionsLeftOut,
@@ -89,4 +89,4 @@ export const stateBugs: Readonly<Record<string, Plant>> = {
   'touch batch not sorted': touchesUnsorted,
   'snapshot view without copies': viewWithoutCopies,
   'snapshot said to be of an earlier index': snapshotOfLaterState,
-};
+} satisfies Record<string, Plant>;

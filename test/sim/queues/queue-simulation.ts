@@ -3,16 +3,16 @@
  * crash, stop, pause and are cut off. JobHistory says what must hold. Some workers use TGCACHE
  * ONCE: they ask again for a lost answer, and none of their jobs reaches two.
  */
-import { type Disturbance, JobHistory } from '../../../jepsen-lite/job-history.js';
+import type { Disturbance } from '../../../jepsen-lite/job-history.js';
 import { SimFailure } from '../failure.js';
 import { forbidRealTime } from '../guard.js';
-import { Application } from '../linked/application.js';
 import type { LinkedProfile } from '../linked/linked-profile.js';
 import { Region } from '../linked/region.js';
 import { stream, useLimits } from '../profile.js';
 import { Scheduler } from '../scheduler.js';
 import type { SimNode } from '../sim-node.js';
 import { Wires } from '../wires.js';
+import { JobQueues, settleMs } from './job-queues.js';
 
 export const queueFaults = [
   ...(['crash', 'crash', 'stop', 'pause', 'isolate', 'replace-leader'] as const),
@@ -49,10 +49,6 @@ export interface QueueReport {
 const stepsMax = 3_000_000;
 const beginMs = 10_000;
 const faultsMs = 4000;
-const endMs = 60_000;
-/** See JobHistory. */
-const settleMs = 1000;
-const queues = ['jobs', 'others'];
 
 export function queueProfileOf(seed: number): QueueProfile {
   const random = stream(seed, 60);
@@ -96,10 +92,7 @@ export async function simulateQueues(
 class QueueSimulation {
   private readonly wires: Wires;
   private readonly region: Region;
-  private readonly jobs = new JobHistory(settleMs);
   private readonly disturbances: Disturbance[] = [];
-  private isPushing = true;
-  private isOver = false;
 
   constructor(
     private readonly profile: QueueProfile,
@@ -114,45 +107,21 @@ class QueueSimulation {
   async run(faults: readonly QueueFault[]): Promise<QueueReport> {
     const { scheduler, region, profile } = this;
     for (const node of region.nodes) node.start();
-    await this.until('leader', beginMs, () => region.leader !== null);
-    const random = (at: number) => stream(profile.seed, 70 + at);
-    const running = [
-      ...region.nodes.map((node, at) => this.push(node, random(at))),
-      ...Array.from({ length: profile.workers }, (_, at) => this.work(random(10 + at))),
-    ];
-    const all = Promise.all(running);
-    all.catch((error: unknown) => scheduler.fail(error));
+    if (!(await scheduler.run(beginMs, () => region.leader !== null))) {
+      throw new SimFailure('queues', `no leader within ${beginMs} ms`);
+    }
+    const queues = new JobQueues(this.wires, region, { ...profile, refusals: null });
     const startMs = scheduler.now;
     for (const fault of faults) scheduler.at(startMs + fault.atMs, () => this.strike(fault));
     await scheduler.run(startMs + faultsMs);
     region.heal();
     await scheduler.run(scheduler.now + settleMs);
-    this.isPushing = false;
-    const { jobs } = this;
-    await this.until(
-      'last job',
-      endMs,
-      () => jobs.missing().length === 0,
-      () => jobs.missing().join(),
-    );
-    this.isOver = true;
-    const [problem] = jobs.problems(this.disturbances);
-    if (problem !== undefined) throw new SimFailure('queues', problem);
+    queues.stopPushing();
+    const counts = await queues.finish(this.disturbances);
     return {
       ...{ seed: profile.seed, trace: scheduler.traceHash, steps: scheduler.steps },
-      ...{ jobs: jobs.size, repeated: jobs.repeated, faults: faults.length },
+      ...{ ...counts, faults: faults.length },
     };
-  }
-
-  private async until(
-    what: string,
-    withinMs: number,
-    isTrue: () => boolean,
-    details = () => '',
-  ): Promise<void> {
-    const { scheduler } = this;
-    if (await scheduler.run(scheduler.now + withinMs, isTrue)) return;
-    throw new SimFailure('queues', `no ${what} within ${withinMs} ms`, details());
   }
 
   private strike({ kind, node: number, forMs }: QueueFault): void {
@@ -187,61 +156,5 @@ class QueueSimulation {
   private heal(one: SimNode, other: SimNode): void {
     this.region.network.heal(one.id, other.id);
     this.region.network.heal(other.id, one.id);
-  }
-
-  private async push(node: SimNode, random: (bound: number) => number): Promise<void> {
-    const application = new Application(this.wires, random);
-    for (let nth = 0; this.isPushing; nth++) {
-      await application.sleep(random(2 * this.profile.thinkMs));
-      const queue = queues[random(queues.length)]!;
-      const jobs = Array.from({ length: 1 + random(3) }, (_, at) => `${node.id}-${nth}-${at}`);
-      const script = "for _, job in ipairs(ARGV) do redis.call('rpush', KEYS[1], job) end";
-      const words =
-        random(3) === 0 ? ['EVAL', script, '1', queue, ...jobs] : ['RPUSH', queue, ...jobs];
-      const fromMs = this.scheduler.now;
-      const outcome = await application.ask(this.region, words);
-      const untilMs = this.scheduler.now;
-      if (outcome.kind === 'done') this.jobs.acknowledged(queue, jobs, { fromMs, untilMs });
-    }
-    application.close();
-  }
-
-  private async work(random: (bound: number) => number): Promise<void> {
-    const application = new Application(this.wires, random);
-    const session = random(2) === 0 ? null : await this.openSession(application);
-    let number = 1;
-    // An attempt that was not answered may have taken the job.
-    let fromMs = this.scheduler.now;
-    while (!this.isOver) {
-      const names = random(2) === 0 ? queues : [...queues].reverse();
-      const timeout = String(random(500) / 1000 + 0.001);
-      const once = session === null ? [] : ['TGCACHE', 'ONCE', session, String(number)];
-      // Without a number, a worker that gives up could lose a job that is on its way to it.
-      const patienceMs = session === null ? endMs : 100 + random(1000);
-      const words = [...once, 'BLPOP', ...names, timeout];
-      const outcome = await application.ask(this.region, words, patienceMs);
-      if (outcome.kind === 'refused') {
-        throw new SimFailure('queues', `a worker got the error ${outcome.text}`);
-      }
-      if (outcome.kind === 'unknown') {
-        await application.sleep(5);
-        continue;
-      }
-      number++;
-      const time = { fromMs, untilMs: this.scheduler.now };
-      fromMs = time.untilMs;
-      if (outcome.reply === null) continue;
-      const [, job] = outcome.reply as readonly unknown[];
-      this.jobs.delivered(String(job), application.node, time, session !== null);
-    }
-    application.close();
-  }
-
-  private async openSession(application: Application): Promise<string> {
-    for (;;) {
-      const outcome = await application.ask(this.region, ['TGCACHE', 'SESSION']);
-      if (outcome.kind === 'done') return String(outcome.reply);
-      await application.sleep(5);
-    }
   }
 }

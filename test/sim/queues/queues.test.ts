@@ -1,14 +1,6 @@
-/** Runs seeds of workers and their jobs: few in `npm test`, many in `npm run test:full`. */
-import { it } from 'vitest';
+/** Runs seeds of workers and their jobs: one in `npm test`, many in `npm run soak`. */
 import { howMany } from '../../full.js';
 import { waitingWorkers } from '../simulators.js';
-import { judge } from '../verdict.js';
+import { testSeeds } from '../test-seeds.js';
 
-const seeds = howMany(2, 100);
-
-it(`no job is lost in seeds 1 to ${seeds}`, { timeout: 1_200_000 }, async () => {
-  for (let seed = 1; seed <= seeds; seed++) {
-    const verdict = await judge(seed, waitingWorkers);
-    if (!verdict.ok) throw new Error(`${verdict.failure.what}: ${verdict.failure.command}`);
-  }
-});
+testSeeds(1, howMany(1, 100), waitingWorkers);
