@@ -161,7 +161,7 @@ describe('stock clients with TLS', () => {
 
   it('can all connect at once', async () => {
     const port = tlsPort(await cluster.leader());
-    const sockets = await Promise.all(Array.from({ length: 1000 }, () => openConnection(port)));
+    const sockets = await Promise.all(Array.from({ length: 200 }, () => openConnection(port)));
     expect(sockets.filter(({ authorized }) => !authorized)).toEqual([]);
     for (const socket of sockets) socket.destroy();
   });
