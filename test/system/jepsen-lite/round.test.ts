@@ -1,7 +1,7 @@
 /** Short rounds on real processes, with relays between them: they run on any machine. */
 
 import { expect, it } from 'vitest';
-import { run, usualRound } from './rounds.js';
+import { nemeses, run, usualRound } from './rounds.js';
 
 it('no client reads an expired key while a majority is killed or paused', async () => {
   const chosen = ['--workload', 'ttl', '--nemesis', 'kill-majority,pause-majority'];
@@ -15,6 +15,7 @@ it('no client reads an expired key while a majority is killed or paused', async 
 it('requirements 16, 20, 28, 34, 37, 68: a round finds nothing, its control is bad', async () => {
   const { code, text } = await run([...usualRound, '--network', 'relays']);
   console.log(text);
+  for (const name of nemeses) expect(text).toMatch(new RegExp(`^ok +${name} `, 'm'));
   expect(text).toContain('stale follower reads are judged not linearizable');
   expect(code).toBe(0);
 });

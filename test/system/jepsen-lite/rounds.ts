@@ -2,12 +2,18 @@
 import { spawn } from 'node:child_process';
 import { compiled } from '../../../jepsen-lite/node-cluster.js';
 
-const nemeses = ['kill-leader', 'pause-leader', 'partition-leader', 'one-way-leader-deaf', 'churn'];
+export const nemeses = [
+  'kill-leader',
+  'pause-leader',
+  'partition-leader',
+  'one-way-leader-deaf',
+  'churn',
+];
 const workloads = ['register', 'counter', 'once', 'bank', 'queues', 'stale'];
-/** The flags for a round with the most important faults and workloads. */
+/** The flags for one round of each important fault, with the important workloads. */
 export const usualRound = [
   ...['--nemesis', nemeses.join(','), '--workload', workloads.join(',')],
-  ...['--minutes', '0.8', '--seed', '1', '--patient'],
+  ...['--rounds', String(nemeses.length), '--seed', '1', '--patient'],
 ];
 
 export function run(
