@@ -11,7 +11,7 @@ import { howMany } from '../full.js';
 import { hostApplications } from '../scenario/applications.js';
 import { pass, startNode, until } from '../scenario/index.js';
 
-it.each(Array.from({ length: howMany(1, 40, 4) }, (_, at) => at + 1))(
+it.each(Array.from({ length: howMany(1, 40) }, (_, at) => at + 1))(
   'one lock has one holder, and everybody gets it (seed %i)',
   async (seed) => {
     const node = await startNode();

@@ -1,5 +1,5 @@
 /** A stock client of another language, in a process of its own that speaks JSON with the test. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
@@ -11,11 +11,6 @@ export interface Address {
 interface Answer {
   readonly reply?: string | null;
   readonly error?: string;
-}
-
-/** The first program that is there and succeeds with `args`: it has the library. */
-export function programWith(programs: readonly string[], args: readonly string[]): string | null {
-  return programs.find((program) => spawnSync(program, args).status === 0) ?? null;
 }
 
 /** `script`: beside this file; gets the mode and the addresses. `env`: more variables for it. */

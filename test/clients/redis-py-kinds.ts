@@ -3,10 +3,7 @@
 import { needs, pipPython, python } from '../system/tools.js';
 import type { CounterKind } from './counting-clients.js';
 import type { ClientKind } from './fleet.js';
-import { type Address, programWith, startClient } from './process-client.js';
-
-/** With a redis-py that follows MOVING and caches: newer than Debian's. */
-export const newPython = programWith([pipPython], ['-c', 'import redis.maint_notifications']);
+import { type Address, startClient } from './process-client.js';
 
 /** `new-redis-py` follows MOVING and caches. `tls`: options of the client with TLS. */
 function start(

@@ -4,7 +4,7 @@ import { howMany } from '../full.js';
 import { type Cluster, type ScenarioNode, startCluster, until } from '../scenario/index.js';
 import { RetryingClient } from './retrying-client.js';
 
-const rounds = howMany(2, 10, 4);
+const rounds = howMany(2, 10);
 const inFlight = 200;
 
 let cluster: Cluster;

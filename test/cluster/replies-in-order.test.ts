@@ -224,7 +224,7 @@ async function client(node: ScenarioNode, database: number, seed: number): Promi
   send([encoded(['SUBSCRIBE', channel])], [Buffer.from(subscribed)]);
   send([encoded(['SELECT', String(database)])], [Buffer.from('+OK\r\n')]);
   const sendAll = async () => {
-    for (let left = howMany(40, 400, 120); left > 0; left--) {
+    for (let left = howMany(40, 400); left > 0; left--) {
       const { sent, replies } = copy.next();
       send(sent, replies);
       // Long values take long to make: others go on meanwhile.

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { howMany } from '../full.js';
 import { TtlClocks } from './ttl-clocks.js';
 
-const seeds = Array.from({ length: howMany(1, 60, 2) }, (_, at) => at + 1);
+const seeds = Array.from({ length: howMany(1, 60) }, (_, at) => at + 1);
 
 describe('a minute after the clocks are correct again', () => {
   it.each(seeds)('each key expires at the right time: seed %i', async (seed) => {

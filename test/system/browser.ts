@@ -5,7 +5,7 @@ import { type Browser, chromium } from 'playwright-core';
 import { notInstalled } from './tools.js';
 
 const programs = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
-export const browserProgram = programs.find((program) => existsSync(program)) ?? null;
+const browserProgram = programs.find((program) => existsSync(program)) ?? null;
 
 /** It serves all test files of this process, one after the other, and ends with the process. */
 let running: Promise<Browser> | null = null;

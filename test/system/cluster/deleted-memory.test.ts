@@ -10,9 +10,9 @@ import { TestCluster } from '../harness.js';
 
 const MiB = 1024 * 1024;
 const maxmemoryMb = 128;
-const roundsInAll = howMany(10, 200, 10);
+const roundsInAll = howMany(10, 200);
 /** The short form tries every fourth write. */
-const stride = 4 / howMany(1, 4, 1);
+const stride = 4 / howMany(1, 4);
 const roundsTogether = 5;
 /** Members of each value; all values together have about 20 MB. */
 const members = 16_000;

@@ -53,7 +53,7 @@ it('only the clients of an I/O process notice that it is killed, again and again
       clients.every(({ acknowledged }, at) => acknowledged > before[at]! + 20) ? true : null,
     );
   };
-  for (let kill = 0; kill < howMany(3, 8, 8); kill++) {
+  for (let kill = 0; kill < howMany(3, 8); kill++) {
     await progress();
     const [victim] = cluster.ioProcesses('n1') as [number];
     cluster.killIoProcess('n1', victim);
