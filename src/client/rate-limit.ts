@@ -43,30 +43,37 @@ const names: ReadonlySet<string> = new Set([
 ] satisfies (keyof RateLimitOptions)[]);
 
 /**
- * KEYS[1] is a list with the times in ms of the allowed requests, the newest first. ARGV are the
- * limit and the window in ms. Returns 1 if the request is allowed, the number of requests within
- * the window, and the time until one more is allowed. With a limit that was higher before, several
- * requests have to leave the window first.
+ * Each limit has a list for a name, with the times in ms of the allowed requests, the newest first.
+ * The first limit that is asked uses KEYS[1], the only list that the library of 0.4.0 knows, and
+ * reserves it in KEYS[2]. Any other limit uses its own KEYS[3] until that has expired.
+ *
+ * ARGV are the limit and the window in ms. Returns 1 if the request is allowed, the number of
+ * requests within the window, and the time until one more is allowed. If the older library has a
+ * higher limit, several requests have to leave the window first.
  */
 const script = new Script(`
 local limit, window = tonumber(ARGV[1]), tonumber(ARGV[2])
+local rule = ARGV[1] .. '/' .. ARGV[2]
+local isFirst = (redis.call('GET', KEYS[2]) or rule) == rule and redis.call('EXISTS', KEYS[3]) == 0
+local list = isFirst and KEYS[1] or KEYS[3]
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local length = redis.call('LLEN', KEYS[1])
+local length = redis.call('LLEN', list)
 local count, outside = 0, length
 while count < outside do
   local middle = math.floor((count + outside) / 2)
-  if now - redis.call('LINDEX', KEYS[1], middle) < window then count = middle + 1
+  if now - redis.call('LINDEX', list, middle) < window then count = middle + 1
   else outside = middle end
 end
 local allowed = 0
 if count < limit then
-  redis.call('LPUSH', KEYS[1], string.format('%d', now))
-  redis.call('PEXPIRE', KEYS[1], window)
+  redis.call('LPUSH', list, string.format('%d', now))
+  redis.call('PEXPIRE', list, window)
+  if isFirst then redis.call('SET', KEYS[2], rule, 'PX', window) end
   count, length, allowed = count + 1, length + 1, 1
 end
-if count < length then redis.call('LTRIM', KEYS[1], 0, count - 1) end
-local next = redis.call('LINDEX', KEYS[1], math.min(count, limit) - 1)
+if count < length then redis.call('LTRIM', list, 0, count - 1) end
+local next = redis.call('LINDEX', list, math.min(count, limit) - 1)
 return {allowed, count, next + window - now}`);
 
 /** Limits how often somebody may do something. Create it with `rateLimit()`. */
@@ -93,7 +100,8 @@ export class RateLimit implements AsyncDisposable {
    */
   async request(name: string): Promise<RateLimitResult> {
     const args = [String(this.limit), String(this.windowMs)];
-    const reply = (await script.run(this.keyspace, [name], args)) as readonly unknown[];
+    const keys = [name, `\0first:${name}`, `\0limit:${args.join('/')}:${name}`];
+    const reply = (await script.run(this.keyspace, keys, args)) as readonly unknown[];
     const [allowed = 0, count = 0, resetMs = 0] = reply.map(Number);
     const remaining = Math.max(0, this.limit - count);
     const resetSeconds = String(Math.ceil(resetMs / 1000));

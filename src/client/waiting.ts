@@ -1,5 +1,11 @@
 /** Pauses, and limits on how long a caller waits for a promise. */
 
+/**
+ * The longest delay of a timer, nearly 25 days. Node.js takes a longer one as 1 ms, so a duration
+ * that the application has chosen must not reach a timer unchecked.
+ */
+export const timerMsMax = 2 ** 31 - 1;
+
 /** Resolves after `ms` milliseconds. */
 export function pause(ms: number, keepsProcess = true): Promise<void> {
   return new Promise((resolve) => {
@@ -21,10 +27,10 @@ export function orAborted<T>(value: Promise<T>, signal: AbortSignal | null): Pro
 }
 
 /**
- * The wait is counted in this many steps. In a process that was busy or paused, timers are due
- * before it reads the answers that arrived meanwhile, but then only one step is due.
+ * A wait is counted in at least this many steps. In a process that was busy or paused, timers are
+ * due before it reads the answers that arrived meanwhile, but then only one step is due.
  */
-const steps = 5;
+const stepsMin = 5;
 
 /**
  * Resolves as `value` does, or with `other` after `ms` milliseconds in which the process could have
@@ -32,6 +38,7 @@ const steps = 5;
  */
 export function orAfter<T, U>(value: Promise<T>, ms: number, other: U): Promise<T | U> {
   return new Promise((resolve, reject) => {
+    const steps = Math.max(stepsMin, Math.ceil(ms / timerMsMax));
     let step = 0;
     const timer = setInterval(() => {
       if (++step < steps) return;

@@ -3,7 +3,7 @@
 import { connect, type Locks, locks } from 'tgcache';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { hostApplications } from '../scenario/applications.js';
-import { pass, type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
+import { now, pass, type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
 
 let node: ScenarioNode;
 let client: Awaited<ReturnType<typeof connect>>;
@@ -117,6 +117,52 @@ it('go to the next one when a process that had waited does not take them', async
   await first.release();
   expect(await client.get('lock:f')).toBe('frozen');
   expect(await (await next).release()).toBe(true);
+});
+
+it('are delayed by at most their TTL by all waiters of a process that has crashed', async () => {
+  const first = await both[0].acquire('k');
+  const crashes = await connect({ servers: [node.url] });
+  const [theirs, ours] = [locks(crashes, { ttl: '1s' }), locks(client, { ttl: '1s' })];
+  const ended = Promise.allSettled(Array.from({ length: 20 }, () => theirs.acquire('k')));
+  const line = () => client.zCard('lock:\0line:k');
+  await waitFor('the places in line', async () => (await line()) === 20 || null);
+  crashes.destroy();
+  const crashedAtMs = now();
+  await first.release();
+  expect(await line()).toBe(19);
+  const lock = await ours.acquire('k');
+  // The node needs a moment to notice that a key has expired.
+  expect(now() - crashedAtMs).toBeLessThan(1200);
+  await lock.release();
+  await Promise.all([ended, theirs.close(), ours.close()]);
+});
+
+it('keep the order of those that wait for much longer than the TTL', async () => {
+  const first = await both[0].acquire('l');
+  const short = locks(client, { ttl: 100 });
+  const served: number[] = [];
+  const all: Promise<unknown>[] = [];
+  for (const [at, each] of [short, both[1], short, both[1]].entries()) {
+    all.push(each.run('l', () => served.push(at)));
+    await pass(900);
+  }
+  await first.release();
+  await Promise.all(all);
+  expect(served).toEqual([0, 1, 2, 3]);
+  await short.close();
+});
+
+it('may have a TTL and a wait that are too long for a timer', async () => {
+  const long = locks(client, { ttl: '100d' });
+  const lock = await long.acquire('m');
+  const next = long.acquire('m', { wait: '200d' });
+  await pass(100);
+  expect(lock.signal.aborted).toBe(false);
+  // It was not renewed meanwhile.
+  expect(100 * 86_400_000 - (await client.pTTL('lock:m'))).toBeGreaterThanOrEqual(100);
+  expect(await lock.release()).toBe(true);
+  expect(await (await next).release()).toBe(true);
+  await long.close();
 });
 
 it('are passed on and renewed while the memory is full', async () => {

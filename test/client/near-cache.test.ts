@@ -9,7 +9,7 @@ import {
   replica,
 } from '../../src/client/index.js';
 import { hostApplications } from '../scenario/applications.js';
-import { type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
+import { pass, type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
 
 type Client = ReturnType<typeof createClient>;
 let node: ScenarioNode;
@@ -259,6 +259,24 @@ describe('what a loader returns', () => {
     await expect(asked).rejects.toMatchObject({ code: 'LOAD_TIMEOUT' });
     expect(signal.aborted).toBe(true);
     expect(await one.getOrLoad('a', () => 5)).toBe(5);
+  });
+
+  it('is waited for when the durations are too long for a timer', async () => {
+    const long = '200d';
+    const [one] = pair<number>({
+      ...{ ttl: 50, missTtl: long, staleFor: long, timeout: long, hardTimeout: long },
+      ...{ maxStaleness: long, whenDisconnected: { staleFor: long } },
+    });
+    const { load, called } = slowLoader<number>();
+    // The second call has an old value, which it would return after `timeout`.
+    for (const value of [1, 2]) {
+      const asked = one.getOrLoad('a', load);
+      const { end } = await called(value);
+      await pass(100);
+      end(value);
+      expect(await asked).toBe(value);
+      await pass(100);
+    }
   });
 });
 

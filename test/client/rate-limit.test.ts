@@ -3,7 +3,7 @@
 import { connect, rateLimit } from 'tgcache';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { hostApplications } from '../scenario/applications.js';
-import { type Cluster, startCluster, until, waitFor } from '../scenario/index.js';
+import { type Cluster, pass, startCluster, until, waitFor } from '../scenario/index.js';
 
 let cluster: Cluster;
 const open = (preferred: string) => connect({ servers: cluster.urls, preferred });
@@ -58,19 +58,62 @@ it('allow one more when the oldest request has left the window', async () => {
   const refused = await limit.request('a');
   expect(refused.allowed).toBe(false);
   expect(Math.abs(refused.resetMs - hour / 2)).toBeLessThan(1100);
-  const lower = rateLimit(client!, { limit: 1, window: '1h', prefix: 'r:' });
-  expect(Math.abs((await lower.request('a')).resetMs - hour)).toBeLessThan(1100);
-  await lower.close();
+  await limit.close();
+});
+
+it('count each by itself when several have the same name', async () => {
+  const [client] = clients;
+  const perMinute = rateLimit(client!, { limit: 3, window: '1m' });
+  const perSecond = rateLimit(client!, { limit: 2, window: '1s' });
+  const wide = rateLimit(client!, { limit: 1000, window: '1m' });
+  // Each name has the limits in another order.
+  const orders = [
+    [perMinute, perSecond, wide],
+    [perSecond, wide, perMinute],
+  ];
+  for (let round = 1; round <= 5; round++) {
+    for (const [name, order] of orders.entries()) {
+      const results = await Promise.all(order.map((limit) => limit.request(`both-${name}`)));
+      const resultOf = (limit: typeof wide) => results[order.indexOf(limit)];
+      const remaining = Math.max(0, 3 - round);
+      expect(resultOf(perMinute)).toMatchObject({ allowed: round <= 3, remaining });
+      expect(resultOf(perSecond)).toMatchObject({ allowed: true, remaining: 1 });
+      expect(resultOf(wide)).toMatchObject({ allowed: true, remaining: 1000 - round });
+    }
+    await pass(1100);
+  }
+  // The limit that came first has forgotten the name, and the others keep their requests.
+  expect(await client!.exists('rate:both-1')).toBe(0);
+  expect((await perMinute.request('both-1')).allowed).toBe(false);
+  for (const each of orders[0]!) await each.close();
+});
+
+it('share their requests with the library of 0.4.0, which has one list for a name', async () => {
+  const [client] = clients;
+  const limit = rateLimit(client!, { limit: 3, window: '1h' });
+  const older = async () => {
+    const [seconds] = await client!.sendCommand<string[]>(['TIME']);
+    return client!.lPush('rate:shared', `${seconds}000`);
+  };
+  await older();
+  expect(await limit.request('shared')).toMatchObject({ allowed: true, remaining: 1 });
+  expect(await older()).toBe(3);
+  expect(await limit.request('shared')).toMatchObject({ allowed: false, remaining: 0 });
+  // With a higher limit there, two requests have to leave the window before one is allowed.
+  await client!.lSet('rate:shared', -1, String(Date.now() - 3_000_000));
+  await older();
+  expect((await limit.request('shared')).resetMs).toBeGreaterThan(3_590_000);
   await limit.close();
 });
 
 it('leave nothing when nobody asks any more, and name options that are wrong', async () => {
   const [client] = clients;
   const limit = rateLimit(client!, { limit: 1, window: 300, prefix: 's:' });
+  const second = rateLimit(client!, { limit: 1, window: 200, prefix: 's:' });
+  for (const each of [limit, second]) expect((await each.request('a')).allowed).toBe(true);
+  await waitFor('the end of both', async () => (await client!.keys('s:*')).length === 0 || null);
   expect((await limit.request('a')).allowed).toBe(true);
-  await waitFor('the end of the window', async () => (await client!.exists('s:a')) === 0 || null);
-  expect((await limit.request('a')).allowed).toBe(true);
-  await limit.close();
+  await Promise.all([limit.close(), second.close()]);
   const wrong = (options: object) => () => rateLimit(client!, options as never);
   expect(wrong({ limit: 0, window: '1m' })).toThrow('limit must be a number of at least 1: 0');
   expect(wrong({ limit: 5, window: 'soon' })).toThrow('window must be a number of milliseconds');

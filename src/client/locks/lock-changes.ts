@@ -7,7 +7,6 @@ import type { Driver } from '../driver/driver.js';
 import type { KnownNodes } from '../driver/known-nodes.js';
 import type { FeedEntry } from '../feed-entries.js';
 import { FeedReader } from '../feed-reader.js';
-import { stayMs } from './lock-line.js';
 
 /** One call that waits for a lock. */
 export class Waiter {
@@ -70,7 +69,8 @@ export class LockChanges {
 
   /** How long a waiter may wait for a report before it looks at its lock. */
   get patienceMs(): number {
-    return this.isFollowing ? stayMs : retryMs.min + Math.random() * retryMs.range;
+    if (this.isFollowing) return Number.POSITIVE_INFINITY;
+    return retryMs.min + Math.random() * retryMs.range;
   }
 
   add(waiter: Waiter): void {

@@ -9,11 +9,17 @@ import type { Command } from '../driver/driver.js';
 import type { Keyspace } from '../keyspace.js';
 import { Script } from '../script.js';
 
-/** A place in line is kept for this long if its process says nothing. */
-const placeMs = 15_000;
-/** How often a process says that it still waits. */
-export const stayMs = placeMs / 3;
-/** A lock is free again if the process that was next does not take it within this time. */
+/**
+ * A place in line expires after the TTL of the lock, within these limits, unless it is renewed. So
+ * all waiters of a process that has crashed delay the others no longer than a holder would.
+ */
+const placeMs = { min: 1000, max: 15_000 };
+/** A place in line is renewed this many times within its TTL. */
+const renewalsPerPlace = 3;
+/**
+ * A lock is free again if the process that was next does not take it within this time, or before
+ * its place would have expired.
+ */
 const takeMs = 2000;
 
 /**
@@ -32,17 +38,20 @@ local function pass()
   while true do
     local id = redis.call('ZRANGE', line, 0, 0)[1]
     if not id then return nil end
-    local isThere = redis.call('EXISTS', waits .. id) == 1
+    local left = redis.call('PTTL', waits .. id)
     leave(id)
-    if isThere then
-      redis.call('SET', lock, id, 'PX', ${takeMs})
+    if left > 0 then
+      redis.call('SET', lock, id, 'PX', math.min(left, ${takeMs}))
       return id
     end
   end
 end
 `;
 
-/** ARGV[2] is the TTL in ms. ARGV[3] is 1 to wait in line if the lock is taken. */
+/**
+ * ARGV[2] is the TTL of the lock in ms. ARGV[3] is that of a place in line if the lock is taken, or
+ * 0 for no place.
+ */
 const takeScript = new Script(`${shared}
 local holder = redis.call('GET', lock) or pass() or own
 if holder == own then
@@ -50,13 +59,13 @@ if holder == own then
   leave(own)
   return 1
 end
-if ARGV[3] == '1' then
+if ARGV[3] ~= '0' then
   if not redis.call('ZSCORE', line, own) then
     local last = redis.call('ZRANGE', line, -1, -1, 'WITHSCORES')[2] or 0
     redis.call('ZADD', line, last + 1, own)
   end
-  redis.call('PEXPIRE', line, ${placeMs})
-  redis.call('SET', waits .. own, '', 'PX', ${placeMs})
+  redis.call('PEXPIRE', line, ${placeMs.max})
+  redis.call('SET', waits .. own, '', 'PX', ARGV[3])
 end
 return 0`);
 
@@ -73,6 +82,7 @@ return 1`);
 export class LockLine {
   private readonly key: string;
   private readonly ttl: string;
+  private readonly placeMs: number;
   private stayedAtMs = Number.NEGATIVE_INFINITY;
   /** True if the cluster may have a place in line or the lock for this process. */
   private isKnown = false;
@@ -86,11 +96,12 @@ export class LockLine {
   ) {
     this.key = keyspace.fullKey(name);
     this.ttl = String(ttlMs);
+    this.placeMs = Math.min(Math.max(ttlMs, placeMs.min), placeMs.max);
   }
 
-  /** True if this process must call `take` again to keep its place in line. */
-  get isDue(): boolean {
-    return performance.now() - this.stayedAtMs >= stayMs;
+  /** The time in ms until this process must call `take` again to keep its place in line. */
+  get dueInMs(): number {
+    return this.stayedAtMs + this.placeMs / renewalsPerPlace - performance.now();
   }
 
   /**
@@ -101,7 +112,7 @@ export class LockLine {
     this.isKnown = true;
     if (waits) this.stayedAtMs = performance.now();
     const alone = ['SET', this.key, this.id, 'NX', 'PX', this.ttl];
-    const isTaken = await this.run(takeScript, [this.ttl, waits ? '1' : '0'], alone);
+    const isTaken = await this.run(takeScript, [this.ttl, String(waits ? this.placeMs : 0)], alone);
     if (!isTaken && !waits) this.isKnown = false;
     return isTaken;
   }

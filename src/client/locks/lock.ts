@@ -1,7 +1,8 @@
 /** A lock that this process holds. It is renewed until it is released. */
 import { TgcacheError } from '../errors.js';
+import { timerMsMax } from '../waiting.js';
 
-/** A lock is renewed this many times within its TTL. */
+/** A lock is renewed at least this many times within its TTL. */
 const renewalsPerTtl = 3;
 /**
  * The clock of the cluster may run one per cent faster than that of this process. So a lock counts
@@ -29,7 +30,8 @@ export class Lock implements AsyncDisposable {
     private readonly ttlMs: number,
     private readonly commands: { renew(): Promise<boolean>; release(): Promise<boolean> },
   ) {
-    this.renewals = setInterval(() => void this.renew(), ttlMs / renewalsPerTtl).unref();
+    const everyMs = Math.min(ttlMs / renewalsPerTtl, timerMsMax);
+    this.renewals = setInterval(() => void this.renew(), everyMs).unref();
     this.expiry = this.expireAfter(sentAtMs);
   }
 
@@ -69,7 +71,12 @@ export class Lock implements AsyncDisposable {
 
   private expireAfter(sentAtMs: number): NodeJS.Timeout {
     this.heldUntilMs = sentAtMs + this.ttlMs * certainShare;
-    return setTimeout(() => this.lose(), this.heldUntilMs - performance.now()).unref();
+    const leftMs = this.heldUntilMs - performance.now();
+    if (leftMs <= timerMsMax) return setTimeout(() => this.lose(), leftMs).unref();
+    const resume = () => {
+      this.expiry = this.expireAfter(sentAtMs);
+    };
+    return setTimeout(resume, timerMsMax).unref();
   }
 
   private stop(): void {

@@ -152,14 +152,14 @@ export class Locks implements AsyncDisposable {
         const lock = await this.take(name, line, waiter.id, true);
         if (lock !== null) return lock;
         let isTurn = false;
-        while (!isTurn && !line.isDue) {
+        do {
           const leftMs = endMs - performance.now();
           if (leftMs <= 0) return null;
-          const ms = Math.min(this.changes.patienceMs, leftMs);
+          const ms = Math.min(this.changes.patienceMs, leftMs, Math.max(0, line.dueInMs));
           isTurn = await orAborted(waiter.next(ms), signal);
           // Without a report, a read is cheaper than another attempt.
           isTurn ||= [null, waiter.id].includes((await this.read(name)).holder);
-        }
+        } while (!isTurn && line.dueInMs > 0);
       }
     } finally {
       this.changes.remove(waiter);
