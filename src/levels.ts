@@ -52,7 +52,8 @@ export const levels: readonly Level[] = [
       'a group or consumer called `streams` is not taken for the option of XREADGROUP, ' +
       'in the rights of scripts and for the keys that are never evicted; ' +
       'scans in scripts count as the steps of the COUNT that they really use; ' +
-      'XREADGROUP is refused for streams whose home is another cluster',
+      'XREADGROUP is refused for streams whose home is another cluster; ' +
+      '`entries-read` of a group includes trimmed entries, and is at most `entries-added`',
   },
 ];
 

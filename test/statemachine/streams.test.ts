@@ -35,6 +35,59 @@ describe('XADD', () => {
   });
 });
 
+describe('entries-read and lag of a group', () => {
+  /** Entries 1-0 to 10-0, of which group g has read the first. */
+  function streamAt(level: number) {
+    const machine = new CommandMachine([['level', String(level)]]);
+    for (let each = 1; each <= 10; each++) machine.run('XADD', 's', `${each}-0`, 'f', 'v');
+    machine.runSub('xgroup|create', 's', 'g', '0');
+    const counters = () =>
+      /entries-read .*/
+        .exec(plain(machine.runSub('xinfo|groups', 's')))![0]
+        .match(/-?\d+/g)!
+        .join();
+    const read = (count: number) => {
+      machine.run('XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', String(count), 'STREAMS', 's', '>');
+      return counters();
+    };
+    expect(read(1)).toBe('1,9');
+    return { machine, read, counters };
+  }
+
+  // The numbers of level 5 are those of 0.4.0, and the numbers of level 6 those of Redis 8.8.
+  it.each([
+    [5, ['XTRIM', 's', 'MAXLEN', '4'], '2,8', '5,5'],
+    [6, ['XTRIM', 's', 'MAXLEN', '4'], '7,3', '10,0'],
+    [6, ['XTRIM', 's', 'MINID', '7'], '7,3', '10,0'],
+    [6, ['XADD', 's', 'MAXLEN', '4', '11-0', 'f', 'v'], '8,3', '11,0'],
+  ])('at level %i after %j', (level, trim, afterOne, afterAll) => {
+    const { machine, read } = streamAt(level);
+    machine.run(...trim);
+    expect([read(1), read(100)]).toEqual([afterOne, afterAll]);
+  });
+
+  it.each([
+    [5, '12,-2'],
+    [6, '10,0'],
+  ])('at level %i with more ENTRIESREAD than there were entries', (level, expected) => {
+    const { machine, counters } = streamAt(level);
+    machine.runSub('xgroup|setid', 's', 'g', '$', 'ENTRIESREAD', '12');
+    expect(counters()).toBe(expected);
+    machine.runSub('xgroup|destroy', 's', 'g');
+    machine.runSub('xgroup|create', 's', 'g', '$', 'ENTRIESREAD', '12');
+    expect(counters()).toBe(expected);
+  });
+
+  it.each([
+    [5, '4,6'],
+    [6, '10,0'],
+  ])('at level %i when a group that was miscounted gets the last entry', (level, expected) => {
+    const { machine, read } = streamAt(level);
+    machine.runSub('xgroup|setid', 's', 'g', '8-0', 'ENTRIESREAD', '2');
+    expect([read(1), read(1)]).toEqual(['3,7', expected]);
+  });
+});
+
 describe('references of consumer groups', () => {
   /** Entries 1-0 to 4-0. Group g has 1 and 2 pending and got 3 acknowledged; h has read nothing. */
   function withGroups(): CommandMachine {

@@ -16,12 +16,11 @@ import { ofType } from '../key-access.js';
 import { withKeyUses, writeSpec } from '../spec-helpers.js';
 import { replyEntries, replyPicked } from './entry-replies.js';
 import {
-  addedUpTo,
   changeGroup,
   consumerFor,
   entriesMax,
-  hasGaps,
   noGroup,
+  readWith,
   storedMs,
 } from './group-values.js';
 import { type ReadOptions, readOptionsIn } from './read-options.js';
@@ -132,8 +131,7 @@ function deliver(
   const mayBePending = groups.pendingFrom(group, ids[0]!, 1).length > 0;
   const deliveredMs = storedMs(context);
   for (const id of ids) {
-    const isKnown = group.read !== null && !hasGaps(stream, group.lastId);
-    group.read = isKnown ? group.read! + 1n : addedUpTo(stream, firstId, id);
+    group.read = readWith(context, stream, firstId, group, id);
     group.lastId = id;
     if (noAck) continue;
     const pending = mayBePending ? groups.findPending(group, id) : null;

@@ -19,6 +19,12 @@ export const entriesMax = 10_000;
 /** Number of pending entries that are read together, as few of them may be wanted. */
 export const pieceEntries = 100;
 
+/**
+ * From this level on, `entries-read` of a group includes entries that were trimmed before it got
+ * them, and is never more than the stream has had.
+ */
+const exactReadLevel = 6;
+
 /** The time that is stored for consumers and pending entries. */
 export const storedMs = ({ nowMs }: ReadContext) => Math.floor(nowMs);
 
@@ -114,8 +120,32 @@ export function addedUpTo(stream: StreamItems, firstId: StreamId, id: StreamId):
 }
 
 /** Returns true if an entry after this ID was deleted. */
-export function hasGaps({ count, deletedId }: StreamItems, id: StreamId): boolean {
+function hasGaps({ count, deletedId }: StreamItems, id: StreamId): boolean {
   return count > 0 && deletedId !== 0n && id <= deletedId;
+}
+
+/** Returns `entries-read` of a group that gets its next entry, `id`, or null if it is unknown. */
+export function readWith(
+  { level }: ReadContext,
+  stream: StreamItems,
+  firstId: StreamId,
+  { read, lastId }: Group,
+  id: StreamId,
+): bigint | null {
+  // Before the first entry, others may have been trimmed. At the last one the number is certain,
+  // which also corrects groups that were miscounted at an earlier level.
+  const countsAgain = level >= exactReadLevel && (lastId < firstId || id === stream.lastId);
+  const isNext = read !== null && !countsAgain && !hasGaps(stream, lastId);
+  return isNext ? read + 1n : addedUpTo(stream, firstId, id);
+}
+
+/** Returns `entries-read` within the number of entries that the stream has had. */
+export function boundedRead(
+  { level }: ReadContext,
+  { added }: StreamItems,
+  read: bigint | null,
+): bigint | null {
+  return level >= exactReadLevel && read !== null && read > added ? added : read;
 }
 
 /** Returns how many entries the group has not read yet, or null if that is unknown. */

@@ -14,7 +14,7 @@ import {
   withKeyUses,
   writeSpec,
 } from '../spec-helpers.js';
-import { changeGroup, consumerFor } from './group-values.js';
+import { boundedRead, changeGroup, consumerFor } from './group-values.js';
 import { acknowledge, deleteEntry } from './references.js';
 import { idAt, idsFrom, invalidId } from './stream-id-arguments.js';
 import { changeStream, growing, shrinking, streamLevel } from './stream-values.js';
@@ -71,7 +71,7 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
       reply.error('BUSYGROUP Consumer Group name already exists');
       return null;
     }
-    stream.groups.add(args.view(3), id ?? stream.lastId, read);
+    stream.groups.add(args.view(3), id ?? stream.lastId, boundedRead(context, stream, read));
     reply.ok();
     return 'xgroup-create';
   };
@@ -97,7 +97,7 @@ function setId(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { id, read } = groupOptionsIn(args, false) as GroupOptions;
   changeNamed(context, args, reply, (stream, group) => {
     group.lastId = id ?? stream.lastId;
-    group.read = read;
+    group.read = boundedRead(context, stream, read);
     reply.ok();
     return ['xgroup-setid'];
   });
