@@ -7,7 +7,8 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
-import { type LocalSpec, local } from '../local-spec.js';
+import { type LocalSpec, local, type Outcome } from '../local-spec.js';
+import type { WaitingClients } from '../waiting/waiting-clients.js';
 
 /** The parts of the server that these commands use. */
 export interface ClientControlParts {
@@ -15,6 +16,7 @@ export interface ClientControlParts {
   readonly clients: ReadonlyMap<number, Client>;
   readonly acl: Acl;
   readonly pause: ClientPause;
+  readonly waitingClients: WaitingClients;
 }
 
 /** For subcommands of CLIENT that concern other clients. */
@@ -84,7 +86,7 @@ export function clientControlCommands(parts: ClientControlParts): LocalSpec[] {
         summary: 'Unblocks a client that is blocked by a blocking command.',
         syntax: 'client-id [TIMEOUT | ERROR]',
       },
-      (_client, args, reply) => unblock(parts, args, reply),
+      (client, args, reply) => unblock(parts, client, args, reply),
     ),
   ];
 }
@@ -107,27 +109,51 @@ export function isOfType({ subscriptions }: Client, type: ClientType): boolean {
 
 type Matches = (client: Client) => boolean;
 
-function kill(parts: ClientControlParts, own: Client, args: Args, reply: ReplySink): void {
+function kill(parts: ClientControlParts, own: Client, args: Args, reply: ReplySink): Outcome {
   if (args.count === 3) {
     const address = args.text(2);
     const found = [...parts.clients.values()].find((c) => c.address === address);
     if (found === undefined) return reply.error('ERR No such client');
-    reply.ok();
-    return end(found, own);
+    return close(parts, own, [found], reply, (sink) => sink.ok());
   }
   const filters = killFilters(parts, args);
   if (typeof filters === 'string') return reply.error(filters);
   const doomed = [...parts.clients.values()].filter(
     (client) => !(filters.skipMe && client === own) && filters.all.every((f) => f(client)),
   );
-  reply.integer(doomed.length);
-  for (const client of doomed) end(client, own);
+  return close(parts, own, doomed, reply, (sink) => sink.integer(doomed.length));
 }
 
+type Answer = (reply: ReplySink) => void;
+
 /** A client that closes its own connection still receives the reply. */
-function end(client: Client, own: Client): void {
-  if (client === own) client.finish();
-  else client.close();
+function close(
+  parts: ClientControlParts,
+  own: Client,
+  doomed: readonly Client[],
+  reply: ReplySink,
+  answer: Answer,
+): Outcome {
+  for (const client of doomed) if (client !== own) client.close();
+  return answerAfterWaits(parts, own, doomed, reply, (sink) => {
+    answer(sink);
+    if (doomed.includes(own)) own.finish();
+  });
+}
+
+/**
+ * Replies when the waits of these clients have ended at the leader too, so that they take no
+ * element that is added after the reply. Within a transaction, no command can wait.
+ */
+function answerAfterWaits(
+  { waitingClients }: ClientControlParts,
+  own: Client,
+  ended: readonly Client[],
+  reply: ReplySink,
+  answer: Answer,
+): Outcome {
+  const dequeued = own.session.queued === null ? waitingClients.whenDequeued(ended) : null;
+  return dequeued === null ? answer(reply) : dequeued.then(() => answer(own.reply));
 }
 
 interface KillFilters {
@@ -206,7 +232,7 @@ function setReplies(client: Client, args: Args, reply: ReplySink): void {
   else reply.error(syntaxError);
 }
 
-function unblock({ clients }: ClientControlParts, args: Args, reply: ReplySink): void {
+function unblock(parts: ClientControlParts, own: Client, args: Args, reply: ReplySink): Outcome {
   if (args.count > 4) return reply.error(syntaxError);
   const byError = args.count === 4 && args.is(3, 'ERROR');
   if (args.count === 4 && !byError && !args.is(3, 'TIMEOUT')) {
@@ -215,7 +241,8 @@ function unblock({ clients }: ClientControlParts, args: Args, reply: ReplySink):
   if (!/^-?\d{1,18}$/.test(args.text(2))) {
     return reply.error('ERR value is not an integer or out of range');
   }
-  const blocked = clients.get(Number(args.text(2)))?.session.blocked ?? null;
-  blocked?.unblock(byError ? 'error' : 'timeout');
-  reply.integer(blocked === null ? 0 : 1);
+  const client = parts.clients.get(Number(args.text(2)));
+  if (client === undefined || client.session.blocked === null) return reply.integer(0);
+  client.session.blocked.unblock(byError ? 'error' : 'timeout');
+  return answerAfterWaits(parts, own, [client], reply, (sink) => sink.integer(1));
 }

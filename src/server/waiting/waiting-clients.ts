@@ -628,6 +628,17 @@ export class WaitingClients implements KeyListener {
     return this.waitWhile(() => this.ending.size > 0 || isRecent(), msMax);
   }
 
+  /**
+   * Resolves when the leader has removed the ended waits of these clients from its queue, at the
+   * latest after `limits.waitMsMax`. Returns null if there are none.
+   */
+  whenDequeued(clients: readonly Client[]): Promise<void> | null {
+    const chosen = new Set(clients);
+    const ended = [...this.ending].filter(({ client }) => chosen.has(client));
+    if (ended.length === 0) return null;
+    return this.waitWhile(() => ended.some((each) => this.ending.has(each)), limits.waitMsMax);
+  }
+
   private async waitWhile(holds: () => boolean, msMax: number): Promise<void> {
     const { clock } = this.parts;
     const untilMs = clock.monotonicMs() + msMax;

@@ -1,0 +1,72 @@
+/** A wait that CLIENT KILL or CLIENT UNBLOCK has ended takes nothing that is added afterwards. */
+import { beforeEach, describe, expect, it } from 'vitest';
+import { limits } from '../../../src/limits.js';
+import { type Cluster, encode, now, pass, startCluster, until } from '../../scenario/index.js';
+import { blockedAt } from '../situations.js';
+
+let cluster: Cluster;
+beforeEach(async () => {
+  cluster = await startCluster();
+  await until(() => cluster.node('n2').group.isCurrent);
+});
+
+/** Lets a client wait until the leader knows of it, and connects another one to the same node. */
+async function waitAt(name: string, command: string) {
+  const node = cluster.node(name);
+  const [worker, admin] = [await node.connect(), await node.connect()];
+  worker.send(encode(...command.split(' ')));
+  await pass(20);
+  const { id, address } = blockedAt(node)[0]!;
+  /** Sends the commands together, and checks the beginning of their replies. */
+  const expectReplies = async (commands: readonly string[], replies: string) => {
+    admin.send(commands.map((each) => encode(...each.split(' '))).join(''));
+    expect(await admin.take(replies.length)).toBe(replies);
+  };
+  return { worker, admin, id, address, expectReplies };
+}
+
+const move = 'BLMOVE k taken LEFT LEFT 0';
+
+describe.each(['n1', 'n2'])('at %s', (name) => {
+  it('a killed client moves no later job, and reads no later entry', async () => {
+    const mover = await waitAt(name, move);
+    await mover.expectReplies([`CLIENT KILL ID ${mover.id}`, 'RPUSH k job'], ':1\r\n:1\r\n');
+    await cluster.leader.command('XGROUP', 'CREATE', 's', 'g', '$', 'MKSTREAM');
+    const reader = await waitAt(name, 'XREADGROUP GROUP g w NOACK BLOCK 0 STREAMS s >');
+    const commands = [`CLIENT KILL ${reader.address}`, 'XADD s 1-0 f v'];
+    await reader.expectReplies(commands, '+OK\r\n$3\r\n1-0\r\n');
+    await pass(20);
+    expect(await cluster.leader.command('LLEN', 'k')).toBe(1);
+    const read = await cluster.leader.command(...'XREADGROUP GROUP g w STREAMS s >'.split(' '));
+    expect(read).toEqual([['s', [['1-0', ['f', 'v']]]]]);
+  });
+
+  it('an unblocked client gets no later job', async () => {
+    const { worker, id, expectReplies } = await waitAt(name, 'BLPOP k 60');
+    await expectReplies([`CLIENT UNBLOCK ${id}`, 'RPUSH k job'], ':1\r\n:1\r\n');
+    expect(await worker.take(5)).toBe('*-1\r\n');
+    expect(await cluster.leader.command('LLEN', 'k')).toBe(1);
+  });
+});
+
+describe('CLIENT KILL of a client that waits', () => {
+  it('replies before it closes its own connection', async () => {
+    const { admin, expectReplies } = await waitAt('n2', move);
+    await expectReplies(['CLIENT KILL TYPE normal SKIPME no'], ':2\r\n');
+    await until(() => admin.closed);
+  });
+
+  it('has its place in the reply of a transaction', async () => {
+    const { id, expectReplies } = await waitAt('n2', move);
+    const commands = ['MULTI', `CLIENT KILL ID ${id}`, 'SET a b', 'EXEC', 'PING'];
+    await expectReplies(commands, '+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n+OK\r\n+PONG\r\n');
+  });
+
+  it('replies also if the leader does not answer', async () => {
+    const { id, expectReplies } = await waitAt('n2', move);
+    cluster.isolate(cluster.node('n2'));
+    const sinceMs = now();
+    await expectReplies([`CLIENT KILL ID ${id}`], ':1\r\n');
+    expect(now() - sinceMs).toBeLessThan(limits.waitMsMax + 20);
+  });
+});
