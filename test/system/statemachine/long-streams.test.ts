@@ -1,13 +1,13 @@
 /** Commands on streams with many entries and pending entries work in limited steps. */
 
 import { beforeAll, describe, expect, it } from 'vitest';
-import { newestLevel } from '../../src/levels.js';
-import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
-import { howMany } from '../full.js';
-import { CommandMachine, restored } from './command-machine.js';
-import { random } from './keyspace-helpers.js';
-import { drain } from './long-replies.js';
-import { argsOf, specOf } from './words.js';
+import { newestLevel } from '../../../src/levels.js';
+import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
+import { howMany } from '../../full.js';
+import { CommandMachine, restored } from '../../statemachine/command-machine.js';
+import { random } from '../../statemachine/keyspace-helpers.js';
+import { drain } from '../../statemachine/long-replies.js';
+import { argsOf, specOf } from '../../statemachine/words.js';
 
 const newMachine = () => new CommandMachine([['level', String(newestLevel())]]);
 const idsIn = (reply: string) => reply.match(/\b\d+-\d+\b/g) ?? [];

@@ -1,10 +1,10 @@
 /** SINTER, SUNION, SDIFF and their variants on sets that are too large to be searched at once. */
 import { expect, it } from 'vitest';
-import { newestLevel } from '../../src/levels.js';
-import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
-import { CommandMachine } from './command-machine.js';
-import { drain, stringsOf } from './long-replies.js';
-import { argsOf, specOf } from './words.js';
+import { newestLevel } from '../../../src/levels.js';
+import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
+import { CommandMachine } from '../../statemachine/command-machine.js';
+import { drain, stringsOf } from '../../statemachine/long-replies.js';
+import { argsOf, specOf } from '../../statemachine/words.js';
 
 type Members = ReadonlySet<string>;
 
