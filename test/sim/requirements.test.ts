@@ -10,6 +10,7 @@ describe('the simulator', () => {
     const change = (profile: Profile) => ({
       ...profile,
       ...{ workloads: workloadNames, olderNodes: 0, faultsMs: 1200 },
+      ...{ voters: 3, clients: 2, limits: {} },
     });
     const first = await simulate(17, { change });
     expect(await simulate(17, { change })).toEqual(first);
