@@ -77,6 +77,11 @@ export class Links {
     this.scheduler.settled();
   }
 
+  /** Breaks the connections on paths that are cut, as real nodes do after some silence. */
+  disconnectSilent(): void {
+    for (const path of this.cuts) this.disconnect(...(path.split('>') as [NodeId, NodeId]));
+  }
+
   private route(packet: Packet): readonly number[] {
     this.packets++;
     this.watch(packet);

@@ -30,8 +30,6 @@ export const settleMs = 1000;
 export const wholeRun: Disturbance = {
   ...{ node: '', isLeader: true, fromMs: 0, untilMs: Number.POSITIVE_INFINITY },
 };
-/** After the faults, maximum time in ms in which none of the remaining jobs reaches a worker. */
-const stallMsMax = 5000;
 const foreverMs = 600_000;
 const producers = 3;
 const lists = ['jobs', 'others'];
@@ -71,8 +69,11 @@ export class JobQueues {
     this.isPushing = false;
   }
 
-  /** Lets time pass until each job has reached a worker, and checks their history. */
-  async finish(disturbances: readonly Disturbance[]) {
+  /**
+   * Lets time pass until each job has reached a worker, and checks their history. It fails if no
+   * job does for `stallMsMax`.
+   */
+  async finish(disturbances: readonly Disturbance[], stallMsMax = 5000) {
     const { scheduler, jobs } = this;
     for (let left = jobs.missing(); left.length > 0; left = jobs.missing()) {
       const { size } = jobs;

@@ -4,6 +4,9 @@ import type { SimNode } from '../sim-node.js';
 import type { Workload, WorkloadOptions } from '../workload.js';
 import { JobQueues, wholeRun } from './job-queues.js';
 
+/** Workers choose nodes at random, and some of these may never reach the leader. */
+const stallMsMax = 60_000;
+
 export class QueueWorkload implements Workload {
   private readonly queues: JobQueues;
 
@@ -24,6 +27,6 @@ export class QueueWorkload implements Workload {
   }
 
   finish() {
-    return this.queues.finish([wholeRun]);
+    return this.queues.finish([wholeRun], stallMsMax);
   }
 }
