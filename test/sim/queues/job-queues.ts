@@ -57,12 +57,13 @@ export class JobQueues {
   }
 
   /**
-   * Later commands go to these nodes. Workers without numbers may wait for ever at the others, so
-   * one more begins.
+   * Later commands go to these nodes. Workers without numbers may wait for ever at the others, and
+   * one of those may still be the leader. So one more worker begins, which tries all nodes.
    */
   moveTo(cluster: Cluster): void {
+    const all = this.cluster;
     this.cluster = cluster;
-    this.begin((random) => this.work(random, true));
+    this.begin((random) => this.work(random, true, all));
   }
 
   stopPushing(): void {
@@ -105,9 +106,9 @@ export class JobQueues {
     application.close();
   }
 
-  private async work(random: Random, isNumbered: boolean): Promise<void> {
+  private async work(random: Random, isNumbered: boolean, own?: Cluster): Promise<void> {
     const application = new Application(this.wires, random);
-    const session = isNumbered ? await this.openSession(application) : null;
+    const session = isNumbered ? await this.openSession(application, own) : null;
     let number = 1;
     let wait = anyWait(random);
     // An attempt that was not answered may have taken the job.
@@ -116,7 +117,7 @@ export class JobQueues {
       const once = session === null ? [] : ['TGCACHE', 'ONCE', session, String(number)];
       // Without a number, a worker that gives up could lose a job that is on its way to it.
       const patienceMs = isNumbered ? 100 + random(1000) : foreverMs;
-      const outcome = await application.ask(this.cluster, [...once, ...wait], patienceMs);
+      const outcome = await application.ask(own ?? this.cluster, [...once, ...wait], patienceMs);
       if (outcome.kind === 'refused' && this.options.refusals?.test(outcome.text) !== true) {
         throw new SimFailure('queues', `a worker got the error ${outcome.text}`);
       }
@@ -135,9 +136,9 @@ export class JobQueues {
     application.close();
   }
 
-  private async openSession(application: Application): Promise<string> {
+  private async openSession(application: Application, own?: Cluster): Promise<string> {
     for (;;) {
-      const outcome = await application.ask(this.cluster, ['TGCACHE', 'SESSION']);
+      const outcome = await application.ask(own ?? this.cluster, ['TGCACHE', 'SESSION']);
       if (outcome.kind === 'done') return String(outcome.reply);
       await application.sleep(5);
     }
