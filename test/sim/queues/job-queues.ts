@@ -40,16 +40,18 @@ const pushAll = "for _, job in ipairs(ARGV) do redis.call('rpush', KEYS[1], job)
 export class JobQueues {
   private readonly jobs = new JobHistory(settleMs);
   private readonly scheduler: Scheduler;
+  private healed: Cluster;
   private streams = 0;
   private isPushing = true;
   private isOver = false;
 
   constructor(
     private readonly wires: Wires,
-    private cluster: Cluster,
+    private readonly cluster: Cluster,
     private readonly options: JobQueuesOptions,
   ) {
     this.scheduler = wires.scheduler;
+    this.healed = cluster;
     for (let at = 1; at <= producers; at++) this.begin((random) => this.push(`p${at}`, random));
     for (let at = 0; at < options.workers; at++) {
       this.begin((random) => this.work(random, random(2) === 0));
@@ -57,13 +59,12 @@ export class JobQueues {
   }
 
   /**
-   * Later commands go to these nodes. Workers without numbers may wait for ever at the others, and
-   * one of those may still be the leader. So one more worker begins, which tries all nodes.
+   * Moves the producers, and the workers without numbers. These may wait for ever where they are,
+   * so one more worker begins. Those with numbers try all nodes, as any may still be the leader.
    */
   moveTo(cluster: Cluster): void {
-    const all = this.cluster;
-    this.cluster = cluster;
-    this.begin((random) => this.work(random, true, all));
+    this.healed = cluster;
+    this.begin((random) => this.work(random, true));
   }
 
   stopPushing(): void {
@@ -99,16 +100,16 @@ export class JobQueues {
       const queue = [...lists, ranked][random(lists.length + 1)]!;
       const jobs = Array.from({ length: 1 + random(3) }, (_, at) => `${name}-${nth}-${at}`);
       const fromMs = this.scheduler.now;
-      const outcome = await application.ask(this.cluster, pushOf(queue, jobs, fromMs, random));
+      const outcome = await application.ask(this.healed, pushOf(queue, jobs, fromMs, random));
       const untilMs = this.scheduler.now;
       if (outcome.kind === 'done') this.jobs.acknowledged(queue, jobs, { fromMs, untilMs });
     }
     application.close();
   }
 
-  private async work(random: Random, isNumbered: boolean, own?: Cluster): Promise<void> {
+  private async work(random: Random, isNumbered: boolean): Promise<void> {
     const application = new Application(this.wires, random);
-    const session = isNumbered ? await this.openSession(application, own) : null;
+    const session = isNumbered ? await this.openSession(application) : null;
     let number = 1;
     let wait = anyWait(random);
     // An attempt that was not answered may have taken the job.
@@ -117,7 +118,8 @@ export class JobQueues {
       const once = session === null ? [] : ['TGCACHE', 'ONCE', session, String(number)];
       // Without a number, a worker that gives up could lose a job that is on its way to it.
       const patienceMs = isNumbered ? 100 + random(1000) : foreverMs;
-      const outcome = await application.ask(own ?? this.cluster, [...once, ...wait], patienceMs);
+      const cluster = isNumbered ? this.cluster : this.healed;
+      const outcome = await application.ask(cluster, [...once, ...wait], patienceMs);
       if (outcome.kind === 'refused' && this.options.refusals?.test(outcome.text) !== true) {
         throw new SimFailure('queues', `a worker got the error ${outcome.text}`);
       }
@@ -136,9 +138,9 @@ export class JobQueues {
     application.close();
   }
 
-  private async openSession(application: Application, own?: Cluster): Promise<string> {
+  private async openSession(application: Application): Promise<string> {
     for (;;) {
-      const outcome = await application.ask(own ?? this.cluster, ['TGCACHE', 'SESSION']);
+      const outcome = await application.ask(this.cluster, ['TGCACHE', 'SESSION']);
       if (outcome.kind === 'done') return String(outcome.reply);
       await application.sleep(5);
     }
