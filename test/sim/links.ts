@@ -77,8 +77,12 @@ export class Links {
     this.scheduler.settled();
   }
 
-  /** Breaks the connections on paths that are cut, as real nodes do after some silence. */
-  disconnectSilent(): void {
+  /**
+   * Breaks the connections on paths that are cut, and those of nodes that hang for ever. Real nodes
+   * do so after some silence.
+   */
+  disconnectSilent(nodes: readonly { readonly id: NodeId; readonly paused: boolean }[]): void {
+    for (const { id, paused } of nodes) if (paused) for (const to of nodes) this.cut(id, to.id);
     for (const path of this.cuts) this.disconnect(...(path.split('>') as [NodeId, NodeId]));
   }
 

@@ -266,7 +266,7 @@ export class Simulation implements Recovered {
     await this.reach('progress', progressMs + this.catchUpMs, progress);
     for (const workload of this.workloads) workload.stop();
     // Jobs for the workers of a node return only when the leader has no connection to it.
-    links.disconnectSilent();
+    links.disconnectSilent(nodes);
     await this.readAll(survivors, false);
     for (const workload of this.workloads)
       Object.assign(this.counts, await workload.finish?.(this));

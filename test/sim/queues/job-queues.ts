@@ -124,6 +124,8 @@ export class JobQueues {
         throw new SimFailure('queues', `a worker got the error ${outcome.text}`);
       }
       if (outcome.kind !== 'done') {
+        // A node that is cut off answers UNCERTAIN for ever.
+        if (outcome.kind === 'unknown' && random(4) === 0) application.close();
         await application.sleep(5);
         continue;
       }
