@@ -122,7 +122,7 @@ it('disconnects a client at this node or another one', async () => {
   expect(await end(`n1/${rows[0]!.id}`)).toBe(404);
   const ask = vi.spyOn(node.server.others, 'ask').mockResolvedValue(true);
   expect(await end('n2/7')).toBe(204);
-  expect(ask).toHaveBeenCalledWith('n2', 'end-client', 7);
+  expect(ask).toHaveBeenCalledWith('n2', 'end-client', 7, expect.any(Number));
   ask.mockResolvedValue(false);
   expect(await end('n2/7')).toBe(404);
   ask.mockResolvedValue(undefined);

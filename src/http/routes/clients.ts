@@ -1,7 +1,6 @@
 /** Lists the clients of all nodes, the busiest first, and closes one of them. */
 import { limits } from '../../limits.js';
 import { type BusiestClients, ClientGroups } from '../../server/clients/busiest-clients.js';
-import { askNode } from '../../server/other-nodes.js';
 import { collect } from '../all-nodes.js';
 import { ask } from '../ask.js';
 import { type Exchange, sendJson, sendNoContent } from '../exchange.js';
@@ -60,7 +59,9 @@ async function endClient({ caller, named, response, server }: Exchange): Promise
   const member = server.group.nodes().find((each) => each.id === node);
   if (member === undefined) throw new HttpError(404, 'no such node');
   if (!member.connected) throw new HttpError(503, `${node} cannot be reached; nothing was done`);
-  const ended = await askNode(server, node, 'end-client', Number(id));
+  // The other node may itself wait for the leader.
+  const msMax = limits.waitMsMax + limits.questionMsMax;
+  const ended = await server.others.ask(node, 'end-client', Number(id), msMax);
   if (ended === false) throw noSuchClient();
   if (ended !== true)
     throw new HttpError(504, `${node} did not answer: the client may or may not be closed`);

@@ -188,12 +188,21 @@ export function clientsFor(
     : undefined;
 }
 
+interface EndParts extends Pick<Parts, 'clients'> {
+  readonly waitingClients: { whenDequeued(clients: readonly Client[]): Promise<void> | null };
+}
+
 /**
  * Closes a client at the request of another node, which has checked the rights of the user. Returns
- * false if there is no such client.
+ * false if there is no such client. Like CLIENT KILL, it waits until the leader has ended its wait.
  */
-export function endClient({ clients }: Pick<Parts, 'clients'>, id: unknown): boolean {
+export async function endClient(
+  { clients, waitingClients }: EndParts,
+  id: unknown,
+): Promise<boolean> {
   const client = clients.get(Number(id));
-  client?.close();
-  return client !== undefined;
+  if (client === undefined) return false;
+  client.close();
+  await waitingClients.whenDequeued([client]);
+  return true;
 }

@@ -70,3 +70,25 @@ describe('CLIENT KILL of a client that waits', () => {
     expect(now() - sinceMs).toBeLessThan(limits.waitMsMax + 20);
   });
 });
+
+describe('a client that another node closes for HTTP', () => {
+  const close = async (id: number) =>
+    (await cluster.node('n3').http('DELETE', `/v1/clients/n2/${id}`)).status;
+
+  it('moves no later job, although its node reaches the leader late', async () => {
+    const { id } = await waitAt('n2', move);
+    cluster.links.cut('n2', 'n1');
+    const healed = pass(200).then(() => cluster.heal());
+    expect(await close(id)).toBe(204);
+    await cluster.leader.command('RPUSH', 'k', 'job');
+    await healed;
+    await pass(500);
+    expect(await cluster.leader.command('LLEN', 'k')).toBe(1);
+  });
+
+  it('is reported as closed also if the leader does not answer', async () => {
+    const { id } = await waitAt('n2', move);
+    cluster.cut(cluster.leader, cluster.node('n2'));
+    expect(await close(id)).toBe(204);
+  });
+});
