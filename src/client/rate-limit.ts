@@ -100,7 +100,8 @@ export class RateLimit implements AsyncDisposable {
    */
   async request(name: string): Promise<RateLimitResult> {
     const args = [String(this.limit), String(this.windowMs)];
-    const keys = [name, `\0first:${name}`, `\0limit:${args.join('/')}:${name}`];
+    // All keys begin with the name, so that key patterns and `keep-prefixes` for it cover them.
+    const keys = [name, `${name}\0first`, `${name}\0limit:${args.join('/')}`];
     const reply = (await script.run(this.keyspace, keys, args)) as readonly unknown[];
     const [allowed = 0, count = 0, resetMs = 0] = reply.map(Number);
     const remaining = Math.max(0, this.limit - count);

@@ -106,6 +106,27 @@ it('share their requests with the library of 0.4.0, which has one list for a nam
   await limit.close();
 });
 
+it('need no more rights than their page says, also for only some names', async () => {
+  const rights = [
+    'on',
+    '>secret',
+    '~rate:api:*',
+    '+@read',
+    '+@write',
+    '+eval',
+    '+evalsha',
+    '+time',
+  ];
+  await clients[0]!.aclSetUser('api', rights);
+  const own = await connect({ servers: cluster.urls, username: 'api', password: 'secret' });
+  for (const limit of [1, 2]) {
+    const each = rateLimit(own, { limit, window: '1m' });
+    expect(await each.request('api:ann')).toMatchObject({ allowed: true, remaining: limit - 1 });
+    await each.close();
+  }
+  own.destroy();
+});
+
 it('leave nothing when nobody asks any more, and name options that are wrong', async () => {
   const [client] = clients;
   const limit = rateLimit(client!, { limit: 1, window: 300, prefix: 's:' });
