@@ -258,10 +258,10 @@ it('replies are correct and in order, however slowly clients read', async () => 
   await cluster.equalDigest();
 });
 
+// test/soak/cluster/long-arguments.test.ts checks that the leader is not busy with it for long.
 describe('a long argument', () => {
   it('MONITOR shows it completely', async () => {
     const leader = cluster.leader;
-    const { term } = Object.fromEntries(await leader.info('raft'));
     const [monitor, writer] = [leader.dial(), leader.dial()];
     monitor.write(encoded(['MONITOR']));
     await new Promise((resolve) => monitor.once('data', resolve));
@@ -278,13 +278,11 @@ describe('a long argument', () => {
     writer.write(encoded(['PING']));
     await isSeen;
     expect(seen.includes(shown)).toBe(true);
-    expect((await leader.info('raft')).get('term')).toBe(term);
     for (const socket of [monitor, writer]) socket.destroy();
   });
 
   it('may stand in place of a command name', async () => {
     const leader = cluster.leader;
-    const { term } = Object.fromEntries(await leader.info('raft'));
     const value = 'v'.repeat(8_000_000);
     for (const words of [
       ['NO-COMMAND', value],
@@ -294,6 +292,5 @@ describe('a long argument', () => {
     ]) {
       await expect(leader.command(...words)).rejects.toThrow(/^ERR unknown .*v{100}/);
     }
-    expect((await leader.info('raft')).get('term')).toBe(term);
   });
 });

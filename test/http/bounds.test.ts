@@ -72,7 +72,10 @@ it('a node that stops answers open requests, and does not wait for idle clients'
   await until(() => [...node.server.clients.values()].some(({ listens }) => listens));
   const idle = node.dial({ port: node.httpPort });
   idle.on('error', () => {});
+  const stoppedMs = now();
   await node.stop();
+  // An idle connection gets one second for a last request.
+  expect(now() - stoppedMs).toBeLessThan(1100);
   expect((await waiting).body.toString()).toMatch(/^{"result":\d}$/);
   expect((await events).body.toString()).toBe('data: subscribe,news,1\n\n');
   idle.destroy();

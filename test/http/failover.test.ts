@@ -127,6 +127,7 @@ it('a job deletes only the counted keys while the leader is killed', async () =>
   expect((await node.http('POST', '/v1/jobs', { body: order })).status).toBe(201);
   const job = async () => (await getJson<Jobs>(node, '/v1/jobs')).jobs[0]!;
   await waitFor('some deletions', async () => ((await job()).done > 0 ? true : null));
+  expect(cluster.leader.machine.keyspace.size).toBeGreaterThan(200);
   cluster.leader.crash();
   const ended = await waitFor('its end', async () => {
     const now = await job();

@@ -152,7 +152,8 @@ describe('the page Nodes', () => {
     await page.getByRole('dialog').getByRole('button', { name: 'Remove n4' }).click();
     await page.getByText('Done: remove n4').waitFor();
     await rowOf(page, 'n4').waitFor({ state: 'detached' });
-    await cluster.ending('n4');
+    expect(await cluster.ending('n4')).toBe(1);
+    expect(cluster.log('n4')).toContain('was removed from the cluster');
     await cluster.drop('n4');
     await end(opened);
   });
