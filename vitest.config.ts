@@ -7,7 +7,7 @@ import { defineConfig } from 'vitest/config';
 /** Each of these files has a process of its own. */
 const apart = [
   // They keep the parsed source, which would slow each collection of garbage in later files.
-  'test/{requirements,tidy}.test.ts',
+  'test/{requirements,tidy,client/hover-texts}.test.ts',
   // They allocate so much that the collector runs all the time, which is slow in a large heap.
   'test/storage/{damage,flipped-bits}.test.ts',
   // They replace whole modules.
@@ -15,6 +15,8 @@ const apart = [
   'test/storage/{disk-space,files,owner,write-path}.test.ts',
   'test/storage/{journal-growth,journaled-log,long-journal}.test.ts',
 ];
+/** They run much faster in processes in which no whole nodes have run. */
+const core = ['test/{codec,raft,resp,statemachine}/**/*.test.ts'];
 /** They forbid the use of clocks and timers, so nothing else runs in the processes they share. */
 const simulations = ['test/sim/**/*.test.ts'];
 const system = ['test/system/**/*.test.ts'];
@@ -58,9 +60,10 @@ export default defineConfig({
       {
         name: 'quick',
         include: ['test/**/*.test.ts'],
-        exclude: [...apart, ...simulations, ...system, ...soak],
+        exclude: [...apart, ...core, ...simulations, ...system, ...soak],
         ...shared,
       },
+      { name: 'quick-core', include: core, ...shared },
       { name: 'quick-simulations', include: simulations, ...shared },
       { name: 'quick-apart', include: apart },
       { name: 'system', include: system, ...oneAtATime(1), testTimeout: longTimeoutMs / 2 },

@@ -15,6 +15,7 @@ import {
   until,
   waitFor,
 } from '../scenario/index.js';
+import { scenario, testRegion } from '../scenario/scenario.js';
 import type { Given } from '../scenario/test-node.js';
 
 const transfers = howMany(2, 6);
@@ -28,6 +29,8 @@ const stock = [enabled, ioredis];
 
 async function start(set: Given = {}): Promise<void> {
   cluster = await startCluster({ set });
+  // Clients that are further away send fewer commands in the same time.
+  for (const { region } of cluster.nodes) scenario().setDistance(testRegion, region, 3);
   hostApplications();
 }
 
