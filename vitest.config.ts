@@ -10,6 +10,8 @@ const apart = [
   'test/{requirements,tidy,client/hover-texts}.test.ts',
   // They allocate so much that the collector runs all the time, which is slow in a large heap.
   'test/storage/{damage,flipped-bits}.test.ts',
+  // Their stock clients may still run timers afterwards, which would reach into a scenario.
+  'test/processes/*.test.ts',
   // They replace whole modules.
   'test/settings/replace-file.test.ts',
   'test/storage/{disk-space,files,owner,write-path}.test.ts',
@@ -18,7 +20,8 @@ const apart = [
 /** They run much faster in processes in which no whole nodes have run. */
 const core = ['test/{codec,raft,resp,statemachine}/**/*.test.ts'];
 /** They forbid the use of clocks and timers, so nothing else runs in the processes they share. */
-const simulations = ['test/sim/**/*.test.ts'];
+const simulations = ['test/{sim,scenario}/**/*.test.ts'];
+const systemSimulations = ['test/system/sim/**/*.test.ts'];
 const system = ['test/system/**/*.test.ts'];
 const soak = ['test/soak/**/*.test.ts'];
 /**
@@ -39,6 +42,8 @@ for (const name of Object.keys(process.env)) {
 if (process.env.IO_PROCESSES) process.env.TGCACHE_IO_PROCESSES = process.env.IO_PROCESSES;
 
 const longTimeoutMs = 900_000;
+
+const systemTier = (order: number) => ({ ...oneAtATime(order), testTimeout: longTimeoutMs / 2 });
 
 export default defineConfig({
   test: {
@@ -66,8 +71,9 @@ export default defineConfig({
       { name: 'quick-core', include: core, ...shared },
       { name: 'quick-simulations', include: simulations, ...shared },
       { name: 'quick-apart', include: apart },
-      { name: 'system', include: system, ...oneAtATime(1), testTimeout: longTimeoutMs / 2 },
-      { name: 'soak', include: soak, ...oneAtATime(2), testTimeout: longTimeoutMs },
+      { name: 'system', include: system, exclude: systemSimulations, ...systemTier(1) },
+      { name: 'system-simulations', include: systemSimulations, ...systemTier(2) },
+      { name: 'soak', include: soak, ...oneAtATime(3), testTimeout: longTimeoutMs },
     ].map((test) => ({ extends: true, test })),
   },
 });

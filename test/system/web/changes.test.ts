@@ -221,7 +221,8 @@ describe('in the console', () => {
     expect(cells[1]).toMatch(/\d/);
     expect(cells[2]).toMatch(/^(< )?0\./);
     await pictures(page, 'busiest-keys');
-    await page.getByRole('link', { name: /user:\s*1/ }).click();
+    // Keys of earlier tests, such as user:1042:profile, may still be listed.
+    await page.getByRole('link', { name: /^user:\s*1$/ }).click();
     await page.getByRole('heading', { name: 'user:1' }).waitFor();
     expect(errors).toEqual([]);
     await close();
