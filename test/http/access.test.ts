@@ -2,7 +2,7 @@
 
 import { once } from 'node:events';
 import type http from 'node:http';
-import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Access } from '../../src/http/access.js';
 import { Caller } from '../../src/http/caller.js';
 import type { HttpError } from '../../src/http/http-error.js';
@@ -15,6 +15,7 @@ import {
   startNode,
   until,
 } from '../scenario/index.js';
+import { useLimits } from '../sim/profile.js';
 import { beginRequest } from './requests.js';
 
 let node: ScenarioNode;
@@ -207,6 +208,26 @@ describe('with users', () => {
     expect(await status('/set/a:1/v', { cookie: `${cookie}x` })).toBe(401);
     await command('ACL SETUSER ann resetpass >changed');
     expect(await status('/set/a:1/v', { cookie })).toBe(401);
+  });
+
+  it('a copy of a cookie stays invalid, however many logouts follow', async () => {
+    onTestFinished(useLimits({ logoutsMax: 3 }));
+    const logIn = async () => {
+      const body = JSON.stringify({ user: 'ann', password: 'secret' });
+      const { headers } = await node.http('POST', '/v1/login', { body });
+      return headers['set-cookie']![0]!.split(';')[0]!;
+    };
+    const kept = await logIn();
+    const ended: string[] = [];
+    for (const statusOfKept of [200, 200, 200, 401]) {
+      const cookie = await logIn();
+      expect(await status('/get/a:1', { cookie })).toBe(200);
+      expect(await status('/v1/logout', { cookie }, 'POST')).toBe(204);
+      ended.push(cookie);
+      for (const copy of ended) expect(await status('/get/a:1', { cookie: copy })).toBe(401);
+      // When there are too many logouts to store, all logins end.
+      expect(await status('/get/a:1', { cookie: kept })).toBe(statusOfKept);
+    }
   });
 
   /** Stores cookies as a browser does, which sends them to all ports of a host. */
