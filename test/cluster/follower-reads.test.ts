@@ -1,4 +1,5 @@
 /** Every node answers every read, as new as at the leader. */
+
 import { Cluster as ClusterClient } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { hostApplications } from '../scenario/applications.js';
@@ -11,6 +12,7 @@ import {
   until,
   waitFor,
 } from '../scenario/index.js';
+import { pendingAt } from '../server/situations.js';
 
 let cluster: Cluster;
 
@@ -88,7 +90,7 @@ describe('reads at followers', () => {
     };
     await read();
     const inFlight = client.reply('GET', 'k');
-    await until(() => [...follower.server.clients.values()].some(({ pending }) => pending > 0));
+    await until(() => pendingAt(follower) > 0);
     leader.crash();
     expect(await inFlight).toBe('v');
     await read();

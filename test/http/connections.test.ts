@@ -10,7 +10,8 @@ import {
   startCluster,
   until,
 } from '../scenario/index.js';
-import { hasPendingCommand, holdAnswers, untilPending } from './requests.js';
+import { pendingAt } from '../server/situations.js';
+import { holdAnswers, untilPending } from './requests.js';
 
 let cluster: Cluster;
 let node: ScenarioNode;
@@ -76,7 +77,7 @@ describe('a client that disconnects during a request', () => {
     const release = holdAnswers(cluster);
     client.send(text);
     const isAtWork = () => [...node.server.clients.values()].some(({ stall }) => stall === 'busy');
-    await until(() => hasPendingCommand(node) || isAtWork());
+    await until(() => pendingAt(node) > 0 || isAtWork());
     client.close();
     await until(() => node.server.clients.size === 0);
     release();

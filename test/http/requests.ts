@@ -1,8 +1,10 @@
 /** What the tests of HTTP do at a node again and again. */
+
 import { once } from 'node:events';
 import http from 'node:http';
 import { expect } from 'vitest';
 import { type Cluster, type ScenarioNode, until } from '../scenario/index.js';
+import { pendingAt } from '../server/situations.js';
 
 /** Begins a request on a connection of its own. The caller sends the body and ends it. */
 export function beginRequest(
@@ -51,7 +53,4 @@ export function holdAnswers({ followers }: Cluster): () => void {
   };
 }
 
-export const hasPendingCommand = ({ server }: ScenarioNode) =>
-  [...server.clients.values()].some(({ pending }) => pending > 0);
-
-export const untilPending = (node: ScenarioNode) => until(() => hasPendingCommand(node));
+export const untilPending = (node: ScenarioNode) => until(() => pendingAt(node) > 0);

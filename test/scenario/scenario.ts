@@ -54,10 +54,7 @@ export class Scenario {
 
   constructor() {
     this.network = this.wires.networkOf(this.endpoint);
-    this.wires.onSent = (socket, bytes) => {
-      this.story.sent(socket, bytes);
-      this.scheduler.trace(bytes.length);
-    };
+    this.wires.onSent = (socket, bytes) => this.story.sent(socket, bytes);
     this.run().catch((error: unknown) => this.fail(error));
   }
 
