@@ -214,6 +214,14 @@ describe('the page Keys', () => {
     await page.locator('.value h2', { hasText: 'list:000' }).waitFor();
     await page.keyboard.press('ArrowDown');
     await page.locator('.value h2', { hasText: 'list:001' }).waitFor();
+    // No step is lost if the keys are pressed faster than the browser draws frames.
+    await page.evaluate(`(async () => {
+      for (let step = 0; step < 5; step++) {
+        dispatchEvent(new KeyboardEvent('keydown', { key: 'ArrowDown' }));
+        await new Promise((resolve) => setTimeout(resolve));
+      }
+    })()`);
+    await page.locator('.value h2', { hasText: 'list:006' }).waitFor();
     await go({ match: 'list:*' });
     await page.getByText('300 found').waitFor();
     await page.getByRole('button', { name: 'Size' }).click();
