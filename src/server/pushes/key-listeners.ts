@@ -52,6 +52,9 @@ function all(listeners: readonly KeyListener[]): KeyListener {
     handedOut(...handed) {
       for (const listener of listeners) listener.handedOut?.(...handed);
     },
+    returned(...about) {
+      for (const listener of listeners) listener.returned?.(...about);
+    },
     processLost(owner) {
       for (const listener of listeners) listener.processLost?.(owner);
     },

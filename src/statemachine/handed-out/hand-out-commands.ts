@@ -175,6 +175,7 @@ function putBack(context: ApplyContext, handed: Handed, find: FindSpec): void {
   // The last one of several elements was the farthest from the end. Scores follow their members.
   const [key, ...elements] = scalarsIn(answer);
   elements.reverse();
+  const count = undo === 'zadd' ? elements.length / 2 : elements.length;
   // A member that was added again meanwhile keeps its new score.
   if (undo === 'zadd') elements.unshift('NX');
   const argsWith = (name: string) => new ScriptArgs().of([undo, name, ...elements]);
@@ -193,6 +194,7 @@ function putBack(context: ApplyContext, handed: Handed, find: FindSpec): void {
     const slot = context.peek(args, 1);
     if (isNew && due !== 0 && slot !== ABSENT) context.keyspace.setDue(slot, due);
     if (name !== key) context.keyspace.keepWaitedFor(args.view(1));
+    context.keyspace.listener?.returned?.(name, database, count);
     break;
   }
   context.returnsElements = false;

@@ -51,6 +51,8 @@ export interface KeyListener {
    * it.
    */
   handedOut?(owner: string, wait: number, answer: string | null, attempt?: string): void;
+  /** Elements that a waiting client did not get are in this key again. `key` is latin1. */
+  returned?(key: string, database: number, elements: number): void;
   /** A process of a node was given up, so its waiting clients get nothing more. */
   processLost?(owner: string): void;
   /**
