@@ -53,6 +53,7 @@ export const levels: readonly Level[] = [
       'in the rights of scripts and for the keys that are never evicted; ' +
       'scans in scripts count as the steps of the COUNT that they really use; ' +
       'XREADGROUP is refused for streams whose home is another cluster; ' +
+      'sessions hold answers that may contain jobs until their clients confirm them; ' +
       '`entries-read` of a group includes trimmed entries, and is at most `entries-added`',
   },
 ];

@@ -5,14 +5,16 @@
  * executed.
  *
  * A session belongs to a user: its name ends in a mark that is derived from the name of the user.
- * The mark is checked here, so the log does not need to know the user.
+ * The mark is checked here, so the log does not need to know the user. A dot before the mark says
+ * that all members understand `number:oldest`, so clients may use it in this session.
  */
 
 import { createHash } from 'node:crypto';
 import type { Chance } from '../ports.js';
 import type { Args } from '../resp/args.js';
 import { parseInt64 } from '../statemachine/bytes/numbers.js';
-import { unknownSession } from '../statemachine/once/sessions.js';
+import { holdingLevel } from '../statemachine/once/held-answers.js';
+import { numberEndIn, unknownSession } from '../statemachine/once/sessions.js';
 import type { User } from './acl/user.js';
 
 /** Positions of the session and of the inner command among the arguments. */
@@ -20,10 +22,13 @@ const attemptAt = 2;
 const commandAt = 4;
 const secretBytes = 16;
 const markLength = 8;
+const dot = 46;
 /** Maximum length of a session name, which consists of the number of the session and its secret. */
 const nameLengthMax = 64;
 
 const wrongNumber = `ERR the number of an attempt must be from 1 to ${Number.MAX_SAFE_INTEGER}`;
+const wrongOldest = 'ERR in number:oldest, the oldest number must be from 1 to the number';
+const noOldest = 'ERR number:oldest needs a session with a dot in its name';
 export const onlyExec =
   'ERR in a transaction, use TGCACHE ONCE only with EXEC; it then applies to the whole transaction';
 export const alreadyOnce = 'ERR TGCACHE ONCE cannot contain another TGCACHE ONCE';
@@ -44,8 +49,9 @@ function markOf(user: User): string {
 }
 
 /** Returns a random secret that only this user can use. */
-export function newSecret(user: User, chance: Chance): string {
-  return chance.bytes(secretBytes).toString('base64url') + markOf(user);
+export function newSecret(user: User, chance: Chance, level: number): string {
+  const random = chance.bytes(secretBytes).toString('base64url');
+  return `${random}${level < holdingLevel ? '' : '.'}${markOf(user)}`;
 }
 
 /** Points `attempt` and `command` to the two parts of the arguments. */
@@ -64,7 +70,8 @@ export function withoutAttempt(args: Args): Args {
 
 /** Returns an error text, or null if the attempt is valid. */
 export function attemptFault(user: User, attempt: Args): string | null {
-  const number = parseInt64(attempt.bytes, attempt.start(1), attempt.end(1));
+  const numberEnd = numberEndIn(attempt);
+  const number = parseInt64(attempt.bytes, attempt.start(1), numberEnd);
   if (number === null || number < 1 || number > Number.MAX_SAFE_INTEGER) return wrongNumber;
   const length = attempt.length(0);
   if (length <= markLength || length > nameLengthMax) return unknownSession;
@@ -73,5 +80,8 @@ export function attemptFault(user: User, attempt: Args): string | null {
   for (let at = 0; at < markLength; at++) {
     if (attempt.bytes[start + at] !== mark.charCodeAt(at)) return unknownSession;
   }
-  return null;
+  if (numberEnd === attempt.end(1)) return null;
+  if (attempt.bytes[start - 1] !== dot) return noOldest;
+  const oldest = parseInt64(attempt.bytes, numberEnd + 1, attempt.end(1));
+  return oldest === null || oldest < 1 || oldest > number ? wrongOldest : null;
 }

@@ -34,6 +34,7 @@ import type { Homes } from './links/homes.js';
 import { LinkState } from './links/link-state.js';
 import { LocalReadContext, LogApplyContext } from './machine-context.js';
 import { AnswerRecorder, replayAnswer } from './once/answers.js';
+import { isHeld, noSpaceToHold } from './once/held-answers.js';
 import { Sessions } from './once/sessions.js';
 import { SessionsRestorer, StoredSessions } from './once/stored-sessions.js';
 import { Preparation } from './preparation.js';
@@ -93,6 +94,7 @@ export class StateMachine {
   private readonly silentReadContext: LocalReadContext;
   private readonly preparation: Preparation;
   private readonly recorder = new AnswerRecorder();
+  private readonly heldRecorder = new AnswerRecorder(limits.onceHeldAnswerBytesMax);
   /** The last command of the current entry that was applied, or is being applied. */
   command: KeyspaceSpec | null = null;
   private remaining = 0;
@@ -270,9 +272,12 @@ export class StateMachine {
     reply: ReplySink,
     watcher: TransactionWatcher | null,
   ): void {
-    const { sessions, recorder } = this;
+    const { sessions, nowMs } = this;
     const known = sessions.find(attempt);
     if (known !== null) return replayAnswer(known, reply);
+    const holds = isHeld(spec, this.level);
+    if (holds && !sessions.makeRoomToHold(nowMs)) return reply.error(noSpaceToHold);
+    const recorder = holds ? this.heldRecorder : this.recorder;
     recorder.begin(reply);
     // The leader could not know whether this attempt had already been executed, so it did not check
     // the memory.
@@ -280,7 +285,8 @@ export class StateMachine {
       mayGrow(spec, this.args) && !this.applyContext.hasRoomFor(this.args.byteLength);
     if (isRefused) recorder.error(fullMemory(spec, fullText(this.keyspace)));
     else this.carryOut(spec, recorder, watcher);
-    sessions.keep(recorder.answer);
+    sessions.keep(recorder.shortAnswer);
+    if (holds) sessions.hold(recorder.answer, nowMs);
   }
 
   private carryOut(spec: WriteSpec, reply: ReplySink, watcher: TransactionWatcher | null): void {

@@ -6,6 +6,7 @@
 import { createClient, RESP_TYPES, type RedisClientType } from 'redis';
 import { connect, nearCache, UncertainError } from 'tgcache';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
+import { limits } from '../../src/limits.js';
 import { hostApplications } from '../scenario/applications.js';
 import { type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
 import { Cut } from './cut.js';
@@ -145,9 +146,10 @@ it('a transaction with watched keys returns its answer in the requested form', a
   await client.watch('bytes');
   const send = () => bytes.multi().set('a', 'v').get('bytes').exec();
   expect(await loseAnswer('a', send)).toMatchObject({ value: ['OK', Buffer.from([255, 0])] });
-  await admin.set('long', 'v'.repeat(100_000));
+  await admin.set('long', 'v'.repeat(limits.onceHeldAnswerBytesMax / 32));
   await client.watch('bytes');
-  const long = await loseAnswer('b', () => client.multi().set('b', 'v').get('long').exec());
+  const keys = Array.from({ length: 32 }, () => 'long');
+  const long = await loseAnswer('b', () => client.multi().set('b', 'v').mGet(keys).exec());
   expect(long).toMatchObject({ reason: { message: expect.stringMatching(/^DONE /) } });
 });
 

@@ -28,6 +28,17 @@ describe('TGCACHE ONCE', () => {
     expect(await redis.mget('n', 'k')).toEqual(['2', 'w']);
   });
 
+  it('takes the oldest number without an answer, in sessions whose name says so', async () => {
+    const incr = (name: string, number: string) =>
+      redis.call('TGCACHE', 'ONCE', name, number, 'INCR', 'n');
+    expect(await incr(session, '3:2')).toBe(1);
+    expect(await incr(session, '3')).toBe(1);
+    for (const number of ['4:', '4:0', '4:5', '4:x', '4:1:1']) {
+      await expect(incr(session, number)).rejects.toThrow(/^ERR in number:oldest/);
+    }
+    await expect(incr(session.replace('.', ''), '4:2')).rejects.toThrow(/a dot in its name$/);
+  });
+
   it('keeps errors of the command, and none of what was refused before', async () => {
     await redis.set('text', 'a');
     await expect(once(1, 'INCR', 'text')).rejects.toThrow(/^ERR value is not an integer/);

@@ -75,6 +75,8 @@ export class CommandPipeline implements Traffic {
   private isFlowing = false;
   private session: Promise<string> | string | null = null;
   private newestNumber = 0;
+  /** The operations that got the newest numbers, from the oldest one without an answer on. */
+  private numbered: Operation[] = [];
   private ticker: NodeJS.Timeout | null = null;
   private tickedAtMs = 0;
 
@@ -188,9 +190,25 @@ export class CommandPipeline implements Traffic {
         return null;
       }
       operation.attempt = { session: this.session, number: ++this.newestNumber };
+      this.numbered.push(operation);
     }
     const { session, number } = operation.attempt;
-    return ['TGCACHE', 'ONCE', session, `${number}`];
+    // A number alone confirms all answers before it. Sessions with a dot hold the others.
+    const oldest = session === this.session ? this.oldestUnanswered() : 1;
+    const hasOlder = oldest < number && session.includes('.');
+    return ['TGCACHE', 'ONCE', session, hasOlder ? `${number}:${oldest}` : `${number}`];
+  }
+
+  /** Returns the lowest number of the session whose answer is still needed. */
+  private oldestUnanswered(): number {
+    const { numbered } = this;
+    for (let number = this.newestNumber - numbered.length + 1; ; number++) {
+      const [first] = numbered;
+      if (first === undefined || (!first.isSettled && first.attempt?.number === number)) {
+        return number;
+      }
+      numbered.shift();
+    }
   }
 
   private async openSession(): Promise<void> {
@@ -198,6 +216,7 @@ export class CommandPipeline implements Traffic {
     try {
       this.session = await this.session;
       this.newestNumber = 0;
+      this.numbered = [];
     } catch (error) {
       this.session = null;
       throw error;
@@ -331,6 +350,7 @@ export class CommandPipeline implements Traffic {
     if (this.isIdle && this.ticker !== null) {
       clearInterval(this.ticker);
       this.ticker = null;
+      this.numbered = [];
     }
     const { connection } = this.route;
     if (connection === null || this.inFlight.size === 0) return;

@@ -5,6 +5,7 @@ import type { Chance } from '../../ports.js';
 import { attemptLevel } from '../../statemachine/command-spec.js';
 import { openSessionSpec } from '../../statemachine/once/open-session.js';
 import type { Dispatcher } from '../dispatcher.js';
+import type { Group } from '../group.js';
 import { type LocalSpec, local } from '../local-spec.js';
 import { newSecret } from '../once.js';
 
@@ -12,6 +13,7 @@ import { newSecret } from '../once.js';
 export interface OnceCommandParts {
   readonly chance: Chance;
   readonly dispatcher: Dispatcher;
+  readonly group: Pick<Group, 'level'>;
 }
 
 const shared = { group: 'transactions', since: '7.2.4', level: attemptLevel } as const;
@@ -30,7 +32,7 @@ export function onceCommands(parts: OnceCommandParts): readonly LocalSpec[] {
         summary: openSessionSpec.summary,
       },
       (client, given) => {
-        const args = given.with(newSecret(client.user, parts.chance));
+        const args = given.with(newSecret(client.user, parts.chance, parts.group.level));
         return parts.dispatcher.execute(client, openSessionSpec, args) ?? undefined;
       },
     ),

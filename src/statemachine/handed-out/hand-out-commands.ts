@@ -32,7 +32,8 @@ import { keyPositions, withKeysOfLevel } from '../key-arguments.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
 import { KEY_BYTES_MAX } from '../keyspace/record-table.js';
 import { homeRefusal } from '../links/home-rules.js';
-import { AnswerRecorder } from '../once/answers.js';
+import { AnswerRecorder, isNil } from '../once/answers.js';
+import { isHeld, noSpaceToWait } from '../once/held-answers.js';
 import { ScriptArgs } from '../scripts/script-args.js';
 import type { Handed, Undo } from './handed-out.js';
 
@@ -54,8 +55,6 @@ const commandAt = 6;
 export const noAttempt = ['', '0'] as const;
 /** The stored reply of a command that has found nothing. */
 export const nilAnswer = '*-1\r\n';
-/** The replies of commands that have found nothing. */
-const nothing: ReadonlySet<string> = new Set(['_\r\n', nilAnswer]);
 const described = {
   keys: noKeys,
   group: 'server',
@@ -103,9 +102,9 @@ function deadlinesOf(context: ApplyContext, spec: WriteSpec, args: Args): Map<st
   return dues;
 }
 
-/** Returns the name of an attempt: its session and number. */
+/** Returns the name of an attempt: its session and number, without `:oldest`. */
 export function attemptName(session: string, number: string): string {
-  return `${session} ${number}`;
+  return `${session} ${Number.parseInt(number, 10)}`;
 }
 
 /** Returns the answer that the session has stored, or stores what the command has found now. */
@@ -113,10 +112,13 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
   const { sessions } = context;
   const known = sessions.find(args.from(attemptAt));
   if (known !== null) return known;
+  const holds = isHeld(spec, context.level);
+  if (holds && !sessions.makeRoomToHold(context.nowMs)) return `-${noSpaceToWait}\r\n`;
   const found = answerOf(context, args, spec);
   const isOver = args.is(3, Wait.ends) && (found === null || isError(found));
   const answer = isOver ? nilAnswer : found;
   if (answer !== null) sessions.keep(answer);
+  if (answer !== null && holds) sessions.hold(answer, context.nowMs);
   return answer;
 }
 
@@ -144,7 +146,7 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   context.answerBytes = Number.POSITIVE_INFINITY;
   const keys = keyPositions(withKeysOfLevel(spec, context.level), command);
   for (const key of keys) keyspace.keepWaitedFor(command.view(key));
-  return nothing.has(recorder.answer) ? null : recorder.answer;
+  return isNil(recorder.answer) ? null : recorder.answer;
 }
 
 /** Returns the strings and numbers in a stored reply, without the structure of its arrays. */

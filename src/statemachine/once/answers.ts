@@ -12,6 +12,11 @@ const okText = '+OK\r\n';
 /** Stored instead of an answer that is too long. */
 const tooLong = '-DONE the command was carried out; its answer was too long to keep\r\n';
 
+/** Returns true for the replies of commands that have found nothing. */
+export function isNil(answer: string): boolean {
+  return answer === '_\r\n' || answer === '*-1\r\n';
+}
+
 /** Forwards an answer and records it. */
 export class AnswerRecorder implements ReplySink {
   private reply!: ReplySink;
@@ -29,6 +34,11 @@ export class AnswerRecorder implements ReplySink {
 
   get answer(): string {
     return this.isWhole ? this.kept : tooLong;
+  }
+
+  /** The answer if it is short enough to be stored among the newest ones of its session. */
+  get shortAnswer(): string {
+    return this.kept.length > limits.onceAnswerBytesMax ? tooLong : this.answer;
   }
 
   private add(part: string): void {

@@ -2,6 +2,7 @@
 
 import { attemptLevel } from '../command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../commands/spec-helpers.js';
+import { noSpaceToHold } from './held-answers.js';
 
 export const openSessionSpec = {
   ...writeSpec(
@@ -18,7 +19,11 @@ export const openSessionSpec = {
       syntax: '',
     },
     noCheck,
-    (context, args, reply) => reply.text(context.sessions.open(args.text(2))),
+    ({ sessions, nowMs }, args, reply) => {
+      const name = sessions.open(args.text(2), nowMs);
+      if (name === null) reply.error(noSpaceToHold);
+      else reply.text(name);
+    },
   ),
   container: 'tgcache',
   acl: ['write', 'fast', 'connection'],

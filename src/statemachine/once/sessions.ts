@@ -7,12 +7,16 @@
  * must never assume that an executed write was not executed. A session keeps the answers to its
  * newest numbers. When all answers take too much memory, those of the least recently used sessions
  * are discarded; these sessions remain and can continue with newer numbers.
+ *
+ * Answers that may contain jobs are also held apart from these, until their client confirms them.
+ * If there are too many, new commands are refused, unless some were held for `limits.onceHeldMs`.
  */
 import { assert } from '../../errors.js';
 import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { latin1Bytes } from '../batch-format.js';
 import { equalBytes } from '../bytes/byte-ranges.js';
+import { isNil } from './answers.js';
 
 export interface Session {
   /** The number of sessions opened so far, including this one. */
@@ -26,6 +30,10 @@ export interface Session {
    * The answers to later numbers. Each is at its number modulo the length, which is a power of two.
    */
   answers: (string | undefined)[];
+  /** The answers that the client has not confirmed, by their numbers, in the order of the log. */
+  readonly held: Map<number, string>;
+  /** The log's time at which the last of them was added. */
+  heldSinceMs: number;
 }
 
 interface Linked extends Session {
@@ -59,6 +67,7 @@ const sessionBytes = 300;
 /** When answers are discarded, this share of the limit remains in use. */
 const keptShare = 0.75;
 const minus = 45;
+const colon = 58;
 const zero = 48;
 
 export class Sessions {
@@ -69,6 +78,7 @@ export class Sessions {
   private oldest: Linked | null = null;
   private newest: Linked | null = null;
   private answersBytes = 0;
+  private heldBytes = 0;
   /** The session of the attempt for which find() returned null. */
   private current: Linked | null = null;
   private number = 0;
@@ -78,13 +88,19 @@ export class Sessions {
   }
 
   get bytes(): number {
-    return this.answersBytes + this.count * sessionBytes;
+    return this.answersBytes + this.heldBytes + this.count * sessionBytes;
   }
 
-  /** Opens a session and returns its name. */
-  open(secret: string): string {
-    this.add({ id: ++this.opened, secret, newest: 0, forgotten: 0, answers: [] });
-    if (this.count > limits.onceSessionsMax) this.remove(this.oldest!);
+  /** Opens a session and returns its name, or null if no other session can be removed for it. */
+  open(secret: string, nowMs: number): string | null {
+    if (this.count >= limits.onceSessionsMax) {
+      let unneeded = this.oldest;
+      while (unneeded !== null && mustHold(unneeded, nowMs)) unneeded = unneeded.newer;
+      if (unneeded === null) return null;
+      this.remove(unneeded);
+    }
+    const unused = { newest: 0, forgotten: 0, answers: [], held: new Map(), heldSinceMs: 0 };
+    this.add({ id: ++this.opened, secret, ...unused });
     return `${this.opened}-${secret}`;
   }
 
@@ -100,6 +116,7 @@ export class Sessions {
     const linked: Linked = { ...session, secretBytes, bytes, older: null, newer: null };
     this.byId.set(session.id, linked);
     this.answersBytes += bytes;
+    for (const answer of session.held.values()) this.heldBytes += chargeOf(answer);
     this.append(linked);
   }
 
@@ -113,7 +130,7 @@ export class Sessions {
   /**
    * Returns the stored answer to this attempt, or an error if the answer is no longer known
    * (answers.ts). Returns null for the first attempt with its number: then execute the command and
-   * call keep().
+   * call keep(). The attempt confirms the answers below its oldest number.
    */
   find(attempt: Args): string | null {
     const session = this.named(attempt);
@@ -122,7 +139,8 @@ export class Sessions {
       this.unlink(session);
       this.append(session);
     }
-    const number = numberAt(attempt, attempt.start(1), attempt.end(1));
+    if (session.held.size > 0) this.release(session, oldestOf(attempt));
+    const number = numberOf(attempt);
     const answer = answerIn(session, number);
     if (answer !== null) return answer;
     this.current = session;
@@ -133,8 +151,7 @@ export class Sessions {
   /** Returns true if find() would return null. */
   isOpen(attempt: Args): boolean {
     const session = this.named(attempt);
-    const number = numberAt(attempt, attempt.start(1), attempt.end(1));
-    return session !== null && answerIn(session, number) === null;
+    return session !== null && answerIn(session, numberOf(attempt)) === null;
   }
 
   /** Stores the answer to the attempt for which find() returned null. */
@@ -146,6 +163,38 @@ export class Sessions {
     session.answers[number & (session.answers.length - 1)] = answer;
     this.charge(session, answerBytes + answer.length);
     if (this.answersBytes > limits.onceBytesMax) this.makeRoom(session);
+  }
+
+  /** Holds the answer to the same attempt until its client confirms it, unless it is nil. */
+  hold(answer: string, nowMs: number): void {
+    if (isNil(answer)) return;
+    const session = this.current!;
+    this.notifyWatchers(session);
+    session.held.set(this.number, answer);
+    session.heldSinceMs = nowMs;
+    this.heldBytes += chargeOf(answer);
+  }
+
+  /**
+   * Returns false if no further answer can be held. For space it releases the answers of sessions
+   * whose time is over, as their clients are idle or dead.
+   */
+  makeRoomToHold(nowMs: number): boolean {
+    for (let each = this.oldest; this.heldBytes >= limits.onceHeldBytesMax; each = each.newer) {
+      if (each === null) return false;
+      if (!mustHold(each, nowMs)) this.release(each, Number.POSITIVE_INFINITY);
+    }
+    return true;
+  }
+
+  /** An answer that came out of order is released with the one before it. */
+  private release(session: Linked, below: number): void {
+    for (const [number, answer] of session.held) {
+      if (number >= below) return;
+      this.notifyWatchers(session);
+      session.held.delete(number);
+      this.heldBytes -= chargeOf(answer);
+    }
   }
 
   private notifyWatchers(session: Session): void {
@@ -223,6 +272,7 @@ export class Sessions {
   }
 
   private remove(session: Linked): void {
+    this.release(session, Number.POSITIVE_INFINITY);
     this.unlink(session);
     this.byId.delete(session.id);
     this.answersBytes -= session.bytes;
@@ -247,8 +297,14 @@ export class Sessions {
 /** Returns the answer to a number, an error if it was discarded, or null if there is none. */
 function answerIn(session: Session, number: number): string | null {
   if (number > session.newest) return null;
+  const held = session.held.get(number);
+  if (held !== undefined) return held;
   if (number <= discardedIn(session)) return forgottenNumber;
   return session.answers[number & (session.answers.length - 1)] ?? null;
+}
+
+function mustHold({ held, heldSinceMs }: Session, nowMs: number): boolean {
+  return held.size > 0 && nowMs - heldSinceMs < limits.onceHeldMs;
 }
 
 /**
@@ -275,6 +331,24 @@ function chargeOf(answer: string | undefined): number {
 
 function bytesOf({ answers }: Session): number {
   return answers.reduce((sum, answer) => sum + chargeOf(answer), answers.length * placeBytes);
+}
+
+/** Returns the position of the colon in `number:oldest`, or the end of a number without one. */
+export function numberEndIn(attempt: Args): number {
+  const end = attempt.end(1);
+  let at = attempt.start(1);
+  while (at < end && attempt.bytes[at] !== colon) at++;
+  return at;
+}
+
+function numberOf(attempt: Args): number {
+  return numberAt(attempt, attempt.start(1), numberEndIn(attempt));
+}
+
+/** Returns the lowest number whose answer the client does not have yet. */
+function oldestOf(attempt: Args): number {
+  const start = numberEndIn(attempt) + 1;
+  return start > attempt.end(1) ? numberOf(attempt) : numberAt(attempt, start, attempt.end(1));
 }
 
 function numberAt({ bytes }: Args, start: number, end: number): number {

@@ -2,7 +2,7 @@
  * Converts sessions to chunks of a snapshot and back. A view contains the sessions as they were
  * when it was opened, because it copies a session before its first change. The text of a chunk has
  * one char per byte and consists of a line for each session, and for each of its answers a line
- * followed by the answer.
+ * followed by the answer. The lines of held answers end with the time since which they are held.
  */
 import { limits } from '../../limits.js';
 import { corrupt } from '../snapshots/snapshot-format.js';
@@ -43,19 +43,20 @@ export class StoredSessions implements SessionWatcher {
 
   private *walk(): Generator<string, void, void> {
     for (const [session, kept] of this.kept) {
-      const { id, secret, newest, forgotten, answers } = kept ?? copyOf(session);
+      const { id, secret, newest, forgotten, answers, held, heldSinceMs } = kept ?? copyOf(session);
       this.kept.delete(session);
       yield `session ${id} ${secret} ${newest} ${forgotten}\n`;
       for (let at = discardedIn({ newest, forgotten }) + 1; at <= newest; at++) {
         const answer = answers[at & (answers.length - 1)];
         if (answer !== undefined) yield `${at} ${answer.length}\n${answer}`;
       }
+      for (const [at, answer] of held) yield `${at} ${answer.length} ${heldSinceMs}\n${answer}`;
     }
   }
 }
 
 function copyOf(session: Session): Session {
-  return { ...session, answers: session.answers.slice() };
+  return { ...session, answers: session.answers.slice(), held: new Map(session.held) };
 }
 
 export class SessionsRestorer {
@@ -94,10 +95,14 @@ export class SessionsRestorer {
         this.session = sessionOf(Number(second), rest);
         continue;
       }
-      const length = Number(second);
-      const { answers } = this.session!;
-      answers[Number(first) & (answers.length - 1)] = text.slice(at, at + length);
-      at += length;
+      const session = this.session!;
+      const answer = text.slice(at, at + Number(second));
+      at += answer.length;
+      if (rest.length === 0) session.answers[Number(first) & (session.answers.length - 1)] = answer;
+      else {
+        session.held.set(Number(first), answer);
+        session.heldSinceMs = Number(rest[0]);
+      }
     }
   }
 
@@ -114,6 +119,8 @@ function sessionOf(id: number, [secret, newest, forgotten]: readonly string[]): 
     newest: Number(newest),
     forgotten: Number(forgotten),
     answers: [],
+    held: new Map(),
+    heldSinceMs: 0,
   };
   return { ...session, answers: places(session) };
 }

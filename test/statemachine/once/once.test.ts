@@ -58,11 +58,11 @@ describe('a session', () => {
 
   it('is unknown once too many other sessions were used after it', () => {
     const sessions = new Sessions();
-    const [first, second] = [sessions.open('a'), sessions.open('b')];
+    const [first, second] = [sessions.open('a', 0)!, sessions.open('b', 0)!];
     const attempt = argsOf(first, '1');
     expect(sessions.find(attempt)).toBeNull();
     sessions.keep(':1\r\n');
-    for (let more = 2; more <= sessionsMax; more++) sessions.open('c');
+    for (let more = 2; more <= sessionsMax; more++) sessions.open('c', 0);
     expect(sessions.find(attempt)).toBe(':1\r\n');
     expect(sessions.find(argsOf(second, '1'))).toMatch(/^-NOSESSION /);
     expect(sessions.count).toBe(sessionsMax);
@@ -82,7 +82,7 @@ describe('a session', () => {
 describe('all sessions together', () => {
   it('discard the answers of the least recently used sessions', () => {
     const sessions = new Sessions();
-    const names = ['a', 'b', 'c'].map((secret) => sessions.open(secret));
+    const names = ['a', 'b', 'c'].map((secret) => sessions.open(secret, 0)!);
     const answer = `+${'v'.repeat(limits.onceAnswerBytesMax - 3)}\r\n`;
     const tryAt = (name: string, number: number) => {
       const known = sessions.find(argsOf(name, String(number)));
