@@ -167,6 +167,19 @@ export interface NodeFacts {
   readonly receivedBytes: number | null;
 }
 
+/** What a client waits for. Names are percent-encoded over HTTP, and latin1 between nodes. */
+export interface ClientWait {
+  /** The name of the command, in lower case. */
+  readonly command: string;
+  readonly keys: readonly string[];
+  /** The number of keys that are left out, for example because the user may not read them. */
+  readonly moreKeys: number;
+  /** The consumer group. Null if there is none, or if it is left out. */
+  readonly group: string | null;
+  /** Unix time in ms at which the client began to wait. */
+  readonly since: number;
+}
+
 /** A client of the node. */
 export interface OwnClient {
   /** The id is unique only at its node. */
@@ -187,6 +200,8 @@ export interface OwnClient {
   readonly database: number;
   /** The number of channels and patterns. */
   readonly subscriptions: number;
+  /** Null unless the client waits for keys. Nodes before 0.5 do not report this field. */
+  readonly waits?: ClientWait | null;
 }
 
 /** Clients with the same name and host. */

@@ -1,10 +1,12 @@
 /** Lists the clients of all nodes, the busiest first, and closes one of them. */
 import { limits } from '../../limits.js';
 import { type BusiestClients, ClientGroups } from '../../server/clients/busiest-clients.js';
+import type { ClientWait } from '../../server/node-reports.js';
 import { collect } from '../all-nodes.js';
 import { ask } from '../ask.js';
 import { type Exchange, sendJson, sendNoContent } from '../exchange.js';
 import { HttpError } from '../http-error.js';
+import { encodeName, QueueRights } from '../queue-names.js';
 import { countParameter, type Route } from '../route.js';
 import type { ClientPage, ClientRow } from '../shapes/clients.js';
 
@@ -26,10 +28,24 @@ function clientsIn(answer: unknown): BusiestClients | null {
   return { total, found, clients: clients.filter(isClient), groups };
 }
 
-async function giveClients({ query, response, server }: Exchange): Promise<void> {
+/** Leaves out the names that the user may not read, and encodes the others. */
+function shownWait(wait: ClientWait, rights: QueueRights): ClientWait {
+  const keys = wait.keys.filter((key) => rights.maySee(key));
+  const showsGroup = wait.group !== null && keys.some((key) => rights.maySeeGroups(key));
+  return {
+    ...wait,
+    keys: keys.map(encodeName),
+    moreKeys: wait.moreKeys + wait.keys.length - keys.length,
+    group: showsGroup ? encodeName(wait.group) : null,
+  };
+}
+
+async function giveClients(exchange: Exchange): Promise<void> {
+  const { query, response, server } = exchange;
   const count = query.number('count') ?? countDefault;
   const match = query.text('match') ?? '';
   const { byNode, silent } = await collect(server, 'clients', { count, match }, clientsIn);
+  const rights = new QueueRights(exchange);
   const rows: ClientRow[] = [];
   const groups = new ClientGroups();
   let [total, found] = [0, 0];
@@ -37,7 +53,9 @@ async function giveClients({ query, response, server }: Exchange): Promise<void>
     total += some.total;
     found += some.found;
     for (const group of some.groups ?? []) groups.add(group);
-    rows.push(...some.clients.map((row) => ({ node, ...row })));
+    for (const { waits = null, ...row } of some.clients) {
+      rows.push({ node, ...row, waits: waits && shownWait(waits, rights) });
+    }
   }
   const page: ClientPage = {
     ...{ total, found },
@@ -88,7 +106,9 @@ export const clientRoutes: readonly Route[] = [
       },
     ],
     answers: {
-      200: 'The clients. `silent` names members that did not answer.',
+      200:
+        'The clients. `waits` says for which keys a client waits, and since when. `silent` ' +
+        'names members that did not answer.',
     },
     handle: giveClients,
   },

@@ -5,7 +5,7 @@
  */
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
-import type { ClientGroup, OwnClient } from '../node-reports.js';
+import type { ClientGroup, ClientWait, OwnClient } from '../node-reports.js';
 import type { Client } from './client.js';
 
 export interface BusiestClients {
@@ -64,6 +64,7 @@ interface Parts {
   readonly clock: Clock;
   readonly tracking: { modeOf(client: Client): object | null };
   readonly feedReaders: { has(client: Client): boolean };
+  readonly waitedKeys: { waitOf(client: Client): ClientWait | null };
 }
 
 /**
@@ -128,7 +129,8 @@ function fits(client: Client, match: string): boolean {
   return texts.some((text) => text.toLowerCase().includes(match));
 }
 
-function rowOf({ client, perSecond }: Rated, { tracking, feedReaders }: Parts): OwnClient {
+function rowOf({ client, perSecond }: Rated, parts: Parts): OwnClient {
+  const { tracking, feedReaders, waitedKeys } = parts;
   const { id, address, session, subscriptions, openedAtMs } = client;
   const { channels, patterns, shards } = subscriptions;
   return {
@@ -139,6 +141,7 @@ function rowOf({ client, perSecond }: Rated, { tracking, feedReaders }: Parts): 
     tracks: tracking.modeOf(client) !== null || feedReaders.has(client),
     database: session.database,
     subscriptions: channels.size + patterns.size + shards.size,
+    waits: waitedKeys.waitOf(client),
   };
 }
 

@@ -180,7 +180,7 @@ async function waitForEntries(
     };
     if (replied(false)) return;
     const keys = keyPositions(spec, args).map((key) => args.view(key));
-    const endWait = waitedKeys.begin(spec, args, database);
+    const endWait = waitedKeys.begin(client, spec, args);
     await new Promise<void>((resolve) => {
       const stop = keyWaits.add(database, keys, ids, () => {
         if (!wait.isOver && replied(false)) end();

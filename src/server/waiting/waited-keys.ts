@@ -1,5 +1,5 @@
 /**
- * The keys for which clients of this node wait. It reports how many clients do, and has the log
+ * The keys for which clients of this node wait. It reports which clients do, and has the log
  * remember the keys, so that they are never evicted (statemachine/eviction/kept-names.ts). A key is
  * logged once, when the first wait for it ends; commands that serve waiting clients name their keys
  * themselves.
@@ -7,11 +7,14 @@
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import type { SpecBase } from '../../statemachine/command-spec.js';
-import { keyPositions, keyTexts } from '../../statemachine/key-arguments.js';
+import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
+import { keyPositions } from '../../statemachine/key-arguments.js';
 import { keepSpec } from '../../statemachine/keyspace-commands.js';
+import type { Client } from '../clients/client.js';
 import type { Group, Refusal } from '../group.js';
 import { LogWriter } from '../links/log-writer.js';
+import type { ClientWait } from '../node-reports.js';
+import { waitedKeys as sourceKeys } from './wait-queue.js';
 
 /** The request to other nodes for the keys for which their clients wait. */
 export const waitedKeys = 'waited-keys';
@@ -24,6 +27,11 @@ export interface WaitedKey {
   /** As latin1. */
   readonly key: string;
   readonly clients: number;
+  /**
+   * The consumer groups in which clients wait, as latin1, with their numbers. Missing if there are
+   * too many, and from nodes before 0.5.
+   */
+  readonly groups?: readonly (readonly [name: string, clients: number])[];
 }
 
 export interface WaitedKeyReport {
@@ -38,6 +46,16 @@ export interface WaitedKeysParts {
   readonly clock: Clock;
 }
 
+interface Waiters {
+  clients: number;
+  /** Number of these clients by consumer group; null if none has had one. */
+  groups: Map<string, number> | null;
+}
+
+type BegunWait = Omit<ClientWait, 'moreKeys'>;
+
+const isShort = (name: string) => name.length <= limits.waitedNameBytesMax;
+
 /** Number of keys whose clients are compared for a report. */
 const keysComparedMax = 10_000;
 
@@ -45,8 +63,9 @@ export class WaitedKeys {
   private readonly writer: LogWriter;
   /** The names that are not logged yet, as latin1. */
   private readonly unsent = new Set<string>();
-  /** Number of waiting clients by database and key. */
-  private readonly clients = new Map<string, number>();
+  /** The waiting clients by database and key. */
+  private readonly clients = new Map<string, Waiters>();
+  private readonly waits = new Map<Client, BegunWait>();
 
   constructor(private readonly parts: WaitedKeysParts) {
     this.writer = new LogWriter(parts.group, parts.clock);
@@ -56,31 +75,60 @@ export class WaitedKeys {
    * Call when a client begins to wait for the keys of this command, and the result when it no
    * longer does. `args` must stay valid until then.
    */
-  begin(spec: Pick<SpecBase, 'keys'>, args: Args, database: number): () => void {
-    const names = [...new Set(keyTexts(spec, args))].map((key) => `${database} ${key}`);
-    for (const name of names) this.clients.set(name, (this.clients.get(name) ?? 0) + 1);
+  begin(client: Client, spec: KeyspaceSpec, args: Args): () => void {
+    const waiting = spec.kind === 'write' ? spec.waiting : undefined;
+    const positions = spec.kind === 'write' ? sourceKeys(spec, args) : keyPositions(spec, args);
+    const keys = [...new Set(positions.map((key) => args.text(key)))];
+    const group = waiting?.reads?.groupIn(args) ?? null;
+    const names = keys.map((key) => `${client.database} ${key}`);
+    for (const name of names) this.count(name, group, 1);
+    this.waits.set(client, { command: spec.name, keys, group, since: this.parts.clock.wallMs() });
     return () => {
-      for (const name of names) {
-        const others = this.clients.get(name)! - 1;
-        if (others === 0) this.clients.delete(name);
-        else this.clients.set(name, others);
-      }
+      for (const name of names) this.count(name, group, -1);
+      this.waits.delete(client);
       this.remember(spec, args);
     };
   }
 
+  private count(name: string, group: string | null, more: number): void {
+    const waiters = this.clients.get(name) ?? { clients: 0, groups: null };
+    waiters.clients += more;
+    if (waiters.clients === 0) this.clients.delete(name);
+    else this.clients.set(name, waiters);
+    if (group === null) return;
+    waiters.groups ??= new Map();
+    const consumers = (waiters.groups.get(group) ?? 0) + more;
+    if (consumers === 0) waiters.groups.delete(group);
+    else waiters.groups.set(group, consumers);
+  }
+
+  /** Returns what the client waits for, or null. The names are latin1. */
+  waitOf(client: Client): ClientWait | null {
+    const wait = this.waits.get(client);
+    if (wait === undefined) return null;
+    const keys = wait.keys.slice(0, limits.clientWaitKeysMax).filter(isShort);
+    const group = wait.group !== null && isShort(wait.group) ? wait.group : null;
+    return { ...wait, keys, group, moreKeys: wait.keys.length - keys.length };
+  }
+
   countFor(details: unknown): number {
     const { db, key } = details as Pick<WaitedKey, 'db' | 'key'>;
-    return this.clients.get(`${db} ${key}`) ?? 0;
+    return this.clients.get(`${db} ${key}`)?.clients ?? 0;
   }
 
   get report(): WaitedKeyReport {
-    const found: [name: string, clients: number][] = [];
+    const found: [name: string, waiters: Waiters][] = [];
     for (const each of this.clients) if (found.push(each) === keysComparedMax) break;
-    found.sort(([, one], [, other]) => other - one);
-    const keys = found.slice(0, limits.waitedKeysShownMax).map(([name, clients]) => {
+    found.sort(([, one], [, other]) => other.clients - one.clients);
+    let groupsLeft: number = limits.waitedGroupsShownMax;
+    const keys = found.slice(0, limits.waitedKeysShownMax).map(([name, waiters]): WaitedKey => {
       const space = name.indexOf(' ');
-      return { db: Number(name.slice(0, space)), key: name.slice(space + 1), clients };
+      const { clients } = waiters;
+      const waited = { db: Number(name.slice(0, space)), key: name.slice(space + 1), clients };
+      if ((waiters.groups?.size ?? 0) > groupsLeft) return waited;
+      const groups = [...(waiters.groups ?? [])].filter(([group]) => isShort(group));
+      groupsLeft -= groups.length;
+      return { ...waited, groups };
     });
     return { keys, total: this.clients.size };
   }

@@ -206,7 +206,7 @@ export class WaitingClients implements KeyListener {
     this.dismiss?.(client);
     return whileWaiting(client, { clock, ms }, async (wait) => {
       const delayMs = Math.min(ms * latenessShare, latenessMsMax);
-      const endWait = this.parts.waitedKeys.begin(spec, kept, client.database);
+      const endWait = this.parts.waitedKeys.begin(client, spec, kept);
       const { waiting, answer } = this.begin(client, spec, kept, delayMs);
       wait.onEnd(() => {
         const isAnswered = !client.closed && !wait.isCutShort && waiting.refusal === null;
