@@ -53,8 +53,8 @@ async function giveClients(exchange: Exchange): Promise<void> {
     total += some.total;
     found += some.found;
     for (const group of some.groups ?? []) groups.add(group);
-    for (const { waits = null, ...row } of some.clients) {
-      rows.push({ node, ...row, waits: waits && shownWait(waits, rights) });
+    for (const row of some.clients) {
+      rows.push({ node, ...row, ...(row.waits && { waits: shownWait(row.waits, rights) }) });
     }
   }
   const page: ClientPage = {
