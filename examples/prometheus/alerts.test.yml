@@ -23,7 +23,12 @@ tests:
       - { series: 'tgcache_event_loop_late_seconds{instance="a"}', values: "0.01x120" }
       - { series: 'tgcache_errors_total{code="ERR"}', values: "0+1x120" }
       - { series: 'tgcache_rejected_connections_total{instance="a"}', values: "3x120" }
+      - { series: 'tgcache_queue_stuck{instance="a", db="0", key="mail"}', values: "0x120" }
+      # A burst, and a node that is cut off and sees no worker.
+      - { series: 'tgcache_queue_growing{instance="a", db="0", key="mail"}', values: "0x110 1x9" }
+      - { series: 'tgcache_queue_stuck{instance="b", db="0", key="mail"}', values: "1x120" }
     alert_rule_test:
+      - { eval_time: 20m, alertname: TgcacheQueueStuck }
       - { eval_time: 20m, alertname: TgcacheNodeDown }
       - { eval_time: 20m, alertname: TgcacheNoLeader }
       - { eval_time: 20m, alertname: TgcacheMemberReplaced }
@@ -169,3 +174,34 @@ tests:
             exp_annotations:
               summary: b refuses connections
               action: Raise maxclients and the limit of open files, or find the program that connects.
+  - name: a queue grows, a group has no worker, and the name of another queue is hidden
+    interval: 10s
+    input_series:
+      - { series: 'tgcache_raft_leader{instance="a"}', values: "1x20 0x39" }
+      - { series: 'tgcache_raft_leader{instance="b"}', values: "0x20 1x39" }
+      - { series: 'tgcache_queue_growing{instance="a", db="0", key="mail"}', values: "1x60" }
+      - { series: 'tgcache_queue_growing{instance="b", db="0", key="mail"}', values: "1x60" }
+      - { series: 'tgcache_queue_stuck{instance="b", db="0", key="mail"}', values: "0x60" }
+      - { series: 'tgcache_queue_stuck{instance="b", db="0", key="orders", group="billing"}', values: "1x60" }
+      - { series: 'tgcache_queue_stuck{instance="b"}', values: "2x60" }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: TgcacheQueueStuck
+        exp_alerts:
+          - &mail
+            exp_labels: { severity: warning, db: "0", key: mail }
+            exp_annotations:
+              summary: The queue mail has no worker or keeps growing
+              action: Start workers, or more of them. The page Queues of the console shows details.
+      - eval_time: 9m
+        alertname: TgcacheQueueStuck
+        exp_alerts:
+          - *mail
+          - exp_labels: { severity: warning, db: "0", key: orders, group: billing }
+            exp_annotations:
+              summary: The group billing of orders has no worker or keeps growing
+              action: Start workers, or more of them. The page Queues of the console shows details.
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: A queue has no worker or keeps growing
+              action: Start workers, or more of them. The page Queues of the console shows details.

@@ -100,6 +100,19 @@ groups:
         annotations:
           summary: Writes are refused, because the memory is full and no key may be evicted
           action: Raise maxmemory, or choose another maxmemory-policy.
+      - alert: TgcacheQueueStuck
+        # Without the permission for TYPE, the user of Prometheus gets no names of keys.
+        expr: >-
+          max by (db, key, group) ((tgcache_queue_stuck > 0 or tgcache_queue_growing > 0)
+          and on (instance) tgcache_raft_leader == 1)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ with $labels.group }}The group {{ . }} of {{ $labels.key }}
+            {{- else }}{{ with $labels.key }}The queue {{ . }}{{ else }}A queue{{ end }}{{ end }}
+            has no worker or keeps growing
+          action: Start workers, or more of them. The page Queues of the console shows details.
       - alert: TgcacheClientsRejected
         expr: increase(tgcache_rejected_connections_total[5m]) > 0
         labels: { severity: warning }

@@ -29,6 +29,7 @@ import { metricsRoutes } from './routes/metrics.js';
 import { nearCacheRoutes } from './routes/near-caches.js';
 import { nodeRoutes } from './routes/nodes.js';
 import { openApiRoute } from './routes/openapi.js';
+import { queueRoutes } from './routes/queues.js';
 import { slowCommandRoutes } from './routes/slow-commands.js';
 import { subscriptionRoutes } from './routes/subscriptions.js';
 import { waitedKeyRoutes } from './routes/waited-keys.js';
@@ -46,6 +47,7 @@ const named: readonly Route[] = [
   ...keyHistoryRoutes,
   ...busiestKeyRoutes,
   ...waitedKeyRoutes,
+  ...queueRoutes,
   ...changeRoutes,
   ...nearCacheRoutes,
   ...evictionRoutes,

@@ -56,6 +56,7 @@ import { type PublishedMessage, PubSub } from './pushes/pubsub.js';
 import { ServerScriptHost } from './pushes/server-script-host.js';
 import { announceLeaders } from './pushes/switch-master.js';
 import { Tracking } from './pushes/tracking.js';
+import { QueueWatch } from './queues/queue-watch.js';
 import { shutDown } from './shutdown.js';
 import { WaitedKeys } from './waiting/waited-keys.js';
 import { WaitingClients } from './waiting/waiting-clients.js';
@@ -202,6 +203,7 @@ function createPushes(basics: Basics & ReturnType<typeof createMetrics>) {
     tracking: new Tracking({ ...basics, listeners }),
     monitors: new Monitors(clock),
     feedReaders: new FeedReaders(clock),
+    queueWatch: new QueueWatch({ group, clock, listeners }),
     keyWaits: new KeyWaits({ clock, listeners, group }),
     ...{ waitedKeys, waitingClients },
   };
@@ -287,6 +289,7 @@ function checksOf(parts: EarlyParts & ReturnType<typeof createCommands>): readon
     () => maintenance.tick(),
     () => tracking.tick(),
     () => parts.waitingClients.tick(),
+    () => parts.queueWatch.tick(),
     () => changes.tick(),
     () => parts.changeRecorder.tick(),
     () => void parts.senderExchange.tick(),

@@ -576,6 +576,12 @@ const serverRows: readonly Row[] = [
     doc: 'Maximum number of entries in the slow log.',
   },
   {
+    name: 'queue-stuck-ms',
+    default: '30000',
+    schema: time('ms', 100, 86_400_000),
+    doc: 'Time without a worker after which the console and the metrics call a queue stuck.',
+  },
+  {
     name: 'latency-monitor-threshold',
     default: '0',
     schema: time('ms', 0, secondsMax),

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import type { Eviction } from '../../src/http/shapes/eviction.js';
 import type { LinkStatus } from '../../src/http/shapes/links.js';
 import type { ClusterNodes, Follower, NodeFacts, NodeRow } from '../../src/http/shapes/nodes.js';
+import type { QueuePage } from '../../src/http/shapes/queues.js';
 import { whyNoLeader, whyNotLead } from '../../web/pages/nodes/health.js';
 import { sentenceOf } from '../../web/pages/nodes/sentence.js';
 
@@ -164,6 +165,19 @@ it.each<[string, string, ClusterNodes, (readonly LinkStatus[])?, (Eviction | nul
 ])('%s %s', (title, more, nodes, links = [], eviction = null) => {
   const timeLeft = new Map([['n3', 40_000]]);
   expect(sentenceOf({ cluster: nodes, links, eviction, timeLeft, now })).toEqual({ title, more });
+});
+
+it('is not healthy with a stuck queue, and names one that grows', () => {
+  const say = (state: string, counts: object) => {
+    const mail = { key: 'mail', db: 0, state, length: 50, change: 9, stuckMs: 40_000, groups: [] };
+    const queues = { queues: [mail], stuck: 0, growing: 0, ...counts } as unknown as QueuePage;
+    const others = { links: [], eviction: null, timeLeft: new Map(), now };
+    return sentenceOf({ cluster: cluster([n1!, n2!, n3!]), queues, ...others });
+  };
+  expect(say('stuck', { stuck: 1 }).title).toBe(
+    'The queue mail grows to 50 jobs, and no worker has taken one for 40 s.',
+  );
+  expect(say('grows', { growing: 1 }).more).toBe(`The queue mail grows: it has 50 jobs. ${all}`);
 });
 
 it('says why there is no leader', () => {

@@ -1,6 +1,7 @@
-/** Whether the pages Eviction and Near caches have something to show, so that they are offered. */
+/** Whether the pages Queues, Eviction and Near caches have something to show. */
 import type { Eviction } from '../../src/http/shapes/eviction.js';
 import type { NearCaches } from '../../src/http/shapes/near-caches.js';
+import type { QueuePage } from '../../src/http/shapes/queues.js';
 import { usePolled } from './poll.js';
 import { useRights } from './session.js';
 
@@ -11,7 +12,13 @@ export function useEmptyPages(): readonly string[] {
   const { may } = useRights();
   const eviction = usePolled<Eviction>(may('info') ? 'v1/eviction?count=0' : null, everyMs).value;
   const near = usePolled<NearCaches>(may('client|list') ? 'v1/near-caches' : null, everyMs).value;
+  const queues = usePolled<QueuePage>(may('type') ? 'v1/queues?count=1' : null, everyMs).value;
+  const hasQueues = queues !== null && queues.total > 0;
   const hasLimit = eviction !== null && eviction.maxmemory + eviction.maxkeys > 0;
   const hasNearCaches = near !== null && near.applications.length > 0;
-  return [...(hasLimit ? [] : ['eviction']), ...(hasNearCaches ? [] : ['near'])];
+  return [
+    ...(hasQueues ? [] : ['queues']),
+    ...(hasLimit ? [] : ['eviction']),
+    ...(hasNearCaches ? [] : ['near']),
+  ];
 }

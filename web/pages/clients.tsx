@@ -10,7 +10,6 @@ import { Empty } from '../parts/empty.js';
 import { PageSummary } from '../parts/page-summary.js';
 import { ClientList } from './clients/client-list.js';
 import { type Order, SlowCommands } from './clients/slow-commands.js';
-import { WaitedKeys } from './clients/waited-keys.js';
 
 const clientsEveryMs = 2000;
 const slowEveryMs = 5000;
@@ -71,7 +70,6 @@ interface PageProps {
 }
 
 function Page({ slow, children }: PageProps) {
-  const { may } = useRights();
   const [match, setMatch] = useState('');
   const words = new URLSearchParams({ match });
   const polled = usePolled<ClientPage>(`v1/clients?${words}`, clientsEveryMs);
@@ -90,7 +88,6 @@ function Page({ slow, children }: PageProps) {
     <div class="page">
       <PageSummary title={titleOf(clients, slow)} more={<More clients={clients} slow={slow} />} />
       {children}
-      {may('type') && <WaitedKeys />}
       <ClientList page={clients} match={match} onMatch={setMatch} onChange={refresh} />
     </div>
   );

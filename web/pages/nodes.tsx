@@ -7,6 +7,7 @@ import type { Eviction } from '../../src/http/shapes/eviction.js';
 import type { Leaders } from '../../src/http/shapes/leaders.js';
 import type { LinksReport } from '../../src/http/shapes/links.js';
 import type { ClusterNodes } from '../../src/http/shapes/nodes.js';
+import type { QueuePage } from '../../src/http/shapes/queues.js';
 import { useNow } from '../data/clock.js';
 import { cluster as clusterNow } from '../data/cluster.js';
 import { usePolled } from '../data/poll.js';
@@ -28,6 +29,7 @@ const nodesMs = 1000;
 const leadersMs = 1500;
 const linksMs = 2000;
 const evictionMs = 5000;
+const queuesMs = 5000;
 
 const dialogs = { transfer: TransferLeadership, remove: RemoveNode, start: HowToStart } as const;
 
@@ -57,6 +59,7 @@ export function Nodes() {
   const { value: leaders } = usePolled<Leaders>('v1/cluster/leaders', leadersMs);
   const links = usePolled<LinksReport>('v1/links', linksMs).value?.links ?? [];
   const memory = usePolled<Eviction>(may('info') ? 'v1/eviction?count=0' : null, evictionMs);
+  const queues = usePolled<QueuePage>(may('type') ? 'v1/queues?count=10' : null, queuesMs).value;
   const isSilent = useStore(clusterNow).silentSince !== null;
   const timeLeft = useTimeLeft(cluster);
   const now = useNow();
@@ -68,11 +71,17 @@ export function Nodes() {
   }
   const { title, more } = isSilent
     ? { title: 'The state of the nodes is unknown.', more: 'This is their last known state.' }
-    : sentenceOf({ cluster, links, eviction: memory.value, timeLeft, now });
+    : sentenceOf({ cluster, links, eviction: memory.value, queues, timeLeft, now });
   const terms = leaders?.terms ?? [];
   return (
     <div class="page">
       <PageSummary title={title} more={more}>
+        {queues !== null && queues.stuck + queues.growing > 0 && (
+          <a class="btn" href="#queues">
+            <Icon name="queue" />
+            Show the queues
+          </a>
+        )}
         {mayChange('tgcache|member') && (
           <div class="acts">
             <button class="btn" type="button" onClick={() => setQuestion({ what: 'add', id: '' })}>

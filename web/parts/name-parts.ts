@@ -42,3 +42,18 @@ export function differences(names: readonly string[]): ReadonlyMap<string, numbe
   const withNext = sorted.map((name, at) => equalChars(name, sorted[at + 1] ?? ''));
   return new Map(sorted.map((name, at) => [name, Math.max(withNext[at - 1] ?? 0, withNext[at]!)]));
 }
+
+/** Number of characters of a name that is shown in several lines. */
+const wrappedChars = 60;
+
+/**
+ * Returns a function that shortens these names for cells that wrap, such as those of consumers.
+ * What distinguishes a name from the others stays.
+ */
+export function distinctTitles(names: readonly string[]): (name: string) => string {
+  const differsAt = differences(names.filter(({ length }) => length > wrappedChars));
+  return (name) =>
+    nameParts(name, wrappedChars, differsAt.get(name))
+      .map((part, at) => (at % 2 === 0 ? part : '…'))
+      .join('');
+}

@@ -11,6 +11,7 @@ import { Log } from '../pages/log.js';
 import { ManyKeys } from '../pages/many-keys.js';
 import { NearCaches } from '../pages/near-caches.js';
 import { Nodes } from '../pages/nodes.js';
+import { Queues } from '../pages/queues.js';
 
 type Group = 'Data' | 'Cluster' | 'Tools';
 
@@ -44,6 +45,7 @@ export const pages: readonly Page[] = [
   page('Data', 'many', 'Bulk actions', ['many', 'M', 'scan'], ManyKeys),
   page('Data', 'changes', 'Changes', ['edit', 'W', 'scan'], Changes, true),
   page('Data', 'busiest', 'Busiest keys', ['busy', 'B', 'type'], BusiestKeys),
+  page('Data', 'queues', 'Queues', ['queue', 'Q', 'type'], Queues),
   page('Data', 'eviction', 'Eviction', ['leave', 'E', 'info'], Eviction),
   page('Data', 'near', 'Near caches', ['near', 'N', 'client|list'], NearCaches),
   page('Cluster', 'nodes', 'Nodes', ['cluster', 'C', 'cluster|nodes'], Nodes, true),

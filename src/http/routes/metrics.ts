@@ -1,9 +1,10 @@
 /**
  * Serves /metrics for Prometheus. All values are counted anyway, and a scrape does no work that
- * grows with the number of keys.
+ * grows with the number of keys. If there are queues, it asks the other nodes for their workers.
  */
 // The rest of the package takes long to load, and only collects metrics in other ways.
 import Registry from 'prom-client/lib/registry.js';
+import { limits } from '../../limits.js';
 import type { KeyspaceInfo } from '../../server/group.js';
 import { backupAgeMs } from '../../server/last-backup.js';
 import { LatencyHistogram } from '../../server/latency-histogram.js';
@@ -12,17 +13,16 @@ import type { DiskSpace, LinkStatus } from '../../server/node-reports.js';
 import type { Server } from '../../server/server.js';
 import { parseSpareNodes, spareNodesSetting } from '../../server/spare-nodes.js';
 import { type Exchange, sendText } from '../exchange.js';
+import { type Labels, queueGauges, returnedJobs, type Sample } from '../queue-metrics.js';
+import { noQueues, type QueueReport, reportQueues } from '../queue-report.js';
 import type { Route } from '../route.js';
-
-type Labels = Readonly<Record<string, string | number>>;
-type Sample = readonly [value: number, labels?: Labels];
 
 interface Family {
   readonly name: string;
   readonly help: string;
   readonly type: 'counter' | 'gauge';
   /** A number is the only sample. A metric without a sample, or with null, is omitted. */
-  readonly samples: (server: Server) => number | null | readonly Sample[];
+  readonly samples: (server: Server, queues: QueueReport) => number | null | readonly Sample[];
 }
 
 const secondsOf = (ms: number | null) => (ms === null ? null : ms / 1000);
@@ -42,7 +42,8 @@ const reads =
  * value for a counter reset, and then count everything twice.
  */
 function ofState(samples: Family['samples']): Family['samples'] {
-  return (server) => (server.sharedSettings.settingsKnown === 'current' ? samples(server) : null);
+  return (server, queues) =>
+    server.sharedSettings.settingsKnown === 'current' ? samples(server, queues) : null;
 }
 
 const keyspace = (field: keyof Omit<KeyspaceInfo, 'databases'>) =>
@@ -235,6 +236,23 @@ const families: readonly Family[] = [
     'Times that the link has copied all keys.',
     links(({ copies }) => copies),
   ),
+  ...queueGauges.map(([name, help, read]) =>
+    gauge(
+      name,
+      help,
+      ofState((_, queues) => read(queues)),
+    ),
+  ),
+  counter(
+    'queue_returned_jobs',
+    'Jobs that returned to the queue because their workers did not get them.',
+    ofState((_, queues) => returnedJobs(queues)),
+  ),
+  counter(
+    'returned_jobs',
+    'Jobs that returned to any queue.',
+    ofState(({ queueWatch }) => queueWatch.returnedInAll),
+  ),
   gauge('disk_free_bytes', 'Free space on the disk with the data.', disk('freeBytes')),
   gauge('disk_total_bytes', 'Size of the disk with the data.', disk('totalBytes')),
   gauge(
@@ -315,7 +333,8 @@ function bucketsOf(name: string, [histogram, labels = {}]: Timed) {
   ];
 }
 
-function registryOf(server: Server): Registry {
+/** Each scrape has its own registry, because the names of queues depend on its user. */
+function registryOf(server: Server, queues: QueueReport): Registry {
   const registry = new Registry();
   const register = (name: string, help: string, type: string, values: () => readonly object[]) => {
     const get = async () => ({ name, help, type, values: values(), aggregator: 'sum' });
@@ -323,7 +342,7 @@ function registryOf(server: Server): Registry {
   };
   for (const { name, help, type, samples } of families) {
     register(name, help, type, () => {
-      const found = samples(server) ?? [];
+      const found = samples(server, queues) ?? [];
       const all: readonly Sample[] = typeof found === 'number' ? [[found]] : found;
       return all.map(([value, labels = {}]) => ({ value, labels }));
     });
@@ -334,24 +353,20 @@ function registryOf(server: Server): Registry {
   return registry;
 }
 
-const registries = new WeakMap<Server, Registry>();
-
-async function sendMetrics({ response, server }: Exchange): Promise<void> {
-  const registry = registryFor(server);
+async function sendMetrics(exchange: Exchange): Promise<void> {
+  const { response, server } = exchange;
+  const queues = server.queueWatch.mayHaveQueues
+    ? await reportQueues(exchange, limits.queueSeriesMax)
+    : noQueues;
+  const registry = registryOf(server, queues);
   sendText(response, 200, registry.contentType, await registry.metrics());
-}
-
-function registryFor(server: Server): Registry {
-  const registry = registries.get(server) ?? registryOf(server);
-  registries.set(server, registry);
-  return registry;
 }
 
 /**
  * Renders the metrics once before the node serves requests, because the first time takes longest.
  */
 export async function prepareMetrics(server: Server): Promise<void> {
-  await registryFor(server).metrics();
+  await registryOf(server, noQueues).metrics();
 }
 
 export const metricsRoutes: readonly Route[] = [

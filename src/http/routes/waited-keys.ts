@@ -1,7 +1,7 @@
 /** Lists the keys for which clients wait, with the clients of all nodes added. */
 import { limits } from '../../limits.js';
 import { ReadableKeys } from '../../server/acl/readable-keys.js';
-import { type WaitedKeyReport, waitedKeys } from '../../server/waiting/waited-keys.js';
+import { parseWaitedKeys, waitedKeys } from '../../server/waiting/waited-keys.js';
 import { collect } from '../all-nodes.js';
 import { type Exchange, sendJson } from '../exchange.js';
 import { encodePart } from '../percent.js';
@@ -10,12 +10,9 @@ import type { WaitedKeyPage, WaitedKeyRow } from '../shapes/waited-keys.js';
 
 const countDefault = 100;
 
-const reportIn = (answer: unknown) =>
-  Array.isArray((answer as WaitedKeyReport | undefined)?.keys) ? (answer as WaitedKeyReport) : null;
-
 async function giveWaitedKeys(exchange: Exchange): Promise<void> {
   const { caller, query, response, server } = exchange;
-  const { byNode, silent } = await collect(server, waitedKeys, null, reportIn);
+  const { byNode, silent } = await collect(server, waitedKeys, null, parseWaitedKeys);
   const merged = new Map<string, WaitedKeyRow>();
   const readable = new ReadableKeys(caller.client.session.user, server.table.named('type')!);
   const hidden = new Set<string>();

@@ -41,6 +41,12 @@ export interface WaitedKeyReport {
   readonly total: number;
 }
 
+/** Parses the answer of a node. Returns null if it is no report. */
+export function parseWaitedKeys(answer: unknown): WaitedKeyReport | null {
+  const report = answer as WaitedKeyReport | undefined;
+  return Array.isArray(report?.keys) ? report : null;
+}
+
 export interface WaitedKeysParts {
   readonly group: Group;
   readonly clock: Clock;

@@ -62,6 +62,33 @@ export interface MemberCommands {
   ): readonly Words[];
 }
 
+/** How far a consumer group is. */
+export interface GroupProgress {
+  /** As latin1. */
+  readonly name: string;
+  /** The highest ID that was delivered. */
+  readonly lastId: bigint;
+  /** Number of entries that are not delivered yet, or null if it is unknown. */
+  readonly lag: number | null;
+  readonly hasUndelivered: boolean;
+  readonly pending: number;
+  readonly consumers: number;
+  /**
+   * The log's time of the last command of any consumer, or 0 without consumers. Null if there are
+   * too many to check.
+   */
+  readonly seenMs: number | null;
+}
+
+/** Facts about a stream, valid until the next change or until another stream is opened. */
+export interface StreamProgress {
+  /** Unix time in ms in the ID of the oldest entry. Null if there is none, or if it is no time. */
+  readonly oldestMs: number | null;
+  readonly groupCount: number;
+  /** Returns at most `most` groups after this name, or from the first on, with short names. */
+  groupsAfter(name: string | null, most: number): readonly GroupProgress[];
+}
+
 export interface ValueType {
   /** Stored with each value of the state. 0 to 15, never changed and never reused. */
   readonly code: number;
@@ -75,6 +102,8 @@ export interface ValueType {
   readonly commands: readonly KeyspaceSpec[];
   /** Opens a value for a read of its members. All types have this method except strings. */
   openMembers?(keyspace: StreamedView, slot: number): Members;
+  /** Missing unless the type has consumer groups. */
+  progress?(keyspace: StreamedView, slot: number): StreamProgress;
   /** True if SORT refuses the type, although it has members. */
   readonly isUnsortable?: true;
   /** Missing for strings, which are texts in JSON. */

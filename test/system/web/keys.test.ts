@@ -187,10 +187,7 @@ describe('the page Keys', () => {
     const body = JSON.stringify(['BLPOP', 'jobs', '0']);
     const job = nodes.send(home, 'POST', '/', { body });
     await page.goto(`${nodes.urlOf(home)}/#clients`);
-    const waited = page.getByRole('region', { name: 'Waiting' }).locator('tbody tr');
-    await expect
-      .poll(() => waited.allInnerTexts())
-      .toEqual([expect.stringMatching(/^jobs\s+0\s+1$/)]);
+    await page.getByText(/^has waited .+ for jobs \(BLPOP\)$/).waitFor();
     await nodes.run(home, ['RPUSH', 'jobs', 'a', 'b']);
     expect((await job).body.toString()).toBe('{"result":["jobs","a"]}');
     await go({ key: 'jobs' });

@@ -2,8 +2,9 @@
 import { useState } from 'preact/hooks';
 import type { ClientPage, ClientRow } from '../../../src/http/shapes/clients.js';
 import { change } from '../../data/api.js';
+import { keyText } from '../../data/bytes.js';
 import { useNow } from '../../data/clock.js';
-import { about, count, plural } from '../../data/format.js';
+import { about, count, joined, plural } from '../../data/format.js';
 import { reportOutcome } from '../../data/notes.js';
 import { useRights } from '../../data/session.js';
 import { useCalmRows } from '../../parts/calm-rows.js';
@@ -11,6 +12,7 @@ import { Dialog } from '../../parts/dialog.js';
 import { Empty } from '../../parts/empty.js';
 import { FoldingTable } from '../../parts/folding-table.js';
 import { Icon } from '../../parts/icon.js';
+import { distinctTitles } from '../../parts/name-parts.js';
 
 const hostOf = ({ address }: ClientRow) => address.replace(/:\d+$/, '');
 const nameOf = (client: ClientRow) => `${client.name || 'unnamed'} ${hostOf(client)}`;
@@ -21,7 +23,36 @@ function specialsOf({ database, subscriptions }: ClientRow): string {
   return subscriptions === 0 ? inOther : `${inOther} ${plural(subscriptions, 'channel')}`;
 }
 
-function Row({ client, onDisconnect }: { client: ClientRow; onDisconnect: (() => void) | null }) {
+type TitleOf = (name: string) => string;
+
+/** Says for what a client waits, and since when. */
+function Waits({ wait, titleOf }: { wait: NonNullable<ClientRow['waits']>; titleOf: TitleOf }) {
+  const now = useNow();
+  const { command, keys, moreKeys, group, since } = wait;
+  const others = moreKeys === 0 ? [] : [plural(moreKeys, keys.length === 0 ? 'key' : 'more key')];
+  return (
+    <span class="two whole">
+      has waited {about(now - since)} for{' '}
+      <bdi>{joined([...keys.map(keyText).map(titleOf), ...others])}</bdi>
+      {group !== null && (
+        <>
+          {' '}
+          in the group <bdi>{titleOf(keyText(group))}</bdi>
+        </>
+      )}{' '}
+      ({command.toUpperCase()})
+    </span>
+  );
+}
+
+interface RowProps {
+  readonly client: ClientRow;
+  /** Shortens the names of keys and groups. */
+  readonly titleOf: TitleOf;
+  readonly onDisconnect: (() => void) | null;
+}
+
+function Row({ client, titleOf, onDisconnect }: RowProps) {
   const now = useNow();
   const { name, address, user, library, node, tracks, since, perSecond } = client;
   return (
@@ -32,6 +63,7 @@ function Row({ client, onDisconnect }: { client: ClientRow; onDisconnect: (() =>
           {hostOf(client)}
         </span>
         <span class="quiet-text">{specialsOf(client)}</span>
+        {client.waits && <Waits wait={client.waits} titleOf={titleOf} />}
       </td>
       <td role="cell" class="c-user">
         <bdi>{user}</bdi>
@@ -137,6 +169,8 @@ export function ClientList({ page, match, onMatch, onChange }: ClientListProps) 
   const { mayChange } = useRights();
   const { clients, found } = page;
   const { rows, holding } = useCalmRows(clients, idOf);
+  const waited = rows.flatMap(({ waits }) => (waits ? [...waits.keys, waits.group ?? ''] : []));
+  const titleOf = distinctTitles(waited.map(keyText));
   const isCut = found > clients.length;
   const none =
     page.silent.length === 0 ? 'No clients are connected' : 'No clients at the nodes that respond';
@@ -165,6 +199,7 @@ export function ClientList({ page, match, onMatch, onChange }: ClientListProps) 
             <Row
               key={idOf(client)}
               client={client}
+              titleOf={titleOf}
               onDisconnect={mayChange('client|kill') ? () => setSelected(client) : null}
             />
           ))}

@@ -7,6 +7,7 @@ import { idOfWord, readReply, wordOf, wordTitle } from '../../data/command.js';
 import { about, count } from '../../data/format.js';
 import { Empty } from '../../parts/empty.js';
 import { FoldingTable } from '../../parts/folding-table.js';
+import { distinctTitles } from '../../parts/name-parts.js';
 import type { KeyAt } from './value.js';
 
 const everyMs = 2000;
@@ -25,6 +26,13 @@ function factsIn(reply: CommandReply): Facts {
 
 const numberIn = (reply: CommandReply | undefined) =>
   Number((reply as { readonly integer: string } | null | undefined)?.integer ?? Number.NaN);
+
+/** Returns a function that shortens these names of groups or consumers where they are equal. */
+function titlesOf(names: readonly CommandWord[]): (name: CommandWord) => string {
+  const whole = (name: CommandWord) => wordTitle(name, Number.POSITIVE_INFINITY);
+  const titleOf = distinctTitles(names.map(whole));
+  return (name) => titleOf(whole(name));
+}
 
 /** Sends a command every two seconds. The result is an error text if it fails. */
 function useReply(
@@ -75,12 +83,14 @@ function Consumers({ at, group, isHeld }: GroupProps) {
     ['Pending', 'col-size', 'num'],
     ['Last seen', 'col-ttl', 'num'],
   ] as const;
+  const consumers = reply.map(factsIn);
+  const titleOf = titlesOf(consumers.map((facts) => facts.get('name') as CommandWord));
   return (
     <FoldingTable look="items-table" columns={columns}>
-      {reply.map(factsIn).map((facts) => (
+      {consumers.map((facts) => (
         <tr role="row" key={idOfWord(facts.get('name') as CommandWord)}>
-          <td role="cell">
-            <bdi>{wordTitle(facts.get('name') as CommandWord)}</bdi>
+          <td role="cell" class="whole">
+            <bdi>{titleOf(facts.get('name') as CommandWord)}</bdi>
           </td>
           <td role="cell" class="num">
             {count(numberIn(facts.get('pending')))}
@@ -102,20 +112,23 @@ function PendingEntries({ at, group, isHeld }: GroupProps) {
   if (reply === null) return null;
   if (reply.length === 0) return <p class="hint in">No entries are pending.</p>;
   const columns = [
-    ['Pending entry', 'col-field'],
+    ['Pending entry', 'col-id'],
     ['Consumer'],
     ['Delivered', 'col-ttl', 'num'],
     ['Times', 'col-size', 'num'],
   ] as const;
   const rows = reply as readonly (readonly [string, CommandWord, CommandReply, CommandReply])[];
+  const titleOf = titlesOf(rows.map(([, consumer]) => consumer));
   return (
     <>
       <FoldingTable look="items-table" columns={columns}>
         {rows.map(([id, consumer, idle, times]) => (
           <tr role="row" key={id}>
-            <td role="cell">{id}</td>
-            <td role="cell">
-              <bdi>{wordTitle(consumer)}</bdi>
+            <td role="cell" class="whole">
+              {id}
+            </td>
+            <td role="cell" class="whole">
+              <bdi>{titleOf(consumer)}</bdi>
             </td>
             <td role="cell" class="num">
               {about(numberIn(idle))} ago
@@ -147,6 +160,7 @@ export function StreamGroups({ at, isHeld }: Omit<GroupProps, 'group'>) {
   if (reply.length === 0) return <Empty icon="search" title="The stream has no consumer groups" />;
   const groups = reply.map(factsIn);
   const names = groups.map((facts) => facts.get('name') as CommandWord);
+  const titleOf = titlesOf(names);
   const shown = names.find((name) => opened !== null && idOfWord(name) === idOfWord(opened));
   const columns = [
     ['Group'],
@@ -161,9 +175,9 @@ export function StreamGroups({ at, isHeld }: Omit<GroupProps, 'group'>) {
           const lag = numberIn(facts.get('lag'));
           return (
             <tr role="row" key={idOfWord(names[at]!)}>
-              <td role="cell">
+              <td role="cell" class="whole">
                 <button class="open" type="button" onClick={() => open(names[at]!)}>
-                  <bdi>{wordTitle(names[at]!)}</bdi>
+                  <bdi>{titleOf(names[at]!)}</bdi>
                 </button>
               </td>
               <td role="cell" class="num">
@@ -182,7 +196,7 @@ export function StreamGroups({ at, isHeld }: Omit<GroupProps, 'group'>) {
       {shown !== undefined && (
         <section key={idOfWord(shown)} aria-label={`Group ${wordTitle(shown)}`}>
           <h2 class="in">
-            <bdi>{wordTitle(shown)}</bdi>
+            <bdi>{titleOf(shown)}</bdi>
           </h2>
           <Consumers at={at} group={shown} isHeld={isHeld} />
           <PendingEntries at={at} group={shown} isHeld={isHeld} />

@@ -101,10 +101,10 @@ export function Stream({ at, isHeld }: StreamProps) {
       {shown === 'entries' && (
         <div class="pane-body">
           {members.length > 0 && (
-            <FoldingTable look="items-table" columns={[['ID', 'col-field'], ['Fields']]}>
+            <FoldingTable look="items-table" columns={[['ID', 'col-id'], ['Fields']]}>
               {members.map((entry) => (
                 <tr role="row" key={entry.id}>
-                  <td role="cell" title={timeOf(entry)}>
+                  <td role="cell" class="whole" title={timeOf(entry)}>
                     <button class="open" type="button" onClick={() => open(entry)}>
                       {String(entry.name)}
                     </button>

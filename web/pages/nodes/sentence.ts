@@ -2,8 +2,10 @@
 import type { Eviction } from '../../../src/http/shapes/eviction.js';
 import type { LinkStatus } from '../../../src/http/shapes/links.js';
 import type { ClusterNodes, NodeRow } from '../../../src/http/shapes/nodes.js';
+import type { QueuePage } from '../../../src/http/shapes/queues.js';
 import { about, joined, size } from '../../data/format.js';
 import { whyRejected } from '../eviction/texts.js';
+import { sentencesOf } from '../queues/texts.js';
 import { hasLittleDisk, healthOf, lastContactOf, type Votes, votesOf } from './health.js';
 
 export interface Sentence {
@@ -16,6 +18,8 @@ export interface State {
   readonly links: readonly LinkStatus[];
   /** The use of the memory. Null if it is not known. */
   readonly eviction: Eviction | null;
+  /** Missing or null if they are not known. */
+  readonly queues?: QueuePage | null;
   /** How long nodes still need to catch up, in ms. */
   readonly timeLeft: ReadonlyMap<string, number>;
   readonly now: number;
@@ -79,7 +83,8 @@ function clockTrouble({ id, says }: NodeRow): string | null {
 }
 
 /** Returns one sentence for each thing that someone has to repair, the most urgent first. */
-function troublesOf({ cluster, links, eviction, now }: State, { spare }: Votes): readonly string[] {
+function troublesOf(state: State, { spare }: Votes): readonly string[] {
+  const { cluster, links, eviction, now } = state;
   const { nodes, leader } = cluster;
   const all = [
     leader === null ? 'No leader: writes wait.' : null,
@@ -91,6 +96,7 @@ function troublesOf({ cluster, links, eviction, now }: State, { spare }: Votes):
     ...nodes.map((node) => certificateTrouble(node, now)),
     ...nodes.map(backupTrouble),
     ...nodes.map(clockTrouble),
+    ...(state.queues ? sentencesOf(state.queues, 'stuck') : []),
   ];
   return all.filter((each) => each !== null);
 }
@@ -135,6 +141,7 @@ export function sentenceOf(state: State): Sentence {
       ? 'If a node has stopped, for example with a full disk, the log of its process says why.'
       : null,
     ...cluster.nodes.map(diskWarning),
+    ...(state.queues ? sentencesOf(state.queues, 'grows') : []),
     ...cluster.nodes.map((node) => waitOf(node, timeLeft.get(node.id))),
     ...cluster.replaced.map(({ node, by, at }) => `${by} replaced ${node} ${about(now - at)} ago.`),
     needs(state, votes),

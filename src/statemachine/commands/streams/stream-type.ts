@@ -9,6 +9,7 @@ import { newTree } from '../tree-access.js';
 import type { JsonForm, MemberCommands, ValueType, Words } from '../value-type.js';
 import { claims } from './claims.js';
 import { deliveries } from './deliveries.js';
+import { progressOf } from './group-progress.js';
 import { groupReads } from './group-reads.js';
 import { addedUpTo } from './group-values.js';
 import { groupWrites } from './group-writes.js';
@@ -176,6 +177,7 @@ export const streamType: ValueType = {
     isOrdered: true,
     membersIn: entriesInBlock,
   }),
+  progress: (keyspace, slot) => progressOf(keyspace, open(keyspace, slot)),
   isUnsortable: true,
   commands: [
     ...streamWrites,

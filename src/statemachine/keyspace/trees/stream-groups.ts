@@ -121,6 +121,30 @@ export class StreamGroups {
     });
   }
 
+  /**
+   * Returns at most `most` groups after this name, or from the first on. Those whose stored name is
+   * longer than `nameBytesMax` are skipped.
+   */
+  after(name: Uint8Array | null, most: number, nameBytesMax: number): Group[] {
+    const { tree } = this;
+    let end = this.begin(Mark.group, name?.length);
+    if (name !== null) {
+      end = this.setName(end, name);
+      // This sorts after the name, and before all longer ones.
+      this.item[end - 1] = 1;
+    }
+    const found: Group[] = [];
+    tree.seek(this.item, 0, end);
+    for (let more = tree.exists(); more && found.length < most; more = tree.next()) {
+      if (!tree.begins(this.item, 0, 1)) break;
+      const { bytes, start } = tree.nodes;
+      if (tree.nodes.end - start > 3 + nameBytesMax + GROUP_BYTES) continue;
+      const read = nameIn(bytes, start + 1);
+      found.push(this.readGroup(read.name, read.end - start));
+    }
+    return found;
+  }
+
   /** Reads the current item, in which the name ends at this position. */
   private readGroup(name: Uint8Array, valueAt: number): Group {
     const { nodes } = this.tree;
@@ -183,6 +207,13 @@ export class StreamGroups {
       const { name, end } = nameIn(bytes, start + from);
       return this.readConsumer(name, end - start);
     });
+  }
+
+  /** Returns when any consumer of the group last sent a command, or 0 if it has none. */
+  lastSeenMs(group: Group): number {
+    const { nodes } = this.tree;
+    const seenMs = (bytes: Uint8Array) => readTime(bytes, nodes.end - CONSUMER_BYTES + 4);
+    return Math.max(0, ...this.collect(this.beginPart(group, Part.consumer), seenMs));
   }
 
   private readConsumer(name: Uint8Array, valueAt: number): Consumer {

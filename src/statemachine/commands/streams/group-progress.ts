@@ -1,0 +1,36 @@
+/** How far the consumer groups of a stream are, for nodes that watch their queues. */
+import { limits } from '../../../limits.js';
+import { latin1Bytes, latin1Text } from '../../batch-format.js';
+import type { StreamedView } from '../../keyspace/keyspace-view.js';
+import { HALF_BITS } from '../../keyspace/trees/stream-ids.js';
+import type { StreamItems } from '../../keyspace/trees/stream-items.js';
+import type { GroupProgress, StreamProgress } from '../value-type.js';
+import { lagOf } from './group-values.js';
+
+/** IDs below this time, which is in 2001, were not made from a clock. */
+const clockMsMin = 1e12;
+
+export function progressOf(keyspace: StreamedView, stream: StreamItems): StreamProgress {
+  const { groups, firstId, newestId } = stream;
+  const firstMs = Number(firstId >> HALF_BITS);
+  return {
+    oldestMs: firstMs >= clockMsMin && firstMs <= keyspace.unixMs + 1000 ? firstMs : null,
+    groupCount: groups.count,
+    groupsAfter(name, most) {
+      const after = name === null ? null : latin1Bytes(name);
+      return groups.after(after, most, limits.waitedNameBytesMax).map((group): GroupProgress => {
+        const lag = lagOf(stream, firstId, group);
+        return {
+          name: latin1Text(group.name),
+          lastId: group.lastId,
+          // A client may have set a wrong number of read entries.
+          lag: lag === null || lag < 0n ? null : Math.min(Number(lag), stream.count),
+          hasUndelivered: newestId > group.lastId,
+          pending: group.pending,
+          consumers: group.consumers,
+          seenMs: group.consumers > limits.watchedConsumersMax ? null : groups.lastSeenMs(group),
+        };
+      });
+    },
+  };
+}
