@@ -374,8 +374,8 @@ const replicationRows: readonly Row[] = [
   {
     name: 'lost-pops',
     default: 'return',
-    schema: oneOf('return', 'drop'),
-    doc: 'What happens to an element of BLPOP if its client is lost before it has read the reply.',
+    schema: oneOf('return', 'return-on-reset', 'drop'),
+    doc: 'What happens to an element of BLPOP if its reply is not sent, or its connection is reset.',
   },
   {
     name: 'follower-writes',

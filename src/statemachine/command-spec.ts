@@ -332,6 +332,8 @@ export interface Waiting {
   readonly timeoutAt: 1 | -1;
   /** Returns the command that undoes this one. Null if the elements are in another key. */
   readonly undoneBy: (args: Args) => Undo | null;
+  /** Returns the maximum number of elements that the command removes. Absent if that is one. */
+  readonly countIn?: (args: Args) => number;
   /** Set if the command leaves the elements where they are (XREADGROUP). */
   readonly reads?: WaitingRead;
 }
@@ -344,8 +346,16 @@ export interface WaitingRead {
   timeoutMs(args: Args): number | null;
   /** Returns the consumer group. Its consumers wait for the same entries. */
   groupIn(args: Args): string;
-  /** Returns true if the command would change something or reply now, also with an error. */
-  finds(keyspace: StreamedView, args: Args, database: number): boolean;
+  /**
+   * Returns the number of entries that the group has not read, but at most `most`. Returns null if
+   * the stream has no such group.
+   */
+  unread(keyspace: StreamedView, slot: number, group: Uint8Array, most: number): number | null;
+  /**
+   * Returns true if the command has an effect even without new entries: it replies at once, or its
+   * consumer is new, or was last seen before `seenMs` by the time of the log.
+   */
+  actsAtOnce(keyspace: StreamedView, args: Args, database: number, seenMs: number): boolean;
 }
 
 export interface WriteSpec extends SpecBase {

@@ -4,7 +4,7 @@ import { beforeAll, beforeEach, expect, it, vi } from 'vitest';
 import type { WriteSpec } from '../../src/statemachine/command-spec.js';
 import { specByName } from '../../src/statemachine/keyspace-commands.js';
 import { pass, type ScenarioNode, startNode } from '../scenario/index.js';
-import { eventually } from './situations.js';
+import { countWrites, eventually } from './situations.js';
 
 let node: ScenarioNode;
 let writer: Redis;
@@ -32,6 +32,9 @@ async function areWaiting(count: number): Promise<void> {
 }
 
 const entry = (id: string) => [['s', [[id, ['f', 'v']]]]];
+
+const spyOnChecks = () =>
+  vi.spyOn((specByName('xreadgroup') as WriteSpec).waiting!.reads!, 'unread');
 
 it('gives each entry to the consumer that waited longest', async () => {
   const answers: Promise<unknown>[] = [];
@@ -97,13 +100,39 @@ it('are not all checked for each entry', async () => {
   // Each new consumer is checked once, in order to create it, after it has begun to wait.
   const created = async () => ((await writer.xinfo('CONSUMERS', 's', 'g')) as unknown[]).length;
   await eventually(created, others.length);
-  const finds = vi.spyOn((specByName('xreadgroup') as WriteSpec).waiting!.reads!, 'finds');
+  const checks = spyOnChecks();
   for (const id of ['1-0', '2-0', '3-0']) await writer.xadd('s', id, 'f', 'v');
   await areWaiting(others.length - 3);
-  expect(finds.mock.calls.length).toBeLessThan(others.length);
-  finds.mockRestore();
+  expect(checks.mock.calls.length).toBeLessThan(others.length);
+  checks.mockRestore();
   await writer.xgroup('DESTROY', 's', 'g');
   const ended = await Promise.allSettled(answers);
   expect(ended.filter(({ status }) => status === 'fulfilled')).toHaveLength(3);
   for (const other of others) other.disconnect();
+});
+
+it('are not checked when consumers of other groups read or acknowledge', async () => {
+  await writer.xadd('s', '1-0', 'f', 'v');
+  await writer.xgroup('CREATE', 's', 'other', '0');
+  await read(0);
+  const answer = read(0);
+  await areWaiting(1);
+  await pass(10);
+  const checks = spyOnChecks();
+  await writer.xreadgroup('GROUP', 'other', 'c', 'STREAMS', 's', '>');
+  await writer.xack('s', 'other', '1-0');
+  await pass(10);
+  expect(checks).not.toHaveBeenCalled();
+  checks.mockRestore();
+  await writer.xadd('s', '2-0', 'f', 'v');
+  expect(await answer).toEqual(entry('2-0'));
+});
+
+it('a consumer that polls does not look dead, and needs one entry a second for that', async () => {
+  await read(0, 100);
+  const writes = countWrites(node);
+  for (let poll = 0; poll < 50; poll++) expect(await read(0, 100)).toBe(null);
+  expect(writes()).toBeLessThanOrEqual(6);
+  const [consumer] = (await node.command('XINFO', 'CONSUMERS', 's', 'g')) as unknown[][];
+  expect(consumer![consumer!.indexOf('idle') + 1]).toBeLessThan(1250);
 });

@@ -101,7 +101,7 @@ it('waits while there is no leader', async () => {
   const alone = cluster.node('n3');
   await cutOff(cluster, alone);
   const readThere = (ms: number) => alone.command('XREAD', 'BLOCK', ms, 'STREAMS', 'a', 0);
-  expect(await readThere(1)).toBe(null);
+  await expect(readThere(1)).rejects.toThrow('TRYAGAIN no leader confirmed in time');
   const answer = readThere(0);
   await pass(5000);
   expect(blockedAt(alone)).toHaveLength(1);

@@ -145,8 +145,10 @@ export class Client implements Origin, Subscriber {
   /** True if flush() will be called at the end of this event loop iteration. */
   isDirty = false;
   closed = false;
-  /** True if the client was closed before it had read all replies, as far as that is known. */
+  /** True if the client was closed before all replies were sent. */
   hasLostReplies = false;
+  /** True if the connection has ended with an error, such as a reset. */
+  hasFailed = false;
   /**
    * True if the client has closed its side of the connection. It may still wait for its replies
    * (printf ... | nc), but most clients have given up and send the command again elsewhere. So

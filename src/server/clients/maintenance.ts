@@ -207,8 +207,10 @@ export class Maintenance {
   }
 
   private canMove(client: Client, { used, onSinceMs }: MaintenanceMode): boolean {
-    const { queued, watchCount, watchMissing } = client.session;
+    const { queued, watchCount, watchMissing, blocked } = client.session;
     if (queued !== null || watchCount > 0 || watchMissing) return false;
+    // A wait without a time-out could end only with an error, and works at a follower too.
+    if (blocked?.isLimited === false && !this.draining) return false;
     // node-redis prepares a connection with a temporary client and hands it over at its first use.
     // Messages sent before that would not reach the final client.
     const onMs = this.parts.clock.monotonicMs() - onSinceMs;

@@ -6,6 +6,9 @@ import type { Clock } from '../../ports.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 
 const unblockedText = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
+const stopsText = 'TRYAGAIN this node stops; send the command to another node';
+/** The error after a time-out if the command has taken nothing, but may have missed something. */
+export const noLeaderInTime = 'TRYAGAIN no leader confirmed in time; the command was not executed';
 /** Timers of Node.js support at most 24 days. Longer waits have no limit. */
 const timerMsMax = 2 ** 31 - 1;
 
@@ -91,13 +94,15 @@ interface WaitingClient {
 }
 
 /**
- * Ends a wait that has found nothing. As in Redis, a client that has closed its side gets no reply,
- * and its later commands do not run. ioredis then sends all of them again, where nil would end a
- * wait that has no time-out.
+ * Ends a wait that has found nothing. Only a time-out or CLIENT UNBLOCK makes that nil. A client
+ * that has closed its side gets no reply, as in Redis, and its later commands do not run. The same
+ * holds for one without a time-out whose connection ends. ioredis then sends all of them again.
  */
-export function replyNothing(client: WaitingClient): void {
-  if (client.hasLeft) client.finish();
-  else client.reply.nilArray();
+export function replyNothing(client: WaitingClient, wait: Wait): void {
+  const mayBeNil = wait.isLimited || !wait.isCutShort;
+  if (client.hasLeft || (client.isEnding && !mayBeNil)) client.finish();
+  else if (mayBeNil) client.reply.nilArray();
+  else client.reply.error(stopsText);
 }
 
 /** Blocks the client during `run`, which replies to its command. */

@@ -5,6 +5,7 @@
  */
 
 import { firstLevel } from '../../levels.js';
+import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -26,7 +27,7 @@ import { fromBegin, isLoading, placeOfId } from '../changes/feed-id.js';
 import type { FeedRead, FeedWanted } from '../changes/feed-read.js';
 import type { FeedReaders } from '../changes/feed-readers.js';
 import type { Client } from '../clients/client.js';
-import { replyNothing, whileWaiting } from '../clients/waiting.js';
+import { noLeaderInTime, replyNothing, type Wait, whileWaiting } from '../clients/waiting.js';
 import type { CommandTable } from '../command-table.js';
 import type { Group } from '../group.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
@@ -155,14 +156,7 @@ async function waitForEntries(
   const slotOf = (key: number) =>
     group.keyspace().find(args.bytes, args.start(key), args.end(key), database);
   return whileWaiting(client, { clock, ms: options.blockMs ?? 0 }, async (wait) => {
-    // Many libraries stop reading after an error, so the client also waits for a leader.
-    while (!(await group.catchUp())) {
-      if (wait.isOver) {
-        if (!wait.hasFailed(client.reply)) replyNothing(client);
-        return;
-      }
-      await new Promise<void>((resolve) => clock.after(retryMs, resolve));
-    }
+    if (!(await caughtUp({ group, clock }, client, wait))) return;
     const ids = startOfRead(group.keyspace(), slotOf, args, options);
     if (typeof ids === 'string') return client.reply.error(ids);
     const replied = (isOver: boolean): boolean => {
@@ -170,7 +164,7 @@ async function waitForEntries(
       const denial = client.denied(spec, args);
       if (denial !== null) reply.error(denial);
       else if (replyNews(group.keyspace(), slotOf, args, options, ids, reply)) return true;
-      else if (isOver) replyNothing(client);
+      else if (isOver) replyNothing(client, wait);
       else {
         // Nothing was written, so push messages need not wait for the reply.
         client.replies.end();
@@ -196,6 +190,31 @@ async function waitForEntries(
     });
     endWait();
   });
+}
+
+/**
+ * Resolves to true when the state of this node is current, and to false after a reply. Many
+ * libraries stop reading after an error, so the client also waits for a leader.
+ */
+async function caughtUp(
+  { group, clock }: Pick<StreamCommandParts, 'group' | 'clock'>,
+  client: Client,
+  wait: Wait,
+): Promise<boolean> {
+  let untilMs = Number.POSITIVE_INFINITY;
+  wait.onEnd(() => {
+    untilMs = clock.monotonicMs() + (wait.isCutShort ? 0 : limits.endedWaitMsMax);
+  });
+  while (!(await group.catchUp())) {
+    if (client.closed || wait.hasFailed(client.reply)) return false;
+    if (clock.monotonicMs() >= untilMs) {
+      if (client.hasLeft || client.isEnding) client.finish();
+      else client.reply.error(noLeaderInTime);
+      return false;
+    }
+    await new Promise<void>((resolve) => clock.after(retryMs, resolve));
+  }
+  return true;
 }
 
 function xread(parts: StreamCommandParts, client: Client, args: Args, reply: ReplySink): Outcome {

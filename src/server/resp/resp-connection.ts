@@ -88,9 +88,9 @@ export class RespConnection implements ClientLink {
     this.onSent = this.client.isEncrypted ? () => this.recycle() : undefined;
     socket.on('end', () => this.client.left());
     socket.on('drain', () => this.onDrain());
-    socket.on('error', () => {
-      // The system resets the connection of a process that ends before it has read everything.
-      this.client.hasLostReplies = true;
+    socket.on('error', ({ syscall }: NodeJS.ErrnoException) => {
+      this.client.hasFailed = true;
+      this.client.hasLostReplies ||= syscall === 'write';
       this.client.close();
     });
     socket.on('close', () => this.client.close());

@@ -25,8 +25,15 @@ export interface BegunWait {
 export interface WaitChanges {
   readonly owner: string;
   readonly begun: readonly BegunWait[];
-  /** Waits whose time is over. */
+  /** Waits whose time is over, or that are withdrawn. */
   readonly ended: readonly number[];
+  /**
+   * The ended waits that must take nothing, even if there are elements, as their clients have left.
+   * Nodes of 0.4.0 do not send this field.
+   */
+  readonly withdrawn?: readonly number[];
+  /** The index that the node had applied. Nodes of 0.4.0 do not send this field. */
+  readonly appliedIndex?: number;
 }
 
 export interface WaitAnswer {

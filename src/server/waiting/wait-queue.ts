@@ -1,53 +1,56 @@
 /**
  * The clients of all nodes that wait for elements, at the leader and in its memory only. They are
- * served in the order in which they began to wait. For this, the leader logs a command for the
- * client (HAND-OUT): directly after a push, in the same entry, or when an applied change has made
- * elements available. A new leader gets all waits again from the nodes.
+ * served in the order in which they began to wait. For this, the leader logs the whole command of a
+ * client (HAND-OUT), for as many clients as there are elements: directly after a push, in the same
+ * entry, or when an applied change has made elements available. A new leader gets all waits again
+ * from the nodes.
  */
 import { limits } from '../../limits.js';
-import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { commandOfAll, type Word } from '../../resp/words.js';
-import type { SpecBase, WriteSpec } from '../../statemachine/command-spec.js';
+import { commandOfAll } from '../../resp/words.js';
+import type { SpecBase, WaitingRead, WriteSpec } from '../../statemachine/command-spec.js';
+import { waitedPositions, wholeCommandLevel } from '../../statemachine/commands/blocking.js';
 import { typeOfCode } from '../../statemachine/commands/value-types.js';
 import { Wait } from '../../statemachine/handed-out/hand-out-commands.js';
 import { nodeOfProcess } from '../../statemachine/handed-out/handed-out.js';
-import { keyPositions, useOfKey } from '../../statemachine/key-arguments.js';
 import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
 import { handOutSpec, specByName } from '../../statemachine/keyspace-commands.js';
 import { homeRefusal } from '../../statemachine/links/home-rules.js';
-import type { Group, Origin } from '../group.js';
 import type { KeyListeners } from '../pushes/key-listeners.js';
+import { LogSender } from './log-sender.js';
+import { LostNodes, type LostNodesParts } from './lost-nodes.js';
 import type { BegunWait, WaitAnswer, WaitChanges } from './messages.js';
 
-export interface WaitQueueParts {
-  readonly group: Group;
-  readonly clock: Clock;
+export interface WaitQueueParts extends LostNodesParts {
   readonly listeners: KeyListeners;
 }
 
-/** The clients that wait for elements of a key. */
+/** The clients that wait for the same elements of a key. */
 interface WaitedKey {
+  /** The name of the key, as latin1. */
+  readonly name: string;
+  /** Distinguishes this from other waits for that name: by database, type and consumer group. */
+  readonly variant: string;
   readonly bytes: Buffer;
   readonly database: number;
   /** The code of the type of values that end the wait. */
   readonly type: number;
   /** The consumer group of a stream whose entries the clients share, or null. */
-  readonly group: string | null;
+  readonly group: { readonly name: Buffer; readonly reads: WaitingRead } | null;
   /** In the order in which they are served, unless `isSorted` is false. */
   waits: Set<QueuedWait>;
-  /**
-   * Consumers of the group that may get a reply although there are no new entries. All others only
-   * wait for entries, so it is enough to check one of them.
-   */
-  readonly newcomers: Set<QueuedWait>;
   isSorted: boolean;
   /** The time at which the newest of these clients began to wait. */
   newestMs: number;
-  /** Number of commands in the log that will remove elements for these clients. */
-  inFlight: number;
+  /** Number of elements that commands in the log are expected to take. */
+  claimed: number;
+}
+
+/** The elements that a command is expected to take. It takes what it finds when it is applied. */
+interface Claim {
+  readonly key: WaitedKey;
+  readonly count: number;
 }
 
 interface QueuedWait {
@@ -61,13 +64,23 @@ interface QueuedWait {
   readonly sinceMs: number;
   /** The client is served only while its rights were checked with the current users. */
   usersMark: number;
+  /** In the order of the command. */
   readonly keys: readonly WaitedKey[];
-  /** The key whose elements the client is about to get, while the command is in the log. */
-  servedBy: WaitedKey | null;
+  /** Set while the command is in the log. */
+  claim: Claim | null;
+  /** True if the command has run, and found nothing. */
+  hasFoundNothing: boolean;
+  /** True if the wait leaves the queue as soon as its command is no longer in the log. */
+  isWithdrawn: boolean;
 }
 
 /** After this time the leader tries again to log a command that was refused. */
 const retryMs = 20;
+/**
+ * A consumer that begins to wait counts as seen (`idle` of XINFO CONSUMERS). That needs the log, so
+ * it is recorded at most once in this time.
+ */
+const seenIntervalMs = 1000;
 
 interface Addition {
   /** Position of the key. */
@@ -85,86 +98,50 @@ const additions: ReadonlyMap<string, Addition> = new Map<string, Addition>([
     name,
     { key: 1, count: (args) => args.count - 2 },
   ]),
-  ...['zadd', 'zincrby'].map((name): [string, Addition] => [name, { key: 1, count: () => 1 }]),
-  ['xadd', { key: 1, count: () => 1 }],
+  ['zadd', { key: 1, count: (args) => Math.floor((args.count - 2) / 2) }],
+  ...['zincrby', 'xadd'].map((name): [string, Addition] => [name, { key: 1, count: () => 1 }]),
   ...['lmove', 'rpoplpush'].map((name): [string, Addition] => [name, { key: 2, count: () => 1 }]),
 ]);
-
-const minus = '-'.charCodeAt(0);
-
-/** Sends the commands. What they have found is learned from the log. */
-class Sender implements Origin {
-  pending = 0;
-  lastWrite = 0;
-  seenIndex = 0;
-  database = 0;
-  readonly protocol = 2;
-  readonly tracker = null;
-  readonly stale = false;
-  readonly reply = new ReplyBuffer();
-  /** The waits that the commands serve, in the order of their replies. */
-  private readonly served: QueuedWait[] = [];
-
-  /** `onLost` is called if the log has accepted a command for this wait, and lost it. */
-  constructor(private readonly onLost: (queued: QueuedWait) => void) {}
-
-  /** Returns false if the command is not accepted. */
-  send(group: Group, queued: QueuedWait, words: readonly Word[], database: number): boolean {
-    this.database = database;
-    this.served.push(queued);
-    const args = commandOfAll([handOutSpec.name, ...words]);
-    const isAccepted = group.write(this, handOutSpec, args) === null;
-    if (!isAccepted) this.served.pop();
-    return isAccepted;
-  }
-
-  answered(): void {
-    const queued = this.served.shift()!;
-    if (this.reply.take()?.[0] === minus) this.onLost(queued);
-  }
-}
 
 const nameOf = (owner: string, wait: number) => `${wait} ${owner}`;
 const latin1 = (bytes: Uint8Array, start: number, end: number) =>
   Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
 
-/** Returns the positions of the keys whose elements the command removes or delivers. */
-export function waitedKeys(spec: WriteSpec, args: Args): number[] {
-  if (spec.waiting!.reads !== undefined) return keyPositions(spec, args);
-  const isRemoved = (_at: number, nth: number) => useOfKey(spec, args, nth) === 'RW access delete';
-  return keyPositions(spec, args).filter(isRemoved);
-}
-
 export class WaitQueue implements KeyListener {
   private readonly waits = new Map<string, QueuedWait>();
   /** The same waits by the process of their node. */
   private readonly processes = new Map<string, Set<QueuedWait>>();
-  /** By name; several if clients wait for different types, or in different databases. */
-  private readonly keys = new Map<string, WaitedKey[]>();
+  /** By name and variant. */
+  private readonly keys = new Map<string, Map<string, WaitedKey>>();
+  /** The names of the keys that have changed since clients were last served. */
+  private readonly changedNames = new Set<string>();
+  /** Further keys that may have elements for their clients. */
   private readonly ready = new Set<WaitedKey>();
-  private readonly sender = new Sender((queued) => this.lost(queued));
-  /** Nodes without a connection. Their clients are left out, but keep their place. */
-  private absent: readonly string[] = [];
+  /** The waits whose commands must run, whatever their keys hold. */
+  private readonly due = new Set<QueuedWait>();
+  private readonly sender: LogSender;
+  private lostNodes: LostNodes;
   private willServe = false;
+  private willRetry = false;
   private willReplicate = false;
   private keyCount = 0;
   private term: unknown = null;
   /** The prefixes written in other clusters with which all waits were last compared. */
   private elsewhere: unknown = null;
 
-  constructor(private readonly parts: WaitQueueParts) {}
+  constructor(private readonly parts: WaitQueueParts) {
+    this.sender = new LogSender(parts.group);
+    this.lostNodes = new LostNodes(parts);
+  }
 
   /** Forgets all waits when the leadership is lost. `term` changes with every leadership. */
   leads(term: unknown): void {
     if (this.term === term) return;
     this.term = term;
-    // Keys for which the leader was about to try again are forgotten, too.
-    for (const keys of this.keys.values()) for (const key of keys) key.waits.clear();
-    this.waits.clear();
-    this.processes.clear();
-    this.keys.clear();
-    this.ready.clear();
+    const { waits, processes, keys, changedNames, ready, due } = this;
+    for (const each of [waits, processes, keys, changedNames, ready, due]) each.clear();
     this.keyCount = 0;
+    this.lostNodes = new LostNodes(this.parts);
     this.listen();
   }
 
@@ -175,52 +152,50 @@ export class WaitQueue implements KeyListener {
 
   /** Call it regularly. */
   tick(): void {
-    if (this.waits.size === 0) return;
-    this.refuseElsewhere();
-    const { absent } = this;
-    const nodes = this.parts.group.nodes();
-    this.absent = nodes.filter(({ connected }) => !connected).map(({ id }) => id);
-    if (absent.every((id) => this.absent.includes(id))) return;
-    this.databases();
-    this.serveSoon();
-  }
-
-  /** Lets clients go whose keys are written in another cluster now. */
-  private refuseElsewhere(): void {
-    const { elsewhere } = this.parts.group.homes;
-    if (elsewhere === this.elsewhere) return;
-    this.elsewhere = elsewhere;
-    for (const queued of this.waits.values()) this.isRefusedHere(queued);
-  }
-
-  /** Returns true if the client gets the error NOTHOME, which its command returns. */
-  private isRefusedHere(queued: QueuedWait): boolean {
-    const { spec, args, keys, servedBy } = queued;
-    const { homes, level } = this.parts.group;
-    if (homeRefusal(homes, spec, args, level) === null) return false;
-    // If the log does not take it, the next tick tries again.
-    if (servedBy !== null || !this.serve(queued, keys[0]!, false)) this.elsewhere = null;
-    return true;
-  }
-
-  /** Receives the changes of a node. Resolves to undefined if this node is not the leader. */
-  async change(details: unknown): Promise<WaitAnswer | undefined> {
-    const { owner, begun, ended } = details as WaitChanges;
     const { group } = this.parts;
-    if (!group.isLeader) return undefined;
+    if (!group.isLeader) return;
+    if (this.lostNodes.tick(this.owners)) this.databases();
+    if (group.homes.elsewhere !== this.elsewhere) {
+      this.elsewhere = group.homes.elsewhere;
+      for (const queued of this.waits.values()) if (this.isElsewhere(queued)) this.due.add(queued);
+    }
+    this.settled();
+  }
+
+  // Messages of the nodes
+
+  /**
+   * Receives the changes of a node. Resolves to undefined if the node must send them again, for
+   * example because this node is not the leader.
+   */
+  async change(details: unknown): Promise<WaitAnswer | undefined> {
+    const { owner, begun, ended, ...changes } = details as WaitChanges;
+    const { withdrawn = [], appliedIndex = Number.POSITIVE_INFINITY } = changes;
+    const { group } = this.parts;
+    const { lostNodes } = this;
+    if (!group.isLeader || !(lostNodes.isReady || (await lostNodes.ready()))) return undefined;
+    const isValid = () => this.lostNodes === lostNodes && lostNodes.isInformed(owner, appliedIndex);
     // The clients of an earlier process of the node have left.
     for (const other of [...this.owners]) {
       if (other !== owner && nodeOfProcess(other) === nodeOfProcess(owner)) this.processLost(other);
     }
-    const known = begun.filter(({ wait }) => this.waits.has(nameOf(owner, wait)));
+    for (const wait of withdrawn) this.withdraw(this.waits.get(nameOf(owner, wait)));
+    if (!isValid()) {
+      this.replicateSoon();
+      return undefined;
+    }
     const refused = begun.filter((each) => !this.begin(owner, each)).map(({ wait }) => wait);
-    if (ended.length === 0 && known.length === 0) return { ended: [], refused };
-    const { term } = this;
+    this.serveReady();
+    if (ended.length === 0) return { ended: [], refused };
     // Another node may lead by now and have elements that this one does not know.
-    if (!(await group.catchUp()) || this.term !== term) return undefined;
-    // The log may have given up the process meanwhile, which is why its node sent them again.
-    refused.push(...known.filter((each) => !this.begin(owner, each)).map(({ wait }) => wait));
-    return { ended: ended.filter((wait) => this.end(owner, wait)), refused };
+    if (!(await group.catchUp()) || !isValid()) return undefined;
+    const isWithdrawn = new Set(withdrawn);
+    const hasEnded = (wait: number) => {
+      const queued = this.waits.get(nameOf(owner, wait));
+      if (queued !== undefined) return this.timeOut(queued);
+      return isWithdrawn.has(wait) && group.handedOut.find(owner, wait) === null;
+    };
+    return { ended: ended.filter(hasEnded), refused };
   }
 
   /** Returns false if there is no space. */
@@ -229,51 +204,101 @@ export class WaitQueue implements KeyListener {
     const { wait, words, attempt, database, waitedMs, usersMark, isNew } = begun;
     const name = nameOf(owner, wait);
     const known = this.waits.get(name);
-    if (known !== undefined) known.usersMark = usersMark;
+    if (known !== undefined) Object.assign(known, { usersMark, isWithdrawn: false });
     if (known !== undefined || group.handedOut.find(owner, wait) !== null) return true;
     const args = commandOfAll(words.map((word) => Buffer.from(word, 'latin1')));
     const spec = specByName(words[0]!) as WriteSpec;
-    const positions = waitedKeys(spec, args);
+    const positions = waitedPositions(spec, args);
     if (this.keyCount + positions.length > limits.waitedKeysMax) return false;
-    const { type, reads } = spec.waiting!;
-    const of = { database, type, group: reads?.groupIn(args) ?? null };
-    const keys = positions.map((at) => this.keyOf({ ...of, bytes: Buffer.from(args.view(at)) }));
+    const keys = [...new Set(positions.map((at) => this.keyOf(spec, args, at, database)))];
     const sinceMs = clock.monotonicMs() - waitedMs;
     const queued: QueuedWait = {
-      ...{ name, owner, wait, spec, args, attempt, sinceMs, usersMark },
-      keys: [...new Set(keys)],
-      servedBy: null,
+      name,
+      owner,
+      wait,
+      spec,
+      args,
+      attempt,
+      sinceMs,
+      usersMark,
+      keys,
+      claim: null,
+      hasFoundNothing: false,
+      isWithdrawn: false,
     };
     this.waits.set(name, queued);
     const ofProcess = this.processes.get(owner) ?? new Set();
     this.processes.set(owner, ofProcess.add(queued));
-    for (const key of queued.keys) this.enqueue(key, queued);
+    for (const key of keys) this.enqueue(key, queued);
     this.listen();
-    this.tryFirst(queued, isNew);
+    if (this.isElsewhere(queued) || this.actsAtOnce(queued, isNew)) this.due.add(queued);
     return true;
   }
 
-  /** Serves a client that has just begun to wait if it need not wait for others. */
-  private tryFirst(queued: QueuedWait, isNew: boolean): void {
-    if (this.isRefusedHere(queued)) return;
-    if (queued.spec.waiting!.reads !== undefined) {
-      if (!this.finds(queued)) return;
-      const [key] = queued.keys;
-      key!.newcomers.add(queued);
-      return this.markReady(key!);
+  /** Returns true if the command returns the error NOTHOME. */
+  private isElsewhere({ spec, args }: QueuedWait): boolean {
+    const { homes, level } = this.parts.group;
+    return homeRefusal(homes, spec, args, level) !== null;
+  }
+
+  /** Returns true if the command has an effect or an error although it finds no elements. */
+  private actsAtOnce({ spec, args, keys }: QueuedWait, isNew: boolean): boolean {
+    const { group } = this.parts;
+    const keyspace = group.keyspace();
+    const { reads } = spec.waiting!;
+    if (reads !== undefined) {
+      const seenMs = isNew ? group.clockMs - seenIntervalMs : 0;
+      return reads.actsAtOnce(keyspace, args, keys[0]!.database, seenMs);
     }
-    for (const key of queued.keys) {
+    const hasOtherType = (key: WaitedKey) => {
       const slot = this.slotOf(key);
-      if (slot === ABSENT) continue;
-      const [first] = key.waits;
-      // A value of another type is an error, which the command returns.
-      const isOther = this.parts.group.keyspace().typeOf(slot) !== key.type;
-      if (isOther ? isNew : first === queued) {
-        this.serve(queued, key, !isNew);
-        return;
-      }
-      this.markReady(key);
+      return slot !== ABSENT && keyspace.typeOf(slot) !== key.type;
+    };
+    return isNew && keys.some(hasOtherType);
+  }
+
+  /**
+   * Removes a wait whose time is over, and returns true, if it is certain that its command has
+   * taken nothing and that there was a moment without elements. The applied state must be current.
+   */
+  private timeOut(queued: QueuedWait): boolean {
+    if (queued.claim !== null || this.due.has(queued)) return false;
+    if (!queued.hasFoundNothing && queued.keys.some((key) => this.count(key) > 0)) {
+      this.due.add(queued);
+      this.serveSoon();
+      return false;
     }
+    this.remove(queued);
+    return true;
+  }
+
+  private withdraw(queued: QueuedWait | undefined): void {
+    if (queued === undefined) return;
+    if (queued.claim === null) this.remove(queued);
+    else queued.isWithdrawn = true;
+  }
+
+  // The queues of the keys
+
+  private keyOf(spec: WriteSpec, args: Args, at: number, database: number): WaitedKey {
+    const { type, reads } = spec.waiting!;
+    const group = reads?.groupIn(args) ?? '';
+    const [name, variant] = [args.text(at), `${database} ${type} ${group}`];
+    const variants = this.keys.get(name) ?? new Map<string, WaitedKey>();
+    const key = variants.get(variant) ?? {
+      name,
+      variant,
+      bytes: Buffer.from(args.view(at)),
+      database,
+      type,
+      group: reads === undefined ? null : { name: Buffer.from(group, 'latin1'), reads },
+      waits: new Set(),
+      isSorted: true,
+      newestMs: 0,
+      claimed: 0,
+    };
+    this.keys.set(name, variants.set(variant, key));
+    return key;
   }
 
   private enqueue(key: WaitedKey, queued: QueuedWait): void {
@@ -282,54 +307,22 @@ export class WaitQueue implements KeyListener {
     // After a change of the leader, the nodes send their waits in any order.
     if (queued.sinceMs < key.newestMs) key.isSorted = false;
     else key.newestMs = queued.sinceMs;
-  }
-
-  private keyOf(of: Pick<WaitedKey, 'bytes' | 'database' | 'type' | 'group'>): WaitedKey {
-    const name = of.bytes.toString('latin1');
-    const known = this.keys.get(name) ?? [];
-    const found = known.find(
-      ({ database, type, group }) =>
-        database === of.database && type === of.type && group === of.group,
-    );
-    if (found !== undefined) return found;
-    const key: WaitedKey = {
-      ...of,
-      waits: new Set(),
-      newcomers: new Set(),
-      isSorted: true,
-      newestMs: 0,
-      inFlight: 0,
-    };
-    this.keys.set(name, [...known, key]);
-    return key;
-  }
-
-  /** Returns false if the client may still get an element that is on its way. */
-  private end(owner: string, wait: number): boolean {
-    const queued = this.waits.get(nameOf(owner, wait));
-    if (queued === undefined || queued.servedBy !== null) return false;
-    this.remove(queued);
-    return true;
+    this.ready.add(key);
   }
 
   private remove(queued: QueuedWait): void {
     this.waits.delete(queued.name);
-    const ofProcess = this.processes.get(queued.owner);
-    ofProcess?.delete(queued);
-    if (ofProcess?.size === 0) this.processes.delete(queued.owner);
-    if (queued.servedBy !== null) {
-      queued.servedBy.inFlight--;
-      this.ready.add(queued.servedBy);
-    }
+    this.due.delete(queued);
+    const ofProcess = this.processes.get(queued.owner)!;
+    ofProcess.delete(queued);
+    if (ofProcess.size === 0) this.processes.delete(queued.owner);
     for (const key of queued.keys) {
       key.waits.delete(queued);
-      key.newcomers.delete(queued);
       this.keyCount--;
       if (key.waits.size > 0) continue;
-      const name = key.bytes.toString('latin1');
-      const others = (this.keys.get(name) ?? []).filter((other) => other !== key);
-      if (others.length === 0) this.keys.delete(name);
-      else this.keys.set(name, others);
+      const variants = this.keys.get(key.name)!;
+      variants.delete(key.variant);
+      if (variants.size === 0) this.keys.delete(key.name);
     }
     this.listen();
   }
@@ -345,106 +338,32 @@ export class WaitQueue implements KeyListener {
     return this.parts.group.keyspace().find(bytes, 0, bytes.length, database);
   }
 
-  /** Returns the number of elements that are not on their way to a client. */
-  private available(key: WaitedKey): number {
+  /**
+   * Returns the number of elements in the applied state. For a consumer group it counts at most one
+   * for each client, and that many if the group is removed, because all of them get an error.
+   */
+  private count(key: WaitedKey): number {
     const keyspace = this.parts.group.keyspace();
+    const { type, group, waits } = key;
     const slot = this.slotOf(key);
-    if (slot === ABSENT || keyspace.typeOf(slot) !== key.type) return 0;
-    const { collection } = typeOfCode(key.type).openMembers!(keyspace, slot);
-    return collection.count - key.inFlight;
+    if (slot === ABSENT || keyspace.typeOf(slot) !== type) return group === null ? 0 : waits.size;
+    if (group === null) return typeOfCode(type).openMembers!(keyspace, slot).collection.count;
+    return group.reads.unread(keyspace, slot, group.name, waits.size) ?? waits.size;
   }
 
-  /** Logs the command for a client. Returns false if it must wait. */
-  private serve(queued: QueuedWait, key: WaitedKey, hasWaited: boolean): boolean {
-    const { group, clock } = this.parts;
-    const { owner, wait, spec, args, attempt } = queued;
-    const head = [owner, String(wait), hasWaited ? Wait.waits : Wait.new, ...attempt, spec.name];
-    const words = [...head, ...(hasWaited ? withOneKey(spec, args, key.bytes) : wordsOf(args))];
-    const isSent =
-      queued.usersMark === group.usersMark &&
-      !group.handedOut.isFull &&
-      this.sender.send(group, queued, words, key.database);
-    if (!isSent) {
-      clock.after(retryMs, () => this.markReady(key));
-      return false;
-    }
-    queued.servedBy = key;
-    key.inFlight++;
-    return true;
+  private unclaimed(key: WaitedKey): number {
+    return this.count(key) - key.claimed;
   }
 
-  /** The command for this client was not carried out, so it waits for the next one. */
-  private lost(queued: QueuedWait): void {
-    const key = queued.servedBy;
-    if (key === null || this.waits.get(queued.name) !== queued) return;
-    queued.servedBy = null;
-    key.inFlight--;
-    for (const each of queued.keys) this.markReady(each);
-  }
+  // Serving
 
   /** Serves clients directly after a write that adds elements. */
   private logging(spec: SpecBase, args: Args, database: number): void {
     const addition = spec.container === undefined ? additions.get(spec.name) : undefined;
     if (addition === undefined) return;
-    const keys = this.keys.get(args.text(addition.key));
-    if (keys === undefined) return;
-    const added = addition.count(args);
-    for (const key of keys) {
-      if (key.database !== database) continue;
-      if (key.group === null) this.serveNext(key, added);
-      else this.serveConsumer(key, true);
+    for (const key of this.keys.get(args.text(addition.key))?.values() ?? []) {
+      if (key.database === database) this.serveKey(key, addition.count(args));
     }
-  }
-
-  private serveNext(key: WaitedKey, count: number): void {
-    if (count <= 0) return;
-    let left = count;
-    for (const queued of this.servable(key)) {
-      if (!this.serve(queued, key, true) || --left === 0) return;
-    }
-  }
-
-  /**
-   * Serves the consumer that has waited longest. It may take all entries, so the next one is served
-   * after it. `isAdding` is true if an entry comes with the command that is being logged.
-   */
-  private serveConsumer(key: WaitedKey, isAdding = false): void {
-    if (key.inFlight > 0) return;
-    const { value: next } = this.servable(key).next();
-    if (next === undefined) return;
-    if (isAdding || this.finds(next)) return void this.serve(next, key, false);
-    for (const queued of key.newcomers) {
-      if (this.isAbsent(queued)) continue;
-      if (queued.servedBy === null && this.finds(queued) && !this.serve(queued, key, false)) return;
-      key.newcomers.delete(queued);
-    }
-  }
-
-  /** Returns the clients of the key that can get something, in their order. */
-  private *servable(key: WaitedKey): Generator<QueuedWait, undefined> {
-    if (!key.isSorted) {
-      key.waits = new Set([...key.waits].sort((one, other) => one.sinceMs - other.sinceMs));
-      key.isSorted = true;
-    }
-    for (const queued of key.waits) {
-      if (queued.servedBy === null && !this.isAbsent(queued)) yield queued;
-    }
-  }
-
-  /** Returns true if the client's node could not reply, as it has no connection. */
-  private isAbsent({ owner }: QueuedWait): boolean {
-    return this.absent.length > 0 && this.absent.includes(nodeOfProcess(owner));
-  }
-
-  /** Returns true if the command of this consumer would reply now. */
-  private finds({ spec, args, keys }: QueuedWait): boolean {
-    return spec.waiting!.reads!.finds(this.parts.group.keyspace(), args, keys[0]!.database);
-  }
-
-  private markReady(key: WaitedKey): void {
-    if (key.waits.size === 0) return;
-    this.ready.add(key);
-    this.serveSoon();
   }
 
   private serveSoon(): void {
@@ -452,28 +371,110 @@ export class WaitQueue implements KeyListener {
     this.willServe = true;
     this.parts.clock.endOfIteration(() => {
       this.willServe = false;
-      const keys = [...this.ready];
-      this.ready.clear();
-      for (const key of keys) {
-        if (key.group === null) this.serveNext(key, this.available(key));
-        else this.serveConsumer(key);
-      }
+      this.serveReady();
+    });
+  }
+
+  private serveReady(): void {
+    const changed = [...this.changedNames].flatMap((name) => [
+      ...(this.keys.get(name)?.values() ?? []),
+    ]);
+    const keys = new Set([...changed, ...this.ready]);
+    this.changedNames.clear();
+    this.ready.clear();
+    for (const key of keys) if (key.waits.size > 0) this.serveKey(key, this.unclaimed(key));
+    for (const queued of this.due) {
+      if (this.isServable(queued)) this.serve(queued, { key: queued.keys[0]!, count: 0 });
+    }
+  }
+
+  /** Serves the clients of a key in their order, until this number of its elements is claimed. */
+  private serveKey(key: WaitedKey, elements: number): void {
+    if (elements <= 0) return;
+    if (!key.isSorted) {
+      key.waits = new Set([...key.waits].sort((one, other) => one.sinceMs - other.sinceMs));
+      key.isSorted = true;
+    }
+    let left = elements;
+    for (const queued of key.waits) {
+      if (!this.isServable(queued)) continue;
+      const claim = this.claimOf(queued, key, left);
+      if (!this.serve(queued, claim)) return void this.ready.add(key);
+      if (claim.key === key) left -= claim.count;
+      if (left === 0) return;
+    }
+  }
+
+  /** A pop takes from the first of its keys that has elements, which may be one before `key`. */
+  private claimOf({ spec, args, keys }: QueuedWait, key: WaitedKey, left: number): Claim {
+    const most = spec.waiting!.countIn?.(args) ?? 1;
+    for (const earlier of key.group === null ? keys : []) {
+      if (earlier === key) break;
+      const count = Math.min(most, this.unclaimed(earlier));
+      if (count > 0) return { key: earlier, count };
+    }
+    return { key, count: Math.min(most, left) };
+  }
+
+  private isServable({ claim, owner }: QueuedWait): boolean {
+    return claim === null && !this.lostNodes.isAbsent(owner);
+  }
+
+  /** Logs the command of a client. Returns false if it must wait. */
+  private serve(queued: QueuedWait, claim: Claim): boolean {
+    const { group } = this.parts;
+    const { owner, wait, spec, args, attempt, keys } = queued;
+    const mayWait = keys.length === 1 || group.level >= wholeCommandLevel;
+    const isNew = this.due.has(queued) || claim.key.group !== null || !mayWait;
+    const head = [owner, String(wait), isNew ? Wait.new : Wait.waits, ...attempt, spec.name];
+    const rest = Array.from({ length: args.count - 1 }, (_, at) => args.view(at + 1));
+    const done = (isApplied: boolean) => {
+      if (isApplied || queued.claim !== claim || this.waits.get(queued.name) !== queued) return;
+      this.release(queued);
+      this.retrySoon();
+    };
+    const isSent =
+      queued.usersMark === group.usersMark &&
+      !group.handedOut.isFull &&
+      this.sender.send(handOutSpec, [...head, ...rest], claim.key.database, done);
+    if (!isSent) {
+      this.retrySoon();
+      return false;
+    }
+    queued.claim = claim;
+    claim.key.claimed += claim.count;
+    return true;
+  }
+
+  /** The command of this client is no longer in the log. */
+  private release(queued: QueuedWait, isAnswered = false): void {
+    const { claim, keys } = queued;
+    queued.claim = null;
+    if (claim !== null) claim.key.claimed -= claim.count;
+    if (isAnswered || queued.isWithdrawn) this.remove(queued);
+    // It may have left what it had claimed, and its other keys may have received elements.
+    for (const key of keys) if (key.waits.size > 0) this.ready.add(key);
+  }
+
+  private retrySoon(): void {
+    if (this.willRetry) return;
+    this.willRetry = true;
+    this.parts.clock.after(retryMs, () => {
+      this.willRetry = false;
+      this.settled();
     });
   }
 
   // KeyListener
 
-  changed(bytes: Uint8Array, start: number, end: number): void {
-    for (const key of this.keys.get(latin1(bytes, start, end)) ?? []) this.ready.add(key);
-  }
-
-  /** Clients that wait for a consumer group get an error. */
-  removed(bytes: Uint8Array, start: number, end: number): void {
-    this.changed(bytes, start, end);
+  /** Reading and acknowledging entries changes a stream without an event, so it wakes no group. */
+  event(_kind: unknown, event: string, bytes: Uint8Array, start: number, end: number): void {
+    const name = latin1(bytes, start, end);
+    if (this.keys.has(name) && event !== 'xgroup-createconsumer') this.changedNames.add(name);
   }
 
   databases(): void {
-    for (const keys of this.keys.values()) for (const key of keys) this.ready.add(key);
+    for (const name of this.keys.keys()) this.changedNames.add(name);
   }
 
   replaced(): void {
@@ -481,26 +482,23 @@ export class WaitQueue implements KeyListener {
   }
 
   settled(): void {
-    if (this.ready.size > 0) this.serveSoon();
+    if (this.changedNames.size + this.ready.size + this.due.size > 0) this.serveSoon();
   }
 
   handedOut(owner: string, wait: number, answer: string | null): void {
     const queued = this.waits.get(nameOf(owner, wait));
     if (queued === undefined) return;
     this.replicateSoon();
-    const key = queued.servedBy;
-    queued.servedBy = null;
-    if (key !== null) {
-      key.inFlight--;
-      this.ready.add(key);
+    // While the table is full, commands do not run.
+    if (answer === null && !this.parts.group.handedOut.isFull) {
+      queued.hasFoundNothing = true;
+      if (!this.isElsewhere(queued)) this.due.delete(queued);
     }
-    if (answer !== null) return this.remove(queued);
-    // Its other keys may have received elements while the command was in the log.
-    for (const other of queued.keys) this.ready.add(other);
+    this.release(queued, answer !== null);
   }
 
   processLost(owner: string): void {
-    for (const queued of [...(this.processes.get(owner) ?? [])]) this.remove(queued);
+    for (const queued of [...(this.processes.get(owner) ?? [])]) this.withdraw(queued);
   }
 
   /** Otherwise the node of the client would learn of the commit only with the next heartbeat. */
@@ -512,19 +510,4 @@ export class WaitQueue implements KeyListener {
       this.parts.group.replicateNow();
     });
   }
-}
-
-/** Returns the arguments of a command without its name. */
-function wordsOf(args: Args): Word[] {
-  return Array.from({ length: args.count - 1 }, (_, at) => args.view(at + 1));
-}
-
-/** Returns the arguments with this key only, instead of all for which the client waits. */
-function withOneKey(spec: WriteSpec, args: Args, key: Uint8Array): Word[] {
-  const [first, ...others] = waitedKeys(spec, args);
-  return wordsOf(args).flatMap((word, at) => {
-    if (at + 1 === first) return [key];
-    if (at + 1 === spec.keys.countAt) return ['1'];
-    return others.includes(at + 1) ? [] : [word];
-  });
 }

@@ -1,16 +1,15 @@
 /**
  * The clients of this node that wait for elements (BLPOP). The leader has them in its queue (wait-
  * queue.ts), and logs the command for a client when there is an element. This node replies when it
- * applies that command. The element then stays in a table of the state until this node has logged
- * that the reply has left. So it returns to its key if the client, this node or the leader is lost.
+ * applies that command. The element returns to its key if the reply does not leave (settlement.ts).
  */
 import { limits } from '../../limits.js';
 import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import { commandOfAll, type Word } from '../../resp/words.js';
+import { commandOfAll } from '../../resp/words.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import type { SpecBase, WriteSpec } from '../../statemachine/command-spec.js';
-import { blockingLevel, timeoutIn } from '../../statemachine/commands/blocking.js';
+import { blockingLevel, timeoutIn, waitedPositions } from '../../statemachine/commands/blocking.js';
 import {
   attemptName,
   isError,
@@ -18,16 +17,12 @@ import {
   noAttempt,
   Wait,
 } from '../../statemachine/handed-out/hand-out-commands.js';
-import {
-  type Handed,
-  nodeOfProcess,
-  processName,
-} from '../../statemachine/handed-out/handed-out.js';
-import type { DatabaseEvent, KeyListener } from '../../statemachine/keyspace/key-listener.js';
-import { handOutSpec, settleSpec } from '../../statemachine/keyspace-commands.js';
+import { processName } from '../../statemachine/handed-out/handed-out.js';
+import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
+import { handOutSpec } from '../../statemachine/keyspace-commands.js';
 import { replayAnswer } from '../../statemachine/once/answers.js';
 import type { Client } from '../clients/client.js';
-import { replyNothing, whileWaiting } from '../clients/waiting.js';
+import { noLeaderInTime, replyNothing, whileWaiting } from '../clients/waiting.js';
 import type { Group, GroupReport } from '../group.js';
 import { LogWriter } from '../links/log-writer.js';
 import type { LocalSpec } from '../local-spec.js';
@@ -35,7 +30,8 @@ import type { OtherNodes } from '../membership.js';
 import type { UsageMeter } from '../metrics/usage.js';
 import type { KeyListeners } from '../pushes/key-listeners.js';
 import { type WaitAnswer, type WaitChanges, waitingClients } from './messages.js';
-import { WaitQueue, waitedKeys } from './wait-queue.js';
+import { Settlement } from './settlement.js';
+import { WaitQueue } from './wait-queue.js';
 import type { WaitedKeys } from './waited-keys.js';
 
 export interface WaitingClientsParts {
@@ -64,18 +60,24 @@ interface WaitingClient {
   /** False until a leader has confirmed that the client is in its queue. */
   isQueued: boolean;
   isNew: boolean;
+  /** Number of messages about the wait that were sent to a leader. */
+  messages: number;
   /** Identifies the users with which the rights of the client were checked. */
   usersMark: number;
-  /** The error for a client that has lost its rights meanwhile, or null. */
+  /** True if the command must take nothing any more, even if there are elements. */
+  isWithdrawn: boolean;
+  /** The error that the client of a withdrawn wait gets, or null. */
   refusal: string | null;
+  /** True if the client has its reply, or needs none. */
+  isAnswered: boolean;
   /** Monotonic time at which the client was to stop waiting; null before that. */
   endedMs: number | null;
   /** True if the log decides how the wait ends, and stores that in the session of the client. */
   endsInLog: boolean;
   /** Time in ms that the command took when it found the elements. */
   servedMs: number;
-  /** Ends the wait with a stored reply, or with null if there is no element. */
-  readonly end: (answer: string | null) => void;
+  /** Gives the client a stored reply, or null if it is certain that the command took nothing. */
+  readonly resolve: (answer: string | null) => void;
 }
 
 /**
@@ -86,13 +88,8 @@ const latenessShare = 0.02;
 const latenessMsMax = 100;
 /** After this time the leader is asked again. */
 const retryMs = 50;
-/**
- * Number of election timeouts after which the leader takes back the elements of a lost node. That
- * node stops answering after half of one (Group.isCurrent).
- */
-const lostElections = 1.5;
-/** Interval at which a node checks whether a reply has left, and all elements are settled. */
-const settlePauseMs = 5;
+/** Interval at which a node checks whether waits have ended, and all elements are settled. */
+const checkPauseMs = 5;
 /**
  * A node that stops serves other connections so long after it has given an element to a worker.
  * Celery, for example, records the job over a second connection, and drops it if that fails.
@@ -100,10 +97,19 @@ const settlePauseMs = 5;
 const afterElementMs = 500;
 const unanswered =
   'UNCERTAIN this node cannot wait for the answer: send the command again with the same number';
+const unconfirmed =
+  'UNCERTAIN this node does not know whether the command has taken an element, because it had no ' +
+  'contact with a leader';
 const noSpace = 'TRYAGAIN too many clients wait for elements; the command was not executed';
 
 function isNumbered({ attempt }: WaitingClient): boolean {
   return attempt !== noAttempt;
+}
+
+/** Returns true if a leader may have run a command for this client that cannot be undone. */
+function mayHaveMoved(waiting: WaitingClient): boolean {
+  const { spec, args, messages } = waiting;
+  return messages > 0 && !isNumbered(waiting) && spec.waiting!.undoneBy(args) === null;
 }
 
 export class WaitingClients implements KeyListener {
@@ -111,6 +117,8 @@ export class WaitingClients implements KeyListener {
   /** The name of this process in the state. */
   private readonly owner: string;
   private readonly waits = new Map<number, WaitingClient>();
+  /** The newest wait of each client. */
+  private readonly byClient = new Map<Client, WaitingClient>();
   /** Those of TGCACHE ONCE, by the name of the attempt. */
   private readonly attempts = new Map<string, WaitingClient>();
   /** The waits about which the leader must learn something. */
@@ -129,25 +137,7 @@ export class WaitingClients implements KeyListener {
   /** False until the leader knows this process, and forgets the clients of the one before. */
   private isKnown = false;
   private readonly writer: LogWriter;
-  /**
-   * What becomes of each element that this process was given, until that is in the log. `reply`
-   * means that it is being sent, and `logging` that the log is learning the outcome.
-   */
-  private readonly unsettled = new Map<number, 'reply' | 'done' | 'return' | 'logging'>();
-  /** Elements that return although their replies were sent. */
-  private readonly restored: Handed[] = [];
-  private isLogging = false;
-  /** Elements whose clients have sent nothing since, and may not have read the reply. */
-  private readonly unread = new Map<Client, Handed & { readonly commands: number }>();
-  private unreadBytes = 0;
-  /** What happened to whole databases in the current command, whose scripts may be undone. */
-  private readonly moved: (readonly [DatabaseEvent, number, number])[] = [];
-  /** Number of these events before the running script. */
-  private undoableFrom = 0;
-  /** Monotonic time at which the leader first found the node of a process to be lost. */
-  private readonly lostSince = new Map<string, number>();
-  /** Processes whose elements are being returned. */
-  private readonly takenBack = new Set<string>();
+  private readonly settlement: Settlement;
   private readonly specs = new Map<SpecBase, LocalSpec>();
   /** Monotonic time at which a command for a client of this node began to run, or null. */
   private servingSinceMs: number | null = null;
@@ -163,6 +153,7 @@ export class WaitingClients implements KeyListener {
     this.owner = processName(nodeId, parts.chance.bytes(6).toString('hex'));
     this.queue = new WaitQueue(parts);
     this.writer = new LogWriter(group, clock);
+    this.settlement = new Settlement(parts, this.owner);
     group.onChange(() => this.leaderMayHaveChanged());
   }
 
@@ -185,9 +176,9 @@ export class WaitingClients implements KeyListener {
    */
   keyNames(onlyReads = false): Set<string> {
     const names = new Set<string>();
-    for (const { spec, args, database } of this.waits.values()) {
-      if (onlyReads && spec.waiting!.reads === undefined) continue;
-      for (const key of waitedKeys(spec, args)) names.add(`${database} ${args.text(key)}`);
+    for (const { spec, args, database, isAnswered } of this.waits.values()) {
+      if (isAnswered || (onlyReads && spec.waiting!.reads === undefined)) continue;
+      for (const key of waitedPositions(spec, args)) names.add(`${database} ${args.text(key)}`);
     }
     return names;
   }
@@ -209,10 +200,10 @@ export class WaitingClients implements KeyListener {
       const endWait = this.parts.waitedKeys.begin(client, spec, kept);
       const { waiting, answer } = this.begin(client, spec, kept, delayMs);
       wait.onEnd(() => {
-        const isAnswered = !client.closed && !wait.isCutShort && waiting.refusal === null;
-        waiting.endsInLog = isNumbered(waiting) && isAnswered;
-        // What it was given could not always be taken back.
-        this.stopSoon(waiting, client.closed ? 0 : delayMs);
+        // Only a client with a time-out may get nil early. A session would store it for ever.
+        const mayBeNil = !wait.isCutShort || (wait.isLimited && !isNumbered(waiting));
+        if (client.isGone || !mayBeNil) this.withdraw(waiting);
+        else this.timeOut(waiting, delayMs);
       });
       const found = await answer;
       endWait();
@@ -222,7 +213,7 @@ export class WaitingClients implements KeyListener {
       if (found === null) {
         if (waiting.refusal !== null) client.reply.error(waiting.refusal);
         else if (isNumbered(waiting)) client.reply.error(unanswered);
-        else replyNothing(client);
+        else replyNothing(client, wait);
       } else {
         this.parts.usage.served(client, spec, kept, waiting.servedMs);
         this.reply(waiting, found);
@@ -232,19 +223,36 @@ export class WaitingClients implements KeyListener {
 
   private begin(client: Client, spec: WriteSpec, args: Args, delayMs: number) {
     const wait = ++this.last;
-    let end!: WaitingClient['end'];
-    const answer = new Promise<string | null>((resolve) => {
-      end = resolve;
+    let resolve!: WaitingClient['resolve'];
+    const answer = new Promise<string | null>((done) => {
+      resolve = done;
     });
     const { attempt } = args;
+    const { clock, group, listeners } = this.parts;
     const waiting: WaitingClient = {
-      ...{ wait, client, spec, args, end, database: client.database, servedMs: 0 },
-      ...{ sinceMs: this.parts.clock.monotonicMs(), isQueued: false, isNew: true, endedMs: null },
+      wait,
+      client,
+      database: client.database,
+      spec,
+      args,
       attempt: attempt === null ? noAttempt : [attempt.text(0), attempt.text(1)],
-      ...{ endsInLog: false, usersMark: this.parts.group.usersMark, refusal: null },
+      sinceMs: clock.monotonicMs(),
+      isQueued: false,
+      isNew: true,
+      messages: 0,
+      usersMark: group.usersMark,
+      isWithdrawn: false,
+      refusal: null,
+      isAnswered: false,
+      endedMs: null,
+      endsInLog: false,
+      servedMs: 0,
+      resolve,
     };
     this.waits.set(wait, waiting);
-    this.parts.listeners.use(this, true);
+    this.byClient.set(client, waiting);
+    listeners.use(this, true);
+    listeners.use(this.settlement, true);
     if (attempt !== null) {
       this.attempts.set(attemptName(...waiting.attempt), waiting);
       this.findAnswer(waiting);
@@ -258,45 +266,82 @@ export class WaitingClients implements KeyListener {
     const { client, wait, spec, args } = waiting;
     // The answer to a numbered command stays in its session, where the client finds it again.
     if (isError(answer) || isNumbered(waiting)) return replayAnswer(answer, client.reply);
-    const handed = this.parts.group.handedOut.find(this.owner, wait);
     // Elements that are in another key already were moved while the client had the right.
-    const mayReturn = handed?.undo !== null;
+    const mayReturn = !this.isFinal(wait);
     // A client that sends nothing more has probably given up, and waits again elsewhere.
     const isGone = client.isGone && mayReturn;
     const refusal = isGone || !mayReturn ? null : client.denied(spec, args);
     if (isGone || refusal !== null) {
-      this.settle('return', wait);
-      if (refusal === null) replyNothing(client);
+      this.settlement.settle('return', wait);
+      if (refusal === null) client.finish();
       else client.reply.error(refusal);
       return;
     }
     replayAnswer(answer, client.reply);
-    if (handed !== null) this.keep(client, handed);
     if (mayReturn) this.lastElementMs = this.parts.clock.monotonicMs();
-    this.settleWhenSent(client, wait);
+    this.settlement.replied(client, wait);
   }
 
+  // The end of a wait
+
   /**
-   * Ends the wait when the leader confirms that no element is on its way. It is asked within
-   * `delayMs`, so that it gets many time-outs together.
+   * Ends the wait when the leader confirms that there is no element. It is asked within `delayMs`,
+   * so that it gets many time-outs together.
    */
-  private stopSoon(waiting: WaitingClient, delayMs: number): void {
-    if (!this.waits.has(waiting.wait)) return;
-    waiting.endedMs ??= this.parts.clock.monotonicMs();
+  private timeOut(waiting: WaitingClient, delayMs: number): void {
+    if (!this.waits.has(waiting.wait) || waiting.isWithdrawn) return;
+    waiting.endedMs = this.parts.clock.monotonicMs();
+    waiting.endsInLog = isNumbered(waiting);
     this.ending.add(waiting);
-    // Nobody reads the reply. The leader still has to remove the client from its queue.
-    if (waiting.client.closed) waiting.end(null);
     this.unsent.add(waiting);
     this.sendWithin(delayMs);
   }
 
+  /** Ends the wait when the leader confirms that it has taken nothing, and will take nothing. */
+  private withdraw(waiting: WaitingClient, refusal: string | null = null): void {
+    if (!this.waits.has(waiting.wait)) return;
+    // Nobody reads the reply. The leader still has to remove the client from its queue.
+    if (waiting.client.closed) this.answer(waiting, null);
+    if (waiting.isWithdrawn) return;
+    Object.assign(waiting, { isWithdrawn: true, refusal, endsInLog: false });
+    if (waiting.messages === 0 && !isNumbered(waiting)) return this.stop(waiting, null);
+    waiting.endedMs = this.parts.clock.monotonicMs();
+    this.ending.add(waiting);
+    this.send(waiting);
+  }
+
+  /** No leader has confirmed the end of this wait in time. */
+  private giveUp(waiting: WaitingClient): void {
+    const error = waiting.messages === 0 ? noLeaderInTime : unconfirmed;
+    this.answer(waiting, `-${isNumbered(waiting) ? unanswered : error}\r\n`);
+    if (waiting.isWithdrawn) this.stop(waiting, null);
+    else this.withdraw(waiting);
+  }
+
+  /** Only the first answer counts. */
+  private answer(waiting: WaitingClient, answer: string | null): void {
+    waiting.isAnswered = true;
+    waiting.resolve(answer);
+  }
+
   private stop(waiting: WaitingClient, answer: string | null): void {
-    this.waits.delete(waiting.wait);
+    const { wait, client, attempt, isAnswered } = waiting;
+    this.waits.delete(wait);
     this.unsent.delete(waiting);
     this.ending.delete(waiting);
-    const name = attemptName(...waiting.attempt);
+    if (this.byClient.get(client) === waiting) this.byClient.delete(client);
+    const name = attemptName(...attempt);
     if (this.attempts.get(name) === waiting) this.attempts.delete(name);
-    waiting.end(answer);
+    const isUnread = isAnswered || answer === null || isError(answer);
+    if (isUnread && this.settlement.has(wait)) this.settlement.settle('return', wait);
+    this.answer(waiting, answer);
+  }
+
+  /** Called when the client is closed, perhaps after its time-out. */
+  forget(client: Client): void {
+    const waiting = this.byClient.get(client);
+    if (waiting !== undefined) this.withdraw(waiting);
+    this.settlement.forget(client);
   }
 
   // TGCACHE ONCE
@@ -385,12 +430,15 @@ export class WaitingClients implements KeyListener {
     for (const waiting of unsent) if (waiting.endsInLog) void this.logCommand(waiting, Wait.ends);
     if (sent.length === 0 && this.isKnown) return;
     const changes = this.changesOf(sent);
+    const messages = sent.map((waiting) => ++waiting.messages);
     const answer = (await (leader === nodeId
       ? this.queue.change(changes)
       : others.ask(leader, waitingClients, changes))) as WaitAnswer | undefined;
     if (this.era !== era) return;
     this.isKnown ||= answer !== undefined;
-    const again = answer === undefined ? sent : this.take(sent, answer);
+    // A later message may have put a wait into the queue again, so only its answer counts.
+    const open = sent.filter((waiting, at) => waiting.messages === messages[at]);
+    const again = answer === undefined ? open : this.take(open, answer);
     if (again.length === 0) return;
     clock.after(retryMs, () => {
       for (const waiting of again) if (this.waits.has(waiting.wait)) this.send(waiting);
@@ -398,17 +446,20 @@ export class WaitingClients implements KeyListener {
   }
 
   private changesOf(sent: readonly WaitingClient[]): WaitChanges {
-    const nowMs = this.parts.clock.monotonicMs();
+    const { clock, group } = this.parts;
+    const nowMs = clock.monotonicMs();
     return {
       owner: this.owner,
       begun: sent
-        .filter(({ isQueued }) => !isQueued)
+        .filter(({ isQueued, isWithdrawn }) => !isQueued && !isWithdrawn)
         .map(({ wait, database, spec, args, attempt, sinceMs, usersMark, isNew }) => {
           const waitedMs = nowMs - sinceMs;
           const words = [spec.name, ...args.texts(1)];
           return { wait, database, words, attempt, waitedMs, usersMark, isNew };
         }),
       ended: sent.filter(({ endedMs }) => endedMs !== null).map(({ wait }) => wait),
+      withdrawn: sent.filter(({ isWithdrawn }) => isWithdrawn).map(({ wait }) => wait),
+      appliedIndex: group.appliedIndex,
     };
   }
 
@@ -445,14 +496,20 @@ export class WaitingClients implements KeyListener {
     }
     this.servingSinceMs = null;
     if (attempt !== undefined) return this.answeredOnce(owner, wait, answer, attempt);
-    if (owner !== this.owner || answer === null || this.unsettled.has(wait)) return;
-    const waiting = this.waits.get(wait);
-    if (!isError(answer)) this.unsettled.set(wait, 'reply');
-    if (waiting === undefined) {
-      if (!isError(answer)) this.settle('return', wait);
-    } else if (isError(answer) || this.parts.group.isCurrent || this.isFinal(wait)) {
-      this.answered(waiting, answer);
-    } else void this.verify(waiting);
+    if (owner !== this.owner || answer === null || this.settlement.has(wait)) return;
+    if (isError(answer)) return this.failed(served, answer);
+    this.settlement.open(wait);
+    if (served === undefined) this.settlement.settle('return', wait);
+    else if (this.parts.group.isCurrent || this.isFinal(wait)) this.stop(served, answer);
+    else void this.verify(served);
+  }
+
+  /** The state does not record errors, so a repeated message could queue the client again. */
+  private failed(waiting: WaitingClient | undefined, error: string): void {
+    if (waiting === undefined) return;
+    if (waiting.messages <= 1) return this.stop(waiting, error);
+    this.answer(waiting, error);
+    this.withdraw(waiting);
   }
 
   /**
@@ -471,11 +528,6 @@ export class WaitingClients implements KeyListener {
     else void this.logCommand(waiting, Wait.new);
   }
 
-  private answered(waiting: WaitingClient, answer: string): void {
-    if (waiting.client.closed && !isError(answer)) this.settle('return', waiting.wait);
-    this.stop(waiting, answer);
-  }
-
   /**
    * Replies only if the element was not taken back. This node was cut off or paused, so the leader
    * may have given it to another client, and another element to this one.
@@ -486,9 +538,9 @@ export class WaitingClients implements KeyListener {
     if (!this.waits.has(waiting.wait)) return;
     const handed = group.handedOut.find(this.owner, waiting.wait);
     if (!isSure) clock.after(retryMs, () => void this.verify(waiting));
-    else if (handed !== null) this.answered(waiting, handed.answer);
+    else if (handed !== null) this.stop(waiting, handed.answer);
     else {
-      this.unsettled.delete(waiting.wait);
+      this.settlement.drop(waiting.wait);
       waiting.isQueued = false;
       this.send(waiting);
     }
@@ -499,14 +551,20 @@ export class WaitingClients implements KeyListener {
     const { handedOut } = this.parts.group;
     for (const waiting of this.waits.values()) {
       waiting.isQueued = false;
-      if (handedOut.find(this.owner, waiting.wait) === null) this.send(waiting);
+      if (handedOut.find(this.owner, waiting.wait) !== null) continue;
+      // The skipped entries may have served the client, and then given up this process.
+      if (mayHaveMoved(waiting)) {
+        this.answer(waiting, `-${unconfirmed}\r\n`);
+        this.withdraw(waiting);
+      } else this.send(waiting);
     }
     for (const waiting of this.attempts.values()) this.findAnswer(waiting);
     for (const { owner, wait, answer } of handedOut.all) {
-      if (owner !== this.owner || this.unsettled.has(wait)) continue;
+      if (owner !== this.owner || this.settlement.has(wait)) continue;
+      this.settlement.open(wait);
       const waiting = this.waits.get(wait);
-      if (waiting === undefined) this.settle('return', wait);
-      else if (this.isFinal(wait)) this.answered(waiting, answer);
+      if (waiting === undefined) this.settlement.settle('return', wait);
+      else if (this.isFinal(wait)) this.stop(waiting, answer);
       else void this.verify(waiting);
     }
   }
@@ -516,105 +574,16 @@ export class WaitingClients implements KeyListener {
     if (owner === this.owner) this.sendEach();
   }
 
-  databases(...moved: readonly [DatabaseEvent, number, number]): void {
-    this.moved.push(moved);
-  }
+  settled(): void {}
 
-  undoable(): void {
-    this.undoableFrom = this.moved.length;
-  }
-
-  undone(): void {
-    this.moved.length = this.undoableFrom;
-  }
-
-  settled(): void {
-    for (const moved of this.moved.splice(0)) this.follow(...moved);
-  }
-
-  /** Elements that may return later follow their keys, or are removed with them. */
-  private follow(event: DatabaseEvent, one: number, other: number): void {
-    for (const [client, kept] of this.unread) {
-      const { database } = kept;
-      if (event === 'flushall' || (event === 'flushdb' && database === one)) this.drop(client);
-      else if (event === 'swapdb' && (database === one || database === other)) {
-        this.unread.set(client, { ...kept, database: database === one ? other : one });
-      }
-    }
-  }
-
-  // Elements until they are settled
-
-  private settleWhenSent(client: Client, wait: number): void {
-    const { clock } = this.parts;
-    const settle = (isSent: boolean) =>
-      this.settle(isSent && !client.hasLostReplies ? 'done' : 'return', wait);
-    const check = () => {
-      const isSending = !client.closed && client.waitingBytes > 0;
-      // The client may take long to read earlier replies.
-      if (isSending) clock.after(settlePauseMs, check);
-      else client.whenSent(settle);
-    };
-    clock.nextIteration(check);
-  }
-
-  private settle(how: 'done' | 'return', wait: number): void {
-    this.unsettled.set(wait, how);
-    this.logSoon();
-  }
-
-  private logSoon(): void {
-    if (this.isLogging) return;
-    this.isLogging = true;
-    this.parts.clock.endOfIteration(() => {
-      void this.logSettled().then((isDone) => {
-        this.isLogging = false;
-        // After a failure, the next tick tries again.
-        if (isDone && this.hasUnlogged) this.logSoon();
-      });
-    });
-  }
-
-  private get hasUnlogged(): boolean {
-    const isUnlogged = (how: string) => how === 'done' || how === 'return';
-    return this.restored.length > 0 || [...this.unsettled.values()].some(isUnlogged);
-  }
-
-  /** Returns false if the log has not taken everything. */
-  private async logSettled(): Promise<boolean> {
-    let isDone = true;
-    for (const how of ['done', 'return'] as const) {
-      const waits = [...this.unsettled].filter((each) => each[1] === how).map(([wait]) => wait);
-      if (waits.length === 0) continue;
-      for (const wait of waits) this.unsettled.set(wait, 'logging');
-      const isLogged = await this.log(how, this.owner, ...waits.map(String));
-      isDone &&= isLogged;
-      for (const wait of waits) {
-        if (isLogged) this.unsettled.delete(wait);
-        else this.unsettled.set(wait, how);
-      }
-    }
-    for (const handed of this.restored.splice(0)) {
-      if (!this.returns) continue;
-      const { owner, wait, database, undo, due, answer } = handed;
-      const words = [owner, String(wait), String(database), undo!, String(due)];
-      const isLogged = await this.log('restore', ...words, Buffer.from(answer, 'latin1'));
-      if (isLogged) this.unsettled.set(wait, 'return');
-      else {
-        this.restored.push(handed);
-        isDone = false;
-      }
-    }
-    return isDone;
-  }
+  // Stops
 
   /**
    * Resolves when the log has everything about the elements of this process, at the latest after
    * `msMax`. Otherwise they would return although their clients have them.
    */
   settleAll(msMax: number): Promise<void> {
-    const isOpen = () => this.isLogging || this.unsettled.size > 0 || this.restored.length > 0;
-    return this.waitWhile(isOpen, msMax);
+    return this.waitWhile(() => this.settlement.isOpen, msMax);
   }
 
   /**
@@ -623,7 +592,7 @@ export class WaitingClients implements KeyListener {
    */
   dismissAll(dismiss: (client: Client) => void, msMax: number): Promise<void> {
     this.dismiss = dismiss;
-    for (const { client } of [...this.waits.values()]) dismiss(client);
+    for (const { client, isAnswered } of [...this.waits.values()]) if (!isAnswered) dismiss(client);
     const isRecent = () => this.parts.clock.monotonicMs() - this.lastElementMs < afterElementMs;
     return this.waitWhile(() => this.ending.size > 0 || isRecent(), msMax);
   }
@@ -643,54 +612,7 @@ export class WaitingClients implements KeyListener {
     const { clock } = this.parts;
     const untilMs = clock.monotonicMs() + msMax;
     while (holds() && clock.monotonicMs() < untilMs) {
-      await new Promise<void>((resolve) => clock.after(settlePauseMs, resolve));
-    }
-  }
-
-  private get returns(): boolean {
-    return this.parts.settings.redisValue('lost-pops') === 'return';
-  }
-
-  private async log(how: 'done' | 'return' | 'restore', ...words: Word[]): Promise<boolean> {
-    const logged = how === 'return' && !this.returns ? 'done' : how;
-    const outcome = await this.writer.write(settleSpec, [logged, ...words]);
-    return 'reply' in outcome && !(outcome.reply instanceof Error);
-  }
-
-  /** Keeps an element until the client proves that it has read the reply. */
-  private keep(client: Client, handed: Handed): void {
-    this.drop(client);
-    const room = limits.unreadElementsBytesMax - handed.answer.length;
-    if (handed.undo === null || room < 0) return;
-    // The oldest replies are the most likely ones to have been read.
-    for (const other of this.unread.keys()) {
-      if (this.unreadBytes <= room) break;
-      this.drop(other);
-    }
-    this.unreadBytes += handed.answer.length;
-    this.unread.set(client, { ...handed, commands: client.commands });
-  }
-
-  private drop(client: Client) {
-    const kept = this.unread.get(client);
-    if (kept === undefined) return null;
-    this.unread.delete(client);
-    this.unreadBytes -= kept.answer.length;
-    return kept;
-  }
-
-  /**
-   * Called when the client is closed. If its process was killed before it had read the reply, the
-   * system has reset the connection.
-   */
-  forget(client: Client): void {
-    const kept = this.drop(client);
-    if (kept === null || !client.hasLostReplies || client.commands !== kept.commands) return;
-    const how = this.unsettled.get(kept.wait);
-    if (how === 'done') this.settle('return', kept.wait);
-    else if (how === undefined || how === 'logging') {
-      this.restored.push(kept);
-      this.logSoon();
+      await new Promise<void>((resolve) => clock.after(checkPauseMs, resolve));
     }
   }
 
@@ -701,54 +623,25 @@ export class WaitingClients implements KeyListener {
     const nowMs = clock.monotonicMs();
     if (group.usersMark !== this.usersMark) this.checkRights();
     for (const waiting of this.ending) {
-      const { endedMs, wait } = waiting;
-      if (nowMs - endedMs! <= limits.waitMsMax) continue;
-      // An element that is being verified, or comes later, returns to its key.
-      if (this.unsettled.has(wait)) this.settle('return', wait);
-      this.stop(waiting, null);
+      if (nowMs - waiting.endedMs! > limits.endedWaitMsMax) this.giveUp(waiting);
     }
-    if (this.hasUnlogged) this.logSoon();
+    this.settlement.tick();
     this.introduce();
     this.queue.tick();
-    const owners = new Set(this.queue.owners);
-    if (group.handedOut.count > 0) for (const { owner } of group.handedOut.all) owners.add(owner);
-    for (const owner of this.lostSince.keys()) if (!owners.has(owner)) this.lostSince.delete(owner);
-    for (const owner of owners) if (this.isLost(owner, nowMs)) void this.takeBack(owner);
   }
 
   /** The leader serves no client before its node has checked its rights with the newest users. */
   private checkRights(): void {
     this.usersMark = this.parts.group.usersMark;
     for (const waiting of this.waits.values()) {
-      if (waiting.endedMs !== null) continue;
-      waiting.refusal = waiting.client.denied(waiting.spec, waiting.args);
+      if (waiting.isWithdrawn || waiting.endsInLog) continue;
+      const refusal = waiting.client.denied(waiting.spec, waiting.args);
       waiting.usersMark = this.usersMark;
-      if (waiting.refusal !== null) this.stopSoon(waiting, 0);
+      if (refusal !== null) this.withdraw(waiting, refusal);
       else {
         waiting.isQueued = false;
         this.send(waiting);
       }
     }
-  }
-
-  /** Returns true if no node can reply to the clients of this process any more. */
-  private isLost(owner: string, nowMs: number): boolean {
-    const { nodeId, group, settings } = this.parts;
-    const id = nodeOfProcess(owner);
-    if (id === nodeId) return owner !== this.owner;
-    if (!group.isLeader || group.nodes().some((node) => node.id === id && node.connected)) {
-      this.lostSince.delete(owner);
-      return false;
-    }
-    const sinceMs = this.lostSince.get(owner) ?? nowMs;
-    this.lostSince.set(owner, sinceMs);
-    return nowMs - sinceMs > lostElections * Number(settings.redisValue('election-timeout-ms'));
-  }
-
-  private async takeBack(owner: string): Promise<void> {
-    if (this.takenBack.has(owner)) return;
-    this.takenBack.add(owner);
-    await this.log('return', owner);
-    this.takenBack.delete(owner);
   }
 }

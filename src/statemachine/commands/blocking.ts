@@ -3,10 +3,25 @@
  * scripts they reply at once.
  */
 import type { Args } from '../../resp/args.js';
+import type { WriteSpec } from '../command-spec.js';
+import { keyPositions, useOfKey } from '../key-arguments.js';
 import { numeralAt } from '../lua/numbers.js';
 
 /** Members below this level do not know these commands. */
 export const blockingLevel = 5;
+
+/**
+ * Members below this level run a command for a client that has waited only if its first key has
+ * elements. They also store nil for every error at the time-out of a numbered command.
+ */
+export const wholeCommandLevel = 6;
+
+/** Returns the positions of the keys whose elements the command removes or delivers. */
+export function waitedPositions(spec: WriteSpec, args: Args): number[] {
+  if (spec.waiting!.reads !== undefined) return keyPositions(spec, args);
+  const isRemoved = (_at: number, nth: number) => useOfKey(spec, args, nth) === 'RW access delete';
+  return keyPositions(spec, args).filter(isRemoved);
+}
 
 /** Maximum length of a time-out that is read. */
 const numeralMax = 100;

@@ -42,6 +42,11 @@ export function popsFirstEnd(args: Args, ends: Ends): boolean {
   return (parse(args, ends) as MultiplePop).isFirst;
 }
 
+/** Returns the maximum number of elements to remove. */
+export function popCount(args: Args, ends: Ends): number {
+  return (parse(args, ends) as MultiplePop).count;
+}
+
 /** Returns the position of the first existing key from `from` to before `end`; 0 if none exists. */
 export function firstKeyIn(context: ApplyContext, args: Args, from: number, end: number): number {
   for (let key = from; key < end; key++) if (context.peek(args, key) !== ABSENT) return key;

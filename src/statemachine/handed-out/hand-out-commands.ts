@@ -26,7 +26,7 @@ import type { Args } from '../../resp/args.js';
 import { nullSink, type ReplySink } from '../../resp/reply-sink.js';
 import { applyWrite } from '../apply-write.js';
 import type { ApplyContext, KeyspaceSpec, WriteSpec } from '../command-spec.js';
-import { blockingLevel } from '../commands/blocking.js';
+import { blockingLevel, waitedPositions, wholeCommandLevel } from '../commands/blocking.js';
 import { noCheck, noKeys, writeSpec } from '../commands/spec-helpers.js';
 import { keyPositions, withKeysOfLevel } from '../key-arguments.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
@@ -41,8 +41,9 @@ type FindSpec = (name: string) => KeyspaceSpec | null;
 
 /** How far the client has waited. */
 export const Wait = {
-  /** It has just begun, so a value of another type is an error. */
+  /** The command runs in any case, so a value of another type is an error. */
   new: '0',
+  /** The command runs only if one of its keys has elements. */
   waits: '1',
   /** Its time is over. If there is no element, its session stores that as the reply. */
   ends: '2',
@@ -115,7 +116,8 @@ function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string 
   const holds = isHeld(spec, context.level);
   if (holds && !sessions.makeRoomToHold(context.nowMs)) return `-${noSpaceToWait}\r\n`;
   const found = answerOf(context, args, spec);
-  const isOver = args.is(3, Wait.ends) && (found === null || isError(found));
+  const isNothing = found === null || (isError(found) && context.level < wholeCommandLevel);
+  const isOver = args.is(3, Wait.ends) && isNothing;
   const answer = isOver ? nilAnswer : found;
   if (answer !== null) sessions.keep(answer);
   if (answer !== null && holds) sessions.hold(answer, context.nowMs);
@@ -129,15 +131,23 @@ class WholeAnswer extends AnswerRecorder {
   }
 }
 
+/** Values of other types do not end a wait. Only a new command reports them as an error. */
+function wakesUp(context: ApplyContext, args: Args, spec: WriteSpec): boolean {
+  const { type, reads } = spec.waiting!;
+  const isOld = context.level < wholeCommandLevel;
+  if (args.is(3, Wait.new) || reads !== undefined || (isOld && args.is(3, Wait.ends))) return true;
+  const command = args.from(commandAt);
+  return waitedPositions(spec, command).some((key) => {
+    const slot = context.peek(command, key);
+    return slot !== ABSENT && context.keyspace.typeOf(slot) === type;
+  });
+}
+
 /** Runs the command for a client. Returns null if it has found nothing. */
 function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | null {
   const { keyspace } = context;
   const command = args.from(commandAt);
-  // Values of other types do not end a wait. Only a new command reports them as an error.
-  if (args.is(3, Wait.waits)) {
-    const slot = context.peek(command, spec.keys.first);
-    if (slot === ABSENT || keyspace.typeOf(slot) !== spec.waiting!.type) return null;
-  }
+  if (!wakesUp(context, args, spec)) return null;
   keyspace.listener?.handingOut?.(args.text(1), Number(args.text(2)), spec.name);
   const recorder = new WholeAnswer(limits.handedAnswerBytesMax);
   recorder.begin(nullSink);

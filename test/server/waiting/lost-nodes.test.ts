@@ -190,7 +190,7 @@ describe('the clients of a lost node', () => {
     await cluster.changeLeader(follower);
     await until(() => ask.mock.calls.some(([, about]) => about === waitingClients));
     const changes = { owner: expect.stringMatching(/^n1\/\w+$/), begun: [], ended: [] };
-    expect(ask).toHaveBeenCalledWith('n2', waitingClients, changes);
+    expect(ask).toHaveBeenCalledWith('n2', waitingClients, expect.objectContaining(changes));
   });
 
   it('get nothing when this node leads again, unless they still wait', async () => {

@@ -8,7 +8,7 @@ it('ends the connections that wait for jobs before the others', async () => {
   const node = await startNode();
   const open = () => node.ioredis({ protocol: 2 });
   const [worker, idle, recorder] = [open(), open(), open()];
-  const nothing = idle.blpop('empty', 0);
+  const nothing = idle.blpop('empty', 60);
   await until(() => blockedAt(node).length === 1);
   await recorder.rpush('jobs', 'last');
   expect(await worker.blpop('jobs', 0)).toEqual(['jobs', 'last']);
@@ -17,7 +17,7 @@ it('ends the connections that wait for jobs before the others', async () => {
   expect(await nothing).toBe(null);
   await until(() => idle.status === 'end');
   expect(await recorder.hset('taken', 'last', 'worker')).toBe(1);
-  expect(await worker.blpop('jobs', 0)).toBe(null);
+  await expect(worker.blpop('jobs', 0)).rejects.toThrow('Connection is closed');
   await until(() => worker.status === 'end');
   expect(await recorder.hlen('taken')).toBe(1);
 
@@ -26,16 +26,17 @@ it('ends the connections that wait for jobs before the others', async () => {
 });
 
 it.each([
-  ['tells a worker to move', 2, /MOVING/],
-  ['ends the wait of a worker that has no other node to move to', 1, /_\r\n$/],
-])('%s before it closes other connections', async (_, nodes, told) => {
+  ['tells a worker to move', 2, 0, /MOVING.*\r\n-TRYAGAIN this node stops[^\r]*\r\n$/s],
+  ['tells a worker with a time-out to move', 2, 60, /MOVING.*\r\n_\r\n$/s],
+  ['ends the wait of a worker that has no other node to move to', 1, 60, /_\r\n$/],
+])('%s before it closes other connections', async (_, nodes, seconds, told) => {
   const node = (await startCluster({ nodes })).leader;
   const recorder = node.ioredis({ protocol: 2 });
   const worker = await node.connect();
   await recorder.rpush('jobs', 'last');
   worker.send('HELLO 3\r\nCLIENT MAINT_NOTIFICATIONS ON\r\nGET k\r\nBLPOP jobs 0\r\n');
   await worker.until(() => worker.received.endsWith('last\r\n'));
-  worker.send('BLPOP jobs 0\r\n');
+  worker.send(`BLPOP jobs ${seconds}\r\n`);
   await until(() => blockedAt(node).length === 1);
 
   const stopped = node.stop();

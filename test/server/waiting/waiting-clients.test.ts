@@ -248,7 +248,30 @@ describe('a key that is written in another cluster', () => {
   });
 });
 
-describe('an element returns', () => {
+describe('a connection that is reset', () => {
+  it.each([0, 300])('keeps its element if the reply has left %d ms before', async (ms) => {
+    await block('BLPOP', 'k', '0');
+    await ask('RPUSH', 'k', 'job');
+    await worker.take(job.length);
+    if (ms > 0) await pass(ms);
+    worker.socket.resetAndDestroy();
+    await pass(200);
+    expect(await jobs()).toBe(':0\r\n');
+  });
+
+  it('returns an element whose reply could not be sent whole', async () => {
+    await block('BLPOP', 'k', '0');
+    worker.socket.pause();
+    await ask('RPUSH', 'k', 'x'.repeat(3 * 2 ** 20));
+    await pass(200);
+    worker.socket.resetAndDestroy();
+    await eventually(jobs, ':1\r\n');
+  });
+});
+
+describe('with `lost-pops return-on-reset` an element returns', () => {
+  beforeEach(() => ask('CONFIG', 'SET', 'lost-pops', 'return-on-reset'));
+
   it('when its client was killed before it had read the reply', async () => {
     await block('BLPOP', 'k', '0');
     worker.socket.pause();

@@ -2,7 +2,7 @@
 import type { Args } from '../../../resp/args.js';
 import type { Waiting, WriteSpec } from '../../command-spec.js';
 import { blockingLevel, timeoutError } from '../blocking.js';
-import { checkMultiplePop, firstKeyIn, popsFirstEnd } from '../multiple-pop.js';
+import { checkMultiplePop, firstKeyIn, popCount, popsFirstEnd } from '../multiple-pop.js';
 import { twoKeys, withKeyUses, writeSpec } from '../spec-helpers.js';
 import { checkMove, ends, lmpop, move, takeElements } from './list-removals.js';
 import { changeList, listCode, shrinking } from './list-values.js';
@@ -78,6 +78,7 @@ export const blockingListPops: readonly WriteSpec[] = [
     waiting: {
       type: listCode,
       timeoutAt: 1,
+      countIn: (args) => popCount(withoutTimeout(args), ends),
       undoneBy: (args) => (popsFirstEnd(withoutTimeout(args), ends) ? 'lpush' : 'rpush'),
     },
   },

@@ -2,7 +2,7 @@
 import type { Args } from '../../../resp/args.js';
 import type { Waiting, WriteSpec } from '../../command-spec.js';
 import { blockingLevel, timeoutError } from '../blocking.js';
-import { checkMultiplePop, firstKeyIn } from '../multiple-pop.js';
+import { checkMultiplePop, firstKeyIn, popCount } from '../multiple-pop.js';
 import { writeSpec } from '../spec-helpers.js';
 import { ends, takeMembers, zmpop } from './removals.js';
 import { changeSortedSet, shrinking, sortedSetCode } from './sorted-set-values.js';
@@ -69,6 +69,6 @@ export const blockingSortedSetPops: readonly WriteSpec[] = [
       (args, level) => timeoutError(args, 1) ?? checkMultiplePop(ends)(withoutTimeout(args), level),
       (context, args, reply) => zmpop(context, withoutTimeout(args), reply),
     ),
-    waiting: { ...waiting, timeoutAt: 1 },
+    waiting: { ...waiting, timeoutAt: 1, countIn: (args) => popCount(withoutTimeout(args), ends) },
   },
 ];

@@ -175,7 +175,14 @@ const reads: WaitingRead = {
   groupIn(args) {
     return args.text((readOptionsIn(args, true) as ReadOptions).groupAt);
   },
-  finds(keyspace, args, database) {
+  unread(keyspace, slot, name, most) {
+    const stream = keyspace.collection(StreamItems);
+    keyspace.openTree(slot, stream);
+    const group = stream.groups.find(name);
+    if (group === null) return null;
+    return stream.lastId > group.lastId ? stream.ids(group.lastId + 1n, most).length : 0;
+  },
+  actsAtOnce(keyspace, args, database, seenMs) {
     const { keysAt, streams, groupAt } = readOptionsIn(args, true) as ReadOptions;
     const stream = keyspace.collection(StreamItems);
     for (let key = keysAt; key < keysAt + streams; key++) {
@@ -184,9 +191,9 @@ const reads: WaitingRead = {
       keyspace.openTree(slot, stream);
       const group = stream.groups.find(args.view(groupAt));
       // Entries that are pending, or an error, are the reply to any other ID.
-      const isNew = args.is(key + streams, '>');
-      if (!isNew || group === null || stream.newestId > group.lastId) return true;
-      if (stream.groups.findConsumer(group, args.view(groupAt + 1)) === null) return true;
+      if (!args.is(key + streams, '>') || group === null) return true;
+      const consumer = stream.groups.findConsumer(group, args.view(groupAt + 1));
+      if (consumer === null || consumer.seenMs < seenMs) return true;
     }
     return false;
   },
