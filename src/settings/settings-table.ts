@@ -375,7 +375,7 @@ const replicationRows: readonly Row[] = [
     name: 'lost-pops',
     default: 'return',
     schema: oneOf('return', 'return-on-reset', 'drop'),
-    doc: 'What happens to an element of BLPOP if its reply is not sent, or its connection is reset.',
+    doc: 'Whether an element of BLPOP returns if its reply is not sent, or also after a reset.',
   },
   {
     name: 'follower-writes',

@@ -8,13 +8,13 @@ import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
+import { waitedPositions } from '../../statemachine/commands/blocking.js';
 import { keyPositions } from '../../statemachine/key-arguments.js';
 import { keepSpec } from '../../statemachine/keyspace-commands.js';
 import type { Client } from '../clients/client.js';
 import type { Group, Refusal } from '../group.js';
 import { LogWriter } from '../links/log-writer.js';
 import type { ClientWait } from '../node-reports.js';
-import { waitedKeys as sourceKeys } from './wait-queue.js';
 
 /** The request to other nodes for the keys for which their clients wait. */
 export const waitedKeys = 'waited-keys';
@@ -83,7 +83,8 @@ export class WaitedKeys {
    */
   begin(client: Client, spec: KeyspaceSpec, args: Args): () => void {
     const waiting = spec.kind === 'write' ? spec.waiting : undefined;
-    const positions = spec.kind === 'write' ? sourceKeys(spec, args) : keyPositions(spec, args);
+    const positions =
+      spec.kind === 'write' ? waitedPositions(spec, args) : keyPositions(spec, args);
     const keys = [...new Set(positions.map((key) => args.text(key)))];
     const group = waiting?.reads?.groupIn(args) ?? null;
     const names = keys.map((key) => `${client.database} ${key}`);

@@ -357,7 +357,17 @@ describe('an element for a client of an I/O process', () => {
     await expect.poll(jobs).toBe(':1\r\n');
   });
 
-  it('returns if the client is killed before it has read it', async () => {
+  it('does not return if the client resets the connection when it has read it', async () => {
+    worker.socket.once('data', () => worker.socket.resetAndDestroy());
+    await push();
+    await until(() => clientsOf(node).length === 1 && node.group.handedOut.count === 0);
+    // An element that returned would be in the log before these writes.
+    for (let write = 0; write < 10; write++) await producer.ask(encode('SET', 'other', '1'), 5);
+    expect(await jobs()).toBe(':0\r\n');
+  });
+
+  it('returns with `return-on-reset` if the client is killed before it has read it', async () => {
+    await producer.ask(encode('CONFIG', 'SET', 'lost-pops', 'return-on-reset'), 5);
     worker.socket.pause();
     await push();
     await until(() => node.group.handedOut.count === 0);
