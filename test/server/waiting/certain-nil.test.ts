@@ -171,7 +171,7 @@ describe('in a cluster', () => {
   });
 });
 
-it('a client hears UNCERTAIN if a snapshot replaces entries that may have moved a job', async () => {
+it('a client hears UNCERTAIN if a snapshot hides whether it has moved a job', async () => {
   onTestFinished(useLimits({ logTailBytes: 0, logWindowBytesMax: 100_000 }));
   await start({ 'snapshot-threshold-bytes': '64kb' });
   const replies = [run(follower, move(0)), run(follower, 'BLPOP other 0')];
