@@ -79,7 +79,7 @@ export function addLinkCommands(program: Command): void {
     .argument('<PREFIX>', 'the prefix of the keys')
     .argument('<NAME>', 'the new home')
     .option('--force', 'take over from a home that is lost, with what was copied from it')
-    .option('--incomplete', 'with --force: also if only a part of the keys was copied')
+    .option('--incomplete', 'also if the new home lacks keys that it has evicted or not copied yet')
     .action(moveHome);
   shared(link.command('compare').description('compare copied keys with those of the other cluster'))
     .argument('<NAME>', 'name of the link')

@@ -54,6 +54,9 @@ export const levels: readonly Level[] = [
       'scans in scripts count as the steps of the COUNT that they really use; ' +
       'XREADGROUP is refused for streams whose home is another cluster; ' +
       'sessions hold answers that may contain jobs until their clients confirm them; ' +
+      '`default-ttl` and `max-ttl` do not apply to keys that are never evicted; ' +
+      'evicted keys are counted by kind; ' +
+      'a new home has all keys of the last one, and keeps what that one kept; ' +
       '`entries-read` of a group includes trimmed entries, and is at most `entries-added`',
   },
 ];

@@ -44,6 +44,21 @@ tests:
       - { eval_time: 20m, alertname: TgcacheOverloaded }
       - { eval_time: 20m, alertname: TgcacheMemoryFull }
       - { eval_time: 20m, alertname: TgcacheClientsRejected }
+  - name: evicted keys without a TTL are reported for an hour, and a restart is not
+    interval: 1m
+    input_series:
+      - { series: 'tgcache_evicted_keys_without_ttl_total{instance="a"}', values: "7x30 8x90" }
+      - { series: 'tgcache_evicted_keys_without_ttl_total{instance="b"}', values: "7x9 0 7x19 8x90" }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: TgcacheJobsMayBeEvicted }
+      - eval_time: 32m
+        alertname: TgcacheJobsMayBeEvicted
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: Keys without a TTL are evicted while clients use queues, so jobs may be lost
+              action: Set maxmemory-policy to volatile-tlru, without default-ttl and max-ttl.
+      - { eval_time: 95m, alertname: TgcacheJobsMayBeEvicted }
   - name: each trouble fires its alert
     interval: 10s
     input_series:

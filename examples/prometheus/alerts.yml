@@ -113,6 +113,15 @@ groups:
             {{- else }}{{ with $labels.key }}The queue {{ . }}{{ else }}A queue{{ end }}{{ end }}
             has no worker or keeps growing
           action: Start workers, or more of them. The page Queues of the console shows details.
+      - alert: TgcacheJobsMayBeEvicted
+        # All nodes have the same count. One that starts again has less for a moment, which is no reset.
+        expr: >-
+          max(tgcache_evicted_keys_without_ttl_total) >
+          min_over_time(max(tgcache_evicted_keys_without_ttl_total)[1h:1m])
+        labels: { severity: critical }
+        annotations:
+          summary: Keys without a TTL are evicted while clients use queues, so jobs may be lost
+          action: Set maxmemory-policy to volatile-tlru, without default-ttl and max-ttl.
       - alert: TgcacheClientsRejected
         expr: increase(tgcache_rejected_connections_total[5m]) > 0
         labels: { severity: warning }

@@ -107,6 +107,12 @@ export function createClientServer(
         { error: String(error) },
         'the changes for links are only kept in memory, as their files cannot be used',
       ),
+    onJobsEvicted: (keys) =>
+      logger.warn(
+        { keys },
+        'keys without a TTL were evicted while clients use queues, so jobs may be lost: set ' +
+          'maxmemory-policy to volatile-tlru, without default-ttl and max-ttl',
+      ),
     onScriptLog: (level, text) => logger[scriptLogLevels[level]!]({ by: 'script' }, text),
   });
   warnOfRequirepass(served, logger);

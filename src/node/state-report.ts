@@ -123,6 +123,7 @@ export class StateReport implements GroupReport {
       expired: keyspace.expired,
       expiredMembers: keyspace.expiredMembers,
       evicted: keyspace.evicted,
+      evictedWithoutTtl: keyspace.evictedWithoutTtl,
       hits: machine.hits,
       misses: machine.misses,
     };

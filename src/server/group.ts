@@ -243,6 +243,8 @@ export interface KeyspaceInfo {
   /** Number of expired fields of hashes. */
   readonly expiredMembers: number;
   readonly evicted: number;
+  /** Those of them without a TTL of their own, since clients first waited for a queue. */
+  readonly evictedWithoutTtl: number;
   readonly hits: number;
   readonly misses: number;
 }

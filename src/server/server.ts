@@ -37,6 +37,7 @@ import { LogWriter } from './links/log-writer.js';
 import { LiveSettings } from './live-settings.js';
 import type { Membership, OtherNodes } from './membership.js';
 import { ChangeTimes } from './metrics/change-times.js';
+import { EvictedJobs } from './metrics/evicted-jobs.js';
 import { KeyUses } from './metrics/key-uses.js';
 import { LatencyEvents } from './metrics/latency-events.js';
 import { MachineUsage } from './metrics/machine-usage.js';
@@ -98,6 +99,8 @@ export interface ServerOptions {
   readonly changeFiles: ChangeFiles | null;
   /** Called once if these files cannot be used. */
   readonly onChangeFilesError: (error: unknown) => void;
+  /** Called at most every few minutes while keys are evicted that may be jobs. */
+  readonly onJobsEvicted: (keys: number) => void;
   /** Writes a log message of a script, with the level given to redis.log(). */
   readonly onScriptLog: (level: number, text: string) => void;
 }
@@ -183,6 +186,7 @@ function createMetrics(basics: Basics) {
     /** Converts the version of a key to the time of its last change. */
     changeTimes: new ChangeTimes(basics),
     clientRates: new ClientRates(basics),
+    evictedJobs: new EvictedJobs(basics),
   };
 }
 
@@ -283,6 +287,7 @@ function checksOf(parts: EarlyParts & ReturnType<typeof createCommands>): readon
     () => machineUsage.sample(clock.monotonicMs()),
     () => changeTimes.sample(),
     () => metricHistory.sample(),
+    () => parts.evictedJobs.tick(),
     () => keyUses.tick(),
     () => clientScheduler.wakeParked(),
     () => void acl.confirmations.confirmWaiting(),

@@ -347,14 +347,14 @@ const memoryRows: readonly Row[] = [
     default: '0',
     schema: time('s', 0, secondsMax),
     clusterWide: true,
-    doc: 'TTL in seconds of keys that are written without one; 0 means none.',
+    doc: 'TTL in seconds of keys that are written without one, unless kept; 0 means none.',
   },
   {
     name: 'max-ttl',
     default: '0',
     schema: time('s', 0, secondsMax),
     clusterWide: true,
-    doc: 'Maximum TTL in seconds; 0 means no limit.',
+    doc: 'Maximum TTL in seconds of keys that are not kept; 0 means no limit.',
   },
 ];
 

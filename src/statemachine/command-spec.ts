@@ -297,8 +297,8 @@ export interface ApplyContext extends ReadContext {
   hasRoomFor(bytes: number): boolean;
   /**
    * Sets the key in argument `key`; `dueMs` 0 means no TTL. Applies default-ttl to a key without a
-   * TTL and max-ttl to every key. Without `type` (ValueType.code) the value is a string. Returns
-   * the slot.
+   * TTL and max-ttl to every key, unless it is kept. Without `type` (ValueType.code) the value is a
+   * string. Returns the slot.
    */
   put(args: Args, key: number, value: Uint8Array, dueMs: number, type?: number): number;
   /** Does the same as put() with the string in argument `value`. */
@@ -307,8 +307,10 @@ export interface ApplyContext extends ReadContext {
    * Sends a keyspace notification about the key in argument `index`, with the event name of Redis.
    */
   notify(kind: EventClass, event: string, args: Args, index: number, database?: number): void;
-  /** Sets the due time as keyspace.setDue does, limited by max-ttl. */
+  /** Sets the due time as keyspace.setDue does, limited by max-ttl unless the key is kept. */
   setDue(slot: number, dueMs: number): void;
+  /** Returns the deadline after default-ttl and max-ttl, as for a key that is not kept. */
+  limited(dueMs: number): number;
 }
 
 export interface ReadSpec extends SpecBase {

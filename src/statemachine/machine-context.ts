@@ -7,6 +7,7 @@ import { ByteRange } from './bytes/byte-ranges.js';
 import type { ApplyContext, ReadContext } from './command-spec.js';
 import type { HandedOut } from './handed-out/handed-out.js';
 import { DATABASES_MAX } from './keyspace/databases.js';
+import { imposed, imposedLevel, isImposed } from './keyspace/deadline.js';
 import type { EventClass } from './keyspace/key-listener.js';
 import type { Keyspace } from './keyspace/keyspace.js';
 import { CHARGE_OVERHEAD_BYTES } from './keyspace/keyspace-state.js';
@@ -156,22 +157,34 @@ export class LogApplyContext implements ApplyContext {
   }
 
   private putValue(args: Args, key: number, dueMs: number, type: number): number {
-    const byDefault = this.defaultTtlMs === 0 ? 0 : this.nowMs + this.defaultTtlMs;
-    const due = this.capped(dueMs === 0 ? byDefault : dueMs);
+    const due = this.limited(dueMs);
     this.key.set(args.bytes, args.start(key), args.end(key));
     const slot = this.keyspace.put(this.key, this.value, due, this.database, type);
     this.key.release();
     this.value.release();
+    // Whether a key is kept is known only when it exists. The keyspace refuses imposed deadlines.
+    const isShortened = dueMs !== 0 && due !== dueMs;
+    if (isShortened && this.keyspace.isExempt(slot)) this.keyspace.setDue(slot, dueMs);
     return slot;
   }
 
   setDue(slot: number, dueMs: number): void {
-    this.keyspace.setDue(slot, this.capped(dueMs));
+    this.keyspace.setDue(slot, this.keyspace.isExempt(slot) ? dueMs : this.capped(dueMs));
+  }
+
+  limited(dueMs: number): number {
+    if (dueMs !== 0 || this.defaultTtlMs === 0) return this.capped(dueMs);
+    return this.capped(this.imposedIn(this.defaultTtlMs));
   }
 
   private capped(dueMs: number): number {
     if (this.maxTtlMs === 0) return dueMs;
     const latest = this.nowMs + this.maxTtlMs;
-    return dueMs === 0 || dueMs > latest ? latest : dueMs;
+    if (dueMs !== 0 && dueMs <= latest) return dueMs;
+    return dueMs === 0 || isImposed(dueMs) ? this.imposedIn(this.maxTtlMs) : latest;
+  }
+
+  private imposedIn(ms: number): number {
+    return this.level < imposedLevel ? this.nowMs + ms : imposed(this.nowMs + ms);
   }
 }

@@ -113,7 +113,7 @@ export class StateMachine {
     const { store } = this.scripts;
     const own = settings.filter(([name, value]) => !store.restore(name, value));
     this.settings = new SharedSettingsMap(own);
-    this.links = new LinkState(this.settings);
+    this.links = new LinkState(this.settings, keyspace);
     const { prng, scripts, links } = this;
     this.applyContext = new LogApplyContext(keyspace, prng, scripts, sessions, links, handedOut);
     this.localContext = new LocalReadContext(keyspace, this.scripts);

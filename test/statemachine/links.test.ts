@@ -1,6 +1,7 @@
 /** The settings of links, the homes of prefixes, and the keys that a link writes. */
 import { describe, expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
+import { limits } from '../../src/limits.js';
 import { execSpec, linkApplySpec } from '../../src/statemachine/keyspace-commands.js';
 import { Form, formText } from '../../src/statemachine/links/copied-keys.js';
 import { decodePrefix, encodePrefix, type Home } from '../../src/statemachine/links/homes.js';
@@ -16,12 +17,11 @@ import { TransactionBuilder } from '../../src/statemachine/transaction.js';
 import { CommandMachine } from './command-machine.js';
 import { argsOf, specOf } from './words.js';
 
-const newest = [['level', String(newestLevel())]] as const;
 const notHome = "NOTHOME keys that begin with 'user:' are written in the cluster 'eu'";
 
 class Linked extends CommandMachine {
-  constructor() {
-    super(newest);
+  constructor(level = newestLevel()) {
+    super([['level', String(level)]]);
   }
 
   set(...words: string[]): string {
@@ -64,8 +64,8 @@ class Linked extends CommandMachine {
 const eu: Home = { home: 'eu', epoch: 1, via: ['eu'] };
 
 /** A cluster called `us` whose prefix `user:` is written in `eu`. */
-function reader(): Linked {
-  const machine = new Linked();
+function reader(level?: number): Linked {
+  const machine = new Linked(level);
   expect(machine.set('link-name', '', 'us')).toBe('ok');
   machine.apply({}, [], { 'user:': eu });
   return machine;
@@ -101,6 +101,37 @@ describe('the settings of links', () => {
     expect(encodePrefix(prefix)).toMatch(/^[!-<>-~]+$/);
     expect(decodePrefix(encodePrefix(prefix))).toEqual(prefix);
     expect(encodePrefix(Buffer.from('user:a-b/'))).toBe('user:a-b/');
+  });
+});
+
+describe('a new home', () => {
+  const us: Home = { home: 'us', epoch: 2, via: [] };
+
+  it.each([
+    [5, 1],
+    [6, 0],
+  ])('in a batch whose keys are lacking: at level %i, %i is accepted', (level, homes) => {
+    const machine = reader(level);
+    machine.apply({}, [put('user:large', '', 0, Form.members)], { 'user:': us });
+    expect(machine.machine.homes.here).toHaveLength(homes);
+  });
+
+  it.each([
+    [5, [], null],
+    [6, ['user:a b'], 'user:bull:'],
+  ])('keeps at level %i only what is under its prefix: %j and %s', (level, names, prefixes) => {
+    const machine = reader(level);
+    const kept = { names: ['user:a%20b', 'other', 7], prefixes: ['user:bull:', 'u', 'user: \n'] };
+    machine.apply({}, [], { 'user:': { ...us, kept } as Home });
+    expect(machine.machine.keyspace.names.allWaitedFor).toEqual(names);
+    expect(machine.machine.clusterSetting('keep-prefixes')).toBe(prefixes);
+  });
+
+  it('keeps its whole prefix if the setting cannot hold the parts', () => {
+    const machine = reader();
+    const prefixes = Array.from({ length: limits.keepPrefixesMax + 1 }, (_, nth) => `user:${nth}:`);
+    machine.apply({}, [], { 'user:': { ...us, kept: { prefixes } } as Home });
+    expect(machine.machine.clusterSetting('keep-prefixes')).toBe('user:');
   });
 });
 

@@ -16,7 +16,7 @@ function view(given: Partial<Eviction>): Eviction {
   const limits = { policy: 'allkeys-tlru', maxmemory: 0, maxkeys: 0 } as const;
   const now = { usedBytes: MB, keys: 1000, nextFrom: null, seesLoop: false, next: [], hidden: 0 };
   const kept = { keys: 0, bytes: 0, prefixes: '' };
-  return { ...limits, ...now, queues, kept, lately, ...given };
+  return { ...limits, ...now, queues, kept, lately, evictedWithoutTtlMsAgo: null, ...given };
 }
 
 const says = (given: Partial<Eviction>) => {
@@ -40,6 +40,12 @@ describe('the page says', () => {
       { maxmemory: 4 * MB, kept: { keys: 2, bytes: MB, prefixes: 'bull:' } },
       /2 keys with 1\.0 MB are never evicted: queues, and those that begin with bull:\./,
     ],
+    [
+      'jobs that may be lost',
+      { ...full, evictedWithoutTtlMsAgo: 120_000 },
+      /Jobs may be lost: a key without a TTL was evicted 2 minutes ago\. .* volatile-tlru keeps/,
+    ],
+    ['nothing of them after an hour', { ...full, evictedWithoutTtlMsAgo: 3_700_000 }, /^[^J]*$/],
     [
       'growing',
       { maxmemory: 4 * MB, lately: { ...lately, bytesPerMinute: MB / 60 } },

@@ -65,10 +65,19 @@ const memory = (given: Partial<Eviction>) =>
     maxkeys: 0,
     usedBytes: 100,
     lately: {},
+    evictedWithoutTtlMsAgo: null,
     ...given,
   }) as Eviction;
 
 it.each<[string, string, ClusterNodes, (readonly LinkStatus[])?, (Eviction | null)?]>([
+  [
+    'Jobs may be lost: a key without a TTL was evicted 2 minutes ago.',
+    'Queue libraries store jobs in such keys. The policy volatile-tlru keeps them, unless ' +
+      `default-ttl or max-ttl is set. ${all}`,
+    cluster([n1!, n2!, n3!]),
+    [],
+    memory({ policy: 'allkeys-tlru', nextFrom: 'main', evictedWithoutTtlMsAgo: 120_000 }),
+  ],
   [
     'Memory is full, so writes are rejected.',
     `The link eu is interrupted. ${all}`,

@@ -115,6 +115,7 @@ async function giveEviction(exchange: Exchange): Promise<void> {
       bytes: keptBytes,
       prefixes: server.sharedSettings.clusterSetting('keep-prefixes') ?? '',
     },
+    evictedWithoutTtlMsAgo: server.evictedJobs.msAgo,
     nextFrom: nextToLeave && (fromOf[nextToLeave.why] ?? null),
     seesLoop: outlook.seesLoop,
     hidden: next.length - rows.length,

@@ -162,6 +162,11 @@ const families: readonly Family[] = [
   counter('expired_keys', 'Keys that expired.', keyspace('expired')),
   counter('expired_fields', 'Fields of hashes that expired.', keyspace('expiredMembers')),
   counter('evicted_keys', 'Keys evicted to stay within the limits.', keyspace('evicted')),
+  counter(
+    'evicted_keys_without_ttl',
+    'Evicted keys without a TTL, which may be jobs, since clients first waited for a queue.',
+    keyspace('evictedWithoutTtl'),
+  ),
   counter('hits', 'Reads on this node that found their key.', reads('hits')),
   counter('misses', 'Reads on this node that did not find their key.', reads('misses')),
   gauge('clients', 'Clients of this node.', ({ clients }) => clients.size),

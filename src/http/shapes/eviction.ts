@@ -75,6 +75,11 @@ export interface Eviction {
     /** The value of `keep-prefixes`. */
     readonly prefixes: string;
   };
+  /**
+   * Time since a key without a TTL of its own was last evicted although clients use queues. Such a
+   * key may be a job. Null if that has not happened since this node started.
+   */
+  readonly evictedWithoutTtlMsAgo: number | null;
   /** The queue from which the next key is evicted, or null if none is. */
   readonly nextFrom: 'probation' | 'main' | 'heap' | null;
   /**

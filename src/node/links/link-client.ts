@@ -90,6 +90,8 @@ export class LinkClient {
   /** The position of the last batch, which may be after the stored one. */
   private reached = '';
   private lacking = new LackingKeys();
+  /** The homes that have moved to this cluster, which takes them when it lacks no key. */
+  private offered: Readonly<Record<string, Home>> = {};
   /**
    * If the memory was full: up to this log index of the other cluster only deletions are applied.
    */
@@ -219,6 +221,7 @@ export class LinkClient {
     this.error = null;
     this.tooOldCount = 0;
     this.lacking = new LackingKeys();
+    this.offered = {};
     this.deletesUntil = null;
     await this.dropUnserved(opened);
     this.reached = this.position.at;
@@ -287,7 +290,9 @@ export class LinkClient {
     const coming: NextBatch[] = [];
     const request = (index: number) => {
       const lacking = this.lacking.ask(limits.linkBatchKeysMax);
-      const words = lacking.flatMap(({ words }) => words);
+      const { evictedLinked } = this.parts.group.keyspace();
+      const evicted = session.takesEvicted ? ['EVICTED', String(evictedLinked)] : [];
+      const words = [...evicted, ...lacking.flatMap(({ words }) => words)];
       const reply = connection.ask('TGCACHE', 'LINK-READ', 'NEXT', String(index), ...words);
       coming.push({ reply, keys: lacking.length });
     };
@@ -334,7 +339,11 @@ export class LinkClient {
       this.lacking.restart();
     }
     if (isEnd) await this.removeOthers();
-    const homes = this.newHomes(batch.homes, served);
+    const found = Object.entries(this.newHomes({ ...this.offered, ...batch.homes }, served));
+    const own = ownName(this.parts.sharedSettings);
+    const homes = Object.fromEntries(
+      found.filter(([, { home }]) => home !== own || this.lacking.isEmpty),
+    );
     const hasNews = words.length > 0 || isFirst || isEnd || Object.keys(homes).length > 0;
     const isDue = at !== this.position.at && clock.monotonicMs() - this.storedMs > storedEveryMs;
     if (hasNews || isDue) {
@@ -346,6 +355,9 @@ export class LinkClient {
       }
       this.keys += words.length / 3;
     }
+    this.offered = Object.fromEntries(
+      found.filter(([, { home }]) => home === own && !this.lacking.isEmpty),
+    );
     this.reached = at;
     this.state = served.length === 0 ? 'idle' : copying.length > 0 ? 'copies' : 'follows';
     this.share = batch.share;

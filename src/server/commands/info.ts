@@ -385,7 +385,8 @@ function cpu(): Fields {
 function stats(parts: InfoCommandParts): Fields {
   const { stats: counted, report, pubsub, tracking } = parts;
   const { denied } = parts.acl.log;
-  const { expired, expiredMembers, evicted, hits, misses } = report.keyspaceInfo();
+  const { expired, expiredMembers, evicted, evictedWithoutTtl, hits, misses } =
+    report.keyspaceInfo();
   const delay = counted.loopDelay.late;
   return [
     ['total_connections_received', counted.connections],
@@ -409,6 +410,7 @@ function stats(parts: InfoCommandParts): Fields {
     ['expired_time_cap_reached_count', 0],
     ['expire_cycle_cpu_milliseconds', 0],
     ['evicted_keys', evicted],
+    ['evicted_keys_without_ttl', evictedWithoutTtl],
     ['evicted_clients', 0],
     ['total_eviction_exceeded_time', 0],
     ['current_eviction_exceeded_time', 0],

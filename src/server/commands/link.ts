@@ -47,7 +47,7 @@ export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
         syntax:
           '<LIST | ADD name servers [AS own-name] PREFIX prefix [PREFIX prefix ...] [USER user] ' +
           '[PASSWORD password] [TLS] [RATE bytes-per-second] [REPLACE] [DROP] | PAUSE name | ' +
-          'RESUME name | COPY name | REMOVE name | HOME prefix name [FORCE [INCOMPLETE]] | ' +
+          'RESUME name | COPY name | REMOVE name | HOME prefix name [FORCE] [INCOMPLETE] | ' +
           'COMPARE name prefix>',
       },
       (client, args) => link(parts, client, args.clone()),
@@ -74,8 +74,8 @@ export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
         flags: ['noscript', 'blocking', 'no_multi'],
         summary: 'Sends keys and their changes to another cluster.',
         syntax:
-          '<OPEN request | NEXT position [database key ...] | HOME prefix name | ' +
-          'HOMES prefix [prefix ...] | DIGEST prefix | CLOSE name>',
+          '<OPEN request | NEXT position [EVICTED count] [database key ...] | ' +
+          'HOME prefix name [INCOMPLETE] | HOMES prefix [prefix ...] | DIGEST prefix | CLOSE name>',
       },
       (client, args) => read(parts, client, args.clone()),
     ),
@@ -93,8 +93,8 @@ async function link(parts: LinkCommandParts, client: Client, args: Args): Promis
   const { links, clock } = parts;
   const what = args.text(2).toLowerCase();
   const name = args.count > 3 ? args.text(3) : '';
-  const isIncomplete = args.count === 7 && args.is(6, 'INCOMPLETE');
-  const isForced = (args.count === 6 || isIncomplete) && args.is(5, 'FORCE');
+  const isForced = args.count > 5 && args.is(5, 'FORCE');
+  const isIncomplete = args.count > 5 && args.is(args.count - 1, 'INCOMPLETE');
   if (what === 'list' && args.count === 3) {
     return client.reply.text(latin1(JSON.stringify(await links.report())));
   }
@@ -103,13 +103,13 @@ async function link(parts: LinkCommandParts, client: Client, args: Args): Promis
     if (typeof added === 'string') return client.reply.error(added);
     return changeLink(parts, client, name, added.prefixes, () => links.add(added));
   }
-  if (what === 'home' && (args.count === 5 || isForced)) {
+  if (what === 'home' && args.count === 5 + Number(isForced) + Number(isIncomplete)) {
     const prefix = prefixText(args.view(3));
     const to = args.text(4);
     const error = denial(parts, client, 'write', [prefix]);
     if (error !== null) return client.reply.error(error);
     if (isForced) return answer(client, links.takeHome(prefix, to, isIncomplete));
-    return answer(client, links.moveHome(prefix, to));
+    return answer(client, links.moveHome(prefix, to, isIncomplete));
   }
   if (what === 'compare' && args.count === 5) {
     const prefix = prefixText(args.view(4));
@@ -214,7 +214,7 @@ function waitForLink(
   name: string,
   timeout: string,
 ): Promise<void> {
-  if (!/^\d{1,15}$/.test(timeout)) {
+  if (!isCount(timeout)) {
     client.reply.error('ERR timeout is not an integer or out of range');
     return Promise.resolve();
   }
@@ -226,7 +226,7 @@ function waitForLink(
     const outcome = await linkReaders.wait(name, committed, untilMs, () => wait.isOver);
     if (wait.hasFailed(client.reply)) return;
     if (typeof outcome === 'string') client.reply.error(outcome);
-    else client.reply.integer(outcome ? 1 : 0);
+    else client.reply.integer(outcome === null ? 0 : 1);
   });
 }
 
@@ -236,7 +236,8 @@ async function read(parts: LinkCommandParts, client: Client, args: Args): Promis
   if (what === 'next' && args.count % 2 === 0) return next(parts, client, args);
   if (what === 'open' && args.count === 4) return open(parts, client, utf8(args, 3));
   if (what === 'homes' && args.count > 3) return answerHomes(parts, client, args);
-  const isHome = what === 'home' && args.count === 5;
+  const isIncomplete = args.count === 6 && args.is(5, 'INCOMPLETE');
+  const isHome = what === 'home' && (args.count === 5 || isIncomplete);
   const isDigest = what === 'digest' && args.count === 4;
   const isClose = what === 'close' && args.count === 4;
   if (!isHome && !isDigest && !isClose) return client.reply.error(syntaxError);
@@ -246,7 +247,7 @@ async function read(parts: LinkCommandParts, client: Client, args: Args): Promis
   }
   const error = unreadable(parts, client, isClose ? links.copiedBy(about) : [about]);
   if (error !== null) return client.reply.error(error);
-  if (isHome) return answer(client, links.giveHome(about, args.text(4)));
+  if (isHome) return answer(client, links.giveHome(about, args.text(4), isIncomplete));
   if (isClose) return answer(client, links.forgetReader(about));
   return whileWaiting(client, { clock, ms: 0 }, async (wait) => {
     const digest = await links.digest(about, wait.signal());
@@ -277,7 +278,7 @@ async function open(parts: LinkCommandParts, client: Client, text: string): Prom
   const { sharedSettings, group, report } = parts;
   const moved = movedFrom(sharedSettings, asked);
   const opened = { cluster: report.clusterId, isLeader: group.isLeader, served, moved };
-  client.reply.text(JSON.stringify(opened));
+  client.reply.text(JSON.stringify({ ...opened, takesEvicted: true }));
 }
 
 /** Returns the error if the user of a link may not read all these keys. */
@@ -296,12 +297,14 @@ function next(parts: LinkCommandParts, client: Client, args: Args): Promise<void
     client.reply.error('ERR send TGCACHE LINK-READ OPEN first');
     return Promise.resolve();
   }
-  const missing = missingIn(reader, args);
+  const hasEvicted = args.count > 5 && args.is(4, 'EVICTED') && isCount(args.text(5));
+  const missing = missingIn(reader, args, hasEvicted ? 6 : 4);
   if (missing === null) {
     client.reply.error('ERR NEXT needs a position, and keys under the prefixes that are sent here');
     return Promise.resolve();
   }
   reader.acknowledged = Math.max(reader.acknowledged, Number(args.text(3)));
+  if (hasEvicted) reader.evicted = Number(args.text(5));
   return whileWaiting(client, { clock, ms: 0 }, async (wait) => {
     wait.onEnd(() => reader.end());
     const batch = await reader.next(missing);
@@ -315,12 +318,14 @@ function next(parts: LinkCommandParts, client: Client, args: Args): Promise<void
   });
 }
 
+const isCount = (text: string) => /^\d{1,15}$/.test(text);
+
 /** Returns the keys that are asked for as a whole, or null if the arguments are wrong. */
-function missingIn({ served }: LinkReader, args: Args): readonly KeyName[] | null {
-  if (!/^\d{1,15}$/.test(args.text(3))) return null;
+function missingIn({ served }: LinkReader, args: Args, first: number): readonly KeyName[] | null {
+  if (!isCount(args.text(3))) return null;
   const prefixes = served.map(decodePrefix);
   const missing: KeyName[] = [];
-  for (let at = 4; at + 1 < args.count; at += 2) {
+  for (let at = first; at + 1 < args.count; at += 2) {
     const bytes = Buffer.from(args.view(at + 1));
     const isServed = prefixes.some((prefix) => startsWith(bytes, 0, bytes.length, prefix));
     const database = /^\d{1,2}$/.test(args.text(at)) ? Number(args.text(at)) : DATABASES_MAX;

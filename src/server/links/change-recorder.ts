@@ -15,7 +15,7 @@ import type { Group, SharedSettings } from '../group.js';
 import type { KeyListeners } from '../pushes/key-listeners.js';
 import { endOf, type KeyLog } from './key-log.js';
 import { type KeyChange, RecordKind } from './key-record.js';
-import { readersIn } from './link-settings.js';
+import { movesIn, readersIn } from './link-settings.js';
 
 export interface ChangeRecorderParts {
   readonly group: Pick<Group, 'appliedIndex'>;
@@ -27,9 +27,9 @@ export interface ChangeRecorderParts {
 
 /**
  * Events that change nothing, or that happen in the other cluster too: it expires its copies by
- * itself, and evicts keys by its own limits.
+ * itself.
  */
-const ignored: ReadonlySet<EventClass> = new Set(['m', 'n', 'x', 'e']);
+const ignored: ReadonlySet<EventClass> = new Set(['m', 'n', 'x']);
 /** Expired fields belong to these too, but their event has the class of hashes. */
 const fieldsExpired = 'hexpired';
 /**
@@ -38,7 +38,6 @@ const fieldsExpired = 'hexpired';
  */
 const withoutValue: ReadonlySet<string> = new Set([
   'expire',
-  'persist',
   'hexpire',
   'hpersist',
   'hdel',
@@ -51,6 +50,8 @@ type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
 
 export class ChangeRecorder implements KeyListener {
   private prefixes: readonly Uint8Array[] = [];
+  /** The prefixes whose home is about to move. Otherwise each cluster evicts by its own limits. */
+  private moving: readonly Uint8Array[] = [];
   private isOn = false;
   /**
    * The names of members that the current command has changed so far; null if they are too many.
@@ -79,6 +80,7 @@ export class ChangeRecorder implements KeyListener {
     const { sharedSettings, listeners, group, keyLog } = this.parts;
     const all = readersIn(sharedSettings).flatMap(({ prefixes }) => Object.keys(prefixes));
     this.prefixes = [...new Set(all)].map(decodePrefix);
+    this.moving = [...movesIn(sharedSettings).keys()].map(decodePrefix);
     const isWanted = all.length > 0;
     if (isWanted === this.isOn) return;
     this.isOn = isWanted;
@@ -136,9 +138,15 @@ export class ChangeRecorder implements KeyListener {
     database: number,
   ): void {
     if (ignored.has(kind) || name === fieldsExpired) return;
-    // A command that needs room may delete another hash, whose last fields have expired, before the
-    // event of its own key. So this event leaves the names to that one.
-    if (name === 'del') return this.add(RecordKind.key, bytes, start, end, database, noMembers);
+    if (kind === 'e' && !this.moving.some((prefix) => startsWith(bytes, start, end, prefix)))
+      return;
+    // A command that needs room may evict a key, or delete a hash whose last fields have expired,
+    // before the event of its own key. So these events leave the names to that one.
+    if (name === 'del' || kind === 'e')
+      return this.add(RecordKind.key, bytes, start, end, database, noMembers);
+    // Likewise, a key may lose an imposed TTL while a command changes another one.
+    if (name === 'persist')
+      return this.add(RecordKind.members, bytes, start, end, database, noMembers);
     const { named } = this;
     this.named = noMembers;
     const isPart = named !== null && (named.length > 0 || withoutValue.has(name));

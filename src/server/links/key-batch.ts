@@ -9,9 +9,11 @@ import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { replyRange } from '../../statemachine/commands/streamed-replies.js';
 import { typeOfValue } from '../../statemachine/commands/value-types.js';
+import { isImposed } from '../../statemachine/keyspace/deadline.js';
 import { ABSENT, type StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
+import { Kept } from '../../statemachine/keyspace/record-table.js';
 import { isTree } from '../../statemachine/keyspace/trees/collection.js';
-import { Form, formText } from '../../statemachine/links/copied-keys.js';
+import { Form, formText, Mark } from '../../statemachine/links/copied-keys.js';
 import { moveReplies } from '../changes/feed-entries.js';
 
 export class KeyBatch {
@@ -100,7 +102,8 @@ export class KeyBatch {
     const { keyspace, encoded } = this;
     const dueMs = slot === ABSENT ? 0 : keyspace.dueMs(slot);
     this.count++;
-    encoded.text(formText(form, database, dueMs === 0 ? 0 : dueMs + keyspace.wallAheadMs));
+    const wallMs = dueMs === 0 ? 0 : dueMs + keyspace.wallAheadMs;
+    encoded.text(formText(form, database, wallMs, slot === ABSENT ? '' : marksOf(keyspace, slot)));
     encoded.bulk(bytes, start, end);
   }
 
@@ -115,6 +118,12 @@ export class KeyBatch {
   drop(): void {
     this.encoded.clear();
   }
+}
+
+/** Returns the marks of a key, each after a space. */
+function marksOf(keyspace: StreamedView, slot: number): string {
+  const kept = keyspace.kept(slot) === Kept.waitedFor ? ` ${Mark.kept}` : '';
+  return isImposed(keyspace.deadline(slot)) ? `${kept} ${Mark.imposed}` : kept;
 }
 
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');

@@ -4,6 +4,7 @@
  * otherwise it is computed again.
  */
 import { Args } from '../../resp/args.js';
+import { ownNameSetting } from '../../statemachine/links/homes.js';
 import { linkSetSpec } from '../../statemachine/links/link-commands.js';
 import { isStorable } from '../../statemachine/links/stored-texts.js';
 import type { Group, SharedSettings } from '../group.js';
@@ -33,6 +34,15 @@ export class LinkChanges {
    */
   async catchUp(): Promise<string | null> {
     return (await this.parts.group.catchUp()) ? null : notCurrent;
+  }
+
+  /** Logs an entry that changes nothing. Returns an error text, or null. */
+  async advance(): Promise<string | null> {
+    const { group, sharedSettings, logWriter } = this.parts;
+    const name = sharedSettings.clusterSetting(ownNameSetting) ?? '';
+    const outcome = await logWriter.write(linkSetSpec, [ownNameSetting, name, name]);
+    if ('refusal' in outcome) return refusalText(outcome.refusal, group, linkSetSpec, noArgs);
+    return outcome.reply instanceof Error ? outcome.reply.message : null;
   }
 
   /** `compute` may return an error text instead. Returns an error text, or null when it is done. */

@@ -4,6 +4,7 @@
  */
 import { limits } from '../../limits.js';
 import { type Home, isHome, isPrefixText } from '../../statemachine/links/homes.js';
+import type { KeptAtHome } from '../../statemachine/links/kept-at-home.js';
 import { isName, jsonIn } from '../../statemachine/links/stored-texts.js';
 import type { PrefixDigest } from './prefix-digest.js';
 
@@ -40,7 +41,12 @@ export interface BatchHead {
   /** Number of log entries here after the position. */
   readonly behind: number;
   /** The homes that the other cluster does not know yet. */
-  readonly homes: Readonly<Record<string, Home>>;
+  readonly homes: Readonly<Record<string, SentHome>>;
+}
+
+export interface SentHome extends Home {
+  /** Only for the new home, and not from 0.4.0. The state machine checks it when it uses it. */
+  readonly kept?: KeptAtHome;
 }
 
 /** The answer to an open request. */
@@ -50,6 +56,8 @@ export interface Opened {
   readonly served: readonly string[];
   /** The homes that have moved away from this cluster. */
   readonly moved: Readonly<Record<string, Home>>;
+  /** True if requests for batches may say how many linked keys were evicted. 0.4.0 refuses that. */
+  readonly takesEvicted?: boolean;
 }
 
 /** The answer to the question for homes. */
@@ -109,7 +117,10 @@ export function requestIn(text: string): LinkRequest | string {
 
 export const openedIn = (text: string): Opened | string =>
   read<Opened>(
-    { cluster: isCluster, isLeader: isBoolean, served: arePrefixes, moved: areHomes },
+    {
+      ...{ cluster: isCluster, isLeader: isBoolean, served: arePrefixes, moved: areHomes },
+      takesEvicted: (found) => found === undefined || isBoolean(found),
+    },
     text,
   );
 

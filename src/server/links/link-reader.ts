@@ -12,13 +12,14 @@ import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
 import { decodePrefix, type Home, startsWith } from '../../statemachine/links/homes.js';
+import { keptUnder } from '../../statemachine/links/kept-at-home.js';
 import { isAfter, type Position, positionIn, positionText } from '../changes/change.js';
 import type { Group, SharedSettings } from '../group.js';
 import type { ChangeRecorder } from './change-recorder.js';
 import { KeyBatch, nameOf } from './key-batch.js';
 import { endOf, type KeyLog, type KeyLogCursor } from './key-log.js';
 import { type KeyRecord, RecordKind } from './key-record.js';
-import type { BatchHead, LinkRequest } from './link-messages.js';
+import type { BatchHead, LinkRequest, SentHome } from './link-messages.js';
 import { homesFor, homesIn, isWhole, readersIn } from './link-settings.js';
 
 export interface LinkReaderParts {
@@ -51,6 +52,8 @@ export interface KeyName {
 export class LinkReader {
   /** The log index up to which the other cluster has everything. */
   acknowledged = 0;
+  /** Number of linked keys that the other cluster has ever evicted; 0 if it does not say. */
+  evicted = 0;
   readonly openedMs: number;
   private readonly wanted: readonly Uint8Array[];
   private copying: readonly string[] = [];
@@ -387,11 +390,17 @@ export class LinkReader {
   private takeHomes(
     unsent: readonly UnsentHome[],
     isComplete: boolean,
-  ): Readonly<Record<string, Home>> {
+  ): Readonly<Record<string, SentHome>> {
     const homes = unsent.filter(({ isLater }) => isComplete || !isLater);
     for (const { prefix, home } of homes) this.sentHomes.set(prefix, idOf(home));
     if (homes.length > 0) this.unsentHomes = null;
-    return Object.fromEntries(homes.map(({ prefix, home }) => [prefix, home]));
+    const { names } = this.parts.group.keyspace();
+    return Object.fromEntries(
+      homes.map(({ prefix, home }) => [
+        prefix,
+        home.home === this.asked.reader ? { ...home, kept: keptUnder(prefix, names) } : home,
+      ]),
+    );
   }
 
   /** With a limit, a batch has what may be sent in a second. A longer value is sent alone. */

@@ -28,6 +28,8 @@ export interface ReaderReport {
   readonly name: string;
   /** The log index up to which that cluster has everything. */
   readonly acknowledged: number;
+  /** Number of linked keys that it has ever evicted. Nodes of 0.4.0 leave this out. */
+  readonly evicted?: number;
 }
 
 export interface LinkReadersParts extends LinkReaderParts {
@@ -58,9 +60,10 @@ export class LinkReaders {
   }
 
   get reports(): readonly ReaderReport[] {
-    return [...this.byClient.values()].map(({ asked, acknowledged }) => ({
+    return [...this.byClient.values()].map(({ asked, acknowledged, evicted }) => ({
       name: asked.reader,
       acknowledged,
+      evicted,
     }));
   }
 
@@ -98,8 +101,9 @@ export class LinkReaders {
       return 'ERR too many clusters copy keys from here: remove one with TGCACHE LINK REMOVE';
     }
     const since = group.appliedIndex;
+    // A move may have set an index that no position reaches, so that all keys are copied again.
     const prefixes = Object.fromEntries(
-      asked.linked.map((prefix) => [prefix, known?.prefixes[prefix] ?? since]),
+      asked.linked.map((prefix) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]),
     );
     const homes = homesIn(sharedSettings);
     return [
@@ -113,24 +117,29 @@ export class LinkReaders {
   }
 
   /**
-   * Waits until another cluster has everything that is committed here now. Returns whether it has,
-   * or an error text.
+   * Waits until another cluster has everything that is committed here now. Returns the report that
+   * shows it, null if the time is over, or an error text.
    */
-  async wait(name: string, index: number, untilMs: number, isOver: () => boolean) {
+  async wait(
+    name: string,
+    index: number,
+    untilMs: number,
+    isOver: () => boolean,
+  ): Promise<ReaderReport | string | null> {
     const { sharedSettings, clock, others } = this.parts;
     if (!readersIn(sharedSettings).some((reader) => reader.name === name)) {
       return `ERR no cluster '${name}' copies keys from here`;
     }
-    const hasAll = (reports: readonly ReaderReport[]) =>
-      reports.some((reader) => reader.name === name && reader.acknowledged >= index);
+    const hasAll = (reader: ReaderReport) => reader.name === name && reader.acknowledged >= index;
     for (;;) {
-      if (hasAll(this.answer(index))) return true;
+      const here = this.answer(index).find(hasAll);
+      if (here !== undefined) return here;
       const leftMs = Math.max(askOthersMs, untilMs - clock.monotonicMs());
       const answerMs = Math.min(limits.questionMsMax, leftMs);
       const answers = await others.askAll(linkReaders, index, answerMs);
-      if ([...answers.values()].some((answer) => Array.isArray(answer) && hasAll(answer)))
-        return true;
-      if (isOver() || clock.monotonicMs() >= untilMs) return false;
+      const there = [...answers.values()].filter(Array.isArray).flat().find(hasAll);
+      if (there !== undefined) return there;
+      if (isOver() || clock.monotonicMs() >= untilMs) return null;
       await sleep(clock, Math.min(askOthersMs, untilMs - clock.monotonicMs()));
     }
   }

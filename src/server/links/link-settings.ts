@@ -1,8 +1,8 @@
 /**
  * The shared settings of links as objects. `link-name` is the name of this cluster, `link:NAME`
  * describes the link from another one, `link-position:NAME` how far it has come, `link-reader:NAME`
- * a cluster that copies keys from here, and `link-home:PREFIX` where keys are written. Prefixes are
- * texts of encodePrefix().
+ * a cluster that copies keys from here, `link-home:PREFIX` where keys are written, and
+ * `link-move:PREFIX` a move that is being prepared. Prefixes are texts of encodePrefix().
  */
 import {
   type Home,
@@ -18,6 +18,7 @@ import type { SharedSettings } from '../group.js';
 import type { LinkRequest } from './link-messages.js';
 
 export const readerPrefix = 'link-reader:';
+export const movePrefix = 'link-move:';
 
 /** A link that brings keys from another cluster. */
 export interface LinkDefinition {
@@ -38,6 +39,18 @@ export interface LinkedReader {
   readonly name: string;
   /** Since which log index the changes under each prefix are recorded. */
   readonly prefixes: Readonly<Record<string, number>>;
+}
+
+/**
+ * A move of a home for which all keys are copied again, because one of the clusters has evicted
+ * some. While it is prepared, evictions under its prefix are copied as deletions.
+ */
+export interface PreparedMove {
+  readonly to: string;
+  /** The epoch of the present home. The move is over when that changes, also by force. */
+  readonly epoch: number;
+  /** Number of linked keys that the new home had evicted before that copy. */
+  readonly evicted: number;
 }
 
 type Settings = Pick<SharedSettings, 'clusterSetting' | 'clusterSettings'>;
@@ -78,6 +91,12 @@ export function positionOf(settings: Settings, link: string): LinkPosition | nul
 export function readersIn(settings: Settings): readonly LinkedReader[] {
   const read = (text: string) => jsonIn(text) as LinkedReader['prefixes'] | null;
   return objectsIn(settings, readerPrefix, read).map(([name, prefixes]) => ({ name, prefixes }));
+}
+
+export function movesIn(settings: Settings): ReadonlyMap<string, PreparedMove> {
+  const homes = homesIn(settings);
+  const all = objectsIn(settings, movePrefix, (text) => jsonIn(text) as PreparedMove | null);
+  return new Map(all.filter(([prefix, { epoch }]) => homes.get(prefix)?.epoch === epoch));
 }
 
 export function homesIn(settings: Settings): ReadonlyMap<string, Home> {

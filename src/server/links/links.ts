@@ -4,6 +4,7 @@
  */
 import { limits } from '../../limits.js';
 import { readHostPort } from '../../net/host-port.js';
+import { keptCopiesLevel } from '../../statemachine/links/copied-keys.js';
 import {
   decodePrefix,
   encodePrefix,
@@ -14,7 +15,7 @@ import {
   ownNameSetting,
 } from '../../statemachine/links/homes.js';
 import { positionPrefix } from '../../statemachine/links/link-state.js';
-import { isName } from '../../statemachine/links/stored-texts.js';
+import { isName, jsonText } from '../../statemachine/links/stored-texts.js';
 import type { Group, SharedSettings } from '../group.js';
 import type { OtherNodes } from '../membership.js';
 import type { LinkStatus, LinksReport } from '../node-reports.js';
@@ -28,6 +29,8 @@ import {
   type LinkDefinition,
   type LinkedReader,
   linksIn,
+  movePrefix,
+  movesIn,
   ownName,
   prefixesOf,
   readerPrefix,
@@ -230,7 +233,11 @@ export class Links {
     const { sharedSettings } = this.parts;
     const own = ownName(sharedSettings);
     const before = [...linksIn(sharedSettings).values()];
-    const unused: SettingChange[] = [];
+    const unused: SettingChange[] = [...movesIn(sharedSettings)]
+      .filter(
+        ([prefix, { to }]) => !readers.some((each) => each.name === to && prefix in each.prefixes),
+      )
+      .map(([prefix]) => [movePrefix + prefix, '']);
     for (const [prefix, { home }] of homesIn(sharedSettings)) {
       const isIn = ({ prefixes }: LinkDefinition) => prefixes.includes(prefix);
       if (links.some(isIn)) continue;
@@ -271,19 +278,23 @@ export class Links {
     });
   }
 
-  /** Moves the home of a prefix. The present home is asked for it. */
-  async moveHome(prefix: string, to: string): Promise<string | null> {
+  /**
+   * Moves the home of a prefix. The present home is asked for it. With `isIncomplete` it also moves
+   * if evictions have made the keys of the two clusters differ.
+   */
+  async moveHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
     const { sharedSettings, linkClients, linkChanges } = this.parts;
     const outdated = await linkChanges.catchUp();
     if (outdated !== null) return outdated;
     const home = homesIn(sharedSettings).get(prefix)?.home;
     if (home === undefined) return noPrefix(prefix);
     if (home === to) return null;
-    if (home === ownName(sharedSettings)) return this.giveHome(prefix, to);
+    if (home === ownName(sharedSettings)) return this.giveHome(prefix, to, isIncomplete);
     const link = linksIn(sharedSettings).get(home);
     if (link === undefined) return `ERR the home is the cluster '${home}': send this there`;
     if (link.isPaused) return `ERR the link from '${home}' is paused: resume it first`;
-    const reply = await linkClients.ask(link, ['TGCACHE', 'LINK-READ', 'HOME', prefix, to]);
+    const words = ['HOME', prefix, to, ...(isIncomplete ? ['INCOMPLETE'] : [])];
+    const reply = await linkClients.ask(link, ['TGCACHE', 'LINK-READ', ...words]);
     if (!(reply instanceof NoAnswer)) return reply instanceof Error ? errorFrom(home, reply) : null;
     if (reply.wasSent) {
       return (
@@ -301,23 +312,77 @@ export class Links {
    * Makes another cluster the home, in the present one. From then on no cluster accepts writes
    * until the other one has the last changes. So it must have almost all of them before.
    */
-  async giveHome(prefix: string, to: string): Promise<string | null> {
-    const { group, clock, linkReaders, linkChanges } = this.parts;
+  async giveHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
+    const { group, clock, linkChanges } = this.parts;
     const outdated = await linkChanges.catchUp();
     if (outdated !== null) return outdated;
     const changes = this.givenHome(prefix, to);
     if (typeof changes === 'string') return changes;
     if (changes.length === 0) return null;
     const untilMs = clock.monotonicMs() + copiedWithinMs;
-    const hasAll = await linkReaders.wait(to, group.appliedIndex, untilMs, () => false);
-    if (typeof hasAll === 'string') return hasAll;
-    if (!hasAll) {
-      return (
-        `ERR the cluster '${to}' does not have all changes: send this again when LINK LIST there ` +
-        'shows that its link follows'
-      );
-    }
-    return linkChanges.change(() => this.givenHome(prefix, to));
+    const evicted = await this.waitForChanges(to, untilMs);
+    if (typeof evicted === 'string') return evicted;
+    const mayDiffer = isIncomplete || group.keyspace().level < keptCopiesLevel;
+    const error = mayDiffer ? null : await this.makeEqual(prefix, to, evicted, untilMs);
+    return error ?? linkChanges.change(() => this.givenHome(prefix, to));
+  }
+
+  /**
+   * Waits until another cluster has all changes so far. Returns the number of linked keys that it
+   * has ever evicted, or an error text.
+   */
+  private async waitForChanges(name: string, untilMs: number): Promise<number | string> {
+    const { group, linkReaders, linkChanges } = this.parts;
+    // The number comes with each acknowledgement, and only that of a new entry is certainly recent.
+    const error = await linkChanges.advance();
+    if (error !== null) return error;
+    const report = await linkReaders.wait(name, group.appliedIndex, untilMs, () => false);
+    if (typeof report === 'string') return report;
+    if (report !== null) return report.evicted ?? 0;
+    return (
+      `ERR the cluster '${name}' does not have all changes: send this again when LINK LIST there ` +
+      'shows that its link follows'
+    );
+  }
+
+  /**
+   * Evictions are not copied. So if one of the two clusters has evicted linked keys, the new home
+   * copies all keys again while clients still write here. A copy that takes longer than this
+   * command continues, and serves the next one. Returns null if both have the same keys now.
+   */
+  private async makeEqual(
+    prefix: string,
+    to: string,
+    evicted: number,
+    untilMs: number,
+  ): Promise<string | null> {
+    const { group, sharedSettings, linkChanges } = this.parts;
+    const prepared = movesIn(sharedSettings).get(prefix);
+    if (prepared?.to === to) return this.checkEvictions(prefix, to, evicted - prepared.evicted);
+    if (evicted === 0 && group.keyspace().evictedLinked === 0) return null;
+    const error = await linkChanges.change(() => {
+      const changes = this.givenHome(prefix, to);
+      if (typeof changes === 'string' || changes.length === 0) return changes;
+      const { prefixes } = readersIn(sharedSettings).find(({ name }) => name === to)!;
+      const { epoch } = homesIn(sharedSettings).get(prefix)!;
+      return [
+        [movePrefix + prefix, jsonText({ to, epoch, evicted })],
+        [readerPrefix + to, jsonText({ ...prefixes, [prefix]: Number.MAX_SAFE_INTEGER })],
+      ];
+    });
+    const now = error ?? (await this.waitForChanges(to, untilMs));
+    return typeof now === 'string' ? now : this.checkEvictions(prefix, to, now - evicted);
+  }
+
+  /** Gives up a prepared move if the new home has evicted keys since its copy began. */
+  private async checkEvictions(prefix: string, to: string, count: number): Promise<string | null> {
+    if (count === 0) return null;
+    const error = await this.parts.linkChanges.change(() => [[movePrefix + prefix, '']]);
+    return (
+      error ??
+      `ERR the cluster '${to}' evicts linked keys, so it may lack some under '${prefix}': raise ` +
+        'its limits and send this again, or add INCOMPLETE to move the home without these keys'
+    );
   }
 
   private givenHome(prefix: string, to: string): readonly SettingChange[] | string {
@@ -350,7 +415,10 @@ export class Links {
       );
     }
     const moved: Home = { home: to, epoch: epoch + 1, via: [], isLast: true };
-    return [[homePrefix + prefix, homeText(moved)]];
+    return [
+      [homePrefix + prefix, homeText(moved)],
+      [movePrefix + prefix, ''],
+    ];
   }
 
   /**

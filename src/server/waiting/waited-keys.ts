@@ -90,6 +90,8 @@ export class WaitedKeys {
     const names = keys.map((key) => `${client.database} ${key}`);
     for (const name of names) this.count(name, group, 1);
     this.waits.set(client, { command: spec.name, keys, group, since: this.parts.clock.wallMs() });
+    // The first wait in a cluster may last for ever, and the warning of evicted jobs depends on it.
+    if (!this.parts.group.keyspace().names.hasWaitedFor) this.remember(spec, args);
     return () => {
       for (const name of names) this.count(name, group, -1);
       this.waits.delete(client);

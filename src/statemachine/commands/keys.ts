@@ -62,11 +62,10 @@ function rename(onlyIfAbsent: boolean): WriteSpec['apply'] {
     if (onlyIfAbsent && (same || context.peek(args, 2) !== ABSENT)) return reply.integer(0);
     if (!same) {
       const entry = entryOf(keyspace, slot);
-      const isWaitedFor = keyspace.kept(slot) === Kept.waitedFor;
-      keyspace.remove(slot);
-      const renamed = putAs(context, args, entry, context.database);
       // Its elements are still jobs, also while a worker has them under another name.
-      if (isWaitedFor) keyspace.keepKey(renamed);
+      const staysKept = keyspace.kept(slot) === Kept.waitedFor;
+      keyspace.remove(slot);
+      putAs(context, args, entry, context.database, staysKept);
       context.notify('g', 'rename_from', args, 1);
       context.notify('g', 'rename_to', args, 2);
     }
@@ -118,6 +117,8 @@ interface Entry {
   readonly value: Uint8Array;
   readonly due: number;
   readonly edited: boolean;
+  /** True if `default-ttl` and `max-ttl` did not apply to the key. */
+  readonly wasExempt: boolean;
 }
 
 function entryOf(keyspace: ApplyContext['keyspace'], slot: number): Entry {
@@ -129,6 +130,7 @@ function entryOf(keyspace: ApplyContext['keyspace'], slot: number): Entry {
     value,
     due: keyspace.deadline(slot),
     edited: keyspace.isEdited(slot),
+    wasExempt: keyspace.isExempt(slot),
   };
 }
 
@@ -144,15 +146,16 @@ function steadyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
 }
 
 /**
- * Stores the entry under the name in argument 2, with exactly its TTL: default-ttl does not apply.
- * Returns the slot.
+ * Stores the entry under the name in argument 2, with exactly its TTL. default-ttl and max-ttl
+ * apply only if it was kept and no longer is.
  */
 function putAs(
   context: ApplyContext,
   args: Args,
-  { type, value, due, edited }: Entry,
+  { type, value, due, edited, wasExempt }: Entry,
   database: number,
-): number {
+  staysKept = false,
+): void {
   const { keyspace } = context;
   const name = new ByteRange(args.bytes, args.start(2), args.end(2));
   // Redis deletes the old key and creates a new one.
@@ -161,7 +164,10 @@ function putAs(
   }
   const slot = keyspace.put(name, new ByteRange(value), due, database, type);
   if (edited) keyspace.markEdited(slot);
-  return slot;
+  if (staysKept) keyspace.keepKey(slot);
+  if (!wasExempt || keyspace.isExempt(slot)) return;
+  const limited = context.limited(due);
+  if (limited !== due) keyspace.setDue(slot, limited);
 }
 
 /** Returns the first live key from a random slot on. The work is bounded by the number of slots. */

@@ -11,7 +11,7 @@ import { decodePrefix, startsWith } from '../links/homes.js';
 export class KeptNames {
   /** The value of `keep-prefixes`: texts for decodePrefix(), separated by spaces. */
   private text = '';
-  private prefixes: readonly Uint8Array[] = [];
+  prefixes: readonly Uint8Array[] = [];
   /** The names that clients have waited for, with their hashes. The last one is the newest. */
   private readonly waitedFor = new Map<string, number>();
   /** Number of these names by hash, so that other keys need no text. */
@@ -20,6 +20,11 @@ export class KeptNames {
   /** Number of prefixes and names. */
   get size(): number {
     return this.prefixes.length + this.waitedFor.size;
+  }
+
+  /** True if clients of this cluster have waited for any key. */
+  get hasWaitedFor(): boolean {
+    return this.waitedFor.size > 0;
   }
 
   /** Returns true if `text` differs from the previous value of `keep-prefixes`. */

@@ -4,9 +4,15 @@
  * wrong (Keyspace.correctWall), a TTL keeps its length, but deadlines by the wall clock move. These
  * are marked by being half a millisecond lower. Compared with whole numbers, they behave as without
  * the half.
+ *
+ * A deadline is *imposed* if no client asked for one, and `default-ttl` or `max-ttl` gave it to the
+ * key. It is marked by being a quarter of a millisecond lower, and ends when the key becomes kept.
  */
 /** Members below this level do not know deadlines by the wall clock (levels.ts). */
 export const wallDeadlineLevel = 2;
+
+/** Members below this level give kept keys a TTL too, and mark no deadline as imposed. */
+export const imposedLevel = 6;
 
 /** Up to this number, halves are represented exactly. */
 const wallMsMax = 2 ** 51;
@@ -28,5 +34,14 @@ export function byWall(dueMs: number): number {
 }
 
 export function isByWall(deadline: number): boolean {
-  return deadline !== Math.floor(deadline);
+  return Math.ceil(deadline) - deadline >= 0.5;
+}
+
+/** Marks a deadline as imposed. */
+export function imposed(deadline: number): number {
+  return deadline - 0.25;
+}
+
+export function isImposed(deadline: number): boolean {
+  return 2 * deadline !== Math.floor(2 * deadline);
 }

@@ -101,6 +101,13 @@ export interface StreamedView extends KeyspaceView {
   /** Keys that are never evicted, whatever the policy is: number, and sum of their charges. */
   readonly keptKeys: number;
   readonly keptBytes: number;
+  /**
+   * Number of evicted keys that had no TTL of their own, since clients first waited for a queue.
+   * They may have been jobs.
+   */
+  readonly evictedWithoutTtl: number;
+  /** Number of evicted keys under linked prefixes. Below level 6, all evicted keys count. */
+  readonly evictedLinked: number;
   /** Returns why the key is never evicted (Kept in record-table.ts), or Kept.no. */
   kept(slot: number): number;
   /** Keeps the present value readable. Call release() on the result. */
@@ -137,6 +144,10 @@ export interface KeepingKeyspace {
   keepWaitedFor(name: Uint8Array): void;
   /** Does the same for a single key, as long as it exists. */
   keepKey(slot: number): void;
+  /** Applies a new value of `keep-prefixes`. */
+  keepPrefixes(text: string): void;
+  /** Returns true if `default-ttl` and `max-ttl` do not apply to the key, because it is kept. */
+  isExempt(slot: number): boolean;
 }
 
 /** Changes that belong together, so that either all of them remain or none. */

@@ -39,7 +39,7 @@ export const Field = {
    */
   wheelPrevious: 7,
   wheelNext: 8,
-  /** Low 30 bits of the due time; negative for a far due time. */
+  /** Low 30 bits of the due time, and IMPOSED_FLAG; -1 for a far due time. */
   dueLow: 9,
   /** High 20 bits of the due time, and the flags. */
   flags: 10,
@@ -69,6 +69,8 @@ export const KEY_BYTES_MAX = (1 << KEY_LENGTH_BITS) - 1;
 
 const DUE_HIGH_MASK = (1 << 20) - 1;
 const DUE_LOW_RANGE = 2 ** 30;
+/** Set in Field.dueLow if the due time is imposed (deadline.ts). */
+const IMPOSED_FLAG = 1 << 30;
 /**
  * The latest due time that the wheel can hold, in about 35,000 years. Later ones are called far.
  */
@@ -99,6 +101,9 @@ export function keyLengthOf(word: number): number {
 export function databaseOfKey(word: number): number {
   return word >>> KEY_LENGTH_BITS;
 }
+
+/** Returns Field.dueLow without its flag. */
+const lowBits = (word: number) => (word < IMPOSED_FLAG ? word : word - IMPOSED_FLAG);
 
 export class RecordTable {
   private readonly words: Int32Array[];
@@ -213,7 +218,10 @@ export class RecordTable {
   dueMs(slot: number): number {
     const words = this.page(slot);
     const at = this.at(slot);
-    return (words[at + Field.flags]! & DUE_HIGH_MASK) * DUE_LOW_RANGE + words[at + Field.dueLow]!;
+    return (
+      (words[at + Field.flags]! & DUE_HIGH_MASK) * DUE_LOW_RANGE +
+      lowBits(words[at + Field.dueLow]!)
+    );
   }
 
   hasDue(slot: number): boolean {
@@ -226,15 +234,23 @@ export class RecordTable {
     return this.get(slot, Field.flags) & DUE_HIGH_MASK;
   }
 
+  dueLow(slot: number): number {
+    return lowBits(this.get(slot, Field.dueLow));
+  }
+
+  isDueImposed(slot: number): boolean {
+    return this.get(slot, Field.dueLow) >= IMPOSED_FLAG;
+  }
+
   isDueByWall(slot: number): boolean {
     return this.hasFlag(slot, BY_WALL_FLAG);
   }
 
-  setDue(slot: number, dueMs: number, byWall: boolean): void {
+  setDue(slot: number, dueMs: number, byWall: boolean, isImposed = false): void {
     const words = this.forWrite(slot);
     const at = this.at(slot);
     const high = Math.floor(dueMs / DUE_LOW_RANGE);
-    words[at + Field.dueLow] = dueMs - high * DUE_LOW_RANGE;
+    words[at + Field.dueLow] = (dueMs - high * DUE_LOW_RANGE) | (isImposed ? IMPOSED_FLAG : 0);
     const others = words[at + Field.flags]! & ~(DUE_HIGH_MASK | BY_WALL_FLAG);
     words[at + Field.flags] = others | high | (byWall ? BY_WALL_FLAG : 0);
   }

@@ -5,7 +5,8 @@
  */
 import { limits } from '../../limits.js';
 import { type EvictionPolicy, type Shortage, shortageOf } from '../eviction/eviction.js';
-import { byWall } from './deadline.js';
+import type { KeptNames } from '../eviction/kept-names.js';
+import { byWall, imposed } from './deadline.js';
 import type { Entries } from './entries.js';
 import { Int, Num, WALL_SHIFT_AT } from './header.js';
 import { CHARGE_OVERHEAD_BYTES, type KeyspaceState, pacedLevel } from './keyspace-state.js';
@@ -16,6 +17,9 @@ const CASCADE_PER_VICTIM = 64;
 /** Maximum number of expired members that are removed instead of a victim. */
 const EXPIRED_PER_VICTIM = 16;
 
+/** Members below this level count only the number of all evicted keys (levels.ts). */
+const evictionKindsLevel = 6;
+
 export class SpaceReclaimer {
   private readonly nums: Float64Array;
   private readonly ints: Int32Array;
@@ -24,6 +28,7 @@ export class SpaceReclaimer {
     private readonly state: KeyspaceState,
     private readonly entries: Entries,
     private readonly policy: EvictionPolicy,
+    private readonly names: KeptNames,
   ) {
     this.nums = state.header.nums;
     this.ints = state.header.ints;
@@ -164,10 +169,21 @@ export class SpaceReclaimer {
       slot = this.policy.victim(protectedSlot, shortage);
     }
     if (slot === ABSENT) return false;
+    if (this.state.level >= evictionKindsLevel) this.countKindOf(slot);
     this.policy.evicting(slot);
     this.entries.drop(slot, 'evicted');
     this.nums[Num.evicted] = this.nums[Num.evicted]! + 1;
     return true;
+  }
+
+  /** Counts a key that is about to be evicted. */
+  private countKindOf(slot: number): void {
+    const { nums } = this;
+    const { records } = this.state;
+    if (this.names.hasWaitedFor && (!records.hasDue(slot) || records.isDueImposed(slot))) {
+      nums[Num.evictedWithoutTtl] = nums[Num.evictedWithoutTtl]! + 1;
+    }
+    if (!this.entries.isLinked(slot)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
   }
 
   /** Removes at most `most` expired keys and members. */
@@ -199,10 +215,10 @@ export class SpaceReclaimer {
         moves++;
       }
       if (!records.isDueByWall(slot)) continue;
-      const dueMs = records.dueMs(slot) - this.nums[Num.wallShift]!;
+      const due = byWall(records.dueMs(slot) - this.nums[Num.wallShift]!);
       // From here on the slot counts as moved.
       ints[WALL_SHIFT_AT] = slot + 2;
-      this.entries.setDue(slot, byWall(dueMs));
+      this.entries.setDue(slot, records.isDueImposed(slot) ? imposed(due) : due);
       this.policy.dueChanged(slot, true);
       moves++;
     }
@@ -215,7 +231,9 @@ export class SpaceReclaimer {
     const end = this.ints[Int.slotLimit]!;
     const to = Math.min(end, from + limits.sweepPerEntryMax);
     for (let slot = from; slot < to; slot++) {
-      if (this.state.records.isHeld(slot)) this.policy.adopt(slot);
+      if (!this.state.records.isHeld(slot)) continue;
+      this.policy.adopt(slot);
+      this.entries.exempt(slot);
     }
     this.ints[Int.sweepAt] = to === end ? -1 : to;
   }

@@ -28,7 +28,7 @@ export class TimingWheel {
 
   /** Adds a record that has a due time and is in no bucket. */
   add(slot: number): void {
-    const bucket = this.bucketFor(this.records.dueHigh(slot), this.records.get(slot, Field.dueLow));
+    const bucket = this.bucketFor(this.records.dueHigh(slot), this.records.dueLow(slot));
     this.link(slot, bucket);
   }
 

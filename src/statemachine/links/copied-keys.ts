@@ -3,7 +3,7 @@
  * change, so it does not matter if it arrives twice. Each change consists of three arguments:
  *
  * - its form: a letter, the number of the database, and the time at which the key expires, in Unix
- *   ms, or 0. Later releases may add further words;
+ *   ms, or 0. Marks may follow (Mark), and later releases may add further words;
  * - the key;
  * - the value: a string, a payload of DUMP, nothing for a deleted key, or packed words.
  *
@@ -19,20 +19,30 @@ import { removeKey } from '../commands/key-access.js';
 import { stringBytesMax } from '../commands/spec-helpers.js';
 import { typeOfDump, valueTypes } from '../commands/value-types.js';
 import { DATABASES_MAX } from '../keyspace/databases.js';
-import { deadlineAtWall } from '../keyspace/deadline.js';
+import { byWall, deadlineAtWall, imposed, isImposed } from '../keyspace/deadline.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
 import { isTree } from '../keyspace/trees/collection.js';
 import { unpackWords } from './packed-words.js';
 
 export const Form = { string: 's', dump: 'd', gone: 'x', members: 'm' } as const;
 
+export const Mark = {
+  /** Clients have waited for the key, so the copy is never evicted either. */
+  kept: 'kept',
+  /** The deadline is imposed (keyspace/deadline.ts). */
+  imposed: 'imposed',
+} as const;
+
+/** Members below this level ignore marks, and what a former home has kept (levels.ts). */
+export const keptCopiesLevel = 6;
+
 /** The commands that a large value is changed with. */
 export const memberCommands: ReadonlySet<string> = new Set(
   valueTypes.flatMap((type) => type.memberCommands?.names ?? []),
 );
 
-export function formText(form: string, database: number, dueMs: number): string {
-  return `${form} ${database} ${dueMs}`;
+export function formText(form: string, database: number, dueMs: number, marks = ''): string {
+  return `${form} ${database} ${dueMs}${marks}`;
 }
 
 /**
@@ -45,19 +55,33 @@ export function applyCopied(
   at: number,
   specByName: (name: string) => KeyspaceSpec | null,
 ): boolean {
-  const [form, database, dueMs] = args.text(at).split(' ');
+  const [form, database, dueMs, ...words] = args.text(at).split(' ');
   // The link has checked this before it wrote the batch into the log.
   const number = Number(database);
   if (!(number >= 0 && number < DATABASES_MAX)) return true;
   context.database = number;
   const { keyspace, nowMs } = context;
-  const due = Number(dueMs) === 0 ? 0 : deadlineAtWall(keyspace, Number(dueMs));
+  const marks = context.level < keptCopiesLevel ? [] : words;
+  const due = deadlineOf(context, Number(dueMs), marks);
   const key = at + 1;
-  if (form === Form.members) return applyMembers(context, args, key, due, specByName);
-  if (form === Form.gone || (due !== 0 && due <= nowMs)) removeCopy(context, args, key);
+  if (form === Form.members) {
+    if (!applyMembers(context, args, key, due, specByName)) return false;
+  } else if (form === Form.gone || (due !== 0 && due <= nowMs)) removeCopy(context, args, key);
   else if (form === Form.string) putCopy(context, args, key, args.view(at + 2), 0, due);
   else restoreCopy(context, args, key, due);
+  if (marks.includes(Mark.kept)) {
+    const slot = keyspace.find(args.bytes, args.start(key), args.end(key), number);
+    if (slot !== ABSENT) keyspace.keepKey(slot);
+  }
   return true;
+}
+
+function deadlineOf({ keyspace }: ApplyContext, wallMs: number, marks: readonly string[]): number {
+  if (wallMs === 0) return 0;
+  const exact = deadlineAtWall(keyspace, wallMs);
+  // A fraction of a millisecond in the message must not be taken for a mark.
+  const due = Number.isInteger(exact) ? exact : byWall(Math.ceil(exact));
+  return marks.includes(Mark.imposed) ? imposed(due) : due;
 }
 
 function removeCopy(context: ApplyContext, args: Args, key: number): void {
@@ -108,7 +132,10 @@ function applyMembers(
     spec.apply(context, command, nullSink);
   }
   const held = keyspace.find(args.bytes, start, end, database);
-  if (held !== ABSENT && Math.ceil(due) !== keyspace.dueMs(held)) {
+  if (held === ABSENT) return true;
+  const known = keyspace.deadline(held);
+  const isOtherKind = context.level >= keptCopiesLevel && isImposed(due) !== isImposed(known);
+  if (Math.ceil(due) !== Math.ceil(known) || isOtherKind) {
     keyspace.setDue(held, due);
     context.notify('g', due === 0 ? 'persist' : 'expire', args, key);
   }

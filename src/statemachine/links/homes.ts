@@ -107,6 +107,16 @@ export interface LinkedPrefix extends Home {
   readonly servers: string | null;
 }
 
+function isUnder(
+  prefixes: readonly LinkedPrefix[],
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): boolean {
+  for (const { prefix } of prefixes) if (startsWith(bytes, start, end, prefix)) return true;
+  return false;
+}
+
 export class Homes {
   /** The prefixes whose keys other clusters copy from this one. */
   here: readonly LinkedPrefix[] = [];
@@ -129,6 +139,15 @@ export class Homes {
 
   /** Returns whether clients of this cluster may write the key, although its prefix is linked. */
   isHere(bytes: Uint8Array, start: number, end: number): boolean {
-    return this.here.some(({ prefix }) => startsWith(bytes, start, end, prefix));
+    return isUnder(this.here, bytes, start, end);
+  }
+
+  /** Returns whether the key is a copy, which only a link writes. */
+  isElsewhere(bytes: Uint8Array, start: number, end: number): boolean {
+    return isUnder(this.elsewhere, bytes, start, end);
+  }
+
+  isLinked(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.isHere(bytes, start, end) || this.isElsewhere(bytes, start, end);
   }
 }

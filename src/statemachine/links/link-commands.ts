@@ -9,13 +9,13 @@
  * name of the link, the number of the batch that it follows, the new position as JSON, the newest
  * homes as JSON, and three arguments for each key (copied-keys.ts). It replies with the numbers of
  * the keys that must be sent as a whole. Then the position stays before the batch, so that these
- * keys are not forgotten if the link is interrupted.
+ * keys are not forgotten if the link is interrupted, and this cluster does not become a home.
  */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { ApplyContext, KeyspaceSpec, WriteSpec } from '../command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../commands/spec-helpers.js';
-import { applyCopied, Form } from './copied-keys.js';
+import { applyCopied, Form, keptCopiesLevel } from './copied-keys.js';
 import {
   homeIn,
   homePrefix,
@@ -25,6 +25,7 @@ import {
   isPrefixText,
   ownNameSetting,
 } from './homes.js';
+import { keepAsLastHome } from './kept-at-home.js';
 import { positionPrefix } from './link-state.js';
 import { isStorable, jsonIn, jsonText } from './stored-texts.js';
 
@@ -106,7 +107,7 @@ function apply(
     copy: copyAfter(before, next, since),
   };
   links.set(setting, jsonText(position));
-  if (args.length(4) > 0) applyHomes(context, jsonIn(args.text(4)));
+  if (args.length(4) > 0) applyHomes(context, jsonIn(args.text(4)), missing.length === 0);
   reply.array(missing.length);
   for (const nth of missing) reply.integer(nth);
 }
@@ -132,7 +133,8 @@ function copyAfter(
 }
 
 /** The homes come after the keys: when this cluster becomes a home, it has all of them. */
-function applyHomes({ links }: ApplyContext, homes: unknown): void {
+function applyHomes(context: ApplyContext, homes: unknown, hasAll: boolean): void {
+  const { links } = context;
   for (const [prefix, sent] of Object.entries(homes ?? {})) {
     if (!isPrefixText(prefix) || !isHome(sent)) continue;
     const { home, epoch, via } = sent;
@@ -143,8 +145,11 @@ function applyHomes({ links }: ApplyContext, homes: unknown): void {
     const isSame = known?.home === home && known.epoch === epoch;
     const found = isOwn ? { home, epoch, via: [], since: links.entryIndex } : { home, epoch, via };
     if (isSame ? isOwn : !isNewer(found, known)) continue;
+    const takesOver = isOwn && context.level >= keptCopiesLevel;
+    if (takesOver && !hasAll) continue;
     const next = homeText(found);
     if (next !== text) links.set(setting, next);
+    if (takesOver) keepAsLastHome(context, prefix, (sent as { kept?: unknown }).kept);
   }
 }
 

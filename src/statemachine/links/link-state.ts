@@ -2,8 +2,9 @@
  * The shared settings of links. Unlike other settings, commands of the log change them, because the
  * position of a link must change together with the keys that it has copied.
  */
+import type { Keyspace } from '../keyspace/keyspace.js';
 import type { SharedSettingsMap } from '../shared-settings.js';
-import { Homes } from './homes.js';
+import type { Homes } from './homes.js';
 
 /**
  * The settings with the position of each link begin with this. Nodes do not have to look at them
@@ -12,13 +13,17 @@ import { Homes } from './homes.js';
 export const positionPrefix = 'link-position:';
 
 export class LinkState {
-  readonly homes = new Homes();
+  readonly homes: Homes;
   /** Number of changes except those of positions. */
   version = 0;
   /** The log index of the entry that is being applied. */
   entryIndex = 0;
 
-  constructor(private readonly settings: SharedSettingsMap) {
+  constructor(
+    private readonly settings: SharedSettingsMap,
+    private readonly keyspace: Pick<Keyspace, 'homes' | 'exemptKeptKeys'>,
+  ) {
+    this.homes = keyspace.homes;
     this.homes.use(settings);
   }
 
@@ -32,6 +37,8 @@ export class LinkState {
     this.settings.set(name, value);
     if (name.startsWith(positionPrefix) && value !== '') return;
     this.version++;
+    const copied = this.homes.elsewhere.length;
     this.homes.use(this.settings);
+    if (this.homes.elsewhere.length < copied) this.keyspace.exemptKeptKeys();
   }
 }

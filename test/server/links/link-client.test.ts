@@ -57,6 +57,22 @@ describe('a link', () => {
     await eventually(() => homesIn(node.parts.sharedSettings).get('k:')!.home, 'us');
   });
 
+  it('makes this cluster the home only when the keys have come that it lacks', async () => {
+    const homeNow = () => homesIn(node.parts.sharedSettings).get('k:')!.home;
+    home.send({ homes: { 'k:': eu } });
+    const homes = { 'k:': { home: 'us', epoch: 2, via: ['eu'] } };
+    home.send({ homes }, 'm 0 0', 'k:large', [['hset', 'field', 'v']]);
+    await requests(2);
+    // The requests that were sent ahead are answered first.
+    for (let left = limits.linkBatchesInFlight - 1; left > 0; left--) home.send({});
+    await requests(limits.linkBatchesInFlight + 1);
+    expect(home.nexts[limits.linkBatchesInFlight + 1]).toEqual(['0', '0', 'k:large']);
+    expect(homeNow()).toBe('eu');
+    home.send({}, 's 0 0', 'k:large', 'whole');
+    await eventually(homeNow, 'us');
+    expect(await redis.get('k:large')).toBe('whole');
+  });
+
   it('connects again if a home has moved while it connected', async () => {
     home.send({ homes: { 'k:': eu } });
     await requests(1);

@@ -51,6 +51,24 @@ export function whyRejected(view: Eviction): string | null {
   return view.nextFrom === null ? `${what}, and no key can be evicted: writes are rejected.` : null;
 }
 
+/** The same time as in examples/prometheus/alerts.yml. */
+const warnedMs = 3_600_000;
+
+/** Returns a warning if keys that may be jobs were evicted recently. Null if none were. */
+export function evictedJobs({ evictedWithoutTtlMsAgo: msAgo }: Eviction): string | null {
+  if (msAgo === null || msAgo > warnedMs) return null;
+  return `Jobs may be lost: a key without a TTL was evicted ${about(msAgo)} ago.`;
+}
+
+/** Returns what protects jobs, if that is needed. */
+export function evictedJobsAdvice(view: Eviction): string | null {
+  if (evictedJobs(view) === null) return null;
+  return (
+    'Queue libraries store jobs in such keys. The policy volatile-tlru keeps them, unless ' +
+    'default-ttl or max-ttl is set.'
+  );
+}
+
 function fullText(view: Eviction, limit: Limit): string {
   const why = whyRejected(view);
   if (why !== null) return why;
@@ -114,7 +132,7 @@ export function meaning(view: Eviction, limit: Limit | null): string {
     const held = `${plural(keys, 'key')} ${keys === 1 ? 'takes' : 'take'} ${size(usedBytes)}`;
     return `${held}, and can take all memory of the machines. Set a limit to prevent this.`;
   }
-  const parts: string[] = [];
+  const parts = [evictedJobs(view) ?? '', evictedJobsAdvice(view) ?? ''];
   if (isFull(limit)) parts.push(returnedText(view, limit));
   else if (limit.fullInMs !== null) {
     parts.push(`At the current growth, the limit is reached in ${about(limit.fullInMs)}.`);

@@ -4,7 +4,7 @@ import type { LinkStatus } from '../../../src/http/shapes/links.js';
 import type { ClusterNodes, NodeRow } from '../../../src/http/shapes/nodes.js';
 import type { QueuePage } from '../../../src/http/shapes/queues.js';
 import { about, joined, size } from '../../data/format.js';
-import { whyRejected } from '../eviction/texts.js';
+import { evictedJobs, evictedJobsAdvice, whyRejected } from '../eviction/texts.js';
 import { sentencesOf } from '../queues/texts.js';
 import { hasLittleDisk, healthOf, lastContactOf, type Votes, votesOf } from './health.js';
 
@@ -91,6 +91,7 @@ function troublesOf(state: State, { spare }: Votes): readonly string[] {
     leader !== null && spare < 0 ? 'Writes may wait: too few nodes are up to date.' : null,
     ...nodes.map((node) => contactTrouble(node, now)),
     eviction === null ? null : whyRejected(eviction),
+    eviction === null ? null : evictedJobs(eviction),
     ...nodes.map(diskTrouble),
     ...links.map(linkTrouble),
     ...nodes.map((node) => certificateTrouble(node, now)),
@@ -140,6 +141,7 @@ export function sentenceOf(state: State): Sentence {
     cluster.nodes.some((node) => healthOf(node) === 'silent')
       ? 'If a node has stopped, for example with a full disk, the log of its process says why.'
       : null,
+    state.eviction === null ? null : evictedJobsAdvice(state.eviction),
     ...cluster.nodes.map(diskWarning),
     ...(state.queues ? sentencesOf(state.queues, 'grows') : []),
     ...cluster.nodes.map((node) => waitOf(node, timeLeft.get(node.id))),
