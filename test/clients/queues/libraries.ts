@@ -17,6 +17,10 @@ type JobKind = 'plain' | 'delayed' | 'failing' | 'prioritised' | 'repeated';
 export interface QueueLibrary {
   readonly name: string;
   readonly kinds: readonly JobKind[];
+  /** The value of `keep-prefixes` that docs/queues.md gives for it. */
+  readonly prefixes: string;
+  /** Its keys that these prefixes do not cover, and that contain no jobs. */
+  readonly otherKeys?: RegExp;
   /** True if each job is for every worker. */
   readonly isBroadcast?: boolean;
   /** Why its workers may end; they are then started again. With other libraries that is a fault. */
@@ -32,9 +36,21 @@ export interface QueueLibrary {
   readonly worker?: readonly string[];
 }
 
-function forNode(name: string, npm: readonly string[], kinds: readonly JobKind[]): QueueLibrary {
+/** The settings that docs/queues.md advises for the jobs of all libraries. */
+export const advice = {
+  'maxmemory-policy': 'volatile-tlru',
+  'keep-prefixes': 'arq: bull:',
+} as const;
+
+function forNode(
+  name: string,
+  prefixes: string,
+  npm: readonly string[],
+  kinds: readonly JobKind[],
+): QueueLibrary {
   return {
     name,
+    prefixes,
     kinds,
     npm,
     tools: [],
@@ -49,10 +65,13 @@ const all: readonly JobKind[] = ['plain', 'delayed', 'failing', 'prioritised', '
 const usual: readonly JobKind[] = ['plain', 'delayed', 'failing'];
 
 export const libraries: readonly QueueLibrary[] = [
-  forNode('bullmq', ['bullmq@6.7.12', 'ioredis@6.2.0'], all),
-  forNode('bull', ['bull@4.16.5'], all),
+  forNode('bullmq', 'bull:', ['bullmq@6.7.12', 'ioredis@6.2.0'], all),
+  forNode('bull', 'bull:', ['bull@4.16.5'], all),
   {
     name: 'sidekiq',
+    prefixes: 'queue: queues schedule retry dead processes stat:',
+    // What each process reports about itself, under its host, id and a random number.
+    otherKeys: /:\d+:[0-9a-f]{12}(:\w+)?$/,
     kinds: usual,
     tools: ['sidekiq'],
     program: 'ruby',
@@ -61,6 +80,7 @@ export const libraries: readonly QueueLibrary[] = [
   },
   {
     name: 'celery',
+    prefixes: 'celery unacked _kombu.',
     kinds: all,
     pip: ['celery[redis]==5.7.0'],
     ...forPython('celery_jobs.py'),
@@ -68,6 +88,7 @@ export const libraries: readonly QueueLibrary[] = [
   },
   {
     name: 'rq',
+    prefixes: 'rq:',
     kinds: all,
     pip: ['rq==3.1.0'],
     ...forPython('rq_jobs.py'),
@@ -75,6 +96,7 @@ export const libraries: readonly QueueLibrary[] = [
   },
   {
     name: 'dramatiq',
+    prefixes: 'dramatiq:',
     kinds: usual,
     pip: ['dramatiq[redis]==2.2.1'],
     ...forPython('dramatiq_jobs.py'),
@@ -82,6 +104,7 @@ export const libraries: readonly QueueLibrary[] = [
   },
   {
     name: 'arq',
+    prefixes: 'arq:',
     kinds: usual,
     endsBecause: 'a worker ends if its connection breaks while it watches a job, also with Redis',
     pip: ['arq==0.28.0'],
@@ -90,6 +113,7 @@ export const libraries: readonly QueueLibrary[] = [
   },
   {
     name: 'asynq',
+    prefixes: 'asynq:',
     kinds: usual,
     tools: ['go-program'],
     program: goProgram,
@@ -97,15 +121,17 @@ export const libraries: readonly QueueLibrary[] = [
   },
   {
     name: 'laravel',
+    prefixes: 'queues:',
     kinds: usual,
     tools: ['phpredis', 'laravel-queue'],
     program: 'php',
     script: 'laravel_jobs.php',
   },
-  forNode('bee-queue', ['bee-queue@2.0.0'], usual),
+  forNode('bee-queue', 'bq:', ['bee-queue@2.0.0'], usual),
   {
     ...forNode(
       'socket-io',
+      'socket.io',
       [
         '@socket.io/redis-streams-adapter@0.3.1',
         ...['ioredis@6.2.0', 'socket.io@4.8.4', 'socket.io-client@4.8.4'],

@@ -2,7 +2,8 @@
  * `npm run queues`: the workers of several libraries run jobs on three nodes while the leader moves
  * and is killed, and while all nodes restart one by one. It prints how many acknowledged jobs were
  * lost or ran twice, and ends with exit code 1 if one was lost, or if a worker has ended and
- * libraries.ts gives no reason for that.
+ * libraries.ts gives no reason for that. Before that, each library runs with a full memory, with
+ * the settings that the manual advises and with its prefixes (full-memory.ts).
  *
  * Packages for Node.js and Python are installed into a temporary folder, which later runs use
  * again. A library for another language fails if it is not installed.
@@ -24,20 +25,23 @@ import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { endOnSignals } from '../../../jepsen-lite/run-command.js';
 import { needs } from '../../system/tools.js';
+import { type Protection, protections, runWithFullMemory } from './full-memory.js';
 import { libraries, type QueueLibrary } from './libraries.js';
-import { type QueueResult, runQueue } from './queue-run.js';
+import { type QueueOptions, type QueueResult, runQueue } from './queue-run.js';
 
 const program = new Command('queues')
   .option('--jobs <N>', 'the least number of jobs for each library', Number, 10_000)
   .option('--only <NAMES>', `some of ${libraries.map(({ name }) => name).join(',')}`)
+  .option('--full-memory <NAMES>', `only fill the memory, with some of ${Object.keys(protections)}`)
   .option('--direct', 'connect each worker to one node, not to a proxy that finds one that runs')
   .option('--tls', 'connect to the nodes with TLS')
   .option('--kill-worker', 'also kill a worker while it runs a job: takes up to three minutes')
   .option('--packages <DIR>', 'the folder for packages', path.join(tmpdir(), 'tgcache-queues'))
   .parse();
-const { jobs, only, direct, tls, killWorker, packages } = program.opts<{
+const { jobs, only, fullMemory, direct, tls, killWorker, packages } = program.opts<{
   jobs: number;
   only?: string;
+  fullMemory?: string;
   direct?: true;
   tls?: true;
   killWorker?: true;
@@ -46,6 +50,9 @@ const { jobs, only, direct, tls, killWorker, packages } = program.opts<{
 const names = only?.split(',') ?? libraries.map(({ name }) => name);
 const unknown = names.find((name) => !libraries.some((library) => library.name === name));
 if (unknown !== undefined) program.error(`--only: there is no library '${unknown}'`);
+const tried = (fullMemory?.split(',') ?? ['advice', 'prefixes']) as Protection[];
+const wrong = tried.find((name) => !Object.hasOwn(protections, name));
+if (wrong !== undefined) program.error(`--full-memory: there is no '${wrong}'`);
 if (!(jobs > 0)) program.error('--jobs must be a positive number');
 
 /** The programs are next to the source, also for the compiled form of this file. */
@@ -88,32 +95,61 @@ function tell(name: string, result: QueueResult): void {
   for (const [error, count] of refused) console.log(`  not acknowledged, ${count} times: ${error}`);
 }
 
+type Places = Pick<QueueOptions, 'home' | 'dir'>;
+
 /** Returns false if something was wrong. */
-async function tryLibrary(library: QueueLibrary): Promise<boolean> {
+async function tryFullMemory(
+  library: QueueLibrary,
+  protection: Protection,
+  places: Places,
+): Promise<boolean> {
+  const result = await runWithFullMemory(library, protection, places);
+  const { acknowledged, lost, ranTwice, unknownKeys, evicted } = result;
+  console.log(
+    `${library.name}, full memory, ${protection}: ${acknowledged} acknowledged jobs, ` +
+      `${lost.length} lost, ${ranTwice} ran twice`,
+  );
+  const list = (what: string, keys: readonly string[]) => {
+    if (keys.length > 0) console.log(`  ${keys.length} ${what}: ${keys.slice(0, 5).join(' ')}`);
+  };
+  list('keys were evicted', evicted);
+  list('keys have none of its prefixes', unknownKeys);
+  return lost.length === 0 && ranTwice === 0 && unknownKeys.length === 0;
+}
+
+/** Returns false if something was wrong. */
+async function tryFaults(library: QueueLibrary, { home, dir }: Places): Promise<boolean> {
   const { name, endsBecause } = library;
-  const home = install(library);
-  const dir = mkdtempSync(path.join(tmpdir(), `tgcache-${name}-`));
   const killsWorker = killWorker === true && library.isBroadcast !== true;
   const options = { jobs, killsWorker, isDirect: direct === true, hasTls: tls === true, home, dir };
-  const result = await runQueue(library, options).catch((error: unknown) => {
-    throw new Error(`${error}\n  logs: ${dir}`);
-  });
+  const result = await runQueue(library, options);
   tell(name, result);
   const { lost, endedWorkers, isRepeating } = result;
   if (endedWorkers > 0) console.log(`  ${endsBecause ?? 'no worker of this library may end'}`);
   const hasWorkers = endedWorkers === 0 || endsBecause !== undefined;
-  const isGood = lost.length === 0 && hasWorkers && isRepeating;
-  if (isGood) rmSync(dir, { recursive: true, force: true });
-  else console.log(`  logs: ${dir}`);
-  return isGood;
+  return lost.length === 0 && hasWorkers && isRepeating;
+}
+
+/** Runs a check in a new folder, which stays if the check fails. */
+async function check(
+  library: QueueLibrary,
+  run: (places: Places) => Promise<boolean>,
+): Promise<void> {
+  const dir = mkdtempSync(path.join(tmpdir(), `tgcache-${library.name}-`));
+  try {
+    if (await run({ home: install(library), dir })) return rmSync(dir, { recursive: true });
+  } catch (error) {
+    console.log(`${library.name}: ${error}`);
+  }
+  console.log(`  logs: ${dir}`);
+  process.exitCode = 1;
 }
 
 endOnSignals();
 for (const library of libraries.filter(({ name }) => names.includes(name))) {
-  const isGood = await tryLibrary(library).catch((error: Error) => {
-    console.log(`${library.name}: ${error.message}`);
-    return false;
-  });
-  if (!isGood) process.exitCode = 1;
+  for (const protection of tried) {
+    await check(library, (places) => tryFullMemory(library, protection, places));
+  }
+  if (fullMemory === undefined) await check(library, (places) => tryFaults(library, places));
 }
 process.exit();

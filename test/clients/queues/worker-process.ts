@@ -39,8 +39,12 @@ export class WorkerProcess {
   /** Kills it and all processes that it has started. */
   kill(): void {
     alive.delete(this);
+    this.signal('SIGKILL');
+  }
+
+  signal(name: NodeJS.Signals): void {
     try {
-      process.kill(-this.child.pid!, 'SIGKILL');
+      process.kill(-this.child.pid!, name);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
     }
