@@ -336,6 +336,8 @@ export interface Waiting {
   readonly undoneBy: (args: Args) => Undo | null;
   /** Returns the maximum number of elements that the command removes. Absent if that is one. */
   readonly countIn?: (args: Args) => number;
+  /** Position of the key to which the command moves its element, if there is one. */
+  readonly targetAt?: number;
   /** Set if the command leaves the elements where they are (XREADGROUP). */
   readonly reads?: WaitingRead;
 }

@@ -43,7 +43,7 @@ interface WaitedKey {
   isSorted: boolean;
   /** The time at which the newest of these clients began to wait. */
   newestMs: number;
-  /** Number of elements that commands in the log are expected to take. */
+  /** Number of elements that commands in the log are expected to take, less those they bring. */
   claimed: number;
 }
 
@@ -51,6 +51,8 @@ interface WaitedKey {
 interface Claim {
   readonly key: WaitedKey;
   readonly count: number;
+  /** The key to which it moves an element, if clients wait for that. */
+  readonly target?: WaitedKey | undefined;
 }
 
 interface QueuedWait {
@@ -106,6 +108,12 @@ const additions: ReadonlyMap<string, Addition> = new Map<string, Addition>([
 const nameOf = (owner: string, wait: number) => `${wait} ${owner}`;
 const latin1 = (bytes: Uint8Array, start: number, end: number) =>
   Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
+
+/** Adds a claim to the counts of its keys, or removes it. */
+function countClaim({ key, count, target }: Claim, sign: 1 | -1): void {
+  key.claimed += sign * count;
+  if (target !== undefined) target.claimed -= sign;
+}
 
 export class WaitQueue implements KeyListener {
   private readonly waits = new Map<string, QueuedWait>();
@@ -361,9 +369,13 @@ export class WaitQueue implements KeyListener {
   private logging(spec: SpecBase, args: Args, database: number): void {
     const addition = spec.container === undefined ? additions.get(spec.name) : undefined;
     if (addition === undefined) return;
-    for (const key of this.keys.get(args.text(addition.key))?.values() ?? []) {
-      if (key.database === database) this.serveKey(key, addition.count(args));
+    const variants = this.keys.get(args.text(addition.key));
+    if (variants === undefined) return;
+    const targets = new Set<WaitedKey>();
+    for (const key of variants.values()) {
+      if (key.database === database) this.serveKey(key, addition.count(args), targets);
     }
+    this.serveKeys(targets);
   }
 
   private serveSoon(): void {
@@ -382,14 +394,25 @@ export class WaitQueue implements KeyListener {
     const keys = new Set([...changed, ...this.ready]);
     this.changedNames.clear();
     this.ready.clear();
-    for (const key of keys) if (key.waits.size > 0) this.serveKey(key, this.unclaimed(key));
+    this.serveKeys(keys);
     for (const queued of this.due) {
       if (this.isServable(queued)) this.serve(queued, { key: queued.keys[0]!, count: 0 });
     }
   }
 
-  /** Serves the clients of a key in their order, until this number of its elements is claimed. */
-  private serveKey(key: WaitedKey, elements: number): void {
+  /** As in Redis, the keys to which served clients move elements follow after the others. */
+  private serveKeys(keys: Set<WaitedKey>): void {
+    for (const key of keys) {
+      keys.delete(key);
+      if (key.waits.size > 0) this.serveKey(key, this.unclaimed(key), keys);
+    }
+  }
+
+  /**
+   * Serves the clients of a key in their order, until this number of its elements is claimed. Adds
+   * the keys to which they move elements to `targets`.
+   */
+  private serveKey(key: WaitedKey, elements: number, targets: Set<WaitedKey>): void {
     if (elements <= 0) return;
     if (!key.isSorted) {
       key.waits = new Set([...key.waits].sort((one, other) => one.sinceMs - other.sinceMs));
@@ -401,13 +424,19 @@ export class WaitQueue implements KeyListener {
       const claim = this.claimOf(queued, key, left);
       if (!this.serve(queued, claim)) return void this.ready.add(key);
       if (claim.key === key) left -= claim.count;
+      if (claim.target === key) left++;
+      else if (claim.target !== undefined) targets.add(claim.target);
       if (left === 0) return;
     }
   }
 
   /** A pop takes from the first of its keys that has elements, which may be one before `key`. */
   private claimOf({ spec, args, keys }: QueuedWait, key: WaitedKey, left: number): Claim {
-    const most = spec.waiting!.countIn?.(args) ?? 1;
+    const { countIn, targetAt } = spec.waiting!;
+    if (targetAt !== undefined) {
+      return { key, count: 1, target: this.keys.get(args.text(targetAt))?.get(key.variant) };
+    }
+    const most = countIn?.(args) ?? 1;
     for (const earlier of key.group === null ? keys : []) {
       if (earlier === key) break;
       const count = Math.min(most, this.unclaimed(earlier));
@@ -442,7 +471,7 @@ export class WaitQueue implements KeyListener {
       return false;
     }
     queued.claim = claim;
-    claim.key.claimed += claim.count;
+    countClaim(claim, 1);
     return true;
   }
 
@@ -450,7 +479,7 @@ export class WaitQueue implements KeyListener {
   private release(queued: QueuedWait, isAnswered = false): void {
     const { claim, keys } = queued;
     queued.claim = null;
-    if (claim !== null) claim.key.claimed -= claim.count;
+    if (claim !== null) countClaim(claim, -1);
     if (isAnswered || queued.isWithdrawn) this.remove(queued);
     // It may have left what it had claimed, and its other keys may have received elements.
     for (const key of keys) if (key.waits.size > 0) this.ready.add(key);

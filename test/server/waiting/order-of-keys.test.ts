@@ -65,3 +65,12 @@ it('a value of another type ends no wait, and hides no later key that is filled'
   await cluster.leader.command('RPUSH', 'b', 'job');
   expect(await reply).toEqual(['b', 'job']);
 });
+
+it('a key that a worker fills again serves its next worker before other keys do', async () => {
+  const cluster = await startCluster();
+  const lines = ['BLMOVE a a LEFT LEFT 0', 'BLMOVE a c LEFT LEFT 0', 'BLPOP a b 0', 'BLPOP c 0'];
+  const replies = [];
+  for (const line of lines) replies.push((await worker(cluster, line)).reply);
+  await together(cluster, 'RPUSH a 1', 'RPUSH b 2');
+  expect(await Promise.all(replies)).toEqual(['1', '1', ['b', '2'], ['c', '1']]);
+});

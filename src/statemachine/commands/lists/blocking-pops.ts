@@ -9,7 +9,7 @@ import { changeList, listCode, shrinking } from './list-values.js';
 
 const described = { group: 'list', level: blockingLevel, acl: ['blocking'] } as const;
 const moved = withKeyUses(twoKeys, 'RW access delete', 'RW insert');
-const moves: Waiting = { type: listCode, timeoutAt: -1, undoneBy: () => null };
+const moves: Waiting = { type: listCode, timeoutAt: -1, targetAt: 2, undoneBy: () => null };
 
 function pop(atStart: boolean): WriteSpec['apply'] {
   return (context, args, reply) => {
