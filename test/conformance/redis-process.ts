@@ -2,7 +2,7 @@
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { freePorts, waitFor } from '../system/harness.js';
-import { needs } from '../system/tools.js';
+import { needs, redis8 } from '../system/tools.js';
 import { RespPipe } from './resp-pipe.js';
 
 export function redisVersion(): string {
@@ -17,13 +17,23 @@ export class RedisProcess {
   ) {}
 
   /** Resolves when it accepts connections. Without a port it gets a free one. */
-  static async start(more: readonly string[] = [], givenPort?: number): Promise<RedisProcess> {
+  static start(more: readonly string[] = [], port?: number): Promise<RedisProcess> {
     needs('redis-server');
+    return RedisProcess.run('redis-server', more, port);
+  }
+
+  /** Starts Redis 8.8 instead of the one in the PATH. */
+  static startNewest(): Promise<RedisProcess> {
+    needs('redis-8');
+    return RedisProcess.run(redis8, []);
+  }
+
+  private static async run(program: string, more: readonly string[], givenPort?: number) {
     const port = givenPort ?? (await freePorts(1))[0]!;
     const flags = ['--port', String(port), '--bind', '127.0.0.1'];
     // DUMP as tgcache writes it.
     flags.push('--rdbcompression', 'no');
-    const child = spawn('redis-server', [...flags, '--save', '', '--appendonly', 'no', ...more], {
+    const child = spawn(program, [...flags, '--save', '', '--appendonly', 'no', ...more], {
       stdio: 'ignore',
     });
     const kill = () => child.kill('SIGKILL');

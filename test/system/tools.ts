@@ -16,6 +16,10 @@ export const goProgram = built('go/target/clients');
 export const javaProgram = built('java/target/program.jar');
 export const rustProgram = built('rust/target/debug/program');
 
+/** Debian has only Redis 7.0, so a newer one is installed in a folder of its own. */
+const redis8Folder = 'node_modules/.cache/redis-8';
+export const redis8 = path.join(compiled('..'), redis8Folder, 'bin/redis-server');
+
 const apt = (packages: string) => `apt-get install ${packages}`;
 const laravel = (...parts: string[]) =>
   parts.map((part) => `require 'Illuminate/${part}/autoload.php';`).join(' ');
@@ -23,6 +27,10 @@ const laravel = (...parts: string[]) =>
 /** For each tool: how to get it, and a command that succeeds if it is there. */
 const tools = {
   'redis-server': [apt('redis-server'), 'redis-server', '--version'],
+  'redis-8': [
+    `micromamba create --prefix ./${redis8Folder} --channel conda-forge redis-server=8.8`,
+    ...[redis8, '--version'],
+  ],
   'redis-cli': [apt('redis-tools'), 'redis-cli', '--version'],
   'redis-benchmark': [apt('redis-tools'), 'redis-benchmark', '--version'],
   haproxy: [apt('haproxy'), 'haproxy', '-v'],
