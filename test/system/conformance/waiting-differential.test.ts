@@ -1,6 +1,6 @@
 /**
- * The same seeded histories of waiting clients and pushes at Redis 8.8 and at a cluster: each client
- * must get the same replies after the same steps. Each step ends before the next one begins.
+ * The same seeded histories of waiting clients and pushes at Redis 8.8 and at a cluster: each
+ * client must get the same replies after the same steps. Each step ends before the next one begins.
  */
 import net from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
