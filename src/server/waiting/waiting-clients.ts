@@ -623,7 +623,9 @@ export class WaitingClients implements KeyListener {
     const nowMs = clock.monotonicMs();
     if (group.usersMark !== this.usersMark) this.checkRights();
     for (const waiting of this.ending) {
-      if (nowMs - waiting.endedMs! > limits.endedWaitMsMax) this.giveUp(waiting);
+      // A numbered command can be sent again to a node that has a leader.
+      const msMax = isNumbered(waiting) ? limits.waitMsMax : limits.endedWaitMsMax;
+      if (nowMs - waiting.endedMs! > msMax) this.giveUp(waiting);
     }
     this.settlement.tick();
     this.introduce();
