@@ -2,8 +2,10 @@
 import { describe, expect, it, vi } from 'vitest';
 import { dumpOfJson, jsonOfDump } from '../../src/http/collection-json.js';
 import { newestLevel } from '../../src/levels.js';
-import { StreamGroups } from '../../src/statemachine/keyspace/trees/stream-groups.js';
+import { ItemTree } from '../../src/statemachine/keyspace/trees/item-tree.js';
+import { howMany } from '../full.js';
 import { CommandMachine, restored } from './command-machine.js';
+import { random } from './keyspace-helpers.js';
 
 const newMachine = () => new CommandMachine([['level', String(newestLevel())]]);
 /** Replies without lengths and line ends. */
@@ -217,17 +219,68 @@ it('XPENDING reads no more pending entries than it must to find those that are i
   machine.run('XREADGROUP', 'GROUP', 'g', 'a', 'COUNT', '500', 'STREAMS', 's', '>');
   machine.nowMs += 1000;
   machine.run('XREADGROUP', 'GROUP', 'g', 'b', 'STREAMS', 's', '>');
-  const read = vi.spyOn(StreamGroups.prototype, 'pendingFrom');
+  const read = vi.spyOn(ItemTree.prototype, 'next');
   const idle = (count: number, ...more: string[]) => {
     const words = ['s', 'g', 'IDLE', '500', '200', '+', String(count), ...more];
     return machine.run('XPENDING', ...words).match(/\b\d+-0/g) ?? [];
   };
   expect(idle(2)).toEqual(['200-0', '201-0']);
-  expect(read).toHaveBeenCalledTimes(1);
-  expect(read.mock.results[0]!.value.length).toBeLessThan(200);
+  expect(read.mock.calls.length).toBeLessThan(10);
+  read.mockRestore();
   expect(idle(1000)).toHaveLength(301);
   expect(idle(250, 'a')).toHaveLength(250);
   expect(idle(250, 'b')).toEqual([]);
+});
+
+it('XPENDING selects by range, time and consumer, among few entries and among many', () => {
+  const machine = newMachine();
+  const add = "for nth = 1, 6000 do redis.call('XADD', KEYS[1], nth, 'f', 'v') end";
+  machine.run('EVAL', add, '1', 's');
+  machine.runSub('xgroup|create', 's', 'g', '0');
+  const draw = random(7);
+  const all: { id: number; name: string; atMs: number }[] = [];
+  while (all.length < 6000) {
+    const name = 'aaaabbc'[draw(7)]!;
+    const count = Math.min(1 + draw(name === 'c' ? 3 : 70), 6000 - all.length);
+    machine.nowMs += 10;
+    machine.run('XREADGROUP', 'GROUP', 'g', name, 'COUNT', String(count), 'STREAMS', 's', '>');
+    for (let nth = 0; nth < count; nth++)
+      all.push({ id: all.length + 1, name, atMs: machine.nowMs });
+  }
+  // Entries that were claimed are not in the order of their times.
+  machine.nowMs += 10;
+  for (const entry of all.filter(({ id }) => id % 97 === 0)) {
+    machine.run('XCLAIM', 's', 'g', entry.name, '0', String(entry.id), 'JUSTID');
+    entry.atMs = machine.nowMs;
+  }
+  for (let round = 0; round < howMany(40, 1000); round++) {
+    const [first, last] = [draw(2) * draw(6000), 6000 - draw(2) * draw(6000)];
+    const [idleMs, count] = [10 * draw(3) * draw(120), [1, 50, 2100, 9000][draw(4)]!];
+    const consumer = [[], ['a'], ['b'], ['c']][draw(4)]!;
+    const expected = all
+      .filter(({ id, atMs }) => id >= first && id <= last && machine.nowMs - atMs >= idleMs)
+      .filter(({ name }) => (consumer[0] ?? name) === name)
+      .slice(0, count)
+      .map(({ id, name, atMs }) => `${id}-0\r\n$1\r\n${name}\r\n:${machine.nowMs - atMs}`);
+    const range = [idleMs, first, last, count].map(String);
+    const reply = machine.run('XPENDING', 's', 'g', 'IDLE', ...range, ...consumer);
+    expect(reply.startsWith(`*${expected.length}\r\n`)).toBe(true);
+    expect((reply.match(/\d+-0\r\n.+\r\n.\r\n:\d+/g) ?? []).join()).toBe(expected.join());
+  }
+});
+
+it('XPENDING shows IDs and numbers of deliveries of any size', () => {
+  const machine = newMachine();
+  const sizes = [0n, 247n, 248n, 2n ** 47n - 1n, 2n ** 47n, 2n ** 48n, 2n ** 53n + 1n];
+  const ids = sizes.flatMap((time) => sizes.map((sequence) => `${time}-${sequence}`)).slice(1);
+  machine.runSub('xgroup|create', 's', 'g', '0', 'MKSTREAM');
+  const expected = ids.map((id) => {
+    const count = id.split('-')[1]!;
+    machine.run('XADD', 's', id, 'f', 'v');
+    machine.run('XCLAIM', 's', 'g', 'a', '0', id, 'FORCE', 'RETRYCOUNT', count);
+    return `*4\r\n$${id.length}\r\n${id}\r\n$1\r\na\r\n:0\r\n:${count}\r\n`;
+  });
+  expect(machine.run('XPENDING', 's', 'g', '-', '+', '99')).toBe(`*48\r\n${expected.join('')}`);
 });
 
 it('RESTORE reads streams of Redis 7.2, with the time of the last delivery', () => {

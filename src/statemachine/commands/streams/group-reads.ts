@@ -5,10 +5,11 @@ import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { KeySpec, ReadContext, ReadSpec } from '../../command-spec.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import {
-  type Consumer,
   type Group,
-  type Pending,
-  readPending,
+  isSelected,
+  type PendingFilter,
+  type ShownPending,
+  showPending,
 } from '../../keyspace/trees/stream-groups.js';
 import { ID_MAX, type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
@@ -103,103 +104,95 @@ function replyPending(
   const { minIdleMs, first, last, count, consumerAt } = range;
   const consumer = consumerAt === 0 ? null : groups.findConsumer(group, args.view(consumerAt));
   if (first > last || (consumerAt > 0 && consumer === null)) return reply.array(0);
-  const writer: PendingWriter = {
-    count,
-    isWanted: (pending) =>
-      (consumer === null || pending.consumer === consumer.number) &&
-      (minIdleMs <= 0 || idleMs(context, pending.deliveredMs) >= minIdleMs),
-    idleMs: ({ deliveredMs }) => idleMs(context, deliveredMs),
-    nameOf: (pending) => groups.nameOf(group, pending.consumer),
-  };
-  const found = fewPending(stream, group, range, consumer, writer);
+  const nowMs = Math.floor(context.clockMs);
+  const untilMs = minIdleMs <= 0 ? Number.POSITIVE_INFINITY : nowMs - minIdleMs;
+  const filter: PendingFilter = { consumer: consumer?.number ?? 0, untilMs };
+  const items = groups.pendingItems(group, first, last);
+  const found = groups.selectPending(group, items, filter, count, checkedAtOnce());
   if (found !== null) {
+    const names = new Map<number, Uint8Array>();
     reply.array(found.length);
-    for (const pending of found) writePending(pending, writer, reply);
+    for (const pending of found) {
+      const number = pending.consumer;
+      if (!names.has(number)) names.set(number, groups.nameOf(group, number));
+      writePending(pending, names, nowMs, reply);
+    }
     return;
   }
-  const items = groups.pendingItems(group, first, last);
   const names = new Map(groups.consumers(group).map(({ number, name }) => [number, name]));
   const hold = () => {
     tree.seekAt(items.from);
     return context.keyspace.holdTree(tree, items.count);
   };
-  const nameOf = (pending: Pending) => names.get(pending.consumer)!;
-  const late = new PendingReply(hold(), hold(), items.idAt, { ...writer, nameOf });
-  sendStreamed(late, true, reply);
+  const wanted = { idAt: items.idAt, filter, count, names, nowMs };
+  sendStreamed(new PendingReply(hold(), hold(), wanted), true, reply);
 }
 
-/** Returns the wanted entries, or null if that needs many steps. */
-function fewPending(
-  { groups }: StreamItems,
-  group: Group,
-  { first, last, count }: PendingRange,
-  consumer: Consumer | null,
-  { isWanted }: PendingWriter,
-): Pending[] | null {
-  const found: Pending[] = [];
-  for (let [from, checked] = [first, 0]; found.length < count; checked += pieceEntries) {
-    if (checked >= limits.streamedPieceKeys) return null;
-    const piece =
-      consumer === null
-        ? groups.pendingFrom(group, from, pieceEntries)
-        : groups
-            .idsOf(group, consumer.number, from, pieceEntries)
-            .map((id) => groups.findPending(group, id)!);
-    for (const pending of piece) {
-      if (pending.id > last || found.length === count) return found;
-      if (isWanted(pending)) found.push(pending);
-    }
-    if (piece.length < pieceEntries) break;
-    from = piece.at(-1)!.id + 1n;
-  }
-  return found;
-}
+/**
+ * Returns the number of entries after which the reply is streamed. It must be the same in all
+ * releases, because sessions store no streamed replies.
+ */
+const checkedAtOnce = () => Math.ceil(limits.streamedPieceKeys / pieceEntries) * pieceEntries;
 
-interface PendingWriter {
-  /** Maximum number of entries. */
-  readonly count: number;
-  isWanted(pending: Pending): boolean;
-  idleMs(pending: Pending): number;
-  /** Returns the name of the consumer. */
-  nameOf(pending: Pending): Uint8Array;
-}
+/** The names of consumers by their numbers. */
+type Names = ReadonlyMap<number, Uint8Array>;
 
-function writePending(pending: Pending, writer: PendingWriter, reply: ReplySink): void {
+function writePending(pending: ShownPending, names: Names, nowMs: number, reply: ReplySink): void {
   reply.array(4);
-  reply.text(textOfId(pending.id));
-  replyName(reply, writer.nameOf(pending));
-  reply.integer(writer.idleMs(pending));
+  reply.text(pending.id);
+  replyName(reply, names.get(pending.consumer)!);
+  reply.integer(Math.max(0, nowMs - pending.deliveredMs));
   reply.integer(pending.deliveries);
 }
+
+interface WantedPending {
+  /** Position of the ID in each item. */
+  readonly idAt: number;
+  readonly filter: PendingFilter;
+  /** Maximum number of entries. */
+  readonly count: number;
+  readonly names: Names;
+  readonly nowMs: number;
+}
+
+/** Skipping this number of entries takes as long as writing one. */
+const skippedPerWritten = 16;
 
 class PendingReply extends SteppedReply {
   constructor(
     held: HeldTree,
     counted: HeldTree,
-    private readonly idAt: number,
-    private readonly writer: PendingWriter,
+    private readonly wanted: WantedPending,
   ) {
     super(held, counted);
   }
 
   protected *write(): Generator<undefined> {
-    const { held, counted, writer } = this;
+    const { held, counted } = this;
+    const { idAt, count, names, nowMs } = this.wanted;
     let left = 0;
-    yield* this.visit(counted!, () => ++left < writer.count);
+    yield* this.visit(counted!, () => ++left < count);
     this.reply!.array(left);
-    yield* this.visit(held, (pending) => {
-      writePending(pending, writer, this.reply!);
+    if (left === 0) return;
+    yield* this.visit(held, () => {
+      writePending(showPending(held.bytes, held.start + idAt), names, nowMs, this.reply!);
       return --left > 0;
     });
   }
 
-  /** Calls `run` for each wanted entry until it returns false. */
-  private *visit(held: HeldTree, run: (pending: Pending) => boolean): Generator<undefined> {
-    for (let nth = 1; held.exists(); held.next(), nth++) {
-      held.read();
-      const pending = readPending(held.bytes, held.start + this.idAt);
-      if (this.writer.isWanted(pending) && !run(pending)) return;
-      if (nth % limits.streamedPieceKeys === 0) yield;
+  /** Calls `run` at each wanted entry until it returns false. */
+  private *visit(held: HeldTree, run: () => boolean): Generator<undefined> {
+    const { idAt, filter } = this.wanted;
+    const isWanted = (bytes: Uint8Array, start: number) => isSelected(bytes, start + idAt, filter);
+    for (let work = 0; held.exists(); ) {
+      const { left } = held;
+      const isFound = held.findInLeaf(isWanted);
+      work += (left - held.left) / skippedPerWritten + (isFound ? 1 : 0);
+      if (isFound && !run()) return;
+      if (isFound) held.next();
+      if (work < limits.streamedPieceKeys) continue;
+      work = 0;
+      yield;
     }
   }
 }

@@ -25,7 +25,9 @@ import {
   ID_MAX,
   idEnd,
   NUMBER_BYTES_MAX,
+  readCount,
   readId,
+  readIdText,
   readNumber,
   type StreamId,
   writeId,
@@ -47,6 +49,9 @@ const PENDING_BYTES_MAX =
 
 /** From this share of all pending entries on, those of a consumer are found by reading all. */
 const manyShare = 16;
+
+/** After this number of entries of others, the next one of a consumer is looked up instead. */
+const foreignRunMax = 32;
 
 export interface Group {
   readonly name: Uint8Array;
@@ -79,6 +84,20 @@ export interface Delivery {
 export interface Pending extends Delivery {
   /** The number of the consumer. */
   readonly consumer: number;
+}
+
+/** A pending entry as replies show it. */
+export interface ShownPending extends Pick<Pending, 'consumer' | 'deliveredMs'> {
+  readonly id: string;
+  readonly deliveries: number | bigint;
+}
+
+/** Selects pending entries. */
+export interface PendingFilter {
+  /** The number of their consumer, or 0 for all consumers. */
+  readonly consumer: number;
+  /** They were last delivered at this time or before. */
+  readonly untilMs: number;
 }
 
 export interface PendingItems {
@@ -313,6 +332,45 @@ export class StreamGroups {
     return { idAt, from, count: Math.max(0, tree.rank() + (isPending ? 1 : 0) - from) };
   }
 
+  /**
+   * Returns at most `most` selected entries of these. Returns null if it has checked `checkedMax`
+   * entries of the consumer without finding that many. Other entries never become objects.
+   */
+  selectPending(
+    group: Group,
+    { idAt, from, count }: PendingItems,
+    { consumer, untilMs }: PendingFilter,
+    most: number,
+    checkedMax: number,
+  ): ShownPending[] | null {
+    const { tree } = this;
+    const { nodes } = tree;
+    const found: ShownPending[] = [];
+    let checked = 0;
+    let foreign = 0;
+    if (count > 0) tree.seekAt(from);
+    for (let at = from; at < from + count && found.length < most; ) {
+      tree.read();
+      const { bytes, start } = nodes;
+      const consumerAt = idEnd(bytes, start + idAt);
+      if (consumer === 0 || readLength(bytes, consumerAt) === consumer) {
+        foreign = 0;
+        if (deliveredMsAt(bytes, consumerAt) <= untilMs)
+          found.push(showPending(bytes, start + idAt));
+        if (++checked === checkedMax && found.length < most) return null;
+      } else if (++foreign > foreignRunMax) {
+        const [own] = this.idsOf(group, consumer, readId(bytes, start + idAt), 1);
+        if (own === undefined) break;
+        this.seek(writeId(this.item, this.beginPart(group, Part.pending), own));
+        at = tree.rank();
+        continue;
+      }
+      at++;
+      tree.next();
+    }
+    return found;
+  }
+
   /** Returns the IDs of at most `most` pending entries of a consumer, from this one on. */
   idsOf(group: Group, consumer: number, first = 0n, most = Number.POSITIVE_INFINITY): StreamId[] {
     const from = writeLength(this.item, this.beginPart(group, Part.byConsumer), consumer);
@@ -486,7 +544,7 @@ function nameIn(bytes: Uint8Array, from: number): { name: Uint8Array; end: numbe
 }
 
 /** Reads a pending entry from its ID on. */
-export function readPending(bytes: Uint8Array, idAt: number): Pending {
+function readPending(bytes: Uint8Array, idAt: number): Pending {
   const consumerAt = idEnd(bytes, idAt);
   const timeAt = consumerAt + lengthBytes(bytes[consumerAt]!);
   return {
@@ -497,10 +555,31 @@ export function readPending(bytes: Uint8Array, idAt: number): Pending {
   };
 }
 
+export function showPending(bytes: Uint8Array, idAt: number): ShownPending {
+  const consumerAt = idEnd(bytes, idAt);
+  const timeAt = consumerAt + lengthBytes(bytes[consumerAt]!);
+  return {
+    id: readIdText(bytes, idAt),
+    consumer: readLength(bytes, consumerAt),
+    deliveredMs: readTime(bytes, timeAt),
+    deliveries: readCount(bytes, timeAt + TIME_BYTES),
+  };
+}
+
+/** Returns true if the filter selects the pending entry with its ID at this position. */
+export function isSelected(bytes: Uint8Array, idAt: number, filter: PendingFilter): boolean {
+  const consumerAt = idEnd(bytes, idAt);
+  if (filter.consumer !== 0 && readLength(bytes, consumerAt) !== filter.consumer) return false;
+  return deliveredMsAt(bytes, consumerAt) <= filter.untilMs;
+}
+
+function deliveredMsAt(bytes: Uint8Array, consumerAt: number): number {
+  return readTime(bytes, consumerAt + lengthBytes(bytes[consumerAt]!));
+}
+
 function readTime(bytes: Uint8Array, from: number): number {
-  let timeMs = 0;
-  for (let at = from; at < from + TIME_BYTES; at++) timeMs = timeMs * 256 + bytes[at]!;
-  return timeMs;
+  const high = (bytes[from]! << 16) | (bytes[from + 1]! << 8) | bytes[from + 2]!;
+  return high * 2 ** 24 + ((bytes[from + 3]! << 16) | (bytes[from + 4]! << 8) | bytes[from + 5]!);
 }
 
 function writeTime(bytes: Uint8Array, from: number, timeMs: number): void {

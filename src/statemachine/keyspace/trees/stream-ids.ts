@@ -73,6 +73,22 @@ export function readId(bytes: Uint8Array, at: number): StreamId {
   return (time << HALF_BITS) | readNumber(bytes, end);
 }
 
+/** Returns the text of the ID at this position. Usual IDs need no BigInt, which is slow. */
+export function readIdText(bytes: Uint8Array, at: number): string {
+  const sequenceAt = at + SHORT_TIME_BYTES;
+  const isShort = bytes[at]! < LONG_TIME && bytes[sequenceAt]! < LONG_NUMBER + SHORT_TIME_BYTES;
+  if (!isShort) return textOfId(readId(bytes, at));
+  const first = bytes[sequenceAt]!;
+  const sequence =
+    first < LONG_NUMBER ? first : takeExact(bytes, sequenceAt + 1, numberEnd(bytes, sequenceAt));
+  return `${takeExact(bytes, at, sequenceAt)}-${sequence}`;
+}
+
+/** Like readNumber(), but small numbers are no BigInts. */
+export function readCount(bytes: Uint8Array, at: number): number | bigint {
+  return bytes[at]! < LONG_NUMBER ? bytes[at]! : readNumber(bytes, at);
+}
+
 /** Writes the lowest `length` bytes of the value, highest first. */
 function putBytes(bytes: Uint8Array, at: number, value: bigint, length: number): number {
   let rest = value;
@@ -89,11 +105,16 @@ function putBytes(bytes: Uint8Array, at: number, value: bigint, length: number):
   return at + length;
 }
 
-function takeBytes(bytes: Uint8Array, from: number, end: number): bigint {
+/** Reads at most six bytes, highest first. */
+function takeExact(bytes: Uint8Array, from: number, end: number): number {
   let value = 0;
+  for (let at = from; at < end; at++) value = value * 256 + bytes[at]!;
+  return value;
+}
+
+function takeBytes(bytes: Uint8Array, from: number, end: number): bigint {
   const exactEnd = Math.min(end, from + 6);
-  for (let at = from; at < exactEnd; at++) value = value * 256 + bytes[at]!;
-  let whole = BigInt(value);
+  let whole = BigInt(takeExact(bytes, from, exactEnd));
   for (let at = exactEnd; at < end; at++) whole = (whole << 8n) | BigInt(bytes[at]!);
   return whole;
 }
