@@ -13,7 +13,7 @@ import { ListCommandGenerator } from './list-command-generator.js';
 import type { Command } from './resp-pipe.js';
 import { SetCommandGenerator } from './set-command-generator.js';
 import { SortedSetCommandGenerator } from './sorted-set-command-generator.js';
-import { StreamCommandGenerator } from './stream-command-generator.js';
+import { StreamCommandGenerator, withExactTrim } from './stream-command-generator.js';
 
 export type Random = (below: number) => number;
 
@@ -57,7 +57,9 @@ const secondsBase = 4_000_000_000;
 
 /** Exception: Redis' DBSIZE counts keys whose time is over until somebody looks at them. */
 function looked(command: Command): Command[] {
-  return /^dbsize$/i.test(command[0]!) ? [['EXISTS', ...keyNames], command] : [command];
+  return /^dbsize$/i.test(command[0]!)
+    ? [['EXISTS', ...keyNames], command]
+    : withExactTrim(command);
 }
 
 export class CommandGenerator {

@@ -5,7 +5,12 @@
 import { openDump } from '../../src/statemachine/commands/dump-format.js';
 import { readListpack } from '../../src/statemachine/commands/listpack.js';
 import type { Command, Reply } from './resp-pipe.js';
-import { dumpedEntries, isLaterRefusal, sameStreamReply } from './stream-replies.js';
+import {
+  dumpedEntries,
+  isLaterRefusal,
+  sameStreamReply,
+  TrimComparison,
+} from './stream-replies.js';
 
 /** Two servers do not read their clocks at one moment. */
 const skewMs = 2500;
@@ -23,6 +28,7 @@ export class ReplyComparison {
   private queued: Command[] = [];
   /** True once the servers hold different data for a reason that is known. */
   private isOver = false;
+  private readonly trims = new TrimComparison();
 
   /** True when `ours` is as good as `theirs`. To be asked for every command, in order. */
   matches(command: Command, theirs: Reply, ours: Reply): boolean {
@@ -46,7 +52,9 @@ export class ReplyComparison {
     const isSort = command[0]!.toLowerCase() === 'sort';
     this.isOver ||= isSort && isStaleError(command, theirs, ours) && ours.raw[0] === ':';
     this.isOver ||= isLaterRefusal(theirs, ours);
-    return this.isOver || sameReply(command, theirs, ours);
+    return (
+      this.isOver || (this.trims.matches(command, theirs, ours) ?? sameReply(command, theirs, ours))
+    );
   }
 }
 

@@ -5,6 +5,7 @@
 import { random } from '../statemachine/keyspace-helpers.js';
 import type { Random } from './command-generator.js';
 import type { Command } from './resp-pipe.js';
+import { isCoarseTrim } from './stream-replies.js';
 
 const badIds = ['x', '', '1-', '-1', '1-x', '18446744073709551616', '5-*', '*-1', '1-1-1', '>'];
 const rareIds = [
@@ -30,7 +31,20 @@ export function streamCommands(seed: number, length: number, release = 7): Comma
   const value = () => ['x', '', '12'][draw(3)]!;
   const generator = new StreamCommandGenerator(draw, key, value, release);
   const others = [() => ['DEL', key()], () => ['COPY', key(), key(), 'REPLACE']];
-  return Array.from({ length }, () => (draw(30) === 0 ? others[draw(2)]!() : generator.next()));
+  const next = () => (draw(30) === 0 ? others[draw(2)]!() : generator.next());
+  return Array.from({ length }, next).flatMap(withExactTrim);
+}
+
+/**
+ * With `~`, a server may keep any number of the entries that an exact trim removes: that depends on
+ * its blocks. So the exact trim follows, after which both must have the same entries again.
+ */
+export function withExactTrim(command: Command): Command[] {
+  if (!isCoarseTrim(command)) return [command];
+  const at = command.indexOf('~');
+  const [strategy, , threshold = ''] = command.slice(at - 1);
+  const kept = command.filter((word) => references.includes(word)).slice(-1);
+  return [command, ['XTRIM', command[1]!, strategy!, '=', threshold, ...kept]];
 }
 
 export class StreamCommandGenerator {

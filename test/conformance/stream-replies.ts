@@ -24,6 +24,30 @@ export function sameStreamReply(command: Command, theirs: Reply, ours: Reply): b
   return /^consumers$/i.test(command[1]!) ? sameConsumers(theirs, ours) : sameInfo(theirs, ours);
 }
 
+export function isCoarseTrim(command: Command): boolean {
+  return /^x(add|trim)$/i.test(command[0]!) && command.includes('~');
+}
+
+/**
+ * Compares the numbers of entries that a trim with `~` and the exact one after it have removed.
+ * Only their sum is defined.
+ */
+export class TrimComparison {
+  /** How many more entries Redis has removed with `~`; null after XADD, which does not say it. */
+  private ahead: number | null = 0;
+
+  /** Returns null if the replies are to be compared as usual. Call it for every command. */
+  matches(command: Command, theirs: Reply, ours: Reply): boolean | null {
+    const { ahead } = this;
+    const isCounted = /^xtrim$/i.test(command[0]!) && theirs.raw[0] === ':' && ours.raw[0] === ':';
+    const more = isCounted ? Number(theirs.raw.slice(1)) - Number(ours.raw.slice(1)) : null;
+    const isCoarse = isCoarseTrim(command);
+    this.ahead = isCoarse ? more : 0;
+    if (more === null) return null;
+    return isCoarse || ahead === null || ahead + more === 0;
+  }
+}
+
 /** Since Redis 7.2, XSETID refuses more IDs. Afterwards the streams are different. */
 export function isLaterRefusal(theirs: Reply, ours: Reply): boolean {
   return theirs.raw === '+OK\r\n' && ours.raw.includes('smaller than current max_deleted');
@@ -84,15 +108,14 @@ function sameInfo(theirs: Reply, ours: Reply): boolean {
   });
 }
 
+const notComparedInFull =
+  /\$\d+\r\n((radix-tree|idmp|[ip]ids)-\w+|entries-read|lag|nacked-count)\r\n(:-?|\$-)\d+\r\n/g;
+
 /** XINFO STREAM FULL without times, and without what depends on the release or on storage. */
 function comparableFull({ raw }: Reply): string {
-  return raw
-    .replace(/:1\d{12}\r\n/g, ':time\r\n')
-    .replace(
-      /\$\d+\r\n(radix-tree-\w+|idmp-\w+|[ip]ids-\w+|entries-read|lag)\r\n(:-?|\$-)\d+\r\n/g,
-      '',
-    )
-    .replace(/^\*\d+/, '');
+  const known = raw.replace(/:1\d{12}\r\n/g, ':time\r\n').replace(notComparedInFull, '');
+  // In Redis 8.8, each group has one more field.
+  return known.replace(/^\*\d+/, '').replace(/\*16(?=\r\n\$4\r\nname\r\n)/g, '*14');
 }
 
 function fieldsOf({ elements }: Reply): (readonly [string, string])[] {
