@@ -49,6 +49,11 @@ export class Connection {
     return this.open.length === 0;
   }
 
+  /** The port of the client, by which the node knows it. */
+  get port(): number {
+    return this.socket.localPort!;
+  }
+
   /** Sends the commands of all questions in one piece. */
   send(questions: readonly Question[]): void {
     this.open.push(...questions);
@@ -69,6 +74,12 @@ export class Connection {
   close(): void {
     this.isClosed = true;
     this.socket.destroy();
+  }
+
+  /** Closes the connection with a reset. */
+  reset(): void {
+    this.isClosed = true;
+    this.socket.resetAndDestroy();
   }
 
   private end(answer: ErrorReply): void {

@@ -199,16 +199,15 @@ export const laggingSuccessor = scripted(
 export const lostWorkers = scripted({}, async (stage, seed) => {
   const { nodes, wires } = stage.cluster;
   const lost = stage.followers[0]!;
-  const queues = new JobQueues(
-    wires,
-    { nodes },
-    { seed, workers: 12, thinkMs: 20, refusals: null },
-  );
+  const queues = new JobQueues(wires, nodes, {
+    ...{ seed, kinds: ['min'], habits: [], refusals: null },
+    ...{ workers: 12, numberedWorkers: 0, thinkMs: 20 },
+  });
   await stage.pass(100);
   lost.pause();
   await stage.pass(100);
   lost.crash(false);
-  queues.moveTo({ nodes: nodes.filter((node) => node !== lost) });
+  queues.moveTo(nodes.filter((node) => node !== lost));
   queues.stopPushing();
   await queues.finish([wholeRun]);
 });

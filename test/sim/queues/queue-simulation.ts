@@ -1,9 +1,9 @@
 /**
  * Workers wait for jobs at all nodes of a cluster, with the real server for clients, while nodes
- * crash, stop, pause and are cut off. JobHistory says what must hold. Some workers use TGCACHE
- * ONCE: they ask again for a lost answer, and none of their jobs reaches two.
+ * crash, stop, pause and are cut off. JobQueues has the clients, and says what must hold.
  */
 import type { Disturbance } from '../../../jepsen-lite/job-history.js';
+import { limits } from '../../../src/limits.js';
 import { SimFailure } from '../failure.js';
 import { forbidRealTime } from '../guard.js';
 import type { LinkedProfile } from '../linked/linked-profile.js';
@@ -12,10 +12,12 @@ import { stream, useLimits } from '../profile.js';
 import { Scheduler } from '../scheduler.js';
 import type { SimNode } from '../sim-node.js';
 import { Wires } from '../wires.js';
-import { JobQueues, settleMs } from './job-queues.js';
+import { habits, JobQueues, type JobQueuesOptions } from './job-queues.js';
+import { someKinds } from './queue-kinds.js';
+import { settleMs } from './waits.js';
 
 export const queueFaults = [
-  ...(['crash', 'crash', 'stop', 'pause', 'isolate', 'replace-leader'] as const),
+  ...(['crash', 'crash', 'stop', 'pause', 'pause-others', 'isolate', 'replace-leader'] as const),
 ] as const;
 
 /** A fault as plain data, like those of the other simulators. */
@@ -28,11 +30,10 @@ export interface QueueFault {
   readonly forMs: number;
 }
 
-export interface QueueProfile {
-  readonly seed: number;
+export interface QueueProfile extends Omit<JobQueuesOptions, 'refusals'> {
   readonly linked: LinkedProfile;
-  readonly workers: number;
-  readonly thinkMs: number;
+  /** Maximum delay of a message between nodes. */
+  readonly delayMaxMs: number;
   readonly faults: readonly QueueFault[];
 }
 
@@ -41,6 +42,7 @@ export interface QueueReport {
   readonly trace: string;
   readonly steps: number;
   readonly jobs: number;
+  readonly waits: number;
   /** Number of jobs that reached two workers because of a fault. */
   readonly repeated: number;
   readonly faults: number;
@@ -53,17 +55,26 @@ const faultsMs = 4000;
 export function queueProfileOf(seed: number): QueueProfile {
   const random = stream(seed, 60);
   const pick = <T>(...values: readonly T[]) => values[random(values.length)]!;
-  const settings = { 'election-timeout-ms': '100', 'heartbeat-interval-ms': '20' };
+  const drawn = habits.filter(() => random(2) === 0);
+  // With `return-on-reset`, a worker that resets its connection gets the job again.
+  const lostPops = drawn.includes('reset') ? 'return' : pick('return', 'return');
+  const timing = { 'election-timeout-ms': '100', 'heartbeat-interval-ms': '20' };
+  const settings = { ...timing, 'lost-pops': lostPops };
   return {
     seed,
     linked: {
       ...{ seed, sizes: [3], isMesh: false, prefixes: [], settings: [settings] },
       ...{ isEvicting: false, snapshotBytes: pick(2000, 20_000, 1_000_000) },
-      limits: { keyHistoryChangesMax: 16, logTailBytes: pick(0, 2000) },
+      limits: {
+        ...{ keyHistoryChangesMax: 16, logTailBytes: pick(0, 2000) },
+        waitMsMax: pick(150, limits.waitMsMax),
+        onceBytesMax: pick(1, 500, limits.onceBytesMax),
+        onceHeldBytesMax: pick(200, 1000, limits.onceHeldBytesMax),
+      },
       ...{ delaysMs: [[2]], writers: 0, thinkMs: 0, faultsMs, faults: [] },
     },
-    workers: 1 + random(6),
-    thinkMs: 2 + random(30),
+    ...{ kinds: someKinds(random), habits: drawn, delayMaxMs: pick(2, 2, 10) },
+    ...{ workers: 1 + random(8), numberedWorkers: random(5), thinkMs: 10 + random(80) },
     faults: Array.from({ length: random(7) }, (_, number) => ({
       ...{ number, atMs: random(faultsMs), kind: queueFaults[random(queueFaults.length)]! },
       ...{ node: random(4), forMs: pick(random(50), random(400), random(2000)) },
@@ -106,11 +117,12 @@ class QueueSimulation {
 
   async run(faults: readonly QueueFault[]): Promise<QueueReport> {
     const { scheduler, region, profile } = this;
+    region.network.delayMaxMs = profile.delayMaxMs;
     for (const node of region.nodes) node.start();
     if (!(await scheduler.run(beginMs, () => region.leader !== null))) {
       throw new SimFailure('queues', `no leader within ${beginMs} ms`);
     }
-    const queues = new JobQueues(this.wires, region, { ...profile, refusals: null });
+    const queues = new JobQueues(this.wires, region.nodes, { ...profile, refusals: null });
     const startMs = scheduler.now;
     for (const fault of faults) scheduler.at(startMs + fault.atMs, () => this.strike(fault));
     await scheduler.run(startMs + faultsMs);
@@ -132,7 +144,8 @@ class QueueSimulation {
     const fromMs = scheduler.now;
     this.disturbances.push({
       ...{ node: node.id, fromMs, untilMs: fromMs + forMs },
-      isLeader: node === leader || leader === null || kind === 'replace-leader',
+      isLeader:
+        node === leader || leader === null || kind === 'replace-leader' || kind === 'pause-others',
     });
     scheduler.trace(fromMs);
     const later = (run: () => void) => scheduler.after(forMs, run);
@@ -140,10 +153,12 @@ class QueueSimulation {
     else if (kind === 'stop') node.stopGently();
     else if (kind === 'replace-leader') void node.membership?.transferLeadership(others[0]!.id);
     else if (kind === 'pause') node.pause();
+    else if (kind === 'pause-others') for (const other of others) other.pause();
     else for (const other of others) this.cut(node, other);
     later(() => {
       if (kind === 'crash' || kind === 'stop') node.start();
       else if (kind === 'pause') node.resume();
+      else if (kind === 'pause-others') for (const other of others) other.resume();
       else if (kind === 'isolate') for (const other of others) this.heal(node, other);
     });
   }

@@ -2,7 +2,8 @@
 import type { Profile } from '../profile.js';
 import type { SimNode } from '../sim-node.js';
 import type { Workload, WorkloadOptions } from '../workload.js';
-import { JobQueues, wholeRun } from './job-queues.js';
+import { habits, JobQueues, wholeRun } from './job-queues.js';
+import { someKinds } from './queue-kinds.js';
 
 /** Workers choose nodes at random, and some of these may never reach the leader. */
 const stallMsMax = 60_000;
@@ -14,12 +15,14 @@ export class QueueWorkload implements Workload {
     // Most runs let commands wait only briefly for a node that loads its data.
     const redirects = settings['follower-writes'] === 'redirect';
     const refusals = redirects ? /^(LOADING|MOVED|CLUSTERDOWN) / : /^LOADING /;
-    const options = { seed, refusals, workers: 2 + random(3), thinkMs: 30 + random(100) };
-    this.queues = new JobQueues(wires, { nodes }, options);
+    this.queues = new JobQueues(wires, nodes, {
+      ...{ seed, refusals, kinds: someKinds(random), habits: habits.filter(() => random(3) === 0) },
+      ...{ workers: 1 + random(2), numberedWorkers: 1 + random(2), thinkMs: 60 + random(140) },
+    });
   }
 
   moveTo(nodes: readonly SimNode[]): void {
-    this.queues.moveTo({ nodes });
+    this.queues.moveTo(nodes);
   }
 
   stop(): void {
