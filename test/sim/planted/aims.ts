@@ -2,14 +2,8 @@
 import { simulateLinks } from '../linked/linked-simulation.js';
 import { simulateTrouble, type Trouble } from '../troubles.js';
 import { TtlClocks } from '../ttl-clocks.js';
-import {
-  deafLeader,
-  frozenLeader,
-  laggingSuccessor,
-  longOldLog,
-  lostWorkers,
-  slowFollower,
-} from './scripts.js';
+import { queueAims } from './queue-scripts.js';
+import { deafLeader, frozenLeader, laggingSuccessor, longOldLog, slowFollower } from './scripts.js';
 
 /** Runs a seed. Throws the error that a check has found. */
 export type Aim = (seed: number) => Promise<unknown>;
@@ -84,7 +78,7 @@ export const aims = {
   'a frozen leader': frozenLeader('linearizable'),
   'a frozen leader with a lease': frozenLeader('lease'),
   'a slow follower': slowFollower,
-  'lost workers': lostWorkers,
+  ...queueAims,
   'a long old log': longOldLog,
   'a lagging successor': laggingSuccessor,
   'a step of one clock': (seed) => new TtlClocks(seed, { voters: 3, kind: 'step' }).run(),

@@ -76,6 +76,13 @@ export const aimAt: Readonly<Record<BugName, AimName>> = {
   'a copy accepts writes': 'links',
   'elements are not kept until their clients have them': 'lost workers',
   'elements of lost nodes do not return': 'lost workers',
+  'a reset returns a job that was read': 'workers that reset',
+  'answers with jobs are discarded like others': 'lost answers',
+  'CLIENT KILL does not wait for the leader': 'killed workers',
+  'nil if no leader answers': 'hanging followers',
+  'nil if the node stops': 'stopping nodes',
+  'nil while others are served one after the other': 'a backlog',
+  'a pop takes from the key that woke it': 'many workers',
 };
 
 /** Runs one seed with the bug. Returns the name of the check that has found it, or null. */

@@ -4,7 +4,6 @@
  */
 import type { Kind, Operation } from '../operations.js';
 import { type Profile, quietProfile, useLimits } from '../profile.js';
-import { JobQueues, wholeRun } from '../queues/job-queues.js';
 import { quietCluster } from '../quiet-cluster.js';
 import { meaningOf } from '../refusals.js';
 import { plain, type Recorder, record } from '../requests.js';
@@ -18,7 +17,7 @@ const key = 'count';
 const serves = ({ core }: SimNode) => core?.role === 'leader' && core.readyToServe;
 
 /** The steps of a script. Its clients increment and read one counter. */
-class Stage {
+export class Stage {
   readonly leader: SimNode;
   readonly followers: readonly SimNode[];
   private open = 0;
@@ -84,7 +83,7 @@ class Stage {
   }
 }
 
-function scripted(
+export function scripted(
   changes: Partial<Pick<Profile, 'settings' | 'limits'>>,
   script: (stage: Stage, seed: number) => Promise<void>,
 ): (seed: number) => Promise<void> {
@@ -194,20 +193,3 @@ export const laggingSuccessor = scripted(
     }
   },
 );
-
-/** A follower is given jobs for its workers while it hangs, and is then lost for ever. */
-export const lostWorkers = scripted({}, async (stage, seed) => {
-  const { nodes, wires } = stage.cluster;
-  const lost = stage.followers[0]!;
-  const queues = new JobQueues(wires, nodes, {
-    ...{ seed, kinds: ['min'], habits: [], refusals: null },
-    ...{ workers: 12, numberedWorkers: 0, thinkMs: 20 },
-  });
-  await stage.pass(100);
-  lost.pause();
-  await stage.pass(100);
-  lost.crash(false);
-  queues.moveTo(nodes.filter((node) => node !== lost));
-  queues.stopPushing();
-  await queues.finish([wholeRun]);
-});

@@ -20,7 +20,7 @@ import {
   type Random,
 } from './queue-kinds.js';
 import { QueueStates } from './queue-states.js';
-import { type Wait, Waits } from './waits.js';
+import { settleMs, type Wait, Waits } from './waits.js';
 
 /** What clients do besides waiting for jobs. */
 export const habits = [
@@ -39,6 +39,8 @@ export interface JobQueuesOptions {
   /** Number of workers without numbers, and of those with TGCACHE ONCE. */
   readonly workers: number;
   readonly numberedWorkers: number;
+  /** The share of commands without a time-out. */
+  readonly endlessPercent: number;
   /** Mean time between two pushes of a producer in ms. */
   readonly thinkMs: number;
   /** The errors that a worker may get besides `anyRefusals`, or null if there are none. */
@@ -130,8 +132,8 @@ export class JobQueues {
       const before = left.length;
       left = missing();
       stalledMs = left.length < before ? 0 : stalledMs + checkEveryMs;
+      if (stalledMs === stallMsMax || stalledMs === settleMs) waits.checkKept(disturbances);
       if (stalledMs < stallMsMax) continue;
-      waits.checkKept(disturbances);
       throw new SimFailure('queues', `${left.length} jobs reach no worker`, left.join());
     }
     this.isOver = true;
@@ -189,6 +191,11 @@ export class JobQueues {
 
   // Workers
 
+  private anyTimeout(random: Random): number {
+    const isEndless = random(100) < this.options.endlessPercent;
+    return isEndless ? 0 : 1 + random(pick(random, [3, 30, 300]));
+  }
+
   private newWait(client: QueueClient, random: Random, timeoutMs: number, isNumbered = false) {
     const { all } = this.waits;
     const take = pick(random, this.kinds).take({ name: `wait-${all.length}`, timeoutMs }, random);
@@ -204,7 +211,7 @@ export class JobQueues {
     const mayAbandon = this.options.habits.includes('abandon');
     while (!this.isOver) {
       const patienceMs = mayAbandon && random(8) === 0 ? random(40) : Number.POSITIVE_INFINITY;
-      await this.waitOnce(client, random, anyTimeout(random), patienceMs);
+      await this.waitOnce(client, random, this.anyTimeout(random), patienceMs);
     }
   }
 
@@ -228,7 +235,7 @@ export class JobQueues {
   private async workOnce(client: QueueClient, random: Random): Promise<void> {
     const session = String(await client.insist(() => this.nodes, ['TGCACHE', 'SESSION']));
     for (let number = 1; !this.isOver; number++) {
-      const wait = this.newWait(client, random, anyTimeout(random), true);
+      const wait = this.newWait(client, random, this.anyTimeout(random), true);
       const command = ['TGCACHE', 'ONCE', session, String(number), ...wait.take.words];
       while (wait.told === null && !this.isOver) {
         wait.connection = client.connect(this.nodes);
@@ -262,7 +269,7 @@ export class JobQueues {
   private async follow(client: QueueClient, random: Random): Promise<void> {
     const lastIds = new Map(queueKinds.streams.keys.map((key) => [key, '0']));
     while (!this.isOver) {
-      const [fromMs, timeoutMs] = [this.now, anyTimeout(random)];
+      const [fromMs, timeoutMs] = [this.now, this.anyTimeout(random)];
       const streams = ['STREAMS', ...lastIds.keys(), ...lastIds.values()];
       const reply = await client.ask(this.healed, [['XREAD', 'BLOCK', `${timeoutMs}`, ...streams]]);
       if (isError(reply)) {
@@ -312,8 +319,4 @@ export class JobQueues {
     }
     producer.close();
   }
-}
-
-function anyTimeout(random: Random): number {
-  return random(40) === 0 ? 0 : 1 + random(pick(random, [3, 30, 300]));
 }

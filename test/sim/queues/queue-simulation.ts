@@ -50,14 +50,14 @@ export interface QueueReport {
 
 const stepsMax = 3_000_000;
 const beginMs = 10_000;
-const faultsMs = 4000;
+const faultsMs = 3000;
 
 export function queueProfileOf(seed: number): QueueProfile {
   const random = stream(seed, 60);
   const pick = <T>(...values: readonly T[]) => values[random(values.length)]!;
   const drawn = habits.filter(() => random(2) === 0);
   // With `return-on-reset`, a worker that resets its connection gets the job again.
-  const lostPops = drawn.includes('reset') ? 'return' : pick('return', 'return');
+  const lostPops = drawn.includes('reset') ? 'return' : pick('return', 'return-on-reset');
   const timing = { 'election-timeout-ms': '100', 'heartbeat-interval-ms': '20' };
   const settings = { ...timing, 'lost-pops': lostPops };
   return {
@@ -68,13 +68,15 @@ export function queueProfileOf(seed: number): QueueProfile {
       limits: {
         ...{ keyHistoryChangesMax: 16, logTailBytes: pick(0, 2000) },
         waitMsMax: pick(150, limits.waitMsMax),
+        endedWaitMsMax: pick(100, limits.endedWaitMsMax),
         onceBytesMax: pick(1, 500, limits.onceBytesMax),
         onceHeldBytesMax: pick(200, 1000, limits.onceHeldBytesMax),
       },
       ...{ delaysMs: [[2]], writers: 0, thinkMs: 0, faultsMs, faults: [] },
     },
     ...{ kinds: someKinds(random), habits: drawn, delayMaxMs: pick(2, 2, 10) },
-    ...{ workers: 1 + random(8), numberedWorkers: random(5), thinkMs: 10 + random(80) },
+    endlessPercent: pick(0, 2, 20),
+    ...{ workers: 1 + random(8), numberedWorkers: random(5), thinkMs: 30 + random(120) },
     faults: Array.from({ length: random(7) }, (_, number) => ({
       ...{ number, atMs: random(faultsMs), kind: queueFaults[random(queueFaults.length)]! },
       ...{ node: random(4), forMs: pick(random(50), random(400), random(2000)) },

@@ -57,7 +57,7 @@ export class QueueStates {
     return (this.states.get(queue)!.takenBesideEmpty.get(other) ?? -1) >= fromMs;
   }
 
-  /** Returns the jobs that a command has moved to its list, or that are pending for its consumer. */
+  /** Returns the jobs that are in the list of a command, or pending for its consumer. */
   keptFor({ jobsAre, name }: Take, { key, group }: Queue): string[] {
     if (jobsAre === 'moved') return jobsIn(this.read('lrange', name, '0', '-1'));
     if (jobsAre !== 'pending') return [];
