@@ -7,11 +7,12 @@ interface QueueScript extends Partial<JobQueuesOptions> {
   readonly limits?: Profile['limits'];
   /** The delay of all messages between nodes. */
   readonly delayMs?: number;
-  /** Strikes after the workers have begun. Without it, the run lasts for 300 ms more. */
+  readonly calmMs?: number;
+  /** Strikes after the workers have begun. Without it, the run lasts for `calmMs` more. */
   readonly fault?: (stage: Stage, queues: JobQueues) => Promise<void>;
 }
 
-function withWorkers({ limits = {}, delayMs = 2, fault, ...options }: QueueScript) {
+function withWorkers({ limits = {}, delayMs = 2, calmMs = 200, fault, ...options }: QueueScript) {
   return scripted({ limits }, async (stage, seed) => {
     const { nodes, wires, links } = stage.cluster;
     Object.assign(links, { delayMinMs: delayMs, delayMaxMs: delayMs });
@@ -20,7 +21,7 @@ function withWorkers({ limits = {}, delayMs = 2, fault, ...options }: QueueScrip
       ...{ workers: 8, numberedWorkers: 0, thinkMs: 20, ...options },
     });
     await stage.pass(100);
-    await (fault?.(stage, queues) ?? stage.pass(300));
+    await (fault?.(stage, queues) ?? stage.pass(calmMs));
     queues.stopPushing();
     await queues.finish(fault === undefined ? [] : [wholeRun], 1000);
   });
@@ -44,11 +45,12 @@ export const queueAims = {
   'workers that reset': withWorkers({ habits: ['reset'] }),
   'killed workers': withWorkers({
     ...{ kinds: ['streams'], habits: ['kill'], delayMs: 10, workers: 2, thinkMs: 1000 },
+    ...{ endlessPercent: 100, calmMs: 1200 },
   }),
   'many workers': withWorkers({}),
-  'a backlog': withWorkers({ kinds: ['streams'], delayMs: 10, workers: 12, thinkMs: 10 }),
+  'a backlog': withWorkers({ delayMs: 10, workers: 12, thinkMs: 5 }),
   'hanging followers': withWorkers({
-    ...{ kinds: ['streams'], workers: 12, limits: { endedWaitMsMax: 10 } },
+    ...{ kinds: ['streams'], workers: 12, thinkMs: 5, limits: { endedWaitMsMax: 10 } },
     async fault(stage) {
       for (const node of stage.followers) node.pause();
       await stage.pass(400);

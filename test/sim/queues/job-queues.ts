@@ -210,7 +210,8 @@ export class JobQueues {
   private async work(client: QueueClient, random: Random): Promise<void> {
     const mayAbandon = this.options.habits.includes('abandon');
     while (!this.isOver) {
-      const patienceMs = mayAbandon && random(8) === 0 ? random(40) : Number.POSITIVE_INFINITY;
+      // A reset at once could overtake the command, which shows that the last reply was read.
+      const patienceMs = mayAbandon && random(8) === 0 ? 1 + random(40) : Number.POSITIVE_INFINITY;
       await this.waitOnce(client, random, this.anyTimeout(random), patienceMs);
     }
   }
@@ -309,6 +310,7 @@ export class JobQueues {
         wait.killedMs = this.now;
         const kind = this.kinds.find(({ queues }) => queues.includes(take.queues[0]!))!;
         await this.push(producer, random, kind, [take.queues[0]!.key]);
+        producer.close();
       } else {
         const id = new RegExp(`id=(\\d+) addr=${address} `).exec(String(await ask('LIST')))?.[1];
         // Another process of the node would have other clients with the same ids.
@@ -317,6 +319,5 @@ export class JobQueues {
         await ask('UNBLOCK', id, pick(random, ['TIMEOUT', 'ERROR']));
       }
     }
-    producer.close();
   }
 }
