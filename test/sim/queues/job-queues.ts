@@ -47,6 +47,13 @@ export interface JobQueuesOptions {
   readonly refusals: RegExp | null;
 }
 
+interface Push {
+  readonly kind: QueueKind;
+  readonly key: string;
+  readonly jobs: readonly string[];
+  readonly commands: readonly Command[];
+}
+
 /**
  * For runs that have faults all the time: any job may be late, and may be repeated unless a worker
  * with numbers had it first.
@@ -161,26 +168,28 @@ export class JobQueues {
       await client.sleep(random(2 * this.options.thinkMs));
       const kind = pick(random, this.kinds);
       const keys = random(4) === 0 ? [...kind.keys].reverse() : [pick(random, kind.keys)];
-      await this.push(client, random, kind, keys);
+      const pushes = keys.map((key) => this.newPush(kind, key, 1 + random(3)));
+      const commands = pushes.flatMap((push) => push.commands);
+      const counted = commands.flatMap((words) => [String(words.length), ...words]);
+      const script = ['EVAL', callAll, String(keys.length), ...keys, ...counted];
+      const together = random(2) === 0 ? [script] : [['MULTI'], ...commands, ['EXEC']];
+      const isAlone = commands.length === 1 && random(4) > 0;
+      await this.push(client, pushes, isAlone ? commands : together);
     }
   }
 
-  /** Adds jobs to the keys with one command, transaction or script. */
-  private async push(client: QueueClient, random: Random, kind: QueueKind, keys: Command) {
+  private newPush(kind: QueueKind, key: string, count: number): Push {
+    const rank = this.pushed;
+    const jobs = Array.from({ length: count }, () => `${jobMark}${this.pushed++}`);
+    return { kind, key, jobs, commands: kind.push(key, jobs, rank) };
+  }
+
+  /** Sends the command, transaction or script that adds these jobs. */
+  private async push(client: QueueClient, pushes: readonly Push[], commands: readonly Command[]) {
     const fromMs = this.now;
-    const pushes = keys.map((key) => {
-      const rank = this.pushed;
-      const jobs = Array.from({ length: 1 + random(3) }, () => `${jobMark}${this.pushed++}`);
-      return { key, jobs, commands: kind.push(key, jobs, rank) };
-    });
-    const commands = pushes.flatMap((push) => push.commands);
-    const counted = commands.flatMap((words) => [String(words.length), ...words]);
-    const script = ['EVAL', callAll, String(keys.length), ...keys, ...counted];
-    const together = random(2) === 0 ? [script] : [['MULTI'], ...commands, ['EXEC']];
-    const isAlone = commands.length === 1 && random(4) > 0;
-    const reply = await client.ask(this.healed, isAlone ? commands : together);
+    const reply = await client.ask(this.healed, commands);
     if (isError(reply)) return client.recover();
-    for (const { key, jobs } of pushes) {
+    for (const { kind, key, jobs } of pushes) {
       for (const queue of kind.queues) {
         if (queue.key === key) this.waits.acknowledged(queue, jobs, fromMs);
       }
@@ -309,7 +318,8 @@ export class JobQueues {
         if ((await ask('KILL', 'ADDR', address)) !== '1') continue;
         wait.killedMs = this.now;
         const kind = this.kinds.find(({ queues }) => queues.includes(take.queues[0]!))!;
-        await this.push(producer, random, kind, [take.queues[0]!.key]);
+        const push = this.newPush(kind, take.queues[0]!.key, 1);
+        await this.push(producer, [push], push.commands);
         producer.close();
       } else {
         const id = new RegExp(`id=(\\d+) addr=${address} `).exec(String(await ask('LIST')))?.[1];
