@@ -86,6 +86,12 @@ export class Operator {
     return this.insist(region, 'TGCACHE', 'LINK', ...words);
   }
 
+  /** A link that is added again stays paused, and another fault may remove it before it resumes. */
+  private async restoreLink(region: Region, source: Region): Promise<void> {
+    do await this.addLink(region, source);
+    while ((await this.ask(region, 'TGCACHE', 'LINK', 'RESUME', source.name)).kind !== 'done');
+  }
+
   /** Ends all faults, and makes links that were paused or removed work again. */
   async heal(): Promise<void> {
     const { regions, wires } = this.world;
@@ -97,7 +103,7 @@ export class Operator {
     // A command that is still in progress could pause a link again.
     await Promise.all(this.strikes);
     for (const region of regions) {
-      for (const source of this.sourcesOf(region)) await this.addLink(region, source);
+      for (const source of this.sourcesOf(region)) await this.restoreLink(region, source);
     }
   }
 
@@ -230,7 +236,7 @@ export class Operator {
     const change = { 'copy-link': 'COPY', 'remove-link': 'REMOVE' }[kind as 'copy-link'] ?? 'PAUSE';
     await this.ask(region, 'TGCACHE', 'LINK', change, source.name);
     await this.sleep(forMs);
-    if (!this.isOver) await this.addLink(region, source);
+    if (!this.isOver) await this.restoreLink(region, source);
   }
 
   // The end
