@@ -66,6 +66,10 @@ function sameReply(command: Command, theirs: Reply, ours: Reply): boolean {
   if (name === 'dump') return sameDump(theirs.raw, ours.raw);
   if (name[0] === 'x') return sameStreamReply(command, theirs, ours);
   if (randomChoices.has(name)) return sameShape(theirs, ours);
+  // Redis knows NOVALUES since 7.4.
+  if (name === 'hscan' && command.includes('NOVALUES') && theirs.raw === syntaxError) {
+    return isScan(ours);
+  }
   if (/^[hsz]scan$/.test(name)) return sameScan(theirs, ours);
   if (name === 'sort' || name === 'sort_ro') {
     return isStaleError(command, theirs, ours) || (hasTies(command) && sameLength(theirs, ours));
