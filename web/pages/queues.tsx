@@ -20,7 +20,7 @@ const queueColumns = [
   ['State', 'w-state'],
   ['Trend, last minute', 'w-trend'],
   ['Length', 'w-figure', 'num'],
-  ['Oldest entry', 'w-figure', 'num'],
+  ['Oldest entry', 'w-seen', 'num'],
   ['Returned', 'w-figure', 'num'],
   ['Waiting workers', 'w-workers', 'num'],
 ] as const;
@@ -45,7 +45,7 @@ function QueueLine({ queue }: { queue: QueueRow }) {
       <NumberCell label="returned" isQuiet={returned === 0}>
         {count(returned)}
       </NumberCell>
-      <NumberCell label="waiting">{count(waiting)}</NumberCell>
+      <NumberCell label="waiting workers">{count(waiting)}</NumberCell>
     </tr>
   );
 }
@@ -121,7 +121,7 @@ function GroupLine({ queue, group, title }: GroupOfQueue & { title: string }) {
       <NumberCell label="last seen" isQuiet={waiting > 0}>
         {waiting > 0 ? 'now' : seenMs === null ? unseen : `${about(seenMs)} ago`}
       </NumberCell>
-      <NumberCell label="waiting">{count(waiting)}</NumberCell>
+      <NumberCell label="waiting workers">{count(waiting)}</NumberCell>
     </tr>
   );
 }
