@@ -80,8 +80,9 @@ export class Settlement implements KeyListener {
     const { clock, group } = this.parts;
     const handed = group.handedOut.find(this.owner, wait);
     if (handed !== null) this.keep(client, handed);
+    const { commands } = client;
     const settle = (isSent: boolean) => {
-      this.settle(isSent && !this.isLost(client) ? 'done' : 'return', wait);
+      this.settle(isSent && !this.isLost(client, commands) ? 'done' : 'return', wait);
       const hasLeft = client.unreadBytes === 0 && this.unread.get(client)?.wait === wait;
       if (hasLeft && !this.returnsOnReset) this.release(client);
     };
@@ -102,7 +103,8 @@ export class Settlement implements KeyListener {
   /** Called when the client is closed. */
   forget(client: Client): void {
     const kept = this.release(client);
-    if (kept === null || !this.isLost(client) || client.commands !== kept.commands) return;
+    if (kept === null || client.commands !== kept.commands) return;
+    if (!this.isLost(client, kept.commands)) return;
     const how = this.unsettled.get(kept.wait);
     if (how === 'done') this.settle('return', kept.wait);
     else if (how === undefined || how === 'logging') {
@@ -122,10 +124,12 @@ export class Settlement implements KeyListener {
 
   /**
    * The system resets the connection of a process that is killed before it has read everything. But
-   * some clients and proxies end every connection with a reset.
+   * some clients and proxies end every connection with a reset. `commands` is the number of commands
+   * of the client up to the reply; a further one shows that it has read the reply.
    */
-  private isLost(client: Client): boolean {
-    return client.hasLostReplies || (client.hasFailed && this.returnsOnReset);
+  private isLost(client: Client, commands: number): boolean {
+    if (client.hasLostReplies) return true;
+    return client.hasFailed && this.returnsOnReset && client.commands === commands;
   }
 
   private get returnsOnReset(): boolean {

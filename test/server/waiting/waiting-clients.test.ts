@@ -339,6 +339,21 @@ describe('with `lost-pops return-on-reset` an element returns', () => {
     expect(await jobs()).toBe(':1\r\n');
   });
 
+  it('not after another command, if the node learns late that the reply has left', async () => {
+    await block('BLPOP', 'k', '0');
+    const sent: ((isSent: boolean) => void)[] = [];
+    // An I/O process reports that later.
+    blocked()[0]!.whenSent = (done) => void sent.push(done);
+    await ask('RPUSH', 'k', 'job');
+    await worker.take(job.length);
+    await block('BLPOP', 'other', '0');
+    worker.socket.resetAndDestroy();
+    await until(() => node.server.clients.size === 1 && sent.length === 1);
+    sent[0]!(true);
+    await nothingIsOpen();
+    expect(await jobs()).toBe(':0\r\n');
+  });
+
   it('not when the client has sent another command since', async () => {
     await block('BLPOP', 'k', '0');
     await ask('RPUSH', 'k', 'job');

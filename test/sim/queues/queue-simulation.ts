@@ -57,10 +57,7 @@ export function queueProfileOf(seed: number): QueueProfile {
   const pick = <T>(...values: readonly T[]) => values[random(values.length)]!;
   const drawn = habits.filter(() => random(2) === 0);
   // With `return-on-reset`, a worker that resets its connection gets the job again.
-  const lostPops =
-    drawn.includes('reset') || drawn.includes('abandon')
-      ? 'return'
-      : pick('return', 'return-on-reset');
+  const lostPops = drawn.includes('reset') ? 'return' : pick('return', 'return-on-reset');
   const timing = { 'election-timeout-ms': '100', 'heartbeat-interval-ms': '20' };
   const settings = { ...timing, 'lost-pops': lostPops };
   return {
