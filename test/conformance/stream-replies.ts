@@ -18,7 +18,10 @@ export function sameStreamReply(command: Command, theirs: Reply, ours: Reply): b
   const name = command[0]!.toLowerCase();
   if (name === 'xpending') return sameItems(theirs, ours, samePending);
   if (name === 'xgroup') return theirs.raw === ':1\r\n' && /^createconsumer$/i.test(command[1]!);
-  if (name === 'xdelex') return sameItems(theirs, ours, sameDeletion);
+  if (name === 'xdelex') return sameItems(theirs, ours, sameDeletion(':-1\r\n'));
+  if (name === 'xackdel' && command.includes('ACKED')) {
+    return sameItems(theirs, ours, sameDeletion(':1\r\n'));
+  }
   if (name !== 'xinfo') return false;
   if (/^full$/i.test(command[3] ?? '')) return comparableFull(theirs) === comparableFull(ours);
   return /^consumers$/i.test(command[1]!) ? sameConsumers(theirs, ours) : sameInfo(theirs, ours);
@@ -75,10 +78,11 @@ function sameItems(
 
 /**
  * With ACKED, Redis says that IDs which a group has not reached are still referenced, even if they
- * do not exist.
+ * do not exist. `absent` is the reply here for such an ID. Later reads show if an entry is missing.
  */
-function sameDeletion(theirs: Reply, ours: Reply): boolean {
-  return theirs.raw === ours.raw || (theirs.raw === ':2\r\n' && ours.raw === ':-1\r\n');
+function sameDeletion(absent: string): (theirs: Reply, ours: Reply) => boolean {
+  return (theirs, ours) =>
+    theirs.raw === ours.raw || (theirs.raw === ':2\r\n' && ours.raw === absent);
 }
 
 /** ID, consumer, time since the delivery, and number of deliveries. */
