@@ -124,8 +124,8 @@ export class Settlement implements KeyListener {
 
   /**
    * The system resets the connection of a process that is killed before it has read everything. But
-   * some clients and proxies end every connection with a reset. `commands` is the number of commands
-   * of the client up to the reply; a further one shows that it has read the reply.
+   * some clients and proxies end every connection with a reset. `commands` is the number of
+   * commands up to the reply; a further one shows that it has read the reply.
    */
   private isLost(client: Client, commands: number): boolean {
     if (client.hasLostReplies) return true;
