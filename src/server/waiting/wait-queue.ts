@@ -178,7 +178,8 @@ export class WaitQueue implements KeyListener {
    */
   async change(details: unknown): Promise<WaitAnswer | undefined> {
     const { owner, begun, ended, ...changes } = details as WaitChanges;
-    const { withdrawn = [], appliedIndex = Number.POSITIVE_INFINITY } = changes;
+    const { withdrawn = this.unchecked(owner, ended), appliedIndex = Number.POSITIVE_INFINITY } =
+      changes;
     const { group } = this.parts;
     const { lostNodes } = this;
     if (!group.isLeader || !(lostNodes.isReady || (await lostNodes.ready()))) return undefined;
@@ -204,6 +205,18 @@ export class WaitQueue implements KeyListener {
       return isWithdrawn.has(wait) && group.handedOut.find(owner, wait) === null;
     };
     return { ended: ended.filter(hasEnded), refused };
+  }
+
+  /**
+   * Returns the waits whose rights were checked with earlier users. A node of 0.4.0 ends those of
+   * clients that have lost their rights as if their time was over.
+   */
+  private unchecked(owner: string, waits: readonly number[]): number[] {
+    const { usersMark } = this.parts.group;
+    return waits.filter((wait) => {
+      const queued = this.waits.get(nameOf(owner, wait));
+      return queued !== undefined && queued.usersMark !== usersMark;
+    });
   }
 
   /** Returns false if there is no space. */
@@ -239,8 +252,17 @@ export class WaitQueue implements KeyListener {
     this.processes.set(owner, ofProcess.add(queued));
     for (const key of keys) this.enqueue(key, queued);
     this.listen();
-    if (this.isElsewhere(queued) || this.actsAtOnce(queued, isNew)) this.due.add(queued);
+    const isDue = this.isElsewhere(queued) || this.hasAnswer(queued);
+    if (isDue || this.actsAtOnce(queued, isNew)) this.due.add(queued);
     return true;
+  }
+
+  /**
+   * Returns true if the session of the client has the answer. A node may report a wait again before
+   * it applies that answer, and then never ends it.
+   */
+  private hasAnswer({ attempt }: QueuedWait): boolean {
+    return attempt[0] !== '' && !this.parts.group.sessions.isOpen(commandOfAll(attempt));
   }
 
   /** Returns true if the command returns the error NOTHOME. */

@@ -130,6 +130,8 @@ export class WaitingClients implements KeyListener {
   private cancelSend = () => {};
   /** Waits that are over, but for which an element may be on its way. */
   private readonly ending = new Set<WaitingClient>();
+  /** Withdrawn waits that are over here, but that the leader may still have in its queue. */
+  private readonly abandoned = new Set<number>();
   /** Clients whose last wait ended without an element. */
   private readonly idle = new WeakSet<Client>();
   /** Changes with every leader and term. */
@@ -314,8 +316,9 @@ export class WaitingClients implements KeyListener {
   private giveUp(waiting: WaitingClient): void {
     const error = waiting.messages === 0 ? noLeaderInTime : unconfirmed;
     this.answer(waiting, `-${isNumbered(waiting) ? unanswered : error}\r\n`);
-    if (waiting.isWithdrawn) this.stop(waiting, null);
-    else this.withdraw(waiting);
+    if (!waiting.isWithdrawn) return this.withdraw(waiting);
+    if (waiting.messages > 0) this.abandoned.add(waiting.wait);
+    this.stop(waiting, null);
   }
 
   /** Only the first answer counts. */
@@ -381,8 +384,13 @@ export class WaitingClients implements KeyListener {
     this.introduce();
   }
 
+  /** True if the leader needs a message even if no wait has changed. */
+  private get hasNews(): boolean {
+    return !this.isKnown || this.abandoned.size > 0;
+  }
+
   private introduce(): void {
-    if (!this.isKnown && this.parts.group.level >= blockingLevel) this.sendSoon();
+    if (this.hasNews && this.parts.group.level >= blockingLevel) this.sendSoon();
   }
 
   /** Tells the leader again about all clients. */
@@ -422,18 +430,21 @@ export class WaitingClients implements KeyListener {
     this.cancelSend();
     this.sendAtMs = Number.POSITIVE_INFINITY;
     const leader = group.leader()?.id;
-    if (leader === undefined || (this.unsent.size === 0 && this.isKnown)) return;
+    if (leader === undefined) return;
+    // Nothing reports that a client closes its side when its wait is over already.
+    for (const waiting of this.unsent) if (waiting.client.isGone) this.withdraw(waiting);
     const { era } = this;
     const unsent = [...this.unsent];
     this.unsent.clear();
     const sent = unsent.filter(({ endsInLog }) => !endsInLog);
     for (const waiting of unsent) if (waiting.endsInLog) void this.logCommand(waiting, Wait.ends);
-    if (sent.length === 0 && this.isKnown) return;
+    if (sent.length === 0 && !this.hasNews) return;
     const changes = this.changesOf(sent);
     const messages = sent.map((waiting) => ++waiting.messages);
     const answer = (await (leader === nodeId
       ? this.queue.change(changes)
       : others.ask(leader, waitingClients, changes))) as WaitAnswer | undefined;
+    if (answer !== undefined) for (const wait of changes.withdrawn) this.abandoned.delete(wait);
     if (this.era !== era) return;
     this.isKnown ||= answer !== undefined;
     // A later message may have put a wait into the queue again, so only its answer counts.
@@ -445,9 +456,13 @@ export class WaitingClients implements KeyListener {
     });
   }
 
-  private changesOf(sent: readonly WaitingClient[]): WaitChanges {
+  private changesOf(sent: readonly WaitingClient[]): Required<WaitChanges> {
     const { clock, group } = this.parts;
     const nowMs = clock.monotonicMs();
+    const numbersOf = (isWanted: (waiting: WaitingClient) => boolean) => [
+      ...sent.filter(isWanted).map(({ wait }) => wait),
+      ...this.abandoned,
+    ];
     return {
       owner: this.owner,
       begun: sent
@@ -457,8 +472,8 @@ export class WaitingClients implements KeyListener {
           const words = [spec.name, ...args.texts(1)];
           return { wait, database, words, attempt, waitedMs, usersMark, isNew };
         }),
-      ended: sent.filter(({ endedMs }) => endedMs !== null).map(({ wait }) => wait),
-      withdrawn: sent.filter(({ isWithdrawn }) => isWithdrawn).map(({ wait }) => wait),
+      ended: numbersOf(({ endedMs }) => endedMs !== null),
+      withdrawn: numbersOf(({ isWithdrawn }) => isWithdrawn),
       appliedIndex: group.appliedIndex,
     };
   }

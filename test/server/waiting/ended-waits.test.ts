@@ -1,8 +1,9 @@
-/** A wait that CLIENT KILL or CLIENT UNBLOCK has ended takes nothing that is added afterwards. */
-import { beforeEach, describe, expect, it } from 'vitest';
+/** A wait that has ended, for example by CLIENT KILL, takes nothing that is added afterwards. */
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../../src/limits.js';
+import type { WaitChanges } from '../../../src/server/waiting/messages.js';
 import { type Cluster, encode, now, pass, startCluster, until } from '../../scenario/index.js';
-import { blockedAt } from '../situations.js';
+import { blockedAt, cutOff } from '../situations.js';
 
 let cluster: Cluster;
 beforeEach(async () => {
@@ -91,4 +92,73 @@ describe('a client that another node closes for HTTP', () => {
     cluster.cut(cluster.leader, cluster.node('n2'));
     expect(await close(id)).toBe(204);
   });
+});
+
+describe('after a short break between a node and the leader', () => {
+  it('a client that has left meanwhile moves no later job', async () => {
+    await waitAt('n2', move);
+    const node = cluster.node('n2');
+    cluster.isolate(node);
+    blockedAt(node)[0]!.close();
+    await pass(limits.endedWaitMsMax + 500);
+    cluster.heal();
+    await pass(2000);
+    await cluster.leader.command('RPUSH', 'k', 'job');
+    expect(await cluster.leader.command('LLEN', 'k')).toBe(1);
+  });
+
+  it('a client that has closed its side after its time-out moves no job', async () => {
+    const node = cluster.node('n2');
+    await cluster.leader.command('RPUSH', 'k', 'job');
+    await cutOff(cluster, node);
+    const { worker } = await waitAt('n2', 'BLMOVE k taken LEFT LEFT 0.1');
+    await pass(500);
+    blockedAt(node)[0]!.left();
+    cluster.heal();
+    expect(await worker.rest()).toBe('');
+    await pass(2000);
+    expect(await cluster.leader.command('LLEN', 'k')).toBe(1);
+  });
+
+  it('a numbered wait that was served meanwhile does not hold up its queue', async () => {
+    const { leader } = cluster;
+    const node = cluster.node('n2');
+    const session = await leader.command('TGCACHE', 'SESSION');
+    await pass(200);
+    const { worker } = await waitAt('n2', `TGCACHE ONCE ${session} 1 BLPOP k 0`);
+    cluster.isolate(node);
+    await leader.command('RPUSH', 'k', 'first');
+    await until(() => node.group.leader() === null);
+    // The node reports the wait again before it has applied the answer.
+    node.disk.hold();
+    cluster.heal();
+    await pass(300);
+    node.disk.release();
+    await worker.until(() => worker.received.includes('first'));
+    await leader.command('ACL', 'SETUSER', 'other');
+    await leader.command('RPUSH', 'k', 'second');
+    const sinceMs = now();
+    expect(await leader.command('BLPOP', 'k', 5)).toEqual(['k', 'second']);
+    expect(now() - sinceMs).toBeLessThan(1000);
+  });
+});
+
+it('a client of a node of 0.4.0 that has lost its rights moves no later job', async () => {
+  const { leader } = cluster;
+  const { queue } = leader.server.waitingClients;
+  const change = queue.change.bind(queue);
+  vi.spyOn(queue, 'change').mockImplementation((details) => {
+    const { owner, begun, ended } = details as WaitChanges;
+    return change({ owner, begun, ended });
+  });
+  await leader.command('ACL', 'SETUSER', 'worker', 'on', '>secret', '~*', '+@all');
+  await pass(200);
+  const worker = await cluster.node('n2').connect();
+  await worker.reply('AUTH', 'worker', 'secret');
+  const reply = worker.reply(...move.split(' '));
+  await pass(20);
+  await leader.command('ACL', 'SETUSER', 'worker', '-blmove');
+  await leader.command('RPUSH', 'k', 'job');
+  expect(String(await reply)).toContain('NOPERM');
+  expect(await leader.command('LLEN', 'k')).toBe(1);
 });
