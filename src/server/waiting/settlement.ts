@@ -92,7 +92,8 @@ export class Settlement implements KeyListener {
       if (isSending) clock.after(sentPauseMs, check);
       else client.whenSent(settle);
     };
-    clock.nextIteration(check);
+    // The first check follows the write directly, before a later reply can be lost.
+    clock.endOfIteration(() => clock.nextIteration(check), 'clients');
   }
 
   settle(how: 'done' | 'return', wait: number): void {

@@ -269,6 +269,21 @@ describe('a connection that is reset', () => {
   });
 });
 
+it('an element that was read does not return when the next reply is lost', async () => {
+  // The node checks whether a reply has left before or after it sends it, as chance has it.
+  for (let round = 0; round < 20; round++) {
+    await block('BLPOP', 'k', '0');
+    await ask('RPUSH', 'k', 'job');
+    await worker.take(job.length);
+    await pass(2);
+    worker.send(encode('PING'));
+    worker.socket.resetAndDestroy();
+    await nothingIsOpen();
+    expect(await jobs()).toBe(':0\r\n');
+    worker = await node.connect();
+  }
+});
+
 describe('with `lost-pops return-on-reset` an element returns', () => {
   beforeEach(() => ask('CONFIG', 'SET', 'lost-pops', 'return-on-reset'));
 
