@@ -1,4 +1,5 @@
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { ABSENT } from '../../src/statemachine/keyspace/keyspace-view.js';
 import {
   type Client,
   type Cluster,
@@ -294,6 +295,9 @@ describe('WATCH', () => {
   });
 
   it('takes a key whose time has passed for none, before the log has removed it', async () => {
+    // The log removes such keys at ticks, so the test begins directly after one.
+    await expectReplies(['SET a 1 PX 1'], ['+OK']);
+    await until(() => node.group.keyspace().find(Buffer.from('a'), 0, 1, 0) === ABSENT);
     await expectReplies(['SET a 1 PX 1'], ['+OK']);
     await pass(2);
     // Reads do not advance the time of the log, and this transaction contains no write.
