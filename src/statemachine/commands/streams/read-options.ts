@@ -36,24 +36,24 @@ const onlyForGroups = (option: string) =>
 
 /** Returns an error text if the arguments are wrong. */
 export function readOptionsIn(args: Args, isGroup: boolean): ReadOptions | string {
-  const found = { most: Number.POSITIVE_INFINITY, blockMs: null as number | null };
+  let most = Number.POSITIVE_INFINITY;
+  let blockMs: number | null = null;
   let groupAt = 0;
   let noAck = false;
   for (let at = 1; at < args.count; at++) {
     const more = args.count - 1 - at;
     if (more > 0 && args.is(at, 'BLOCK')) {
-      const blockMs = integerAt(args, ++at);
+      blockMs = integerAt(args, ++at);
       if (blockMs === null) return 'ERR timeout is not an integer or out of range';
       if (blockMs < 0) return 'ERR timeout is negative';
-      found.blockMs = blockMs;
     } else if (more > 0 && args.is(at, 'COUNT')) {
       const count = integerAt(args, ++at);
       if (count === null) return notAnInteger;
-      found.most = count > 0 ? count : Number.POSITIVE_INFINITY;
+      most = count > 0 ? count : Number.POSITIVE_INFINITY;
     } else if (more > 0 && args.is(at, 'STREAMS')) {
       if (more % 2 !== 0) return unbalanced(isGroup);
       if (isGroup && groupAt === 0) return 'ERR Missing GROUP option for XREADGROUP';
-      return { ...found, groupAt, noAck, keysAt: at + 1, streams: more / 2 };
+      return { most, blockMs, groupAt, noAck, keysAt: at + 1, streams: more / 2 };
     } else if (more > 1 && args.is(at, 'GROUP')) {
       if (!isGroup) return onlyForGroups('GROUP');
       groupAt = at + 1;
