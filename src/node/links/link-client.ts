@@ -244,15 +244,21 @@ export class LinkClient {
     const { sharedSettings } = this.parts;
     const { at, copy, prefixes: has } = this.position;
     const [cluster, place] = at.split(' ') as [string, string?];
+    const copies = copy?.prefixes ?? [];
+    const homes = homesIn(sharedSettings);
     const request: LinkRequest = {
       reader: ownName(sharedSettings) ?? '',
       source: this.name,
       linked: this.definition.prefixes,
-      ...{ prefixes, has, copies: copy?.prefixes ?? [] },
+      ...{ prefixes, has, copies },
       from: place === undefined ? null : { cluster, at: place },
       copiesAgain: this.tooOldCount >= this.servers.length,
       bytesPerSecond: this.definition.bytesPerSecond,
-      homes: Object.fromEntries(homesIn(sharedSettings)),
+      homes: Object.fromEntries(
+        [...homes].map(([prefix, { home, epoch, via }]) => [prefix, { home, epoch, via }]),
+      ),
+      // A copy of all keys that has begun must be completed: its end deletes what it did not bring.
+      lastHomeOf: prefixes.filter((each) => homes.get(each)?.isLast && !copies.includes(each)),
     };
     const reply = await connection.ask('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(request));
     if (!(reply instanceof Error)) {

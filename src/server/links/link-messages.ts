@@ -27,6 +27,13 @@ export interface LinkRequest {
   readonly bytesPerSecond: number;
   /** The homes that it knows. */
   readonly homes: Readonly<Record<string, Home>>;
+  /**
+   * The prefixes whose last home it was, so that it needs only the changes since the move. 0.4.0
+   * says that with `isLast` in `homes`. Later releases do not, because a node of 0.4.0 would then
+   * leave out the writes that share a log entry with the move. It ignores this field, and sends all
+   * keys.
+   */
+  readonly lastHomeOf?: readonly string[];
 }
 
 /** What each batch begins with, as JSON. */
@@ -107,6 +114,7 @@ export function requestIn(text: string): LinkRequest | string {
       ...{ reader: isName, source: isName, linked: arePrefixes, prefixes: arePrefixes },
       ...{ from: isOrigin, has: arePrefixes, copies: arePrefixes, copiesAgain: isBoolean },
       ...{ bytesPerSecond: (found) => isNumber(found) && (found as number) >= 0, homes: areHomes },
+      lastHomeOf: (found) => found === undefined || arePrefixes(found),
     },
     text,
   );

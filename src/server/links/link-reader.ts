@@ -449,14 +449,14 @@ function servedTo(settings: SharedSettings, { prefixes, reader }: LinkRequest): 
  */
 function returnedTo(
   settings: SharedSettings,
-  { homes }: LinkRequest,
+  { homes, lastHomeOf = [] }: LinkRequest,
   prefixes: readonly string[],
   recorded: Readonly<Record<string, number>>,
 ): ReadonlyMap<string, number> {
   const found = new Map<string, number>();
   for (const [prefix, { epoch, since }] of homesIn(settings)) {
     const there = homes[prefix];
-    const isLast = there?.isLast === true && there.epoch === epoch;
+    const isLast = there?.epoch === epoch && (lastHomeOf.includes(prefix) || there.isLast === true);
     if (!prefixes.includes(prefix) || !isLast || since === undefined) continue;
     // The entry that moved the home may also contain the first writes of clients.
     const before = since - 1;
