@@ -56,6 +56,7 @@ export const levels: readonly Level[] = [
       'sessions hold answers that may contain jobs until their clients confirm them; ' +
       '`default-ttl` and `max-ttl` do not apply to keys that are never evicted; ' +
       'evicted keys are counted by kind; ' +
+      'at the capacities of a node keys are evicted, or writes are refused; ' +
       'a new home has all keys of the last one, and keeps what that one kept; ' +
       '`entries-read` of a group includes trimmed entries, and is at most `entries-added`',
   },
