@@ -4,6 +4,8 @@ import { fullText, largerThanMemory } from '../statemachine/apply-write.js';
 import { neededLevel, type SpecBase } from '../statemachine/command-spec.js';
 import { noKeys } from '../statemachine/commands/spec-helpers.js';
 import { fullMemory } from '../statemachine/growth.js';
+import { capacityLevel } from '../statemachine/keyspace/capacity.js';
+import type { StreamedView } from '../statemachine/keyspace/keyspace-view.js';
 import type { AclOutcome } from './acl/acl-changes.js';
 import { slotOf } from './crc16.js';
 import type { Refusal } from './group.js';
@@ -37,10 +39,15 @@ export function refusalText(
     case 'unknown-member':
       return unknownMembers(group);
     case 'out-of-memory':
-      return fullMemory(spec, fullText(group.keyspace()));
+      return fullMemory(spec, outOfMemory(group.keyspace()));
     case 'too-large':
       return fullMemory(spec, largerThanMemory);
   }
+}
+
+function outOfMemory(keyspace: StreamedView): string {
+  const early = keyspace.level < capacityLevel ? keyspace.capacity.earlyRefusal : null;
+  return early ?? fullText(keyspace);
 }
 
 const uncertainText =

@@ -193,6 +193,19 @@ function percentEncoded(text: string): string {
   return text.startsWith('%') ? text.toUpperCase() : encodeURIComponent(text);
 }
 
+function memoryRemark(given: string): string | null {
+  if (!(parseBytes(given) > limits.blockBytesMax)) return null;
+  return (
+    `is above the capacity of a node: it holds at most ${limits.blockBytesMax / 2 ** 30} GiB of ` +
+    'keys, members and short values, and only values above 256 KiB can use the rest'
+  );
+}
+
+function keysRemark(given: string): string | null {
+  if (!(parseWhole(given) > limits.keysMax)) return null;
+  return `is above the capacity of a node: it holds at most ${limits.keysMax} keys`;
+}
+
 function prefixRemark(given: string): string | null {
   return /\*(\s|,|$)/.test(given) ? 'has a prefix that ends with *, which is part of it' : null;
 }
@@ -305,6 +318,7 @@ const memoryRows: readonly Row[] = [
     name: 'maxmemory',
     default: '0',
     schema: bytes(0, 2 ** 50),
+    remark: memoryRemark,
     clusterWide: true,
     doc: 'Maximum bytes of keys and values; 0 means no limit.',
   },
@@ -312,6 +326,7 @@ const memoryRows: readonly Row[] = [
     name: 'maxkeys',
     default: '0',
     schema: whole(0, int32Max),
+    remark: keysRemark,
     clusterWide: true,
     doc: 'Maximum number of keys; 0 means no limit.',
   },

@@ -7,16 +7,21 @@ import type { ReplySink } from '../resp/reply-sink.js';
 import type { ApplyContext, ReadContext, SpecBase, WriteSpec } from './command-spec.js';
 import { heldBytes } from './commands/key-access.js';
 import { keyPositions } from './key-arguments.js';
+import { capacityLevel } from './keyspace/capacity.js';
 import { CHARGE_OVERHEAD_BYTES, chargeFor } from './keyspace/keyspace-state.js';
 import { ABSENT, type StreamedView } from './keyspace/keyspace-view.js';
 import { Kept } from './keyspace/record-table.js';
 import { homeRefusal } from './links/home-rules.js';
+import { applyWithinCapacity } from './within-capacity.js';
 
 /** The text of Redis; clients match it. */
 const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'";
 export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
 /** Returns the error for a write that needs memory when no key may be evicted. */
-export function fullText({ keptKeys, policy }: Pick<StreamedView, 'keptKeys' | 'policy'>): string {
+export function fullText(keyspace: StreamedView): string {
+  const { keptKeys, policy, level, capacity } = keyspace;
+  const refusal = level < capacityLevel ? null : capacity.refusal;
+  if (refusal !== null) return refusal;
   if (keptKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
   return `${outOfMemory}: ${keptKeys} keys of queues or keep-prefixes are never evicted.`;
 }
@@ -90,6 +95,7 @@ export function applyWrite(
   if (!context.returnsElements && !fitsBesideKept(context, spec, args)) {
     return reply.error(fullText(context.keyspace));
   }
-  spec.apply(context, args, reply);
+  if (context.level < capacityLevel || context.returnsElements) spec.apply(context, args, reply);
+  else applyWithinCapacity(context, spec, args, reply);
   context.keyspace.keepPace();
 }

@@ -4,6 +4,7 @@
  * link continues exactly after the last batch that was applied, with another leader or another node
  * of the other cluster too.
  */
+
 import { limits } from '../../limits.js';
 import type { Logger } from '../../log.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
@@ -23,6 +24,7 @@ import {
 import { LogWriter } from '../../server/links/log-writer.js';
 import { visitPrefixes } from '../../server/links/prefix-scan.js';
 import type { LinkStatus } from '../../server/node-reports.js';
+import { capacityText } from '../../statemachine/capacity-error.js';
 import { linkApplySpec } from '../../statemachine/keyspace-commands.js';
 import { Form, formText } from '../../statemachine/links/copied-keys.js';
 import { decodePrefix, type Home, isNewer } from '../../statemachine/links/homes.js';
@@ -432,6 +434,7 @@ export class LinkClient {
     if ('refusal' in outcome && outcome.refusal === 'out-of-memory') return false;
     if ('refusal' in outcome) throw new Error(`this cluster refused a batch: ${outcome.refusal}`);
     const { reply } = outcome;
+    if (reply instanceof Error && reply.message.startsWith(capacityText(''))) return false;
     if (reply instanceof Error) throw reply;
     this.position = positionOf(this.parts.sharedSettings, this.name) ?? noPosition;
     this.storedMs = this.parts.clock.monotonicMs();

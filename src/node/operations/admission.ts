@@ -9,6 +9,7 @@ import type { Refusal } from '../../server/group.js';
 import { resultFits } from '../../statemachine/apply-write.js';
 import type { SpecBase } from '../../statemachine/command-spec.js';
 import { mayGrow } from '../../statemachine/growth.js';
+import { capacityLevel } from '../../statemachine/keyspace/capacity.js';
 import { CHARGE_OVERHEAD_BYTES } from '../../statemachine/keyspace/keyspace-state.js';
 import { execSpec, specByOpcode } from '../../statemachine/keyspace-commands.js';
 import { forEachQueued } from '../../statemachine/transaction.js';
@@ -55,16 +56,17 @@ export class Admission {
     return full ? 'overloaded' : null;
   }
 
-  /** Checks memory before the command is logged. Apply refuses only what can never fit. */
+  /** Checks memory before the command is logged. Apply refuses only what cannot be stored. */
   memory(spec: SpecBase, args: Args, database: number): Refusal | null {
     // The write may already have been done and then needs no memory. This is known only when it is
     // applied.
     if (args.attempt !== null) return null;
     const { keyspace } = this.options.state.machine;
-    if (keyspace.maxmemory === 0 && keyspace.maxkeys === 0) return null;
-    if (!mayGrow(spec, args)) return null;
-    if (!keyspace.canMakeRoom()) return 'out-of-memory';
-    if (keyspace.maxmemory === 0) return null;
+    const isFull =
+      !keyspace.canMakeRoom() ||
+      (keyspace.level < capacityLevel && keyspace.capacity.earlyRefusal !== null);
+    if ((!isFull && keyspace.maxmemory === 0) || !mayGrow(spec, args)) return null;
+    if (isFull) return 'out-of-memory';
     const size = args.end(args.count - 1) - args.start(0) + CHARGE_OVERHEAD_BYTES;
     const fits = size <= keyspace.maxmemory && this.resultFits(spec, args, database);
     return fits ? null : 'too-large';

@@ -1,5 +1,7 @@
 /** Many byte strings in one array, which takes far less memory than an object for each of them. */
+import { limits } from '../../limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { CapacityError, capacityText } from '../capacity-error.js';
 import { copyBytes } from './byte-ranges.js';
 
 const firstCount = 64;
@@ -17,11 +19,14 @@ export class PackedStrings {
     return this.bytes.length + this.ends.byteLength;
   }
 
+  /** @throws CapacityError */
   add(source: Uint8Array, from: number, to: number): void {
     const start = this.start(this.count);
     const end = start + to - from;
     if (end > this.bytes.length) {
-      const longer = new Uint8Array(Math.max(end, 2 * this.bytes.length));
+      const most = limits.collectedBytesMax;
+      if (end > most) throw new CapacityError(capacityText(`a result has at most ${most} bytes`));
+      const longer = new Uint8Array(Math.min(Math.max(end, 2 * this.bytes.length), most));
       longer.set(this.bytes.subarray(0, start));
       this.bytes = longer;
     }

@@ -83,8 +83,13 @@ export function changeTree<Opened extends Collection>(
   if (slot === ABSENT) collection.create();
   else keyspace.openTree(slot, collection);
   collection.listener = keyspace.listener?.members ?? null;
-  const names = change(collection);
-  collection.listener = null;
+  let names: ReturnType<typeof change>;
+  try {
+    names = change(collection);
+  } finally {
+    // A write may be interrupted at a capacity, and the object serves the next one too.
+    collection.listener = null;
+  }
   if (slot !== ABSENT) {
     if (names === null) return;
     keyspace.saveTree(slot, collection);

@@ -3,6 +3,7 @@
  * are used. It inspects a bounded number of keys and changes nothing.
  */
 import { limits } from '../../limits.js';
+import { isLimited } from '../keyspace/capacity.js';
 import { Int, Num } from '../keyspace/header.js';
 import type { KeyspaceState } from '../keyspace/keyspace-state.js';
 import { Queue } from '../keyspace/record-table.js';
@@ -53,8 +54,7 @@ export class EvictionPreview {
   }
 
   get isLimited(): boolean {
-    const { nums } = this.state.header;
-    return nums[Num.maxmemory]! > 0 || nums[Num.maxkeys]! > 0;
+    return isLimited(this.state.header);
   }
 
   /**

@@ -26,10 +26,13 @@ export function policyName(number: number): PolicyName | null {
   return policyNames[number] ?? null;
 }
 
-/** The limit that requires an eviction. The share of probation is measured in the same unit. */
-export type Shortage = 'bytes' | 'keys';
+/**
+ * The limit that requires an eviction: a setting, or a capacity (keyspace/capacity.ts). The share
+ * of probation is measured in the unit of the setting, and for a capacity in the present keys.
+ */
+export type Shortage = 'bytes' | 'keys' | 'capacity';
 
-/** Returns which limit these bytes and keys exceed, or null if none. */
+/** Returns which setting these bytes and keys exceed, or null if none. */
 export function shortageOf({ nums }: Header, usedBytes: number, keys: number): Shortage | null {
   const maxmemory = nums[Num.maxmemory]!;
   if (maxmemory > 0 && usedBytes > maxmemory) return 'bytes';

@@ -2,7 +2,7 @@
  * The numbers in rules 3 and 4 of docs/eviction.md, for the policy and for its preview. They use
  * integers only.
  */
-import { type Header, Num } from '../keyspace/header.js';
+import { type Header, Int, Num } from '../keyspace/header.js';
 import type { Shortage } from './eviction.js';
 
 /** Number of uses with which a key moves from probation to the main queue. */
@@ -29,7 +29,7 @@ export function roundCost(charge: number, meanCharge: number): number {
  * that are never evicted.
  */
 export function isOverShare(
-  { nums }: Header,
+  { nums, ints }: Header,
   shortage: Shortage,
   probationBytes: number,
   probationCount: number,
@@ -37,5 +37,6 @@ export function isOverShare(
   if (shortage === 'bytes') {
     return probationBytes * 10 > nums[Num.maxmemory]! - nums[Num.keptBytes]!;
   }
-  return probationCount * 10 > nums[Num.maxkeys]! - nums[Num.keptKeys]!;
+  const keys = shortage === 'keys' ? nums[Num.maxkeys]! : ints[Int.size]!;
+  return probationCount * 10 > keys - nums[Num.keptKeys]!;
 }

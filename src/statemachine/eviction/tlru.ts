@@ -5,6 +5,7 @@
  * due time. It uses integers only.
  */
 import { limits } from '../../limits.js';
+import { isLimited } from '../keyspace/capacity.js';
 import { Int, Num } from '../keyspace/header.js';
 import type { KeyspaceState } from '../keyspace/keyspace-state.js';
 import { ABSENT, Field, Queue } from '../keyspace/record-table.js';
@@ -51,8 +52,9 @@ export class TlruPolicy implements EvictionPolicy {
   }
 
   leaving(slot: number): void {
-    const { records, ghosts } = this.state;
-    if (!this.isLimited()) return;
+    const { records, ghosts, header } = this.state;
+    // Without a limit nothing is evicted, so ghosts would be a waste of memory.
+    if (!isLimited(header)) return;
     if (records.queue(slot) !== Queue.main && records.use(slot) === 0) return;
     ghosts.add(records.get(slot, Field.hash), true);
   }
@@ -108,12 +110,6 @@ export class TlruPolicy implements EvictionPolicy {
     const { records } = this.state;
     if (records.use(slot) >= USE_MAX) return false;
     return !this.volatileOnly || records.hasDue(slot);
-  }
-
-  /** Without a limit nothing is evicted, so ghosts would be a waste of memory. */
-  private isLimited(): boolean {
-    const { nums } = this.state.header;
-    return nums[Num.maxmemory]! > 0 || nums[Num.maxkeys]! > 0;
   }
 
   private initialUse(slot: number): number {

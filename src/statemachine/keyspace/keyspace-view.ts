@@ -7,6 +7,7 @@ import type { ByteRange } from '../bytes/byte-ranges.js';
 import type { PolicyName } from '../eviction/eviction.js';
 import type { EvictionPreview } from '../eviction/eviction-preview.js';
 import type { KeptNames } from '../eviction/kept-names.js';
+import type { Capacity } from './capacity.js';
 import type { KeyListener } from './key-listener.js';
 import type { HeldValue, KeyWalk, VisitKey } from './streamed-reads.js';
 import type { Collection, CollectionClass } from './trees/collection.js';
@@ -94,6 +95,7 @@ export interface StreamedView extends KeyspaceView {
   /** Limit for the number of keys; 0 means no limit. */
   readonly maxkeys: number;
   readonly policy: PolicyName;
+  readonly capacity: Capacity;
   /** A preview of the next evictions, valid until the next change. */
   readonly outlook: EvictionPreview;
   /** The names of keys that are never evicted. */
@@ -154,6 +156,8 @@ export interface KeepingKeyspace {
 export interface UndoableChanges {
   /** Begins to keep what changes, until keepChanges() or undoChanges(). */
   beginUndoable(): void;
+  /** True from beginUndoable() on, until the changes are kept or undone. */
+  readonly isUndoable: boolean;
   /** Total size, in bytes, of what was kept. It is equal on all nodes. */
   readonly undoBytes: number;
   keepChanges(): void;

@@ -6,6 +6,7 @@
 import { limits } from '../../limits.js';
 import { type EvictionPolicy, type Shortage, shortageOf } from '../eviction/eviction.js';
 import type { KeptNames } from '../eviction/kept-names.js';
+import { capacityLevel, isLimited } from './capacity.js';
 import { byWall, imposed } from './deadline.js';
 import type { Entries } from './entries.js';
 import { Int, Num, WALL_SHIFT_AT } from './header.js';
@@ -131,9 +132,15 @@ export class SpaceReclaimer {
   }
 
   private expireMembers(slot: number, most: number): number {
-    const { expiring } = this.state;
+    const { expiring, capacity, level } = this.state;
+    const allowed = level < capacityLevel ? most : Math.min(most, capacity.removableMembers);
+    if (allowed === 0) {
+      // Shared nodes would have to be copied. Until pages are free, reads hide the members.
+      this.entries.setMemberDue(slot, Math.ceil(this.nums[Num.nowMs]!) + limits.expiryRetryMs);
+      return 0;
+    }
     this.openMembers(slot);
-    const removed = expiring.removeExpired(most);
+    const removed = expiring.removeExpired(allowed);
     if (removed === 0) {
       this.entries.setMemberDue(slot, expiring.nextDueMs);
       return 0;
@@ -153,8 +160,10 @@ export class SpaceReclaimer {
   }
 
   private shortage(bytes: number, keys: number): Shortage | null {
-    const { header } = this.state;
-    return shortageOf(header, this.nums[Num.usedBytes]! + bytes, this.ints[Int.size]! + keys);
+    const { header, capacity, level } = this.state;
+    const set = shortageOf(header, this.nums[Num.usedBytes]! + bytes, this.ints[Int.size]! + keys);
+    if (set !== null || !isLimited(header) || level < capacityLevel) return set;
+    return capacity.isExceeded(keys) ? 'capacity' : null;
   }
 
   private evictOne(protectedSlot: number, shortage: Shortage): boolean {

@@ -5,6 +5,7 @@
  */
 import { limits } from '../../limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { CapacityError } from '../capacity-error.js';
 import { type Environment, environmentOf } from '../lua/environment.js';
 import { define } from '../lua/library/library.js';
 import { Machine } from '../lua/machine.js';
@@ -179,6 +180,7 @@ export class Engine {
 
   private textOf(error: unknown): string {
     if (error instanceof ScriptEnd) return `ERR ${error.message}`;
+    if (error instanceof CapacityError) return error.message;
     if (error instanceof CommandFault) throw error.cause;
     // This is a bug in our Lua library. It has the same effect on every node and leaves the keys
     // unchanged.
@@ -197,9 +199,8 @@ export function forget<Key>(engine: Engine, compiled: Map<Key, { readonly engine
 
 /** Returns true if the error means that the script has reached one of its limits. */
 function isLimit(error: unknown): boolean {
-  return (
-    error instanceof ScriptEnd || (error instanceof LuaError && error.value === notEnoughMemory)
-  );
+  if (error instanceof ScriptEnd || error instanceof CapacityError) return true;
+  return error instanceof LuaError && error.value === notEnoughMemory;
 }
 
 export function isFailure(value: Value | Failure): value is Failure {

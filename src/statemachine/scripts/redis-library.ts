@@ -1,7 +1,9 @@
 /** The table `redis` for scripts, and the changes that Redis makes to functions of Lua. */
+
 import { limits } from '../../limits.js';
 import { textOfFraction } from '../../resp/double-text.js';
 import { sha1Hex } from '../bytes/sha1.js';
+import { CapacityError } from '../capacity-error.js';
 import type { Arguments } from '../lua/library/arguments.js';
 import { define } from '../lua/library/library.js';
 import { type Machine, textOf } from '../lua/machine.js';
@@ -243,6 +245,7 @@ function carriedOut<T>(run: () => T): T {
   try {
     return run();
   } catch (error) {
+    if (error instanceof CapacityError) throw error;
     throw new CommandFault('a command failed within a script', { cause: error });
   }
 }

@@ -2,6 +2,7 @@
 import { limits } from '../../../limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
+import { CapacityError, capacityText, collectStep } from '../../capacity-error.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import { MemberItem, type SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
@@ -59,8 +60,11 @@ export class GeoSearch {
   /** Each yield is the end of a step. */
   *run(): Generator<void, void> {
     const { count, order } = this.options;
-    yield* this.find();
-    this.close();
+    try {
+      yield* this.find();
+    } finally {
+      this.close();
+    }
     const all = this.members.count;
     if (order === 'none') this.order = Uint32Array.from({ length: all }, (_, index) => index);
     else this.order = yield* sortInSteps(all, this.compare());
@@ -77,16 +81,22 @@ export class GeoSearch {
         cell.read();
         item.read(cell.bytes, cell.start, cell.end);
         const distance = distanceWithin(area!, positionOf(item.score));
-        if (distance !== null) {
-          this.members.add(cell.bytes, item.start, item.end);
-          this.distances.push(distance);
-          this.scores.push(item.score);
-        }
+        if (distance !== null) this.add(cell.bytes, item, distance);
         if (--left > 0) continue;
         left = stepMembers;
         yield;
       }
     }
+  }
+
+  private add(bytes: Uint8Array, { start, end, score }: MemberItem, distance: number): void {
+    const most = limits.foundPositionsMax;
+    if (this.members.count === most) {
+      throw new CapacityError(capacityText(`a search finds at most ${most} positions`));
+    }
+    this.members.add(bytes, start, end);
+    this.distances.push(distance);
+    this.scores.push(score);
   }
 
   private compare(): Compare {
@@ -121,7 +131,8 @@ export class FoundMembers implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { order, members } = this.search;
     if (!this.isDone) {
-      if (!this.steps.next().done) return false;
+      const outcome = collectStep(this.steps, reply);
+      if (outcome !== 'done') return outcome === 'refused';
       this.isDone = true;
       reply.array(this.search.order.length);
       return this.search.order.length === 0;

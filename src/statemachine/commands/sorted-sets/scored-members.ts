@@ -5,6 +5,7 @@
 import { limits } from '../../../limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
+import { collectStep } from '../../capacity-error.js';
 import type { SortedSetItems, UseMember } from '../../keyspace/trees/sorted-set-items.js';
 import { sortByScore } from '../sorting/score-order.js';
 import type { ScoreMerge } from './score-merge.js';
@@ -112,7 +113,8 @@ export class MergedScores implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { result, hasScores } = this;
     if (!this.isSorted) {
-      if (!this.steps.next().done) return false;
+      const outcome = collectStep(this.steps, reply);
+      if (outcome !== 'done') return outcome === 'refused';
       this.isSorted = true;
       if (hasScores) reply.pairs(result.count);
       else reply.array(result.count);

@@ -1,7 +1,10 @@
 /** XGROUP, XACK and XACKDEL. */
+import { limits } from '../../../limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import { capacityText } from '../../capacity-error.js';
 import type { ApplyContext, KeySpec, KeyUse, WriteSpec } from '../../command-spec.js';
+import { capacityLevel } from '../../keyspace/capacity.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { Group } from '../../keyspace/trees/stream-groups.js';
 import { ID_MAX, type StreamId } from '../../keyspace/trees/stream-ids.js';
@@ -69,6 +72,11 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
   const add = (stream: StreamItems) => {
     if (stream.groups.find(args.view(3)) !== null) {
       reply.error('BUSYGROUP Consumer Group name already exists');
+      return null;
+    }
+    const most = limits.streamNumberMax;
+    if (context.level >= capacityLevel && stream.groups.next > most) {
+      reply.error(capacityText(`at most ${most} groups are ever created in one stream`));
       return null;
     }
     stream.groups.add(args.view(3), id ?? stream.lastId, boundedRead(context, stream, read));

@@ -15,6 +15,7 @@
  *
  * Times are those of the log, in ms.
  */
+import { limits } from '../../../limits.js';
 import { viewOf } from '../../bytes/byte-ranges.js';
 import type { DropNodes, ItemTree } from './item-tree.js';
 import { lengthBytes, readLength, writeLength } from './lengths.js';
@@ -259,7 +260,7 @@ export class StreamGroups {
 
   /** The caller knows that there is no consumer with this name. */
   addConsumer(group: Group, name: Uint8Array, seenMs: number, activeMs = 0): Consumer {
-    const number = group.nextConsumer++;
+    const number = this.numberForConsumer(group);
     group.consumers++;
     const from = this.beginPart(group, Part.name, name.length);
     const end = writeLength(this.item, from, number);
@@ -268,6 +269,16 @@ export class StreamGroups {
     const consumer = { name, number, seenMs, activeMs, pending: 0 };
     this.saveConsumer(group, consumer);
     return consumer;
+  }
+
+  /** After the highest number, those of removed consumers are used again. */
+  private numberForConsumer(group: Group): number {
+    for (;;) {
+      const number = group.nextConsumer;
+      group.nextConsumer = number >= limits.streamNumberMax ? 1 : number + 1;
+      if (!this.seek(writeLength(this.item, this.beginPart(group, Part.name), number)))
+        return number;
+    }
   }
 
   saveConsumer(group: Group, consumer: Consumer): void {
