@@ -3,6 +3,7 @@
  * its link in place of a socket. So the command table, permissions, limits, slow log and CLIENT
  * LIST apply to HTTP requests too.
  */
+
 import { limits } from '../limits.js';
 import { type CertificateUsers, certificateUsers } from '../net/tls/certificate-user.js';
 import type { Args } from '../resp/args.js';
@@ -10,6 +11,7 @@ import { type Reply, ReplyReader } from '../resp/reply.js';
 import { ReplyBuffer } from '../resp/reply-buffer.js';
 import type { Client, ClientLink, Endpoints } from '../server/clients/client.js';
 import type { Server } from '../server/server.js';
+import { failedClient } from './http-error.js';
 
 /** Receives a streamed reply piece by piece, as its command produces it. */
 export interface PieceTaker {
@@ -112,7 +114,11 @@ export class Caller implements ClientLink {
   send(): void {
     const { output } = this.client;
     if (output.isEmpty) return;
-    this.read(output.takeParts());
+    try {
+      this.read(output.takeParts());
+    } catch (error) {
+      this.client.fail('an HTTP request', error);
+    }
     if (output.hasLate) this.server.streamedReplies.add(this);
   }
 
@@ -160,7 +166,8 @@ export class Caller implements ClientLink {
 
   close(): void {
     this.commands.length = 0;
-    const why = this.replyBytes > limits.httpRepliesBytesMax ? tooLong : notKnown;
+    const isTooLong = this.replyBytes > limits.httpRepliesBytesMax;
+    const why = this.client.hadException ? failedClient : isTooLong ? tooLong : notKnown;
     for (const { resolve } of this.asked.splice(0)) resolve(new Error(why));
     this.onClose();
   }

@@ -1,5 +1,6 @@
 /** The error answer to a request that was not executed, or whose outcome is unknown. */
 import type { OutgoingHttpHeaders } from 'node:http';
+import { internalError } from '../server/faults.js';
 
 export class HttpError extends Error {
   constructor(
@@ -29,7 +30,11 @@ const statuses: ReadonlyMap<string, number> = new Map([
   ['UNCERTAIN', 504],
 ]);
 
+/** The reply to all unanswered commands of a client that an exception has closed. */
+export const failedClient = `UNCERTAIN ${internalError}`;
+
 export function errorOfReply({ message }: Error): HttpError {
+  if (message === failedClient) return new HttpError(500, internalError);
   const status = statuses.get(message.split(' ', 1)[0]!) ?? 400;
   return new HttpError(status, message, status === 503 ? retryAfter : {});
 }

@@ -2,6 +2,7 @@
  * The HTTP listener. Each connection is one client of the node, and its requests run one after the
  * other. The routes handle them.
  */
+
 import {
   createServer,
   type IncomingMessage,
@@ -16,6 +17,7 @@ import { isEncrypted, tlsAtPlainPort, tlsFirstByte } from '../net/tls/is-encrypt
 import type { RefusalLog } from '../net/tls/refusal-log.js';
 import type { ServerTls } from '../net/tls/server-tls.js';
 import { type ClientListener, fullText } from '../server/clients/connections.js';
+import { internalError } from '../server/faults.js';
 import type { Server } from '../server/server.js';
 import { Access, refuseForeignPage } from './access.js';
 import { Bodies } from './command.js';
@@ -287,9 +289,9 @@ export class HttpListener implements ClientListener {
 
   private refuse(request: IncomingMessage, response: ServerResponse, error: unknown): void {
     if (request.socket.destroyed) return;
+    const { status, message, headers } = this.errorOf(error);
     // The client already has a part of the answer. It must see that the rest is missing.
     if (response.headersSent) return void request.socket.destroy();
-    const { status, message, headers } = this.errorOf(error);
     // A browser would show its own password dialog before the page receives the answer.
     const isByPage = request.headers['x-requested-with'] !== undefined;
     const asks = status === 401 && !isByPage ? askForPassword : {};
@@ -322,8 +324,8 @@ export class HttpListener implements ClientListener {
 
   private errorOf(error: unknown): HttpError {
     if (error instanceof HttpError) return error;
-    this.options.onError('an HTTP request failed', error);
-    return new HttpError(500, 'internal error; see the log of the node');
+    this.server.faults.report('an HTTP request', error);
+    return new HttpError(500, internalError);
   }
 }
 

@@ -2,6 +2,7 @@
  * Assembles what a node offers to its clients: the server, its listeners, links and backups. Real
  * and simulated nodes differ only in the environment that they pass.
  */
+
 import type { HttpListener } from '../http/http-listener.js';
 import type { Logger } from '../log.js';
 import { formatHostPort } from '../net/host-port.js';
@@ -10,6 +11,7 @@ import type { Network } from '../net/sockets.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
 import type { Chance, ChangeFiles, Clock } from '../ports.js';
 import type { ClientListener } from '../server/clients/connections.js';
+import { faultLogText } from '../server/faults.js';
 import type { Group, GroupReport, SharedSettings } from '../server/group.js';
 import type { Membership } from '../server/membership.js';
 import { answerOf } from '../server/other-nodes.js';
@@ -113,6 +115,11 @@ export function createClientServer(
         'keys without a TTL were evicted while clients use queues, so jobs may be lost: set ' +
           'maxmemory-policy to volatile-tlru, without default-ttl and max-ttl',
       ),
+    onFault: (what, error) =>
+      logger.error(
+        { what, error: (error instanceof Error && error.stack) || String(error) },
+        faultLogText,
+      ),
     onScriptLog: (level, text) => logger[scriptLogLevels[level]!]({ by: 'script' }, text),
   });
   warnOfRequirepass(served, logger);
@@ -133,7 +140,10 @@ export function createClientServer(
       environment.ioProcesses?.stop();
     },
     deliver: (message) => served.pubsub.deliver(message),
-    answer: (about, details) => answerOf(served, about, details),
+    answer: (about, details) =>
+      answerOf(served, about, details).catch((error: unknown) => {
+        served.faults.report(`the request '${about}' of another node`, error);
+      }),
   };
 }
 

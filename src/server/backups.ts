@@ -2,6 +2,7 @@
  * The backups that clients read from this node with TGCACHE BACKUP, one piece after the other. Each
  * keeps a snapshot on the disk until it was read, or until its client is gone or silent.
  */
+import { TgError } from '../errors.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import type { Client } from './clients/client.js';
@@ -90,8 +91,12 @@ export class Backups {
 
 async function pieceOf(opened: Promise<OpenBackup | null>): Promise<Uint8Array | null> {
   const backup = await opened;
-  if (backup === null)
-    throw new Error('the snapshot could not be written: see the log of this node');
+  if (backup === null) {
+    throw new TgError(
+      'STORAGE_FAILED',
+      'the snapshot could not be written: see the log of this node',
+    );
+  }
   const { value, done } = await backup.pieces.next();
   return done === true ? null : value;
 }

@@ -4,6 +4,7 @@
  * the commands: a reply that is made here while commands are pending is queued after theirs.
  */
 
+import { TgError } from '../errors.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
@@ -17,6 +18,7 @@ import type { Maintenance } from './clients/maintenance.js';
 import type { Session } from './clients/session.js';
 import { hasLongKey, keyTooLong, resolve, unknownCommand } from './command-checks.js';
 import type { AnySpec, CommandTable } from './command-table.js';
+import type { Faults } from './faults.js';
 import type { Group, Refusal, SessionReadSpec } from './group.js';
 import type { LiveSettings } from './live-settings.js';
 import type { LocalSpec, Outcome } from './local-spec.js';
@@ -41,6 +43,7 @@ export interface DispatcherParts {
   readonly maintenance: Maintenance;
   readonly clientScheduler: ClientScheduler;
   readonly waitingClients: WaitingClients;
+  readonly faults: Pick<Faults, 'report'>;
 }
 
 /** Commands that MULTI does not queue. */
@@ -255,6 +258,9 @@ export class Dispatcher {
     if (typeof outcome === 'string') return outcome;
     outcome
       .catch((error: unknown) => {
+        // A TgError is no bug, but for example a snapshot that the disk has refused.
+        const isBug = !(error instanceof TgError) || error.code === 'INVARIANT';
+        if (isBug) this.parts.faults.report(`the command ${fullName(spec)}`, error);
         client.reply.error(`ERR ${error instanceof Error ? error.message : String(error)}`);
       })
       .finally(() => {
@@ -268,7 +274,14 @@ export class Dispatcher {
     const { usage, monitors } = this.parts;
     if (spec.delegates === true) return spec.run(client, args, client.beginLocalReply());
     const begun = usage.begin(spec, args);
-    const outcome = spec.run(client, args, client.beginLocalReply());
+    let outcome: Outcome;
+    try {
+      outcome = spec.run(client, args, client.beginLocalReply());
+    } catch (error) {
+      // A command that waits for elements may be half way into the log.
+      if (spec.flags.includes('write')) throw error;
+      return client.fail(`the command ${fullName(spec)}`, error);
+    }
     if (typeof outcome === 'string') {
       usage.undoBegin();
       return outcome;

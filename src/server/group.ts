@@ -80,6 +80,8 @@ export interface Origin {
    * succeed.
    */
   leaderLost?(): void;
+  /** Ends this origin alone after an exception in a read. If absent, the exception is passed on. */
+  fail?(what: string, error: unknown): void;
   /**
    * Called when the reply to the oldest pending operation is in `reply`; `pending` is already
    * lower.

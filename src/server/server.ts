@@ -2,6 +2,7 @@
  * Creates the parts that serve the clients of a node, each after the parts that it uses. Every part
  * names what it uses in an interface in its own file.
  */
+
 import type { Chance, ChangeFiles, Clock } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
 import { keyspaceSpecs } from '../statemachine/keyspace-commands.js';
@@ -22,6 +23,7 @@ import { ClusterMap } from './cluster-map.js';
 import { CommandTable } from './command-table.js';
 import { localCommands } from './commands/local-commands.js';
 import { Dispatcher } from './dispatcher.js';
+import { Faults } from './faults.js';
 import type { Group, GroupReport, SharedSettings } from './group.js';
 import { Jobs } from './jobs/jobs.js';
 import { KeyHistory } from './key-history/key-history.js';
@@ -101,6 +103,8 @@ export interface ServerOptions {
   readonly onChangeFilesError: (error: unknown) => void;
   /** Called at most every few minutes while keys are evicted that may be jobs. */
   readonly onJobsEvicted: (keys: number) => void;
+  /** Called with an exception that has ended the work `what`, but not the node (faults.ts). */
+  readonly onFault: (what: string, error: unknown) => void;
   /** Writes a log message of a script, with the level given to redis.log(). */
   readonly onScriptLog: (level: number, text: string) => void;
 }
@@ -155,6 +159,7 @@ function createBasics(options: ServerOptions) {
     /** The clients of this node, by id. */
     clients,
     live: new LiveSettings(settings),
+    faults: new Faults(options),
     clientScheduler: new ClientScheduler(clock),
     senders: new Senders(options.nodeId, options.chance),
     /**
@@ -207,7 +212,7 @@ function createPushes(basics: Basics & ReturnType<typeof createMetrics>) {
     tracking: new Tracking({ ...basics, listeners }),
     monitors: new Monitors(clock),
     feedReaders: new FeedReaders(clock),
-    queueWatch: new QueueWatch({ group, clock, listeners }),
+    queueWatch: new QueueWatch({ ...basics, listeners }),
     keyWaits: new KeyWaits({ clock, listeners, group }),
     ...{ waitedKeys, waitingClients },
   };
@@ -274,30 +279,30 @@ function createCommands(early: EarlyParts) {
   return { table, acl, changes, dispatcher, keyScans, jobs };
 }
 
-/** The periodic checks, in their order. */
+/** The periodic checks, in their order. Those that only observe may fail without ending the node. */
 function checksOf(parts: EarlyParts & ReturnType<typeof createCommands>): readonly (() => void)[] {
   const { clock, live, stats, report, changeTimes, metricHistory, clientScheduler } = parts;
-  const { acl, machineUsage, maintenance, tracking, changes, keyUses } = parts;
+  const { acl, machineUsage, maintenance, tracking, changes, keyUses, faults } = parts;
   return [
     () => live.refresh(),
-    () => {
+    faults.guarded('sampling the statistics', () => {
       const { usedBytes, unfreedBytes } = report.keyspaceInfo();
       stats.sample(clock.monotonicMs(), usedBytes + unfreedBytes);
-    },
-    () => machineUsage.sample(clock.monotonicMs()),
-    () => changeTimes.sample(),
-    () => metricHistory.sample(),
-    () => parts.evictedJobs.tick(),
-    () => keyUses.tick(),
+    }),
+    faults.guarded('measuring the machine', () => machineUsage.sample(clock.monotonicMs())),
+    faults.guarded('recording the times of changes', () => changeTimes.sample()),
+    faults.guarded('recording the history of metrics', () => metricHistory.sample()),
+    faults.guarded('looking for evicted jobs', () => parts.evictedJobs.tick()),
+    faults.guarded('counting the uses of keys', () => keyUses.tick()),
     () => clientScheduler.wakeParked(),
     () => void acl.confirmations.confirmWaiting(),
     () => maintenance.tick(),
     () => tracking.tick(),
     () => parts.waitingClients.tick(),
-    () => parts.queueWatch.tick(),
+    faults.guarded('looking for queues', () => parts.queueWatch.tick()),
     () => changes.tick(),
     () => parts.changeRecorder.tick(),
-    () => void parts.senderExchange.tick(),
+    faults.guarded('asking who has changed keys', () => parts.senderExchange.tick()),
     () => parts.backups.tick(),
   ];
 }

@@ -12,6 +12,9 @@ import { SimNode } from '../sim/sim-node.js';
 import { type Scenario, until } from './scenario.js';
 import { asFlags, faultTexts, type Given, TestNode } from './test-node.js';
 
+/** The message of an exception that a test causes on purpose. It does not fail the test. */
+export const planted = 'planted by the test';
+
 export interface ScenarioNodeOptions {
   readonly scenario: Scenario;
   readonly links: Links;
@@ -55,7 +58,9 @@ export class ScenarioNode extends TestNode {
     this.given = { id, 'data-dir': id, 'client-listen': `127.0.0.1:${port}`, ...given };
     const logger = this.newLogger(({ text, fields }) => {
       this.tell(`logs: ${text} ${JSON.stringify(fields)}`);
-      if (faultTexts.includes(text)) scheduler.fail(new Error(`${text}: ${fields.error}`));
+      const isPlanted = String(fields.error).startsWith(`Error: ${planted}`);
+      if (faultTexts.includes(text) && !isPlanted)
+        scheduler.fail(new Error(`${text}: ${fields.error}`));
     });
     this.sim = new SimNode(id, {
       ...{ scheduler, logger, network: links.network, rate: 1, diskMs: 1 },

@@ -1,4 +1,5 @@
 /** How a test reaches a whole node in its own process, in virtual or in real time. */
+
 import http from 'node:http';
 import type { Socket, TcpNetConnectOpts } from 'node:net';
 import { AbstractConnector, Redis, type RedisOptions } from 'ioredis';
@@ -6,6 +7,7 @@ import { parseInfo } from '../../cmd/resp-client.js';
 import type { Logger } from '../../src/log.js';
 import type { NodeHost } from '../../src/node/node-host.js';
 import type { NodeParts } from '../../src/node/node-parts.js';
+import { faultLogText } from '../../src/server/faults.js';
 import type { Server } from '../../src/server/server.js';
 import { RespPipe } from '../conformance/resp-pipe.js';
 import { Client, type Value } from './client.js';
@@ -139,7 +141,7 @@ export abstract class TestNode {
 }
 
 /** The texts with which a node logs an exception that it survives. They fail the test. */
-export const faultTexts: readonly string[] = ['an HTTP request failed', 'HTTP port', 'client port'];
+export const faultTexts: readonly string[] = [faultLogText, 'HTTP port', 'client port'];
 
 export function asFlags(given: Given) {
   return Object.entries(given).map(([name, value]) => ({

@@ -22,6 +22,7 @@ import type { Chance, Clock, PeerHello, TransportHandler } from '../../src/ports
 import type { Message } from '../../src/raft/messages.js';
 import type { RaftCore } from '../../src/raft/raft.js';
 import type { GroupId, NodeId } from '../../src/raft/types.js';
+import { faultLogText } from '../../src/server/faults.js';
 import type { Membership } from '../../src/server/membership.js';
 import type { Server } from '../../src/server/server.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
@@ -218,7 +219,7 @@ export class SimNode {
     this.transport = new SimTransport(this.id, network, life, this.options.reaches, whenFree);
     const clock = new SimClock(this, life);
     const chance = chanceOf(random);
-    const logger = this.options.logger ?? silent;
+    const logger = this.options.logger ?? silent((error) => scheduler.fail(error));
     const hooks = { logger, configFile: null, onShutdownCommand: () => this.stopGently() };
     const adapters: NodeAdapters = {
       level: this.level,
@@ -420,11 +421,17 @@ function chanceOf(random: (bound: number) => number): Chance {
 }
 
 const quiet = () => {};
-/** Ignores the log of a node, because a failing seed is replayed instead. */
-const silent = {
-  trace: quiet,
-  info: quiet,
-  warn: quiet,
-  error: quiet,
-  debug: quiet,
-} as unknown as Logger;
+/**
+ * Ignores the log of a node, because a failing seed is replayed instead. Only an exception that the
+ * node survives must not remain unnoticed.
+ */
+const silent = (fail: (error: Error) => void) =>
+  ({
+    trace: quiet,
+    info: quiet,
+    warn: quiet,
+    error: (fields: { error?: string }, text?: string) => {
+      if (text === faultLogText) fail(new Error(fields.error));
+    },
+    debug: quiet,
+  }) as unknown as Logger;

@@ -20,6 +20,7 @@ import type {
   Ending,
   Wanted,
 } from '../../server/changes/change-reader.js';
+import { internalError } from '../../server/faults.js';
 import { valueTypes } from '../../statemachine/commands/value-types.js';
 import { type Exchange, sendNoContent } from '../exchange.js';
 import { busy, HttpError } from '../http-error.js';
@@ -36,6 +37,7 @@ const newestIntervalMs = 200;
 const endings: Readonly<Record<Ending, string>> = {
   'too-old': 'later changes are no longer buffered: read all keys again',
   denied: 'the user may no longer follow changes',
+  failed: internalError,
 };
 
 function shown({ position, key, type, ...change }: Change): ShownChange {
@@ -83,9 +85,19 @@ class EventStream implements ChangeConsumer {
     beginStream(response, 'text/event-stream');
     response.on('drain', () => this.feed.resume(reader));
     this.sendPosition(positionText(from));
-    this.cancels.push(this.clock.every(aliveMs, () => this.sendPosition()));
-    if (this.newest !== null)
-      this.cancels.push(this.clock.every(newestIntervalMs, () => this.sendKept()));
+    this.every(aliveMs, () => this.sendPosition());
+    if (this.newest !== null) this.every(newestIntervalMs, () => this.sendKept());
+  }
+
+  private every(ms: number, send: () => void): void {
+    const cancel = this.clock.every(ms, () => {
+      try {
+        send();
+      } catch (error) {
+        this.feed.fail(this.reader!, error);
+      }
+    });
+    this.cancels.push(cancel);
   }
 
   /**
@@ -183,11 +195,14 @@ async function giveChanges(exchange: Exchange): Promise<void> {
   if (typeof reader === 'string') throw refusalOf(reader);
   request.resume();
   caller.client.session.follows = true;
-  // A reader of `newest` may hold changes that are older than this first id.
-  stream.begin(reader, after ?? changes.now);
-  await over;
-  if (!caller.client.isAuthenticated) stream.end('denied');
-  stream.close();
+  try {
+    // A reader of `newest` may hold changes that are older than this first id.
+    stream.begin(reader, after ?? changes.now);
+    await over;
+    if (!caller.client.isAuthenticated) stream.end('denied');
+  } finally {
+    stream.close();
+  }
 }
 
 export const changeRoutes: readonly Route[] = [
@@ -197,8 +212,8 @@ export const changeRoutes: readonly Route[] = [
     operation: 'followChanges',
     about:
       'Changes to keys as they happen, in the order of the log, as server-sent events. The id ' +
-      'of an event is a log position, which is the same at every node. An event `too-old` or ' +
-      '`denied` is the last one.',
+      'of an event is a log position, which is the same at every node. An event `too-old`, ' +
+      '`denied` or `failed` is the last one.',
     access: 'user',
     // Readers get changes of the keys on which they may run TYPE.
     rights: ['scan', 'type'],

@@ -206,15 +206,20 @@ async function exportKeys(exchange: Exchange): Promise<void> {
     'get',
   );
   if (request.method === 'HEAD') return sendNoContent(response);
-  beginStream(response, 'application/x-ndjson', {
-    'content-disposition': 'attachment; filename="keys.ndjson"',
-  });
   while (!scan.isWhole) {
     if (!(await server.keyScans.schedule(scan, () => request.socket.destroyed))) return;
+    // Until the first lines are there, an error can still be the answer.
+    if (!response.headersSent) {
+      beginStream(response, 'application/x-ndjson', {
+        'content-disposition': 'attachment; filename="keys.ndjson"',
+      });
+    }
     // Keys that the user may not read any more, or that were set since the check, would be missing
     // from an answer that looks complete.
-    if (!isWhole || user.changedIndex !== changedIndex) return void response.destroy();
+    if (!isWhole || user.changedIndex !== changedIndex) response.destroy();
+    // It also releases the value of a long line that cannot be sent any more.
     await lines.send();
+    if (response.destroyed) return;
   }
   response.end();
 }

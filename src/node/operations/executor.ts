@@ -7,7 +7,7 @@ import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { nullSink } from '../../resp/reply-sink.js';
 import type { ExecutionMeter, Origin, SessionReadSpec } from '../../server/group.js';
-import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
+import { fullName, type KeyspaceSpec } from '../../statemachine/command-spec.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { DeferredOps } from './deferred-ops.js';
@@ -58,7 +58,14 @@ export class Executor {
     if (spec.kind === 'session-read') spec.run(origin, context, args, origin.reply);
     else {
       assert(spec.kind === 'read', `${spec.name} is no read`);
-      spec.read(context, args, origin.reply);
+      try {
+        spec.read(context, args, origin.reply);
+      } catch (error) {
+        // Scripts share their interpreter with those in the log, so its state must be certain.
+        const mayRunScripts = spec.group === 'scripting' || spec.group === 'transactions';
+        if (mayRunScripts || origin.fail === undefined) throw error;
+        origin.fail(`the command ${fullName(spec)}`, error);
+      }
       origin.tracker?.read(spec, args);
     }
     machine.keyspace.settled();

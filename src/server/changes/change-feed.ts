@@ -8,6 +8,7 @@
  * are many. All readers together stay within one limit of work per iteration. They are the readers
  * of /v1/changes (change-reader.ts) and of XREAD (feed-read.ts).
  */
+
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
@@ -22,6 +23,7 @@ import type { Acl } from '../acl/acl.js';
 import { ReadableKeys } from '../acl/readable-keys.js';
 import type { User } from '../acl/user.js';
 import type { CommandTable } from '../command-table.js';
+import type { Faults } from '../faults.js';
 import type { Group, GroupReport } from '../group.js';
 import type { OtherNodes } from '../membership.js';
 import type { KeyListeners } from '../pushes/key-listeners.js';
@@ -53,6 +55,7 @@ export interface FeedParts {
   readonly listeners: KeyListeners;
   readonly acl: Acl;
   readonly table: CommandTable;
+  readonly faults: Pick<Faults, 'report'>;
 }
 
 /**
@@ -133,7 +136,7 @@ export class ChangeFeed implements KeyListener {
     this.heldUntilMs = clock.monotonicMs() + changesHeldMs;
     if (this.ring === null) {
       this.ring = new ChangeRing({ pieceBytes, from: this.now }, limits.changesBytesMax);
-      this.followers = new FeedFollowers(this.ring);
+      this.followers = new FeedFollowers(this.ring, (read, error) => this.fail(read, error));
       listeners.use(this, true);
     }
     if (!withValues) return;
@@ -333,7 +336,11 @@ export class ChangeFeed implements KeyListener {
     for (const reader of this.waiting) {
       this.waiting.delete(reader);
       if (!reader.continues) continue;
-      workLeft -= reader.step(workLeft);
+      try {
+        workLeft -= reader.step(workLeft);
+      } catch (error) {
+        this.fail(reader, error);
+      }
       // If the reader has more to do, it continues after the others.
       if (this.readers.has(reader) && !this.letFollow(reader)) this.waiting.add(reader);
       if (workLeft <= 0) break;
@@ -370,6 +377,12 @@ export class ChangeFeed implements KeyListener {
 
   private mayFollow(user: User): boolean {
     return user.enabled && user.check(this.parts.table.named('scan')!, noArgs) === null;
+  }
+
+  /** Ends a reader after an exception in its work. */
+  fail(reader: Reader, error: unknown): void {
+    this.parts.faults.report('a reader of changes', error);
+    this.end(reader, 'failed');
   }
 
   private end(reader: Reader, why: Ending): void {

@@ -43,9 +43,10 @@ export interface Reader {
 
 /**
  * `too-old` means that the next changes are no longer held, so the client must start again with the
- * keys themselves. `denied` means that the user may no longer follow changes.
+ * keys themselves. `denied` means that the user may no longer follow changes, and `failed` that
+ * there was an exception.
  */
-export type Ending = 'too-old' | 'denied';
+export type Ending = 'too-old' | 'denied' | 'failed';
 
 export interface ChangeConsumer {
   /** True if the consumer accepts no more changes until ChangeFeed.resume() is called. */

@@ -42,7 +42,11 @@ export class FeedFollowers {
   /** Reads that are answered when they have all changes. */
   private readonly ready = new Set<FeedRead>();
 
-  constructor(private readonly ring: ChangeRing) {
+  /** `fail` ends a read after an exception in its work. */
+  constructor(
+    private readonly ring: ChangeRing,
+    private readonly fail: (read: FeedRead, error: unknown) => void,
+  ) {
     this.next = ring.end();
     this.reached = ring.last;
   }
@@ -150,7 +154,7 @@ export class FeedFollowers {
         this.compare(this.next);
         if (this.recipients.length === 0) this.next.step();
       } else {
-        for (const each of this.ready) each.finish();
+        for (const each of this.ready) this.finish(each);
         break;
       }
     }
@@ -183,10 +187,23 @@ export class FeedFollowers {
   private give(read: FeedRead): number {
     const follower = this.reads.get(read);
     if (follower === undefined || !isAfter(this.reached, follower.after)) return 1;
-    const work = read.take(this.next);
-    // A full read has answered already. One without permission for the key has nothing to answer.
-    if (this.reads.has(read) && read.entries.count > 0) this.ready.add(read);
-    return work;
+    try {
+      const work = read.take(this.next);
+      // A full read has answered already. One without permission for the key has nothing to answer.
+      if (this.reads.has(read) && read.entries.count > 0) this.ready.add(read);
+      return work;
+    } catch (error) {
+      this.fail(read, error);
+      return 1;
+    }
+  }
+
+  private finish(read: FeedRead): void {
+    try {
+      read.finish();
+    } catch (error) {
+      this.fail(read, error);
+    }
   }
 
   /** Ends all reads, and forgets what is known about prefixes. */

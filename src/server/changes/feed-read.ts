@@ -116,8 +116,9 @@ export class FeedRead implements Reader {
 
   end(why: Ending): void {
     // Entries that were collected are still sent. The next read receives the reason why the stream
-    // ended.
-    if (this.refusal === null && this.entries.count > 0) return this.close(null);
+    // ended. After an exception the last entry may be half written.
+    const isValid = why !== 'failed' && this.refusal === null;
+    if (isValid && this.entries.count > 0) return this.close(null);
     this.entries.drop();
     this.close(why);
   }

@@ -20,6 +20,7 @@ import { isExec } from '../../statemachine/keyspace-commands.js';
 import type { Login } from '../acl/login.js';
 import { hasOldRights } from '../acl/script-rights.js';
 import type { User } from '../acl/user.js';
+import type { Faults } from '../faults.js';
 import type { Group, Origin, ReadTracker, Refusal, SessionReadSpec } from '../group.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
 import { canReach } from '../nodes.js';
@@ -108,6 +109,7 @@ export interface ClientParts {
   };
   readonly maintenance: { forwardsToLeader(client: Client): boolean };
   readonly senders: { add(client: Client): number };
+  readonly faults: Pick<Faults, 'report'>;
   readonly onClose: (client: Client) => void;
 }
 
@@ -123,6 +125,8 @@ export class Client implements Origin, Subscriber {
   readonly localAddress: string;
   readonly isEncrypted: boolean;
   pending = 0;
+  /** True if the client was closed because of an exception. */
+  hadException = false;
   lastWrite = 0;
   seenIndex = 0;
   tracker: ReadTracker | null = null;
@@ -560,6 +564,13 @@ export class Client implements Origin, Subscriber {
     this.session.blocked?.end();
     this.link.close();
     this.parts.onClose(this);
+  }
+
+  /** Closes the client after an exception in the work `what`, as a reply may be half written. */
+  fail(what: string, error: unknown): void {
+    this.parts.faults.report(what, error);
+    this.hadException = true;
+    this.close();
   }
 }
 

@@ -12,6 +12,7 @@ const streamedPiecesPerIterationMax = 64;
 
 /** A link that accepts streamed replies. */
 export interface StreamedReplyLink {
+  readonly client: { fail(what: string, error: unknown): void };
   /**
    * Writes the next piece. Returns false if there is none, or if the previous one must be sent
    * first.
@@ -45,7 +46,11 @@ export class StreamedReplies {
     // If a link has more pieces, it is added again and continues after the others.
     for (const next of waiting) {
       waiting.delete(next);
-      if (next.writePiece()) waiting.add(next);
+      try {
+        if (next.writePiece()) waiting.add(next);
+      } catch (error) {
+        next.client.fail('a streamed reply', error);
+      }
       if (--left === 0 || clock.monotonicMs() >= endMs) break;
     }
     this.scheduled = waiting.size > 0;

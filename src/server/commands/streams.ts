@@ -29,6 +29,7 @@ import type { FeedReaders } from '../changes/feed-readers.js';
 import type { Client } from '../clients/client.js';
 import { noLeaderInTime, replyNothing, type Wait, whileWaiting } from '../clients/waiting.js';
 import type { CommandTable } from '../command-table.js';
+import { internalError } from '../faults.js';
 import type { Group } from '../group.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { KeyWaits } from '../pushes/key-waits.js';
@@ -60,6 +61,7 @@ const tooOld =
 const refusals: Readonly<Record<NoReader | Ending, string>> = {
   'too-old': tooOld,
   denied: tooOld,
+  failed: `ERR ${internalError}`,
   'not-now': 'TRYAGAIN no leader confirmed in time that this node has all changes',
   full: 'TRYAGAIN too many clients read changes at this node',
 };
@@ -172,19 +174,27 @@ async function waitForEntries(
       }
       return true;
     };
+    const repliedLater = (isOver: boolean): boolean => {
+      try {
+        return client.hadException || replied(isOver);
+      } catch (error) {
+        client.fail('the command xread', error);
+        return true;
+      }
+    };
     if (replied(false)) return;
     const keys = keyPositions(spec, args).map((key) => args.view(key));
     const endWait = waitedKeys.begin(client, spec, args);
     await new Promise<void>((resolve) => {
       const stop = keyWaits.add(database, keys, ids, () => {
-        if (!wait.isOver && replied(false)) end();
+        if (!wait.isOver && repliedLater(false)) end();
       });
       const end = () => {
         stop();
         resolve();
       };
       wait.onEnd(() => {
-        if (!wait.hasFailed(client.reply)) replied(true);
+        if (!wait.hasFailed(client.reply)) repliedLater(true);
         end();
       });
     });

@@ -5,6 +5,7 @@
  * were counted are left alone. The job continues when the leader changes. It ends with its client:
  * when the node stops, when the login that started it ends, or by CLIENT KILL.
  */
+
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
@@ -14,6 +15,7 @@ import { denialText } from '../acl/denials.js';
 import type { CheckedSpec } from '../acl/selector.js';
 import type { User } from '../acl/user.js';
 import type { CommandTable } from '../command-table.js';
+import { type Faults, internalError } from '../faults.js';
 import type { Group } from '../group.js';
 import type { KeyScan, KeyScanScheduler, KeyVisitor } from '../key-scans/key-scans.js';
 import { keyOf } from '../key-scans/key-stats.js';
@@ -42,6 +44,7 @@ export interface JobParts {
   readonly clock: Clock;
   readonly keyScans: KeyScanScheduler;
   readonly table: CommandTable;
+  readonly faults: Pick<Faults, 'report'>;
 }
 
 /** Delay before a batch that made no progress is tried again. */
@@ -113,7 +116,7 @@ export class Job {
     return this.isOver;
   };
 
-  /** Rejects only because of a programming error. */
+  /** Never rejects: an exception makes the job fail. */
   async run(): Promise<void> {
     try {
       await this.count();
@@ -124,6 +127,9 @@ export class Job {
         const { isAuthenticated } = this.worker.client;
         this.why = isAuthenticated ? 'its client was closed' : 'the login that began it has ended';
       }
+    } catch (error) {
+      this.parts.faults.report('a job', error);
+      this.fail(internalError);
     } finally {
       this.endedMs = this.parts.clock.monotonicMs();
       this.worker.client.close();

@@ -52,13 +52,22 @@ export class SenderExchange {
 
   /** Call it regularly. */
   async tick(): Promise<void> {
-    const { clock, others, keyHistory } = this.parts;
+    const { clock, keyHistory } = this.parts;
     const { newestIndex } = keyHistory;
     const now = clock.monotonicMs();
     const isDue = now - this.askedAtMs >= everyMs && newestIndex !== this.knownIndex;
     if (!isDue || this.isAsking) return;
     this.askedAtMs = now;
     this.isAsking = true;
+    try {
+      await this.ask(newestIndex);
+    } finally {
+      this.isAsking = false;
+    }
+  }
+
+  private async ask(newestIndex: number): Promise<void> {
+    const { others, keyHistory } = this.parts;
     // Other nodes may have applied less than this one, so each change is asked for twice.
     const answers = await others.askAll(changeSenders, this.knownIndex);
     const reported = [...answers.values()].map(sendersIn).filter((senders) => senders !== null);
@@ -71,7 +80,6 @@ export class SenderExchange {
       this.knownIndex = this.askedIndex;
       this.askedIndex = newestIndex;
     }
-    this.isAsking = false;
   }
 
   private async learnClients(changes: readonly ChangeSender[]): Promise<void> {

@@ -93,6 +93,7 @@ interface Waiting {
   readonly scan: KeyScan;
   readonly isOver: () => boolean;
   readonly resolve: (isThere: boolean) => void;
+  readonly reject: (error: unknown) => void;
 }
 
 interface KeyScanSchedulerParts {
@@ -124,11 +125,11 @@ export class KeyScanScheduler {
   /**
    * Continues a scan. Resolves to true when it is paused or complete, and to false if `isOver`
    * returned true because the result is no longer needed. Call group.catchUp() before to include
-   * everything that was acknowledged.
+   * everything that was acknowledged. An exception during the scan rejects this promise alone.
    */
   schedule(scan: KeyScan, isOver: () => boolean): Promise<boolean> {
-    return new Promise((resolve) => {
-      this.waiting.push({ scan, isOver, resolve });
+    return new Promise((resolve, reject) => {
+      this.waiting.push({ scan, isOver, resolve, reject });
       if (this.waiting.length === 1) this.parts.clock.nextIteration(this.resume);
     });
   }
@@ -137,9 +138,13 @@ export class KeyScanScheduler {
   private run(): void {
     const next = this.waiting.shift();
     if (next === undefined) return;
-    if (next.isOver()) next.resolve(false);
-    else if (this.step(next.scan)) next.resolve(true);
-    else this.waiting.push(next);
+    try {
+      if (next.isOver()) next.resolve(false);
+      else if (this.step(next.scan)) next.resolve(true);
+      else this.waiting.push(next);
+    } catch (error) {
+      next.reject(error);
+    }
     if (this.waiting.length > 0) this.parts.clock.nextIteration(this.resume);
   }
 

@@ -3,6 +3,7 @@
  * have waited for, and streams with consumer groups. All nodes do that, so a new leader knows the
  * trends too. Each periodic check does a bounded part of the work, and none is done without queues.
  */
+
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { GroupProgress, ValueType } from '../../statemachine/commands/value-type.js';
@@ -11,6 +12,7 @@ import type { EventClass, KeyListener } from '../../statemachine/keyspace/key-li
 import { ABSENT, Kept, type StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
 import { isKeptIn, isTree } from '../../statemachine/keyspace/trees/collection.js';
 import { startsWith } from '../../statemachine/links/homes.js';
+import type { Faults } from '../faults.js';
 import type { Group } from '../group.js';
 import type { KeyListeners } from '../pushes/key-listeners.js';
 import { Backlog } from './backlog.js';
@@ -51,6 +53,7 @@ interface Parts {
   readonly group: Pick<Group, 'keyspace' | 'homes'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly listeners: KeyListeners;
+  readonly faults: Pick<Faults, 'reportPeriodic'>;
 }
 
 const queueTypes: ReadonlySet<string> = new Set(['list', 'zset', 'stream']);
@@ -147,8 +150,8 @@ export class QueueWatch implements KeyListener {
     if (keyspace.keptKeys === 0) return;
     if (this.slot >= keyspace.slotLimit) this.slot = 0;
     const end = Math.min(keyspace.slotLimit, this.slot + limits.queueSearchSlots);
-    for (let left: number = limits.queueMeasureItems; left > 0 && this.slot < end; this.slot++) {
-      const { slot } = this;
+    for (let left: number = limits.queueMeasureItems; left > 0 && this.slot < end; ) {
+      const slot = this.slot++;
       if (!isQueue(keyspace, slot)) continue;
       const start = keyspace.keyStart(slot);
       const key = latin1(keyspace.keyBuffer(slot), start, start + keyspace.keyLength(slot));
@@ -159,9 +162,15 @@ export class QueueWatch implements KeyListener {
 
   private *measureAll(): Generator<number, undefined> {
     for (const [name, queue] of this.queues) {
-      const exists = this.measure(queue);
-      yield 1;
-      yield* this.measureGroups(queue);
+      let exists = true;
+      try {
+        exists = this.measure(queue);
+        yield 1;
+        yield* this.measureGroups(queue);
+      } catch (error) {
+        this.parts.faults.reportPeriodic('measuring a queue', error);
+        yield 1;
+      }
       // Keys for single replies come and go, and must leave space for others.
       const isCrowded = 2 * this.queues.size > limits.watchedQueuesMax;
       const isOver = isCrowded || this.parts.clock.monotonicMs() >= queue.keepUntilMs;

@@ -95,6 +95,11 @@ export class FeedWorld {
       others: { askAll: async () => this.askedOthers++ },
       report: { loadingInfo: () => null, clusterId: null },
       acl: { version: 0 },
+      faults: {
+        report: (_what: string, error: unknown) => {
+          throw error;
+        },
+      },
       table: { named: () => null },
     };
     this.feed = new ChangeFeed(parts as unknown as FeedParts);
