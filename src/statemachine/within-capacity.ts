@@ -8,12 +8,7 @@ import { limits } from '../limits.js';
 import type { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
 import { CapacityError, capacityText } from './capacity-error.js';
-import {
-  type ApplyContext,
-  type CommandGroup,
-  mayTakeLong,
-  type WriteSpec,
-} from './command-spec.js';
+import { type ApplyContext, mayTakeLong, type WriteSpec } from './command-spec.js';
 import { HeldReply } from './held-reply.js';
 import { keyPositions } from './key-arguments.js';
 import { MEMBER_CHANGE_BYTES } from './keyspace/capacity.js';
@@ -36,14 +31,11 @@ const payloadGrowthMax = 88 * (BLOCK_BYTES_MAX / 8);
 /** Number of pages for the last block of each size class, and for a string that grows. */
 const roundingPages = SIZE_CLASSES + 1;
 
-const treeGroups: ReadonlySet<CommandGroup> = new Set([
-  'list',
-  'set',
-  'sorted-set',
-  'hash',
-  'stream',
-  'geo',
-] as const);
+function hasTrees({ group }: WriteSpec): boolean {
+  if (group === 'hash' || group === 'list' || group === 'stream') return true;
+  return group === 'set' || group === 'sorted-set' || group === 'geo';
+}
+
 /** Commands that may add keys or items, although they are allowed while the memory is full. */
 const alsoAdding: ReadonlySet<string> = new Set(['smove', 'xreadgroup', 'xclaim', 'xautoclaim']);
 
@@ -60,6 +52,13 @@ export function applyWithinCapacity(
   args: Args,
   reply: ReplySink,
 ): void {
+  // A write of strings allocates at most one block for each argument.
+  const isPlain = spec.group === 'string' && context.keyspace.capacity.hasRoomForBlocks(args.count);
+  if (isPlain) spec.apply(context, args, reply);
+  else checkAndApply(context, spec, args, reply);
+}
+
+function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply: ReplySink): void {
   const { capacity } = context.keyspace;
   const refusal = capacity.lastRefusal ?? treeRefusal(context, spec, args);
   if (refusal !== null && mayAdd(spec, args)) return reply.error(refusal);
@@ -76,9 +75,9 @@ export function applyWithinCapacity(
 /** Returns the error if a key of the command has a tree that must not grow, or null. */
 function treeRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string | null {
   const { keyspace } = context;
+  const least = keyspace.capacity.limits.fullTreeBytesMin;
+  if (keyspace.usedBytes < least || !hasTrees(spec)) return null;
   const { treeItemsMax, treeBytesMax } = limits;
-  const least = Math.min(treeItemsMax * chargeOf(0), treeBytesMax);
-  if (keyspace.usedBytes < least || !treeGroups.has(spec.group)) return null;
   for (const slot of slotsOf(context, spec, args)) {
     if (!isTree(keyspace.typeOf(slot))) continue;
     const [bytes, start] = [keyspace.valueBuffer(slot), keyspace.valueStart(slot)];
@@ -104,23 +103,30 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
   const ofArguments = args.byteLength + args.count * chargeOf(0);
   const left = free - growthMax * ofArguments;
   if (group === 'string') return left >= 0 || !needsMemory(spec, args);
-  if (treeGroups.has(group)) {
+  if (hasTrees(spec)) {
     if (growthMax * keyspace.usedBytes <= left) return true;
-    // A quick command may move values as long as a block, but changes few members.
-    const ofMembers = limits.quickWriteBytesMax;
-    if (ofMembers <= left && !mayTakeLong(spec, args, context.scripts)) return true;
+    if (limits.quickWriteBytesMax <= left && changesFewMembers(context, spec, args)) return true;
   } else if (spec.movesValue === undefined && !needsMemory(spec, args)) {
     // It only deletes keys or changes deadlines, or its commands are checked one by one.
     return true;
   } else if (group === 'scripting') return true;
   else if (group === 'cluster') return batchGrowthMax * ofArguments <= free;
   else if (spec.treeBytes !== undefined) {
+    // The first byte of a payload is its type.
     const isString = args.bytes[args.start(3)] === 0;
     return isString ? left >= 0 : payloadGrowthMax * ofArguments <= free;
   }
   const ofPatterns = spec.keys.patternAt === undefined ? 0 : 4 * limits.sortedBytesMax;
   const ofKeys = slotsOf(context, spec, args).reduce((sum, slot) => sum + keyspace.charge(slot), 0);
   return growthMax * ofKeys + ofPatterns <= left;
+}
+
+function changesFewMembers({ scripts }: ApplyContext, spec: WriteSpec, args: Args): boolean {
+  if (mayTakeLong(spec, args, scripts)) return false;
+  if (spec.group !== 'stream') return true;
+  // This option changes all groups of a stream.
+  for (let at = 2; at < args.count; at++) if (args.is(at, 'DELREF')) return false;
+  return true;
 }
 
 /** @throws CapacityError if the write needs more than this number of further pages. */

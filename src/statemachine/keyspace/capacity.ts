@@ -8,6 +8,7 @@ import { capacityText, noFreePage } from '../capacity-error.js';
 import { type Header, Int, Num } from './header.js';
 import { type BlockStore, SLAB_PAGE_BYTES } from './slab.js';
 import type { Graves } from './trees/graves.js';
+import { chargeOf } from './trees/item-tree.js';
 
 /** Members below this level apply every write, and evict nothing for a capacity (levels.ts). */
 export const capacityLevel = 6;
@@ -30,21 +31,56 @@ export function isLimited({ nums }: Header): boolean {
   return nums[Num.maxmemory]! > 0 || nums[Num.maxkeys]! > 0;
 }
 
+/** Returns the limits that each write needs. A small object is several times as fast to read. */
+function limitsOfWrites() {
+  const { slabPagesMax, reservedPages, removalPages, blockBytesMax, chargedBytesMax } = limits;
+  const { keysMax, reservedKeys, treeItemsMax, treeBytesMax } = limits;
+  return {
+    slabPagesMax,
+    reservedPages,
+    removalPages,
+    blockBytesMax,
+    chargedBytesMax,
+    keysMax,
+    reservedKeys,
+    /** No tree with a smaller charge is full. */
+    fullTreeBytesMin: Math.min(treeItemsMax * chargeOf(0), treeBytesMax),
+  };
+}
+
 export class Capacity {
+  limits = limitsOfWrites();
+
   constructor(
     private readonly header: Header,
     private readonly blocks: Pick<BlockStore, 'openPages' | 'liveBytes'>,
     private readonly graves: Pick<Graves, 'bytes'>,
   ) {}
 
+  /** Call at the start of each entry, as tests change the limits of a running node. */
+  readLimits(): void {
+    this.limits = limitsOfWrites();
+  }
+
   /** Number of pages that writes may still open if they add data. It may be negative. */
   get pagesToGrow(): number {
-    return this.pagesToRemove - limits.removalPages;
+    return this.pagesToRemove - this.limits.removalPages;
   }
 
   /** The same for writes that remove members. */
   get pagesToRemove(): number {
-    return limits.slabPagesMax - limits.reservedPages - this.blocks.openPages;
+    return this.limits.slabPagesMax - this.limits.reservedPages - this.blocks.openPages;
+  }
+
+  /** Returns true if there is a page for each of these blocks, and `lastRefusal` is null. */
+  hasRoomForBlocks(count: number): boolean {
+    const { ints, nums } = this.header;
+    const { keysMax, chargedBytesMax } = this.limits;
+    return (
+      count <= this.pagesToGrow &&
+      ints[Int.size]! < keysMax &&
+      nums[Num.usedBytes]! < chargedBytesMax
+    );
   }
 
   /** Number of expired members for whose removal the pages are certainly enough. */
@@ -64,28 +100,30 @@ export class Capacity {
   /** Returns true if a capacity is exceeded with this number of further keys. */
   isExceeded(moreKeys: number): boolean {
     const keys = this.header.ints[Int.size]! + moreKeys;
-    return keys > limits.keysMax || this.holdsMoreThan(limits.blockBytesMax);
+    return keys > this.limits.keysMax || this.holdsMoreThan(this.limits.blockBytesMax);
   }
 
   /** True from three quarters of a capacity on. */
   get isNear(): boolean {
     const keys = this.header.ints[Int.size]!;
-    return keys * 4 >= limits.keysMax * 3 || this.holdsMoreThan(limits.blockBytesMax * 0.75);
+    return (
+      keys * 4 >= this.limits.keysMax * 3 || this.holdsMoreThan(this.limits.blockBytesMax * 0.75)
+    );
   }
 
   /** The error for writes that need memory, if no key may be evicted. Null below the capacities. */
   get refusal(): string | null {
-    if (this.header.ints[Int.size]! >= limits.keysMax) return capacityText(keysLimitText());
-    return this.holdsMoreThan(limits.blockBytesMax) ? capacityText(blocksLimitText()) : null;
+    if (this.header.ints[Int.size]! >= this.limits.keysMax) return capacityText(keysLimitText());
+    return this.holdsMoreThan(this.limits.blockBytesMax) ? capacityText(blocksLimitText()) : null;
   }
 
   /** The error for every write that adds data, once a number has used up its reserve, or null. */
   get lastRefusal(): string | null {
     const { ints, nums } = this.header;
-    if (ints[Int.size]! >= limits.keysMax + limits.reservedKeys) {
+    if (ints[Int.size]! >= this.limits.keysMax + this.limits.reservedKeys) {
       return capacityText(keysLimitText());
     }
-    if (nums[Num.usedBytes]! < limits.chargedBytesMax) return null;
+    if (nums[Num.usedBytes]! < this.limits.chargedBytesMax) return null;
     return capacityText(`used_memory is at most ${limits.chargedBytesMax}, also with copies`);
   }
 

@@ -3,6 +3,7 @@
  * nodes: the first ID with 16 bytes, and a listpack with the names of its fields and the entries.
  * The facts about the stream follow, and then the consumer groups.
  */
+import { limits } from '../../../limits.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Bytes, latin1Text } from '../../batch-format.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -294,7 +295,9 @@ function readGroup(
   const storedMs = (timeMs: number | null) =>
     Math.min(Math.max(0, Math.floor((timeMs ?? 0) - wallAheadMs)), 2 ** 48 - 1);
   const pending: PendingByName = new Map();
-  for (let left = payload.length(); left !== 0; left--) {
+  const pendingCount = payload.length();
+  if (pendingCount > limits.restoredPendingMax) return false;
+  for (let left = pendingCount; left !== 0; left--) {
     const id = left < 0 ? null : payload.take(idBytes);
     const deliveredMs = storedMs(payload.time());
     const deliveries = payload.wide();
