@@ -61,6 +61,20 @@ describe('CONFIG', () => {
     expect(notes).toHaveLength(1);
   });
 
+  it('SET accepts limits above the capacity, and logs which one applies', async () => {
+    const notes: string[] = [];
+    node.settings.onNote(({ text }) => notes.push(text));
+    expect(await ask(client, 'CONFIG SET maxmemory 24gb maxkeys 500000000')).toEqual(['+OK']);
+    expect(notes).toEqual([]);
+    expect(await ask(client, 'CONFIG SET maxmemory 256gb maxkeys 500000001')).toEqual(['+OK']);
+    expect(node.machine.keyspace.maxmemory).toBe(256 * 2 ** 30);
+    expect(notes).toEqual([
+      expect.stringMatching(/^maxmemory is above the capacity of a node: .* 24 GiB/),
+      expect.stringMatching(/^maxkeys is above the capacity of a node: .* 500000000 keys/),
+    ]);
+    expect(await ask(client, 'CONFIG SET maxmemory 0 maxkeys 0')).toEqual(['+OK']);
+  });
+
   it('INFO names the policy noeviction while there is no limit', async () => {
     const policy = async () =>
       /^maxmemory_policy:(.*)$/m.exec(String(await ask(client, 'INFO memory')))?.[1]?.trim();

@@ -190,6 +190,12 @@ describe('values', () => {
     expect(notesOf(settings)).toEqual([`--set maxmemory-policy: maxmemory-policy ${said}`]);
   });
 
+  it('accepts a maxmemory above the capacity, and names the limit that applies', () => {
+    const settings = withSet('maxmemory=64gb');
+    expect(settings.number('maxmemory')).toBe(64 * 2 ** 30);
+    expect(notesOf(settings)).toEqual([expect.stringContaining('it holds at most 24 GiB')]);
+  });
+
   it.each([
     [['tls-port=7443'], 'need tls-cert-file and tls-key-file'],
     [['tls-cert-file=a.pem'], 'must be set together'],

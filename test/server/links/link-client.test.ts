@@ -1,6 +1,6 @@
 /** What a link does with the answers of the other cluster, also with wrong ones. */
 import type { Redis } from 'ioredis';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { limits } from '../../../src/limits.js';
 import { faultIn } from '../../../src/node/links/copied-batch.js';
 import { LinkConnection } from '../../../src/node/links/link-connection.js';
@@ -8,6 +8,7 @@ import type { Reply } from '../../../src/resp/reply.js';
 import { batchHeadIn } from '../../../src/server/links/link-messages.js';
 import { homesIn, positionOf } from '../../../src/server/links/link-settings.js';
 import { type ScenarioNode, scenario, startNode } from '../../scenario/index.js';
+import { useLimits } from '../../sim/profile.js';
 import { eventually } from '../situations.js';
 import { FakeHome } from './fake-home.js';
 
@@ -138,6 +139,27 @@ describe('a link', () => {
     home.send({ at: '12' }, 'x 0 0', 'k:2', '');
     await eventually(error, 'the memory of this cluster is full');
     expect(await redis.exists('k:1', 'k:2', 'k:3')).toBe(0);
+    expect(position()!.at).toBe('c 10');
+  });
+
+  it('does the same if a batch needs more pages than are left', async () => {
+    home.send({}, 's 0 0', 'k:1', 'a', 's 0 0', 'k:2', 'a');
+    await requests(1);
+    onTestFinished(useLimits({ reservedPages: limits.slabPagesMax }));
+    home.send(
+      { at: '11' },
+      's 0 0',
+      'k:3',
+      'a',
+      's 0 0',
+      'k:4',
+      'a'.repeat(999),
+      'x 0 0',
+      'k:1',
+      '',
+    );
+    await eventually(error, 'the memory of this cluster is full');
+    expect(await redis.keys('k:*')).toEqual(['k:2']);
     expect(position()!.at).toBe('c 10');
   });
 
