@@ -16,6 +16,7 @@ import { valueTypes } from './commands/value-types.js';
 import { keepSpec, makeHandOutSpec, makeSettleSpec } from './handed-out/hand-out-commands.js';
 import { linkSetSpec, makeLinkApplySpec } from './links/link-commands.js';
 import { openSessionSpec } from './once/open-session.js';
+import { raiseLevelSpec } from './raise-level.js';
 import { makeExecReadSpec, makeExecSpec } from './transaction.js';
 
 /** Members that do not know a type would stop at its commands, so these need its level. */
@@ -74,6 +75,7 @@ const byOpcode = indexByOpcode([
   handOutSpec,
   settleSpec,
   keepSpec,
+  raiseLevelSpec,
 ]);
 
 /** Returns null if the command runs no script. */

@@ -4,6 +4,7 @@ import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { raiseLevelSpec } from '../../statemachine/raise-level.js';
 import type { Client } from '../clients/client.js';
 import type { Group, GroupReport } from '../group.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
@@ -161,6 +162,7 @@ function stateCommands(parts: ServerCommandParts): LocalSpec[] {
       ...onceCommands(parts),
       forward,
       ...memberCommands(parts),
+      raiseLevelSpec,
       ...tokenCommands(parts),
       backupCommand(parts),
       ...linkCommands(parts),
