@@ -1,7 +1,8 @@
 /**
  * Bounds the garbage of a node. V8 collects it when memory has grown in proportion to what was in
  * use at its last collection. If long values were on their way at that moment, or if the node holds
- * much data, that would be hundreds of megabytes more than `maxmemory` lets users expect.
+ * much data, that would be hundreds of megabytes more than `maxmemory` lets users expect. And it
+ * may collect nothing for a long time after the keyspace has shrunk.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -9,13 +10,22 @@ import { runInNewContext } from 'node:vm';
 const checkMs = 100;
 /** V8 alone collects earlier than this in a node with little data and short values. */
 const growthBytesMin = 64 * 1024 * 1024;
+/**
+ * The allocator keeps the memory that garbage has taken at its peak. So half as much is enough for
+ * a collection if the last one was this number of checks ago, which costs little.
+ */
+const calmChecks = 20;
 /** A collection looks at all objects, so with much data it is worth it only for more garbage. */
 const growthOfUsed = 1 / 8;
+const shrinkCheckMs = 1000;
+const shrinkBytesMin = 4 * 1024 * 1024;
+const shrinkOfHeld = 1 / 16;
 
 /** Decides when memory has grown so much that what is garbage in it must be found. */
 export class GrowthLimit {
   /** Memory in use, with as little garbage as was ever seen since the last collection. */
   private leastBytes: number;
+  private checks = 0;
 
   constructor(
     private readonly used: () => number,
@@ -28,9 +38,35 @@ export class GrowthLimit {
     const bytes = this.used();
     this.leastBytes = Math.min(this.leastBytes, bytes);
     const growth = bytes - this.leastBytes;
-    if (growth <= Math.max(growthBytesMin, this.leastBytes * growthOfUsed)) return;
+    const least = ++this.checks < calmChecks ? growthBytesMin : growthBytesMin / 2;
+    if (growth <= Math.max(least, this.leastBytes * growthOfUsed)) return;
     this.collect();
     this.leastBytes = this.used();
+    this.checks = 0;
+  }
+}
+
+/** Decides when the keyspace has let go of so much memory that it must go back to the system. */
+export class ShrinkLimit {
+  /** The most that the keyspace has held since the last collection, and what it held last. */
+  private mostBytes = 0;
+  private lastBytes = 0;
+
+  constructor(
+    private readonly held: () => number,
+    private readonly collect: () => void,
+  ) {}
+
+  /** Waits while the keyspace still shrinks, so that one collection finds all. */
+  check(): void {
+    const bytes = this.held();
+    const isShrinking = bytes < this.lastBytes;
+    this.lastBytes = bytes;
+    this.mostBytes = Math.max(this.mostBytes, bytes);
+    const isWorthIt = this.mostBytes - bytes > Math.max(shrinkBytesMin, bytes * shrinkOfHeld);
+    if (isShrinking || !isWorthIt) return;
+    this.collect();
+    this.mostBytes = bytes;
   }
 }
 
@@ -41,9 +77,11 @@ function usedBytes(): number {
 }
 
 /** Starts the checks, which do not keep the process running. */
-export function boundGarbage(): void {
+export function boundGarbage(keyspaceBytes: () => number): void {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
   const limit = new GrowthLimit(usedBytes, collect);
   setInterval(() => limit.check(), checkMs).unref();
+  const shrinking = new ShrinkLimit(keyspaceBytes, collect);
+  setInterval(() => shrinking.check(), shrinkCheckMs).unref();
 }

@@ -58,7 +58,8 @@ export const levels: readonly Level[] = [
       'evicted keys are counted by kind; ' +
       'at the capacities of a node keys are evicted, or writes are refused; ' +
       'a new home has all keys of the last one, and keeps what that one kept; ' +
-      '`entries-read` of a group includes trimmed entries, and is at most `entries-added`',
+      '`entries-read` of a group includes trimmed entries, and is at most `entries-added`; ' +
+      'compaction of pages and tables',
   },
 ];
 

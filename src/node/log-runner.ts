@@ -115,6 +115,7 @@ export class LogRunner {
       clock,
       openView: () => state.machine.openSnapshot(),
       stateBytes: () => state.machine.keyspace.usedBytes,
+      keyspace: () => state.machine.keyspace,
       level: () => state.machine.level,
       changes: () => state.changingWrites,
       thresholdBytes: options.snapshotThresholdBytes,

@@ -34,6 +34,7 @@ import { PeerEvents } from './peer-events.js';
 import { keepReleasedMemory } from './released-memory.js';
 import { ClusterLevel } from './shared-settings/cluster-level.js';
 import type { Recovered } from './snapshots/recovery.js';
+import { SurplusMemory } from './surplus-memory.js';
 import { LeaseGuard } from './time/lease-guard.js';
 import { LeasePromise } from './time/lease-promise.js';
 import { LogClock } from './time/log-clock.js';
@@ -63,6 +64,8 @@ export interface RunningNode {
   readonly failed: Promise<TgError>;
   /** Resolves when the state from before the start is restored. */
   untilLoaded(): Promise<void>;
+  /** Memory that the keyspace holds. What it has let go of needs a garbage collection. */
+  readonly keyspaceBytes: number;
 }
 
 export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<RunningNode> {
@@ -106,6 +109,7 @@ export class NodeHost implements RunningNode {
   private readonly removalDetector: RemovalDetector;
   private readonly leaderZone: LeaderZone;
   private endZoneChecks: () => void = () => {};
+  private surplusMemory: SurplusMemory | null = null;
   private readonly peerManager: PeerManager;
   private readonly lease: LeaseGuard;
   private leasePromise: LeasePromise | null = null;
@@ -324,6 +328,7 @@ export class NodeHost implements RunningNode {
     this.peerManager.start(hasMembership);
     this.ticker.start();
     this.endZoneChecks = this.clock.every(leaderZoneCheckMs, () => this.leaderZone.check());
+    this.surplusMemory = new SurplusMemory(this.clock, () => this.parts.state.machine.keyspace);
     this.hooks.logger.info(
       {
         client: formatHostPort(config.clientAdvertise),
@@ -382,6 +387,10 @@ export class NodeHost implements RunningNode {
     await this.leasePromise.renew();
   }
 
+  get keyspaceBytes(): number {
+    return this.parts.state.machine.keyspace.allocatedBytes;
+  }
+
   untilLoaded(): Promise<void> {
     const { signal, state } = this.parts;
     return new Promise((resolve) => {
@@ -397,6 +406,7 @@ export class NodeHost implements RunningNode {
     if (this.stopped) return;
     this.stopped = true;
     this.endZoneChecks();
+    this.surplusMemory?.stop();
     this.peerManager.stop();
     const { clock, reconciler, driver } = this;
     if (driver !== null) {

@@ -26,6 +26,7 @@ import { decodeTouches } from './eviction/touches.js';
 import { fullMemory, mayGrow } from './growth.js';
 import { HandedOut } from './handed-out/handed-out.js';
 import { chunksOf, HandedOutRestorer } from './handed-out/stored-handed-out.js';
+import { Steps } from './keyspace/compaction/steps.js';
 import { DATABASES_MAX } from './keyspace/databases.js';
 import { AHEAD_MAX } from './keyspace/hash-index.js';
 import { Keyspace } from './keyspace/keyspace.js';
@@ -140,8 +141,11 @@ export class StateMachine {
    * only grows.
    */
   get workBeside(): number {
-    const { expired, expiredMembers, evicted, copiedBytes } = this.keyspace;
-    return expired + expiredMembers + evicted + copiedBytes / limits.applyCopiedPieceBytes;
+    const { expired, expiredMembers, evicted, copiedBytes, compactionSteps } = this.keyspace;
+    const compacted = compactionSteps / Steps.move;
+    return (
+      expired + expiredMembers + evicted + compacted + copiedBytes / limits.applyCopiedPieceBytes
+    );
   }
 
   get hits(): number {

@@ -1,6 +1,6 @@
 /** The garbage of a node stays small beside what it uses, without more collections than needed. */
 import { expect, it } from 'vitest';
-import { GrowthLimit } from '../../cmd/garbage.js';
+import { GrowthLimit, ShrinkLimit } from '../../cmd/garbage.js';
 
 const MiB = 1024 * 1024;
 
@@ -17,11 +17,11 @@ class Memory {
     },
   );
 
-  /** Adds garbage in steps of 1 MiB, and returns how much there was at most. */
-  waste(mebibytes: number): number {
+  /** Adds garbage in steps of this size, and returns how much there was at most. */
+  waste(mebibytes: number, step = 1): number {
     let most = 0;
-    for (let i = 0; i < mebibytes; i++) {
-      this.garbage++;
+    for (let i = 0; i < mebibytes; i += step) {
+      this.garbage += step;
       most = Math.max(most, this.garbage);
       this.limit.check();
     }
@@ -29,9 +29,10 @@ class Memory {
   }
 }
 
-it('collects garbage after 64 MiB, or an eighth of what a larger node uses', () => {
+it('collects after 32 MiB, 64 if they come fast, or an eighth of what a larger node uses', () => {
   const memory = new Memory();
-  expect(memory.waste(1000)).toBe(65);
+  expect(memory.waste(1000)).toBe(33);
+  expect(memory.waste(1000, 8)).toBe(72);
   memory.used = 8000;
   memory.waste(1);
   expect(memory.waste(10_000)).toBe(1001);
@@ -54,4 +55,15 @@ it('does not collect again and again while all of the memory is in use', () => {
   }
   memory.waste(1);
   expect(memory.collections).toBe(1);
+});
+
+it('collects once when the keyspace has stopped shrinking, and not for small changes', () => {
+  let held = 0;
+  const collectedAt: number[] = [];
+  const limit = new ShrinkLimit(
+    () => held * MiB,
+    () => collectedAt.push(held),
+  );
+  for (held of [100, 1000, 970, 970, 1000, 700, 300, 20, 20, 20, 18, 18, 10, 10]) limit.check();
+  expect(collectedAt).toEqual([20, 10]);
 });

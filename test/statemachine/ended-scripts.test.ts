@@ -118,6 +118,17 @@ describe('a script that is ended', () => {
     expect(valuesIn(machine)).toBe(kept);
   });
 
+  it('restores a long value whose buffer has the number of a shorter one before it', () => {
+    const machine = withKeys();
+    machine.run('SETRANGE', 'long', '300000', 'a');
+    machine.run('EVAL', "redis.call('SETRANGE', 'long', 0, 'b')", '0');
+    machine.run('DEL', 'long');
+    machine.run('SETRANGE', 'long', '900000', 'kept');
+    const twice = "for i = 1, 2 do redis.call('SETRANGE', 'long', 900000, 'lost') end";
+    expect(machine.run('EVAL', `${twice} while true do end`, '0')).toMatch(ended);
+    expect(machine.run('GETRANGE', 'long', '900000', '-1')).toBe('$4\r\nkept\r\n');
+  });
+
   it('leaves the other commands of its transaction', () => {
     const machine = withKeys();
     const builder = new TransactionBuilder();

@@ -6,7 +6,7 @@
  * only cost time.
  *
  * A start applies the log after the last snapshot, which can take half of its time. So a snapshot
- * is also due when the log has hardly grown for some minutes.
+ * is also due when the log has hardly grown for some minutes, and when the state has shrunk.
  */
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
@@ -24,6 +24,8 @@ export interface SnapshotSchedulerOptions {
   readonly place: () => number;
   /** Returns the approximate size of a snapshot. */
   readonly stateBytes: () => number;
+  /** Returns true if a new snapshot would be far smaller than the last one. */
+  readonly hasShrunk: () => boolean;
   readonly begin: () => void;
 }
 
@@ -61,7 +63,7 @@ export class SnapshotScheduler {
    * The larger the state is, the longer it must be quiet: snapshots write little on average.
    */
   private checkQuiet(): void {
-    const { logBytes, due, stateBytes } = this.options;
+    const { logBytes, due, stateBytes, hasShrunk } = this.options;
     const bytes = logBytes();
     const worthwhile = due() * quietShare;
     const grown = bytes - this.bytesAtCheck;
@@ -70,9 +72,8 @@ export class SnapshotScheduler {
     const isQuiet = grown >= 0 && grown < worthwhile;
     this.quietMs = isQuiet ? this.quietMs + limits.quietCheckMs : 0;
     const isLongEnough = this.quietMs >= stateBytes() / limits.quietSnapshotBytesPerMs;
-    if (isQuiet && isLongEnough && bytes >= worthwhile && this.stopWaiting === null) {
-      this.wait(bytes);
-    }
+    const isDue = (isQuiet && isLongEnough && bytes >= worthwhile) || (bytes > 0 && hasShrunk());
+    if (isDue && this.stopWaiting === null) this.wait(bytes);
   }
 
   private wait(bytes: number): void {

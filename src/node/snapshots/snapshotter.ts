@@ -7,6 +7,7 @@ import { limits } from '../../limits.js';
 import type { Clock, LogStore, SnapshotStore, Transport } from '../../ports.js';
 import type { GroupId, LogIndex, NodeId, SnapshotMeta } from '../../raft/types.js';
 import type { SnapshotInfo } from '../../server/group.js';
+import type { Keyspace } from '../../statemachine/keyspace/keyspace.js';
 import type { StateView } from '../../statemachine/state-machine.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { SnapshotScheduler } from './snapshot-scheduler.js';
@@ -22,6 +23,7 @@ export interface SnapshotterOptions {
   readonly openView: () => StateView;
   /** Returns the approximate size of such a view. */
   readonly stateBytes: () => number;
+  readonly keyspace: () => Pick<Keyspace, 'snapshotBytes' | 'workOwed'>;
   /** Returns the level at which the cluster works. */
   readonly level: () => number;
   /** Returns the number of changes, which never decreases. */
@@ -68,6 +70,8 @@ export class Snapshotter {
   private marks: Mark[] = [];
   private bytesAtSnapshot = 0;
   private lastSnapshotBytes: number;
+  /** The part of it that is the keyspace, or all of it if the snapshot was not written here. */
+  private lastKeyspaceBytes: number;
   private saving = false;
   private saved: Promise<void> = Promise.resolve();
   private readonly sendingTo = new Set<NodeId>();
@@ -88,12 +92,14 @@ export class Snapshotter {
   constructor(private readonly options: SnapshotterOptions) {
     const { clock, stateBytes, loadedBytes } = options;
     this.lastSnapshotBytes = loadedBytes;
+    this.lastKeyspaceBytes = loadedBytes;
     this.scheduler = new SnapshotScheduler({
       clock,
       logBytes: () => (options.isLoading() ? 0 : this.appliedBytes - this.bytesAtSnapshot),
       due: () => this.due,
       place: () => this.place(),
       stateBytes,
+      hasShrunk: () => this.hasShrunk,
       begin: () => void this.start(),
     });
   }
@@ -133,6 +139,7 @@ export class Snapshotter {
   /** Called when a received snapshot of this size has replaced the state and the log. */
   installed(bytes: number): void {
     this.lastSnapshotBytes = bytes;
+    this.lastKeyspaceBytes = bytes;
     this.bytesAtSnapshot = this.appliedBytes;
     this.changesAtSnapshot = this.options.changes();
   }
@@ -140,6 +147,13 @@ export class Snapshotter {
   /** Size of the log at which a snapshot is due. At least half the size of the last snapshot. */
   private get due(): number {
     return Math.max(this.options.thresholdBytes(), this.lastSnapshotBytes / 2);
+  }
+
+  /** True if the last snapshot is far larger than a new one would be. */
+  private get hasShrunk(): boolean {
+    const { snapshotBytes, workOwed } = this.options.keyspace();
+    const savedBytes = this.lastKeyspaceBytes - snapshotBytes;
+    return !workOwed && savedBytes > Math.max(snapshotBytes / 2, limits.shrunkSnapshotBytesMin);
   }
 
   private place(): number {
@@ -211,6 +225,7 @@ export class Snapshotter {
     const meta = driver.snapshotMeta();
     const view = this.options.openView();
     const changes = this.options.changes();
+    const keyspaceBytes = this.options.keyspace().snapshotBytes;
     let bytes = 0;
     try {
       const { stateBytes, level } = this.options;
@@ -232,6 +247,7 @@ export class Snapshotter {
       await closeView(view, clock);
     }
     this.lastSnapshotBytes = bytes;
+    this.lastKeyspaceBytes = keyspaceBytes;
     this.snapshotsTaken++;
     this.changesAtSnapshot = changes;
     this.lastFailed = false;

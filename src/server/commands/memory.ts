@@ -32,10 +32,8 @@ export function memoryCommands(parts: MemoryCommandParts): LocalSpec[] {
       plain('malloc-stats', 'Returns the memory statistics of the JavaScript engine.', (reply) =>
         reply.verbatim('txt', engineReport()),
       ),
-      plain(
-        'purge',
-        'Accepted without effect: the JavaScript engine releases memory itself.',
-        (reply) => reply.ok(),
+      plain('purge', 'Accepted without effect: a node returns unused memory by itself.', (reply) =>
+        reply.ok(),
       ),
     ]),
   ];

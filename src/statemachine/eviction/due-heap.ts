@@ -67,6 +67,7 @@ export class DueHeap {
     this.records.setQueue(slot, Queue.none);
     const moved = this.heap.get(last);
     this.heap.set(last, 0);
+    this.heap.trim(last);
     if (at === last) return;
     this.rise(at, moved);
     this.sink(this.records.get(moved, Field.queuePrevious), moved);

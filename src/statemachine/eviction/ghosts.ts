@@ -7,6 +7,7 @@
  * belongs.
  */
 
+import { limits } from '../../limits.js';
 import { type Header, Int } from '../keyspace/header.js';
 import { linearBucket, linearParent, rehash } from '../keyspace/key-hash.js';
 import type { PagedInts } from '../keyspace/paged-region.js';
@@ -113,10 +114,24 @@ export class GhostTable {
     return best;
   }
 
-  /** Grows the table until it can hold 1.6 ghosts per key. */
+  /** Number of sets that hold 1.6 ghosts per key. */
+  private get wantedSets(): number {
+    return SETS_MIN + Math.floor((this.ints[Int.size]! * 2) / 5);
+  }
+
+  /** True if the table is far larger than the number of keys requires. */
+  get isOversized(): boolean {
+    return this.ints[Int.ghostSets]! > 2 * this.wantedSets + limits.spareTableEntriesMax / WAYS;
+  }
+
+  /** Removes the last set with its ghosts. In an oversized table most of them are outdated. */
+  removeSet(): void {
+    this.table.trim(--this.ints[Int.ghostSets]! * WAYS);
+  }
+
   private grow(): void {
     const { ints, table } = this;
-    const wanted = SETS_MIN + Math.floor((ints[Int.size]! * 2) / 5);
+    const wanted = this.wantedSets;
     if (ints[Int.ghostSets] === 0) {
       ints[Int.ghostSets] = SETS_MIN;
       table.reserve(SETS_MIN * WAYS);

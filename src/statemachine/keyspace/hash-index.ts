@@ -1,8 +1,9 @@
 /**
  * Finds the slot of a key by linear hashing. Each bucket is a chain through the records. Whenever
- * there are more keys than buckets, one bucket is added, so there is never a long rehash. A bucket
- * holds slot + 1.
+ * there are more keys than buckets, one bucket is added, so there is never a long rehash.
+ * Compaction removes buckets in the same way. A bucket holds slot + 1.
  */
+import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { equalBytes } from '../bytes/byte-ranges.js';
 import { type Header, Int } from './header.js';
@@ -11,7 +12,6 @@ import type { PagedInts } from './paged-region.js';
 import { ABSENT, Field, keyWord, type RecordTable } from './record-table.js';
 import type { BlockStore } from './slab.js';
 
-const BUCKETS_MIN = 1024;
 /** Maximum number of keys that are prefetched together. */
 export const AHEAD_MAX = 16;
 /** Maximum number of bytes to prefetch per entry. The processor prefetches the rest by itself. */
@@ -35,8 +35,8 @@ export class HashIndex {
 
   /** Call once for a keyspace without keys. */
   initialize(): void {
-    this.ints[Int.bucketCount] = BUCKETS_MIN;
-    this.buckets.reserve(BUCKETS_MIN);
+    this.ints[Int.bucketCount] = limits.firstBuckets;
+    this.buckets.reserve(limits.firstBuckets);
   }
 
   /**
@@ -133,6 +133,26 @@ export class HashIndex {
     }
     while (records.get(at, Field.next) - 1 !== slot) at = records.get(at, Field.next) - 1;
     records.set(at, Field.next, next);
+  }
+
+  /** True if there are far more buckets than keys. */
+  get isOversized(): boolean {
+    return this.ints[Int.bucketCount]! > 2 * this.ints[Int.size]! + limits.spareTableEntriesMax;
+  }
+
+  /** Removes the last bucket. Its keys return to the bucket from which it was split. */
+  merge(): void {
+    const { buckets, records } = this;
+    const last = this.ints[Int.bucketCount]! - 1;
+    const parent = linearParent(last);
+    for (let slot = buckets.get(last) - 1; slot !== ABSENT; ) {
+      const next = records.get(slot, Field.next) - 1;
+      records.set(slot, Field.next, buckets.get(parent));
+      buckets.set(parent, slot + 1);
+      slot = next;
+    }
+    this.ints[Int.bucketCount] = last;
+    buckets.trim(last);
   }
 
   private split(): void {

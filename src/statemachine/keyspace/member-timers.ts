@@ -4,7 +4,8 @@
  * without a key, which is in the timing wheel among those of keys. So the due time of a key has
  * nothing to do with those of its members. The number of the timer follows the handle of the tree.
  */
-import { ABSENT, Field, RECORD_WORDS, type RecordTable } from './record-table.js';
+import { RECORD_BYTES } from './record-pages.js';
+import { ABSENT, Field, type RecordTable } from './record-table.js';
 import type { TimingWheel } from './timing-wheel.js';
 import { HANDLE_BYTES } from './trees/collection.js';
 import { setWordAt, wordAt } from './trees/nodes.js';
@@ -12,7 +13,7 @@ import { setWordAt, wordAt } from './trees/nodes.js';
 /** Length of a handle with the number of a timer. */
 export const TIMED_HANDLE_BYTES = HANDLE_BYTES + 4;
 /** What a timer counts towards maxmemory. */
-export const TIMER_CHARGE = RECORD_WORDS * 4;
+export const TIMER_CHARGE = RECORD_BYTES;
 
 /** The parts of a keyspace that timers use. */
 interface TimedState {

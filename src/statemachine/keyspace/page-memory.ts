@@ -1,36 +1,75 @@
 /**
- * Provides memory for the pages of a region. The first pages are separate buffers, which use free
- * parts of the process's heap. Later pages share large buffers (arenas), which the allocator maps
- * separately. Otherwise, short-lived allocations between the pages would leave holes, which cost a
- * large keyspace a tenth of its memory. Mapped memory that is not used yet costs nothing.
+ * Provides memory for the pages of a region. The first pages are separate buffers, so that a small
+ * keyspace stays small. Later pages share large buffers (arenas), which the allocator maps
+ * separately: memory that is not used yet costs nothing, short-lived allocations leave no holes
+ * between the pages, and an arena goes back to the system when it is collected.
+ *
+ * Released pages are reused. If many stay unused, the region moves the other pages out of their
+ * arenas (PagedRegion.returnMemory). All of this is local to the node and no part of the state.
  */
 import { limits } from '../../limits.js';
 import { prefault } from './prefaulted-memory.js';
 
+/** Unused pages stay as long as they are at most this share of the used ones. */
+const spareShare = 1 / 16;
+
+interface Arena {
+  readonly buffer: ArrayBuffer;
+  /** Number of pages that were ever taken. The system has provided no memory for the others. */
+  reached: number;
+  /** Released pages. */
+  readonly free: Uint8Array[];
+}
+
 export class PageMemory {
   private readonly pagesPerArena: number;
+  /** Number of separate buffers, and those of them that were released. */
   private alone = 0;
-  private arena: ArrayBuffer | null = null;
-  private used = 0;
+  private readonly spare: Uint8Array[] = [];
+  private readonly arenas = new Map<ArrayBufferLike, Arena>();
+  /** The arenas that have released pages for reuse. */
+  private readonly reusable = new Set<Arena>();
+  /** The arena that provides new pages. */
+  private newest: Arena | null = null;
+  /** The arena whose pages are being moved to others. None of its pages is taken again. */
+  private leaving: Arena | null = null;
+  /** Number of pages that are taken, and of all pages that have memory. */
+  private taken = 0;
+  private allocated = 0;
   /** Pages that were allocated and prefaulted in advance. */
   private ready: Uint8Array[] = [];
-  /** Released separate buffers. Without them, each change of size would leave garbage. */
-  private readonly spare: Uint8Array[] = [];
-  /** Released pages by arena. */
-  private readonly free = new Map<ArrayBufferLike, Uint8Array[]>();
 
-  constructor(private readonly pageBytes: number) {
+  /** `aloneMax` is the maximum number of separate buffers. */
+  constructor(
+    private readonly pageBytes: number,
+    private readonly aloneMax: number,
+  ) {
     this.pagesPerArena = Math.ceil(limits.pageArenaBytes / pageBytes);
+  }
+
+  get usedBytes(): number {
+    return this.taken * this.pageBytes;
+  }
+
+  get allocatedBytes(): number {
+    return this.allocated * this.pageBytes;
   }
 
   /** Returns a page filled with zeros. */
   take(): Uint8Array {
-    return this.ready.pop() ?? this.takeNew();
+    return this.ready.pop() ?? this.takeReleased()?.fill(0) ?? this.takeNew();
+  }
+
+  /** Returns a page with the same content as another one. */
+  takeCopy(page: Uint8Array): Uint8Array {
+    const copy = this.takeReleased() ?? this.takeNew();
+    copy.set(page);
+    return copy;
   }
 
   /** Prepares a page in advance, so that a later take() is cheap. */
   makeReady(): void {
-    const page = this.takeNew();
+    const page = this.takeReleased()?.fill(0) ?? this.takeNew();
     prefault(page, 0, page.length);
     this.ready.push(page);
   }
@@ -40,18 +79,34 @@ export class PageMemory {
     for (const page of this.ready.splice(0)) this.give(page);
   }
 
+  private takeReleased(): Uint8Array | null {
+    const page = this.spare.pop() ?? this.takeFromArena();
+    if (page !== null) this.taken++;
+    return page;
+  }
+
+  private takeFromArena(): Uint8Array | null {
+    for (const arena of this.reusable) {
+      if (arena.free.length === 1) this.reusable.delete(arena);
+      return arena.free.pop()!;
+    }
+    return null;
+  }
+
   private takeNew(): Uint8Array {
-    const given = this.spare.pop() ?? this.takeFree();
-    if (given !== null) return given.fill(0);
-    if (this.alone * this.pageBytes < limits.pagesAloneBytes) {
+    const { pageBytes } = this;
+    this.taken++;
+    this.allocated++;
+    if (this.alone < this.aloneMax) {
       this.alone++;
-      return new Uint8Array(this.pageBytes);
+      return new Uint8Array(pageBytes);
     }
-    if (this.arena === null || this.used === this.pagesPerArena) {
-      this.arena = new ArrayBuffer(this.pagesPerArena * this.pageBytes);
-      this.used = 0;
+    if (this.newest === null || this.newest.reached === this.pagesPerArena) {
+      const buffer = new ArrayBuffer(this.pagesPerArena * pageBytes);
+      this.newest = { buffer, reached: 0, free: [] };
+      this.arenas.set(buffer, this.newest);
     }
-    return new Uint8Array(this.arena, this.used++ * this.pageBytes, this.pageBytes);
+    return new Uint8Array(this.newest.buffer, this.newest.reached++ * pageBytes, pageBytes);
   }
 
   /**
@@ -62,30 +117,52 @@ export class PageMemory {
     return page.byteLength < page.buffer.byteLength;
   }
 
-  /** Releases a page that take() returned. `isKept` is true if a view may still read it. */
-  give(page: Uint8Array, isKept = false, spareBytesMax = limits.sparePagesBytes): void {
-    if (!this.isShared(page)) {
-      const mayStay = (this.spare.length + 1) * this.pageBytes <= spareBytesMax;
-      if (mayStay && !isKept) this.spare.push(page);
-      else this.alone--;
-      return;
-    }
-    const pages = this.free.get(page.buffer) ?? [];
-    pages.push(page);
-    // An arena without used pages is released as a whole.
-    if (pages.length < this.pagesPerArena) this.free.set(page.buffer, pages);
-    else {
-      this.free.delete(page.buffer);
-      if (this.arena === page.buffer) this.arena = null;
-    }
+  /**
+   * Releases a page that take() returned. `isKept` is true if a view may still read it, which is
+   * only allowed for separate buffers.
+   */
+  give(page: Uint8Array, isKept = false): void {
+    this.taken--;
+    const arena = this.arenas.get(page.buffer);
+    if (arena !== undefined) {
+      arena.free.push(page);
+      if (arena !== this.leaving) this.reusable.add(arena);
+    } else if (isKept) {
+      this.alone--;
+      this.allocated--;
+    } else this.spare.push(page);
   }
 
-  private takeFree(): Uint8Array | null {
-    for (const [arena, pages] of this.free) {
-      const page = pages.pop()!;
-      if (pages.length === 0) this.free.delete(arena);
-      return page;
+  /** True if so many pages of arenas are unused that some should be returned. */
+  get hasSurplus(): boolean {
+    const unused = this.allocatedBytes - this.usedBytes - this.spare.length * this.pageBytes;
+    const most = Math.max(limits.sparePagesBytes, this.usedBytes * spareShare);
+    return this.leaving !== null || unused > most;
+  }
+
+  /**
+   * Leaves surplus arenas without used pages to the garbage collector. Returns the next one whose
+   * pages must be moved and released first, or null if there is no surplus.
+   */
+  arenaToReturn(): ArrayBuffer | null {
+    while (this.hasSurplus) {
+      const arena = this.leaving ?? this.chooseLeaving();
+      if (arena.free.length < arena.reached) return arena.buffer;
+      this.arenas.delete(arena.buffer);
+      this.allocated -= arena.reached;
+      this.leaving = null;
     }
     return null;
+  }
+
+  /** Chooses the arena with the most unused pages. */
+  private chooseLeaving(): Arena {
+    const arena = [...this.reusable].reduce((best, each) =>
+      each.free.length > best.free.length ? each : best,
+    );
+    this.reusable.delete(arena);
+    if (this.newest === arena) this.newest = null;
+    this.leaving = arena;
+    return arena;
   }
 }

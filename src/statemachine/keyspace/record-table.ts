@@ -1,10 +1,25 @@
 /**
  * One record of 48 bytes per key, in pages. A slot is the number of a record. Free slots are reused
- * last in, first out, so all replicas choose the same ones. Use words() and at() to read, and
+ * last in, first out, so all replicas choose the same ones. Use page() and at() to read, and
  * forWrite() and at() to write, which copies the record for open views if necessary.
+ *
+ * A key keeps its slot, because scans and their cursors depend on that. So the table shrinks by
+ * packing sparse pages (record-pages.ts). The free slots of a packed page are not in the list of
+ * free slots; the page is unpacked when that list is empty.
  */
-import { type Header, Int } from './header.js';
+import { type Header, Int, Num } from './header.js';
 import type { OpenViews, PagedRegion } from './paged-region.js';
+import {
+  PAGE_SLOTS,
+  packedBytes,
+  packedUnit,
+  RECORD_BYTES,
+  RECORD_PAGE_SHIFT,
+  RECORD_WORDS,
+  recordsIn,
+  slotsIn,
+  writeHead,
+} from './record-pages.js';
 
 /** Stands for a slot where there is none. */
 export const ABSENT = -1;
@@ -55,13 +70,18 @@ const KEPT = -2;
 /** Why a key is never evicted (eviction/keeping-policy.ts). */
 export const Kept = { no: 0, waitedFor: 1, byPrefix: 2, byValue: 3 } as const;
 
-export const RECORD_WORDS = 12;
-const PAGE_SHIFT = 14;
+const PAGE_SHIFT = RECORD_PAGE_SHIFT;
 const GRANULE_SHIFT = 6;
-const PAGE_MASK = (1 << PAGE_SHIFT) - 1;
-export const RECORD_BYTES = RECORD_WORDS * 4;
-export const RECORD_PAGE_BYTES = RECORD_BYTES << PAGE_SHIFT;
+const PAGE_MASK = PAGE_SLOTS - 1;
+const PAGE_WORDS = RECORD_WORDS * PAGE_SLOTS;
+export const RECORD_PAGE_BYTES = RECORD_BYTES * PAGE_SLOTS;
 export const RECORD_GRANULE_BYTES = RECORD_BYTES << GRANULE_SHIFT;
+
+/**
+ * While compaction builds the list of free slots, a page is searched for them instead of adding
+ * this number of slots. Most pages may be full, so not each new key can search one.
+ */
+const SLOTS_PER_SEARCH = 64;
 
 const KEY_LENGTH_BITS = 28;
 /** Maximum length of a key. */
@@ -105,9 +125,23 @@ export function databaseOfKey(word: number): number {
 /** Returns Field.dueLow without its flag. */
 const lowBits = (word: number) => (word < IMPOSED_FLAG ? word : word - IMPOSED_FLAG);
 
+/** Returns the position of the slot's record in its page, counted in records. */
+function unitIn(words: Int32Array, slot: number): number {
+  return words.length === PAGE_WORDS ? slot & PAGE_MASK : packedUnit(words, slot & PAGE_MASK);
+}
+
+function copyRecords(from: Int32Array, to: Int32Array, slots: readonly number[]): void {
+  for (const slot of slots) {
+    const source = unitIn(from, slot) * RECORD_WORDS;
+    const target = unitIn(to, slot) * RECORD_WORDS;
+    for (let word = 0; word < RECORD_WORDS; word++) to[target + word] = from[source + word]!;
+  }
+}
+
 export class RecordTable {
   private readonly words: Int32Array[];
   private readonly ints: Int32Array;
+  private readonly nums: Float64Array;
 
   constructor(
     private readonly views: OpenViews,
@@ -116,10 +150,11 @@ export class RecordTable {
   ) {
     this.words = region.words;
     this.ints = header.ints;
+    this.nums = header.nums;
   }
 
   at(slot: number): number {
-    return (slot & PAGE_MASK) * RECORD_WORDS;
+    return unitIn(this.words[slot >>> PAGE_SHIFT]!, slot) * RECORD_WORDS;
   }
 
   page(slot: number): Int32Array {
@@ -129,23 +164,26 @@ export class RecordTable {
   forWrite(slot: number): Int32Array {
     const page = slot >>> PAGE_SHIFT;
     if (this.views.active) {
-      const unit = slot & PAGE_MASK;
+      const unit = unitIn(this.words[page]!, slot);
       this.region.guardUnit(page, unit, unit >>> GRANULE_SHIFT);
     }
     return this.words[page]!;
   }
 
   get(slot: number, field: number): number {
-    return this.words[slot >>> PAGE_SHIFT]![(slot & PAGE_MASK) * RECORD_WORDS + field]!;
+    const words = this.words[slot >>> PAGE_SHIFT]!;
+    return words[unitIn(words, slot) * RECORD_WORDS + field]!;
   }
 
   set(slot: number, field: number, value: number): void {
-    this.forWrite(slot)[(slot & PAGE_MASK) * RECORD_WORDS + field] = value;
+    const words = this.forWrite(slot);
+    words[unitIn(words, slot) * RECORD_WORDS + field] = value;
   }
 
   /** Returns a slot whose record is zero except for the flag that it is in use. */
   allocate(): number {
     const { ints } = this;
+    if (ints[Int.freeSlot] === 0 && this.hasUnlisted) this.listMore();
     const free = ints[Int.freeSlot]!;
     let slot: number;
     if (free !== 0) {
@@ -180,8 +218,101 @@ export class RecordTable {
     const words = this.forWrite(slot);
     const at = this.at(slot);
     words.fill(0, at, at + RECORD_WORDS);
+    if (words.length !== PAGE_WORDS || slot >>> PAGE_SHIFT >= this.listedPages) return;
     words[at + Field.next] = this.ints[Int.freeSlot]!;
     this.ints[Int.freeSlot] = slot + 1;
+  }
+
+  /**
+   * Number of pages whose free slots are in the list, unless they are packed. Compaction builds the
+   * list again, page by page.
+   */
+  private get listedPages(): number {
+    const next = this.nums[Num.packingPage]!;
+    return next === 0 ? this.words.length : next - 1;
+  }
+
+  private get hasUnlisted(): boolean {
+    return this.nums[Num.omittedRecords] !== 0 || this.nums[Num.packingPage] !== 0;
+  }
+
+  /** Lets compaction continue after this page, which is packed or listed now. */
+  passPage(page: number): void {
+    this.nums[Num.packingPage] = page + 1 === this.words.length ? 0 : page + 2;
+  }
+
+  isPacked(page: number): boolean {
+    return this.words[page]!.length !== PAGE_WORDS;
+  }
+
+  /** Returns the number of slots of a page, which is only smaller for the last one. */
+  private slotCount(page: number): number {
+    return Math.min(PAGE_SLOTS, this.ints[Int.slotLimit]! - page * PAGE_SLOTS);
+  }
+
+  /** Returns the number of records of a page, whether they are used or not. */
+  recordCount(page: number): number {
+    return this.isPacked(page) ? recordsIn(this.words[page]!) : this.slotCount(page);
+  }
+
+  /** Returns the slots of a page that have a key or a timer, in ascending order. */
+  usedSlots(page: number): number[] {
+    const used: number[] = [];
+    const end = page * PAGE_SLOTS + this.slotCount(page);
+    for (let slot = page * PAGE_SLOTS; slot < end; slot++) if (this.isUsed(slot)) used.push(slot);
+    return used;
+  }
+
+  private isUsed(slot: number): boolean {
+    return this.hasFlag(slot, HELD_FLAG) || this.hasDue(slot);
+  }
+
+  /** Leaves only the records of these slots in a page whose free slots are not in the list. */
+  pack(page: number, used: readonly number[]): void {
+    this.nums[Num.omittedRecords]! += this.recordCount(page) - used.length;
+    const before = this.replacePage(page, packedBytes(used.length));
+    writeHead(this.words[page]!, used);
+    copyRecords(before, this.words[page]!, used);
+  }
+
+  /** Lists the free slots of another page, or makes sure that a slot can be added to the last. */
+  private listMore(): void {
+    const { listedPages, words } = this;
+    let page = 0;
+    while (page < listedPages && !this.isPacked(page)) page++;
+    const mayAdd = !this.isPacked(words.length - 1);
+    if (page === listedPages) {
+      if (mayAdd && this.ints[Int.slotLimit]! % SLOTS_PER_SEARCH !== 0) return;
+      this.passPage(page);
+    }
+    if (this.isPacked(page)) this.unpack(page);
+    this.listFreeSlots(page);
+    if (this.ints[Int.freeSlot] === 0 && !mayAdd) this.unpack(words.length - 1);
+  }
+
+  private unpack(page: number): void {
+    this.nums[Num.omittedRecords]! -= this.slotCount(page) - this.recordCount(page);
+    const before = this.replacePage(page, RECORD_PAGE_BYTES);
+    copyRecords(before, this.words[page]!, slotsIn(before));
+  }
+
+  /** Gives a page new memory, and returns the old one, which can be read until the next change. */
+  private replacePage(page: number, bytes: number): Int32Array {
+    const before = this.words[page]!;
+    this.region.dropPage(page);
+    this.region.addPage(page, bytes);
+    return before;
+  }
+
+  /** Adds the free slots of a page that is not packed to the list, so that the lowest is first. */
+  listFreeSlots(page: number): void {
+    const { ints } = this;
+    const first = page * PAGE_SLOTS;
+    for (let slot = first + this.slotCount(page) - 1; slot >= first; slot--) {
+      if (this.isUsed(slot)) continue;
+      this.set(slot, Field.next, ints[Int.freeSlot]!);
+      ints[Int.freeSlot] = slot + 1;
+    }
   }
 
   isHeld(slot: number): boolean {

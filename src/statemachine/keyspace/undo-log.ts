@@ -138,6 +138,10 @@ export class RegionUndo {
     this.unitWords = unitBytes >>> 2;
   }
 
+  get isActive(): boolean {
+    return this.log !== null;
+  }
+
   begin(log: UndoLog): void {
     this.log = log;
     this.pageCount = this.region.pageCount;
@@ -176,7 +180,12 @@ export class RegionUndo {
    * then neither be written nor reused.
    */
   keepPage(page: number): boolean {
-    if (this.log === null || page >= this.pageCount || this.marks[page] === NEW) return false;
+    if (this.log === null) {
+      // The marks were made for the length of the present memory.
+      if (page < this.marks.length) this.marks[page] = undefined;
+      return false;
+    }
+    if (page >= this.pageCount || this.marks[page] === NEW) return false;
     this.kept ??= new Map();
     const state = this.region.stateOf(page);
     this.kept.set(page, state);

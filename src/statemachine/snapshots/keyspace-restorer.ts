@@ -6,25 +6,18 @@
 import { TgError } from '../../errors.js';
 import { policyName } from '../eviction/eviction.js';
 import type { KeptNames } from '../eviction/kept-names.js';
-import {
-  type Header,
-  INT_COUNT,
-  Int,
-  NUM_COUNT,
-  Num,
-  newHeader,
-  WALL_SHIFT_AT,
-} from '../keyspace/header.js';
+import { type Header, INT_COUNT, Int, Num, newHeader, WALL_SHIFT_AT } from '../keyspace/header.js';
 import { Keyspace } from '../keyspace/keyspace.js';
 import { KeyspaceState, Kind } from '../keyspace/keyspace-state.js';
 import { OpenViews, type PagedRegion } from '../keyspace/paged-region.js';
+import { PAGE_SLOTS, packedBytes, RECORD_BYTES } from '../keyspace/record-pages.js';
 import {
   ALL_REGIONS,
   CHUNK_HEADER_BYTES,
   checksum,
   corrupt,
-  HEADER_BYTES,
   HEADER_PREFIX_BYTES,
+  numCountOf,
   ownBytes,
   type Part,
   SNAPSHOT_MAGIC,
@@ -35,9 +28,18 @@ import {
 const SLOTS_MAX = 2 ** 30;
 const SLAB_PAGES_MAX = 2 ** 15;
 
+const signedNums: readonly number[] = [
+  Num.wallAhead,
+  Num.wallShift,
+  Num.compactionSteps,
+  Num.passScore,
+];
+
 export class KeyspaceRestorer {
   private state: KeyspaceState | null = null;
   private parts: Iterator<Part, void, void> | null = null;
+  /** The length of each page of records that is packed, otherwise 0. */
+  private packed: Int32Array = new Int32Array(0);
 
   /** @param verifies False if the caller has found that the chunks are not damaged. */
   constructor(private readonly verifies = true) {}
@@ -62,14 +64,16 @@ export class KeyspaceRestorer {
     const { regions, header } = this.state;
     fillUp(regions[Kind.slab]!, header.ints[Int.slabPages]!);
     fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
+    this.state.blocks.recount();
     return new Keyspace(this.state, names);
   }
 
   private readHeader(words: Int32Array): void {
-    const header = parseHeader(words);
+    const { header, packed } = parseHeader(words);
+    this.packed = packed;
     const state = new KeyspaceState(new OpenViews(), header);
     this.state = state;
-    this.parts = snapshotParts(header, (kind, word) => metaWord(state, kind, word));
+    this.parts = snapshotParts(header, packed, (kind, word) => metaWord(state, kind, word));
   }
 
   private readPart(
@@ -86,7 +90,8 @@ export class KeyspaceRestorer {
     const region = state.regions[kind]!;
     if (start === 0) {
       fillUp(region, page);
-      region.addPage(page, pageBytes(state, region, page));
+      const packedLength = kind === Kind.records ? this.packed[page] : 0;
+      region.addPage(page, packedLength || pageBytes(state, region, page));
     }
     region.words[page]!.set(payload, start / 4);
   }
@@ -100,25 +105,35 @@ function wordsOf(bytes: Uint8Array): Int32Array {
   return new Int32Array(aligned.buffer, aligned.byteOffset, aligned.length / 4);
 }
 
-function parseHeader(words: Int32Array): Header {
+function parseHeader(words: Int32Array): { readonly header: Header; readonly packed: Int32Array } {
   const prefix = CHUNK_HEADER_BYTES / 4;
   if (words[0] !== Kind.header || words[1] !== 0 || words[2] !== 0) throw corrupt('no header');
   if (words[prefix] !== SNAPSHOT_MAGIC) throw corrupt('magic');
-  const version = words[prefix + 1];
-  if (version !== Version.first && version !== Version.withRegions) {
+  const version = words[prefix + 1] ?? 0;
+  if (version < Version.first || version > Version.compacted) {
     throw new TgError('UNKNOWN_FORMAT', `keyspace snapshot of version ${version}`);
   }
-  const end = prefix + HEADER_BYTES / 4;
-  const length = version === Version.first ? end : end + 1;
-  const fits = words[prefix + 2] === NUM_COUNT && words[prefix + 3] === INT_COUNT;
-  if (!fits || words.length !== length) throw corrupt('header');
-  if (version === Version.withRegions) checkRegions(words[end]!);
+  const numsAt = prefix + HEADER_PREFIX_BYTES / 4;
+  const intsAt = numsAt + numCountOf(version) * 2;
+  const end = intsAt + INT_COUNT;
+  const packedAt = version === Version.first ? end : end + 1;
+  const fits = words[prefix + 2] === numCountOf(version) && words[prefix + 3] === INT_COUNT;
+  if (!fits || words.length < packedAt) throw corrupt('header');
+  if (version >= Version.withRegions) checkRegions(words[end]!);
   const header = newHeader();
-  const at = (CHUNK_HEADER_BYTES + HEADER_PREFIX_BYTES) / 4;
-  new Int32Array(header.nums.buffer).set(words.subarray(at, at + NUM_COUNT * 2));
-  header.ints.set(words.subarray(at + NUM_COUNT * 2, end));
+  new Int32Array(header.nums.buffer).set(words.subarray(numsAt, intsAt));
+  header.ints.set(words.subarray(intsAt, end));
   checkHeader(header);
-  return header;
+  const pages = Math.ceil(header.ints[Int.slotLimit]! / PAGE_SLOTS);
+  const packed = words.slice(packedAt);
+  if (packed.length !== (version >= Version.compacted ? pages : 0)) throw corrupt('header');
+  if (!packed.every(isPackedLength)) throw corrupt('length of a page of records');
+  return { header, packed };
+}
+
+function isPackedLength(bytes: number): boolean {
+  const isWithin = bytes >= packedBytes(0) && bytes < PAGE_SLOTS * RECORD_BYTES;
+  return bytes === 0 || (isWithin && bytes % RECORD_BYTES === 0);
 }
 
 function checkRegions(regions: number): void {
@@ -147,8 +162,7 @@ function checkHeader({ nums, ints }: Header): void {
   within(Int.largeLimit, 0, SLOTS_MAX);
   if (policyName(ints[Int.policy]!) === null) throw corrupt('policy');
   for (const at of Object.values(Num)) {
-    const signed = at === Num.wallAhead || at === Num.wallShift;
-    if (!(signed ? Number.isFinite(nums[at]) : nums[at]! >= 0)) {
+    if (!(signedNums.includes(at) ? Number.isFinite(nums[at]) : nums[at]! >= 0)) {
       throw corrupt('a number of the header');
     }
   }

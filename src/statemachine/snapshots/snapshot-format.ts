@@ -6,9 +6,10 @@
  */
 import { TgError } from '../../errors.js';
 import { limits } from '../../limits.js';
-import { type Header, INT_COUNT, Int, NUM_COUNT, SIZE_CLASSES } from '../keyspace/header.js';
+import { compactionLevel } from '../keyspace/compaction/compaction.js';
+import { EARLY_NUM_COUNT, type Header, Int, NUM_COUNT, SIZE_CLASSES } from '../keyspace/header.js';
 import { Kind, META_PAGE_BYTES, TABLE_PAGE_BYTES } from '../keyspace/keyspace-state.js';
-import { RECORD_PAGE_BYTES, RECORD_WORDS } from '../keyspace/record-table.js';
+import { PAGE_SLOTS, RECORD_BYTES } from '../keyspace/record-pages.js';
 import { classBytes } from '../keyspace/size-classes.js';
 import { LARGE_META_WORDS, PAGE_META_WORDS, PageMeta, SLAB_PAGE_BYTES } from '../keyspace/slab.js';
 
@@ -17,9 +18,22 @@ export const SNAPSHOT_MAGIC = 0x534b4754;
 /**
  * The versions of the format. The second one, which clusters use from `regionsLevel` on
  * (levels.ts), ends the header with a word that has a bit for each region (Kind) of the snapshot.
+ * The third one has the numbers of compaction in the header, and after that word one for each page
+ * of records: its length if it is packed, otherwise 0.
  */
-export const Version = { first: 1, withRegions: 2 } as const;
-export const regionsLevel = 4;
+export const Version = { first: 1, withRegions: 2, compacted: 3 } as const;
+const regionsLevel = 4;
+
+export function versionAt(level: number): number {
+  if (level >= compactionLevel) return Version.compacted;
+  return level >= regionsLevel ? Version.withRegions : Version.first;
+}
+
+/** Returns how many of the header's `nums` a snapshot of this version has. */
+export function numCountOf(version: number): number {
+  return version >= Version.compacted ? NUM_COUNT : EARLY_NUM_COUNT;
+}
+
 /** The bits of the regions that every snapshot has. */
 export const ALL_REGIONS = Object.values(Kind).reduce<number>(
   (bits, kind) => bits | (1 << kind),
@@ -28,7 +42,6 @@ export const ALL_REGIONS = Object.values(Kind).reduce<number>(
 export const CHUNK_HEADER_BYTES = 16;
 /** Length of magic number, version, and the lengths of the two arrays that follow. */
 export const HEADER_PREFIX_BYTES = 16;
-export const HEADER_BYTES = HEADER_PREFIX_BYTES + NUM_COUNT * 8 + INT_COUNT * 4;
 /** Maximum size in units of 8 bytes: key and value of 512 MiB each, and some spare capacity. */
 const OWN_UNITS_MAX = (1024 + 2) * 1024 * 128;
 
@@ -47,15 +60,24 @@ export function corrupt(what: string): TgError {
   return new TgError('CORRUPT', `snapshot of the keyspace: ${what}`);
 }
 
-/** Returns all parts after the header, in order. Throws CORRUPT if the descriptions are invalid. */
-export function* snapshotParts(header: Header, meta: MetaReader): Generator<Part, void, void> {
+/**
+ * Returns all parts after the header, in order. `packed` has the lengths of the packed pages of
+ * records. Throws CORRUPT if the descriptions are invalid.
+ */
+export function* snapshotParts(
+  header: Header,
+  packed: Int32Array,
+  meta: MetaReader,
+): Generator<Part, void, void> {
   const { ints } = header;
   const slabPages = ints[Int.slabPages]!;
   const ownLimit = ints[Int.largeLimit]!;
   yield* tableParts(Kind.slabMeta, slabPages * PAGE_META_WORDS * 4, META_PAGE_BYTES);
   yield* tableParts(Kind.ownMeta, ownLimit * LARGE_META_WORDS * 4, META_PAGE_BYTES);
   yield* tableParts(Kind.buckets, ints[Int.bucketCount]! * 4, TABLE_PAGE_BYTES);
-  yield* tableParts(Kind.records, ints[Int.slotLimit]! * RECORD_WORDS * 4, RECORD_PAGE_BYTES);
+  for (let page = 0, left = ints[Int.slotLimit]!; left > 0; page++, left -= PAGE_SLOTS) {
+    yield* pieces(Kind.records, page, packed[page] || Math.min(left, PAGE_SLOTS) * RECORD_BYTES);
+  }
   yield* tableParts(Kind.ghosts, ints[Int.ghostSets]! * 16, TABLE_PAGE_BYTES);
   yield* tableParts(Kind.heap, ints[Int.heapSize]! * 4, TABLE_PAGE_BYTES);
   for (let page = 0; page < slabPages; page++) {

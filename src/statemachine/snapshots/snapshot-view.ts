@@ -1,24 +1,23 @@
 /**
  * Reads the keyspace, as it was when the view was opened, as the chunks of a snapshot. Opening a
- * view only copies the header. The regions pass granules to it before they change
+ * view copies little more than the header. The regions pass granules to it before they change
  * (paged-region.ts), and it releases them once they have been read.
  */
 
 import { limits } from '../../limits.js';
-import { type Header, INT_COUNT, NUM_COUNT } from '../keyspace/header.js';
+import { type Header, INT_COUNT } from '../keyspace/header.js';
 import { type KeyspaceState, Kind } from '../keyspace/keyspace-state.js';
 import type { GranuleKeeper, OpenViews, PagedRegion } from '../keyspace/paged-region.js';
 import {
   ALL_REGIONS,
   CHUNK_HEADER_BYTES,
   checksum,
-  HEADER_BYTES,
-  HEADER_PREFIX_BYTES,
+  numCountOf,
   type Part,
-  regionsLevel,
   SNAPSHOT_MAGIC,
   snapshotParts,
   Version,
+  versionAt,
 } from './snapshot-format.js';
 
 /** The copied granules of one page. */
@@ -29,7 +28,9 @@ export class SnapshotView implements GranuleKeeper {
   private readonly views: OpenViews;
   private readonly regions: readonly (PagedRegion | null)[];
   private readonly header: Header;
-  private readonly namesRegions: boolean;
+  private readonly version: number;
+  /** The length of each page of records that is packed, otherwise 0. */
+  private readonly packed: Int32Array;
   /** Copied granules by region and page. A single large map would block the node when it grows. */
   private readonly kept: readonly Map<number, Granules>[];
   private readonly parts: Iterator<Part, void, void>;
@@ -44,10 +45,14 @@ export class SnapshotView implements GranuleKeeper {
     this.views = state.views;
     this.epoch = state.views.nextEpoch();
     this.regions = state.regions;
-    this.namesRegions = state.level >= regionsLevel;
+    this.version = versionAt(state.level);
+    const { records } = state;
+    this.packed = Int32Array.from(records.region.bytes, ({ length }, page) =>
+      records.isPacked(page) ? length : 0,
+    );
     this.header = { nums: state.header.nums.slice(), ints: state.header.ints.slice() };
     this.kept = state.regions.map(() => new Map());
-    this.parts = snapshotParts(this.header, (kind, word) => this.metaWord(kind, word));
+    this.parts = snapshotParts(this.header, this.packed, (kind, word) => this.metaWord(kind, word));
     this.words = new Int32Array((CHUNK_HEADER_BYTES + limits.snapshotChunkBytes) / 4);
     this.bytes = new Uint8Array(this.words.buffer);
     this.views.open(this);
@@ -110,15 +115,20 @@ export class SnapshotView implements GranuleKeeper {
   }
 
   private headerChunk(): Uint8Array {
-    const version = this.namesRegions ? Version.withRegions : Version.first;
-    const prefix = [SNAPSHOT_MAGIC, version, NUM_COUNT, INT_COUNT];
-    this.words.set(prefix, CHUNK_HEADER_BYTES / 4);
-    const { nums, ints } = this.header;
-    const numsAt = CHUNK_HEADER_BYTES + HEADER_PREFIX_BYTES;
-    this.bytes.set(new Uint8Array(nums.buffer), numsAt);
-    this.bytes.set(new Uint8Array(ints.buffer), numsAt + nums.byteLength);
-    this.words[(CHUNK_HEADER_BYTES + HEADER_BYTES) / 4] = ALL_REGIONS;
-    const end = HEADER_BYTES + (this.namesRegions ? 4 : 0);
+    const { version, header } = this;
+    const nums = header.nums.subarray(0, numCountOf(version));
+    const fields = [
+      [SNAPSHOT_MAGIC, version, nums.length, INT_COUNT],
+      new Int32Array(nums.buffer, 0, nums.length * 2),
+      header.ints,
+      version >= Version.withRegions ? [ALL_REGIONS] : [],
+      version >= Version.compacted ? this.packed : [],
+    ];
+    let end = 0;
+    for (const words of fields) {
+      this.words.set(words, (CHUNK_HEADER_BYTES + end) / 4);
+      end += words.length * 4;
+    }
     return this.seal({ kind: Kind.header, page: 0, start: 0, end });
   }
 

@@ -10,6 +10,7 @@ class World {
   readonly delays: number[] = [];
   begun = 0;
   logBytes = 0;
+  hasShrunk = false;
   /** Runs the periodic check. */
   check: () => void = () => {};
   readonly clock = new (class extends FakeClock {
@@ -38,6 +39,7 @@ class World {
       due: () => 100,
       place: () => place,
       stateBytes: () => stateBytes,
+      hasShrunk: () => this.hasShrunk,
       begin: () => {
         this.begun++;
         this.logBytes = 0;
@@ -115,4 +117,17 @@ describe('SnapshotScheduler', () => {
     for (let at = 0; at < 100; at++) world.check();
     expect(world.begun).toBe(0);
   });
+});
+
+it('replaces a snapshot when the state has shrunk, however short the log is', () => {
+  const world = new World(0);
+  world.grow(1);
+  world.check();
+  expect(world.begun).toBe(0);
+  world.hasShrunk = true;
+  world.check();
+  expect(world.begun).toBe(1);
+  // Without a new entry there is no index for another snapshot.
+  world.check();
+  expect(world.begun).toBe(1);
 });

@@ -42,6 +42,7 @@ class World extends DriverWorld {
       clock: this.clock,
       openView: () => this.openView(),
       stateBytes: () => 0,
+      keyspace: () => ({ snapshotBytes: 0, workOwed: false }),
       level: () => 1,
       changes: () => this.changes,
       thresholdBytes: () => 64 * mib,

@@ -10,11 +10,11 @@ import {
 
 const perArena = 4;
 const pageBytes = limits.pageArenaBytes / perArena;
-const alone = limits.pagesAloneBytes / pageBytes;
+const alone = limits.tablePagesAloneMax;
 
 describe('PageMemory', () => {
   it('returns separate buffers first and then pages of arenas, which never overlap', () => {
-    const memory = new PageMemory(pageBytes);
+    const memory = new PageMemory(pageBytes, alone);
     const pages = Array.from({ length: alone + perArena + 1 }, () => memory.take());
     expect(pages.map((page) => memory.isShared(page))).toEqual([
       ...new Array(alone).fill(false),
@@ -28,7 +28,7 @@ describe('PageMemory', () => {
   });
 
   it('reuses released pages, filled with zeros', () => {
-    const memory = new PageMemory(pageBytes);
+    const memory = new PageMemory(pageBytes, alone);
     const pages = Array.from({ length: alone + perArena }, () => memory.take());
     const [last] = pages.slice(-1);
     last!.fill(1);
@@ -38,12 +38,28 @@ describe('PageMemory', () => {
     expect(again.every((byte) => byte === 0)).toBe(true);
   });
 
-  it('releases an arena when all of its pages are released', () => {
-    const memory = new PageMemory(pageBytes);
-    const pages = Array.from({ length: alone + perArena }, () => memory.take());
-    const { buffer } = pages[alone]!;
+  it('gives up arenas whose pages are released, but only when asked to', () => {
+    const memory = new PageMemory(pageBytes, alone);
+    const pages = Array.from({ length: alone + 2 * perArena }, () => memory.take());
     for (const page of pages.slice(alone)) memory.give(page);
-    expect(memory.take().buffer).not.toBe(buffer);
+    expect([memory.hasSurplus, memory.allocatedBytes]).toEqual([true, pages.length * pageBytes]);
+    expect(memory.arenaToReturn()).toBe(null);
+    expect([memory.hasSurplus, memory.allocatedBytes]).toEqual([false, alone * pageBytes]);
+    const { buffer } = memory.take();
+    expect(pages.some((page) => page.buffer === buffer)).toBe(false);
+  });
+
+  it('a region moves its last pages out of sparse arenas, with their contents', () => {
+    const region = new PagedRegion(new OpenViews(), 7, pageBytes, pageBytes);
+    const pages = Array.from({ length: alone + 4 * perArena }, (_, page) => page);
+    for (const page of pages) region.addPage(page);
+    const staying = pages.filter((page) => page >= alone && page % perArena === 0);
+    for (const page of staying) region.words[page]![100] = page;
+    for (const page of pages.slice(alone)) if (!staying.includes(page)) region.dropPage(page);
+    while (region.returnMemory());
+    expect(staying.map((page) => region.words[page]![100])).toEqual(staying);
+    expect(new Set(staying.map((page) => region.bytes[page]!.buffer)).size).toBe(1);
+    expect(region.allocatedBytes).toBe((alone + perArena) * pageBytes);
   });
 
   it('a view keeps the contents of a removed page although its memory is reused', () => {
@@ -105,13 +121,12 @@ describe('PageMemory', () => {
   });
 });
 
-it('a few released separate buffers are reused, unless a view may read them', () => {
-  const bytes = limits.sparePagesBytes / 2;
-  const memory = new PageMemory(bytes);
+it('released separate buffers are reused, unless a view may read them', () => {
+  const memory = new PageMemory(1024, 4);
   const pages = [1, 2, 3].map((value) => memory.take().fill(value));
   for (const page of pages) memory.give(page);
   const again = [1, 2, 3].map(() => memory.take());
-  expect(again.filter((page) => pages.includes(page)).length).toBe(2);
+  expect(again.filter((page) => pages.includes(page)).length).toBe(3);
   expect(again.flatMap((page) => [page[0], page.at(-1)])).toEqual(Array(6).fill(0));
   memory.give(again[0]!, true);
   expect(memory.take() === again[0]).toBe(false);

@@ -1,0 +1,139 @@
+/**
+ * Empties sparse pages of the slab. A block does not know who refers to it, so a pass marks the
+ * pages as evacuated, visits all keys and their trees to move what it finds there, and then
+ * releases the pages that are empty.
+ */
+import { limits } from '../../../limits.js';
+import { Int, Num } from '../header.js';
+import type { KeyspaceState } from '../keyspace-state.js';
+import { Field } from '../record-table.js';
+import { isTree, rootIn, setRootIn } from '../trees/collection.js';
+import { BlockMover } from './block-mover.js';
+import { sparsePages } from './sparse-pages.js';
+import { type Budget, Steps } from './steps.js';
+
+/** A pass begins when the holes have grown by this share of the blocks in use. */
+const holeShare = 1 / 8;
+/**
+ * After this number of passes in a row that left most of their pages in use, the blocks there are
+ * taken as fixed. One such pass may have missed blocks, because writes moved them meanwhile.
+ */
+const futilePassesMax = 2;
+/** Fixed blocks are tried again when the keys count less than this share of what they did. */
+const retryShare = 7 / 8;
+
+export class BlockCompaction {
+  private readonly nums: Float64Array;
+  private readonly mover: BlockMover;
+
+  constructor(
+    private readonly state: KeyspaceState,
+    private readonly budget: Budget,
+  ) {
+    this.nums = state.header.nums;
+    this.mover = new BlockMover(state.nodes, budget);
+  }
+
+  private get isInPass(): boolean {
+    return this.nums[Num.movingSlot] !== 0 || this.nums[Num.closingPage] !== 0;
+  }
+
+  private get worthwhileBytes(): number {
+    return Math.max(limits.compactionBytesMin, this.state.blocks.liveBytes * holeShare);
+  }
+
+  get isOwed(): boolean {
+    if (this.isInPass) return true;
+    const { nums } = this;
+    const hasShrunk = nums[Num.usedBytes]! < nums[Num.settledUsedBytes]! * retryShare;
+    const settled = hasShrunk ? 0 : nums[Num.settledHoleBytes]!;
+    return this.state.blocks.holeBytes - settled > this.worthwhileBytes;
+  }
+
+  /** Call for each entry. Holes that were filled count when they appear again. */
+  followShrinking(): void {
+    const { nums } = this;
+    nums[Num.settledHoleBytes] = Math.min(nums[Num.settledHoleBytes]!, this.state.blocks.holeBytes);
+  }
+
+  step(): void {
+    if (this.nums[Num.movingSlot] !== 0) this.moveBlocks();
+    else if (this.nums[Num.closingPage] !== 0) this.closePages();
+    else this.beginPass();
+  }
+
+  private beginPass(): void {
+    const { nums } = this;
+    const { blocks } = this.state;
+    const { pages, gainBytes } = sparsePages(blocks);
+    this.budget.left -= blocks.openPages * Steps.read;
+    nums[Num.settledHoleBytes] = blocks.holeBytes;
+    nums[Num.settledUsedBytes] = nums[Num.usedBytes]!;
+    if (2 * gainBytes < this.worthwhileBytes) return;
+    for (const page of pages) blocks.evacuate(page);
+    nums[Num.movingSlot] = 1;
+    nums[Num.passScore] = 0;
+  }
+
+  private moveBlocks(): void {
+    const { nums, budget } = this;
+    const { records, header } = this.state;
+    const end = header.ints[Int.slotLimit]!;
+    let slot = (nums[Num.movingSlot]! - 1) | 0;
+    for (; slot < end && budget.left > 0; slot++) {
+      budget.left -= Steps.inspect;
+      if (records.isHeld(slot) && !this.moveBlocksOf(slot)) break;
+      nums[Num.movingItem] = 0;
+    }
+    nums[Num.movingSlot] = slot < end ? slot + 1 : 0;
+    if (slot >= end) nums[Num.closingPage] = 1;
+  }
+
+  /** Returns false if a part of the key's tree is left. */
+  private moveBlocksOf(slot: number): boolean {
+    const { records, blocks } = this.state;
+    const { mover, nums } = this;
+    const isLarge = records.isLarge(slot);
+    const keyLength = records.keyLength(slot);
+    let address = records.get(slot, Field.address);
+    if (!isLarge && mover.mustMove(address, 1)) {
+      address = mover.moveBlock(address, keyLength + records.get(slot, Field.valueLength));
+      records.set(slot, Field.address, address);
+    }
+    if (!isTree(records.typeOf(slot))) return true;
+    const handleAt = blocks.start(address, isLarge) + keyLength;
+    const before = rootIn(blocks.buffer(address, isLarge), handleAt);
+    this.budget.left -= Steps.read;
+    const root = mover.moveNode(before);
+    if (root !== before) {
+      blocks.guard(address, isLarge, keyLength, keyLength + 4);
+      setRootIn(blocks.buffer(address, isLarge), handleAt, root);
+    }
+    const next = mover.moveBelow(root, nums[Num.movingItem]!);
+    nums[Num.movingItem] = next ?? 0;
+    return next === null;
+  }
+
+  private closePages(): void {
+    const { nums, budget } = this;
+    const { blocks, header } = this.state;
+    const end = header.ints[Int.slabPages]!;
+    let page = (nums[Num.closingPage]! - 1) | 0;
+    for (; page < end && budget.left > 0; page++) {
+      budget.left -= Steps.inspect;
+      if (!blocks.isEvacuated(page)) continue;
+      const isReleased = blocks.endEvacuation(page);
+      budget.left -= isReleased ? Steps.page : Steps.move;
+      nums[Num.passScore]! += isReleased ? 1 : -1;
+    }
+    nums[Num.closingPage] = page < end ? page + 1 : 0;
+    if (page >= end) this.endPass();
+  }
+
+  private endPass(): void {
+    const { nums } = this;
+    nums[Num.futilePasses] = nums[Num.passScore]! >= 0 ? 0 : nums[Num.futilePasses]! + 1;
+    if (nums[Num.futilePasses]! < futilePassesMax) nums[Num.settledHoleBytes] = 0;
+    else nums[Num.futilePasses] = 0;
+  }
+}

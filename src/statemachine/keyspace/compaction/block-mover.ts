@@ -1,0 +1,101 @@
+/** Moves blocks out of evacuated pages: those of keys, and the nodes and long items of trees. */
+import { limits } from '../../../limits.js';
+import { SIZE_CLASSES } from '../header.js';
+import { type BlockStore, PAGE_SHIFT, PageMeta } from '../slab.js';
+import { LONG_HEAD_BYTES, type Nodes } from '../trees/nodes.js';
+import { type Budget, Steps } from './steps.js';
+
+export class BlockMover {
+  private readonly blocks: BlockStore;
+
+  constructor(
+    private readonly nodes: Nodes,
+    private readonly budget: Budget,
+  ) {
+    this.blocks = nodes.blocks;
+  }
+
+  /**
+   * Returns true if a block with this number of references is to be moved. Each reference to a
+   * shared block gets a copy of its own. So it only moves if the copies would fit into its page
+   * even if all blocks there were shared like this; otherwise compaction could multiply the data.
+   */
+  mustMove(address: number, references: number): boolean {
+    const { blocks } = this;
+    const page = address >>> PAGE_SHIFT;
+    if (!blocks.isEvacuated(page)) return false;
+    if (references === 1) return blocks.canCopyFrom(page);
+    // The copy of a node may need copies of its children, which can have any size.
+    if (blocks.openPages + SIZE_CLASSES > limits.slabPagesMax) return false;
+    const fitting = blocks.pageBlocks[blocks.meta(page, PageMeta.sizeClass) - 1]!;
+    return references * blocks.meta(page, PageMeta.used) <= fitting;
+  }
+
+  /** Moves a block of which `length` bytes are used, and returns its new address. */
+  moveBlock(address: number, length: number): number {
+    const moved = this.blocks.copy(address, length);
+    this.blocks.free(address, false);
+    this.charge(length);
+    return moved;
+  }
+
+  private charge(movedBytes: number): void {
+    this.budget.left -= Steps.move + movedBytes * Steps.perByte;
+  }
+
+  /** Moves the node if necessary, and returns its address. */
+  moveNode(node: number): number {
+    const { nodes } = this;
+    this.budget.left -= Steps.read;
+    if (!this.mustMove(node, nodes.references(node))) return node;
+    // The copy of a shared node changes the counts in its children and long items.
+    if (nodes.isShared(node)) this.budget.left -= nodes.count(node) * Steps.read;
+    this.charge(nodes.capacity(node));
+    return nodes.relocated(node);
+  }
+
+  /**
+   * Moves what is below the node, from its item number `from` on, until the budget is used up, but
+   * for at least one item. Returns the number of the next item, or null if none is left. A node may
+   * be changed although it is shared, as it has the same items afterwards.
+   */
+  moveBelow(node: number, from: number): number | null {
+    const { nodes, budget } = this;
+    if (nodes.level(node) === 0) return this.moveLongItems(node, from);
+    const count = nodes.count(node);
+    const first = nodes.placeAt(node, from);
+    for (let place = first, passed = nodes.passed; place < count; place++) {
+      if (place > first && budget.left <= 0) return passed;
+      if (nodes.isLong(node, place)) this.moveLongItem(node, place);
+      const before = nodes.child(node, place);
+      const child = this.moveNode(before);
+      if (child !== before) nodes.setChild(node, place, child);
+      const next = this.moveBelow(child, Math.max(0, from - passed));
+      if (next !== null) return passed + next;
+      passed += nodes.weight(node, place);
+    }
+    return null;
+  }
+
+  private moveLongItems(leaf: number, from: number): number | null {
+    const { nodes, budget } = this;
+    const count = nodes.count(leaf);
+    for (let place = from; place < count; place++) {
+      if (!nodes.isLong(leaf, place)) continue;
+      if (place > from && budget.left <= 0) return place;
+      this.moveLongItem(leaf, place);
+    }
+    budget.left -= (count * Steps.inspect) / 2;
+    return null;
+  }
+
+  private moveLongItem(node: number, place: number): void {
+    const { nodes, blocks } = this;
+    const { address, length } = nodes.longItem(node, place);
+    this.budget.left -= Steps.inspect;
+    if (blocks.isLarge(LONG_HEAD_BYTES + length) || !this.mustMove(address, 1)) return;
+    if (!this.mustMove(address, nodes.longReferences(address))) return;
+    this.charge(length);
+    nodes.relocateLong(node, place);
+  }
+}

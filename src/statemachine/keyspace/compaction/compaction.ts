@@ -1,0 +1,63 @@
+/**
+ * Lets the memory of the keyspace follow its contents (README.md). Each entry does a bounded part
+ * of the work, which depends only on the state and the entry, so all replicas do the same.
+ */
+import { limits } from '../../../limits.js';
+import { Num } from '../header.js';
+import type { KeyspaceState } from '../keyspace-state.js';
+import { BlockCompaction } from './block-compaction.js';
+import { RecordCompaction } from './record-compaction.js';
+import { type Budget, Steps } from './steps.js';
+
+/** Members below this level compact nothing, and cannot read a compacted snapshot (levels.ts). */
+export const compactionLevel = 6;
+
+export class Compaction {
+  private readonly blocks: BlockCompaction;
+  private readonly records: RecordCompaction;
+  private readonly budget: Budget = { left: 0 };
+
+  constructor(private readonly state: KeyspaceState) {
+    this.blocks = new BlockCompaction(state, this.budget);
+    this.records = new RecordCompaction(state, this.budget);
+  }
+
+  /** True if further entries, even empty ones, would have work to do. */
+  get isOwed(): boolean {
+    const { level, index, ghosts } = this.state;
+    if (level < compactionLevel) return false;
+    return this.blocks.isOwed || this.records.isOwed || index.isOversized || ghosts.isOversized;
+  }
+
+  /**
+   * Does the work of one entry, and returns its steps. The work follows the time since the entry
+   * before, so that it takes a fixed share of it, and the length of the entry, so that it keeps up
+   * with writes.
+   */
+  advance(passedMs: number, entryBytes: number): number {
+    if (this.state.level < compactionLevel) return 0;
+    this.blocks.followShrinking();
+    this.records.followShrinking();
+    if (!this.isOwed) return 0;
+    const { nums } = this.state.header;
+    const earned =
+      limits.compactionStepsPerEntry +
+      passedMs * limits.compactionStepsPerMs +
+      (entryBytes / 1024) * limits.compactionStepsPerKiB;
+    const steps = Math.min(nums[Num.compactionSteps]! + earned, limits.compactionStepsMax);
+    this.budget.left = steps;
+    this.work();
+    // Debts are kept, but no savings: the next entry is not to take longer for them.
+    nums[Num.compactionSteps] = Math.min(0, this.budget.left);
+    return steps - this.budget.left;
+  }
+
+  private work(): void {
+    const { budget, blocks, records } = this;
+    const { index, ghosts } = this.state;
+    while (budget.left > 0 && blocks.isOwed) blocks.step();
+    while (budget.left > 0 && records.isOwed) records.step();
+    for (; budget.left > 0 && index.isOversized; budget.left -= Steps.move) index.merge();
+    for (; budget.left > 0 && ghosts.isOversized; budget.left -= Steps.inspect) ghosts.removeSet();
+  }
+}

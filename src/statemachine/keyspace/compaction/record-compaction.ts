@@ -1,0 +1,72 @@
+/**
+ * Shrinks the table of records. A pass empties the list of free slots and then visits each page: a
+ * sparse one is packed, and the free slots of the others are listed again.
+ */
+import { limits } from '../../../limits.js';
+import { Int, Num } from '../header.js';
+import type { KeyspaceState } from '../keyspace-state.js';
+import { RECORD_BYTES } from '../record-pages.js';
+import { type Budget, Steps } from './steps.js';
+
+/** A pass begins when records without a key have grown by this share of the keys. */
+const freeShare = 1 / 3;
+/** A page is packed if at most this share of its records is used. */
+const usedShareMax = 3 / 4;
+
+export class RecordCompaction {
+  private readonly nums: Float64Array;
+  private readonly ints: Int32Array;
+
+  constructor(
+    private readonly state: KeyspaceState,
+    private readonly budget: Budget,
+  ) {
+    this.nums = state.header.nums;
+    this.ints = state.header.ints;
+  }
+
+  /** Number of records without a key. Those of timers are among them. */
+  private get keyless(): number {
+    return this.ints[Int.slotLimit]! - this.nums[Num.omittedRecords]! - this.ints[Int.size]!;
+  }
+
+  get isOwed(): boolean {
+    const { nums } = this;
+    if (nums[Num.packingPage] !== 0) return true;
+    const least = Math.max(
+      limits.compactionBytesMin / RECORD_BYTES,
+      this.ints[Int.size]! * freeShare,
+    );
+    return this.keyless - nums[Num.settledRecords]! > least;
+  }
+
+  /** Call for each entry. Free records that were used again count when they are freed again. */
+  followShrinking(): void {
+    const { nums } = this;
+    if (nums[Num.packingPage] !== 0) return;
+    nums[Num.settledRecords] = Math.min(nums[Num.settledRecords]!, this.keyless);
+  }
+
+  step(): void {
+    const { nums } = this;
+    if (nums[Num.packingPage] === 0) {
+      this.ints[Int.freeSlot] = 0;
+      nums[Num.settledRecords] = 0;
+      nums[Num.packingPage] = 1;
+    }
+    const page = (nums[Num.packingPage]! - 1) | 0;
+    this.visit(page);
+    this.state.records.passPage(page);
+  }
+
+  private visit(page: number): void {
+    const { records } = this.state;
+    const used = records.usedSlots(page);
+    const count = records.recordCount(page);
+    this.budget.left -= Steps.page + count * Steps.record;
+    if (used.length < count && used.length <= count * usedShareMax) records.pack(page, used);
+    else if (!records.isPacked(page)) records.listFreeSlots(page);
+    const keys = used.reduce((sum, slot) => (records.isHeld(slot) ? sum + 1 : sum), 0);
+    this.nums[Num.settledRecords]! += records.recordCount(page) - keys;
+  }
+}

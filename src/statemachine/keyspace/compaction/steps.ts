@@ -1,0 +1,22 @@
+/**
+ * What the parts of compaction cost, in steps of about 15 ns. The costs include the copies that an
+ * open snapshot view needs, because the work of an entry must be the same on all nodes.
+ */
+export const Steps = {
+  /** Inspecting a slot, a page or an item. */
+  inspect: 1,
+  /** Reading a node, a handle or a bucket, which is seldom in the processor's cache. */
+  read: 12,
+  /** Moving a block, in addition to its bytes. */
+  move: 64,
+  perByte: 1 / 16,
+  /** Releasing a page of blocks. */
+  page: 16 * 1024,
+  /** Inspecting a page of records and then packing it, for each record. */
+  record: 4,
+} as const;
+
+/** The steps that are left for the present entry. */
+export interface Budget {
+  left: number;
+}

@@ -1,0 +1,59 @@
+/**
+ * The two layouts of a page of records. A plain page has a record for each of its slots. A packed
+ * page is shorter, and has only those that were in use when it was packed:
+ *
+ * a bit for each slot | for each word of bits, the number of bits set before it | an empty record,
+ * which stands for all missing ones | the records in the order of their slots
+ */
+export const RECORD_WORDS = 12;
+export const RECORD_BYTES = RECORD_WORDS * 4;
+export const RECORD_PAGE_SHIFT = 14;
+export const PAGE_SLOTS = 1 << RECORD_PAGE_SHIFT;
+
+const BIT_WORDS = PAGE_SLOTS / 32;
+/** Positions in a packed page, counted in records. */
+const EMPTY_UNIT = Math.ceil((2 * BIT_WORDS) / RECORD_WORDS);
+const FIRST_UNIT = EMPTY_UNIT + 1;
+
+/** Returns the length of a packed page with this number of records. */
+export function packedBytes(records: number): number {
+  return (FIRST_UNIT + records) * RECORD_BYTES;
+}
+
+export function recordsIn(packed: Int32Array): number {
+  return packed.length / RECORD_WORDS - FIRST_UNIT;
+}
+
+/** Returns the position, counted in records, for the slot with this number within the page. */
+export function packedUnit(packed: Int32Array, inPage: number): number {
+  const bits = packed[inPage >>> 5]!;
+  const bit = 1 << (inPage & 31);
+  if ((bits & bit) === 0) return EMPTY_UNIT;
+  return FIRST_UNIT + packed[BIT_WORDS + (inPage >>> 5)]! + countBits(bits & ~-bit);
+}
+
+/** Returns the numbers, within the page, of the slots that have a record. */
+export function slotsIn(packed: Int32Array): number[] {
+  const slots: number[] = [];
+  for (let word = 0; word < BIT_WORDS; word++) {
+    for (let bits = packed[word]!; bits !== 0; bits &= bits - 1) {
+      slots.push(word * 32 + 31 - Math.clz32(bits & -bits));
+    }
+  }
+  return slots;
+}
+
+/** Writes what precedes the records into a new packed page, which is filled with zeros. */
+export function writeHead(packed: Int32Array, slots: readonly number[]): void {
+  for (const slot of slots) packed[(slot & (PAGE_SLOTS - 1)) >>> 5]! |= 1 << (slot & 31);
+  for (let word = 0, before = 0; word < BIT_WORDS; word++) {
+    packed[BIT_WORDS + word] = before;
+    before += countBits(packed[word]!);
+  }
+}
+
+function countBits(word: number): number {
+  const pairs = word - ((word >>> 1) & 0x55555555);
+  const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
+  return Math.imul((nibbles + (nibbles >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
+}
