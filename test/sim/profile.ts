@@ -6,9 +6,17 @@
 import { limits } from '../../src/limits.js';
 import { generator } from '../raft/support.js';
 import { crashKinds, type Fault, type FaultKind, faultKinds, memberKinds } from './faults.js';
+import { tinyPages } from './tiny-pages.js';
 
 /** The clients that a run may have in addition to the usual ones. */
-export const workloadNames = ['once', 'replacing', 'queues', 'caches', 'users'] as const;
+export const workloadNames = [
+  'once',
+  'replacing',
+  'queues',
+  'caches',
+  'users',
+  'fragments',
+] as const;
 export type WorkloadName = (typeof workloadNames)[number];
 
 export interface Profile {
@@ -186,6 +194,7 @@ function limitsOf(random: Random): Record<string, number> {
     keyHistoryChangesMax: 16,
     bytesFreedPerEntry: 1,
     pacedBytesMin: 1000,
+    ...(random(2) === 0 ? { ...tinyPages, compactionStepsMax: pick(100, 20_000, 200_000) } : {}),
   };
 }
 

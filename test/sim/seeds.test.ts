@@ -17,7 +17,7 @@ it('each workload gets something to check', async () => {
     settings: { 'follower-writes': 'auto' },
   });
   const counts: Record<string, unknown> = { ...report };
-  for (const name of ['operations', 'jobs', 'invalidations', 'allowed', 'denied']) {
+  for (const name of ['operations', 'jobs', 'invalidations', 'allowed', 'denied', 'fragments']) {
     expect(counts[name], name).toBeGreaterThan(10);
   }
 });

@@ -1,5 +1,6 @@
 /** The runs in which planted bugs are hunted. Each makes likely what some of the bugs need. */
 import { simulateLinks } from '../linked/linked-simulation.js';
+import { tinyPages } from '../tiny-pages.js';
 import { simulateTrouble, type Trouble } from '../troubles.js';
 import { TtlClocks } from '../ttl-clocks.js';
 import { queueAims } from './queue-scripts.js';
@@ -59,6 +60,11 @@ export const aims = {
   'wrong wall clocks': aim({ kinds: ['wall-jump', 'transfer'], profile: { wildWalls: true } }),
   eviction: aim({ kinds: ['crash'], profile: { evicting: true } }),
   'large values': aim({ kinds: ['pause'], profile: { ...fewClients, workloads: ['replacing'] } }),
+  compaction: aim({
+    ...{ kinds: ['crash', 'isolate', 'stop'], faults: 5, settings: forward },
+    profile: { ...snapshots.profile, ...fewClients, workloads: ['fragments'] },
+    limits: { ...snapshots.limits, ...tinyPages, compactionStepsMax: 20_000 },
+  }),
   caches: aim({
     ...snapshots,
     ...{ kinds: ['isolate', 'pause'], faults: 5 },

@@ -1,11 +1,15 @@
 /** Bugs in the replicated state, which make it depend on more than the log. */
 import { Applier } from '../../../src/node/operations/applier.js';
 import { TouchCollector } from '../../../src/statemachine/eviction/touches.js';
+import { Compaction } from '../../../src/statemachine/keyspace/compaction/compaction.js';
+import { Num } from '../../../src/statemachine/keyspace/header.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { OpenViews } from '../../../src/statemachine/keyspace/paged-region.js';
+import { BlockStore } from '../../../src/statemachine/keyspace/slab.js';
 import { LocalReadContext } from '../../../src/statemachine/machine-context.js';
 import { Sessions } from '../../../src/statemachine/once/sessions.js';
 import { SessionsRestorer } from '../../../src/statemachine/once/stored-sessions.js';
+import { KeyspaceRestorer } from '../../../src/statemachine/snapshots/keyspace-restorer.js';
 import { StateMachine, StateMachineRestorer } from '../../../src/statemachine/state-machine.js';
 import { MemorySnapshotStore } from '../../in-memory/memory-snapshot-store.js';
 import { type Inside, type Plant, replace, together } from './plant.js';
@@ -79,6 +83,34 @@ const answersNotKept = replace(Sessions, 'keep', () => () => {});
 /** Only the start of each entry frees some blocks, as before level 5. */
 const freedSlowly = replace(Keyspace, 'keepPace', () => () => {});
 
+const blockCutShort = replace(
+  BlockStore,
+  'copy',
+  (copy: Inside) =>
+    function (this: Inside, address: number, length: number) {
+      return copy.call(this, address, Math.min(length, 256));
+    },
+);
+
+const restsBesideViews = replace(
+  Compaction,
+  'advance',
+  (advance: Inside) =>
+    function (this: Inside, ...entry: number[]) {
+      return this.state.views.count > 0 ? 0 : advance.apply(this, entry);
+    },
+);
+
+const passLeftOut = replace(
+  KeyspaceRestorer,
+  'finish',
+  (finish: Inside) =>
+    function (this: Inside, names: Inside) {
+      this.state.header.nums.fill(0, Num.compactionSteps);
+      return finish.call(this, names);
+    },
+);
+
 export const stateBugs = {
   'TTL by local clock': ttlByLocalClock,
   'settings left out of the snapshot': settingsLeftOut,
@@ -89,4 +121,7 @@ export const stateBugs = {
   'touch batch not sorted': touchesUnsorted,
   'snapshot view without copies': viewWithoutCopies,
   'snapshot said to be of an earlier index': snapshotOfLaterState,
+  'compaction copies only the beginning of a block': blockCutShort,
+  'compaction rests beside a snapshot': restsBesideViews,
+  'a pass of compaction is left out of the snapshot': passLeftOut,
 } satisfies Record<string, Plant>;
