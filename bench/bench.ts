@@ -12,7 +12,7 @@ import { makeLoad } from './loads.js';
 import { openLoop } from './open-loop.js';
 import { addOtherBenches } from './other-benches.js';
 import { PeerPool } from './peer-pool.js';
-import type { Peer } from './peers/process.js';
+import { type Peer, removeRunnersAtExit } from './peers/process.js';
 import { Progress } from './progress.js';
 import {
   newReport,
@@ -215,4 +215,5 @@ program
   .option('--rounds <n>', 'turns; figures are medians', '5')
   .action(benchOf(typeScenarios));
 addOtherBenches(program);
+removeRunnersAtExit();
 await program.parseAsync();

@@ -4,9 +4,15 @@ import { LoadConnection } from './load-connection.js';
 import { encodeCommand, keyName, type LoadShape } from './loads.js';
 import type { Peer } from './peers/process.js';
 
-const batch = 1000;
+const keysAtOnce = 1000;
 
-async function inBatches(peer: Peer, keys: number, make: (key: number) => Buffer): Promise<void> {
+/** Sends `keys` commands, each of which `make` creates from its number. */
+export async function inBatches(
+  peer: Peer,
+  keys: number,
+  make: (key: number) => Buffer,
+  batch = keysAtOnce,
+): Promise<void> {
   const connection = await LoadConnection.open({ ...peer, ports: peer.ports.slice(0, 1) }, 0);
   try {
     for (let from = 0; from < keys; from += batch) {
@@ -32,8 +38,8 @@ export async function countKeys(port: number, { keys, valueBytes }: LoadShape): 
   const client = new Redis(port, '127.0.0.1');
   const value = 'x'.repeat(valueBytes);
   let found = 0;
-  for (let from = 0; from < keys; from += batch) {
-    const count = Math.min(batch, keys - from);
+  for (let from = 0; from < keys; from += keysAtOnce) {
+    const count = Math.min(keysAtOnce, keys - from);
     const names = Array.from({ length: count }, (_, at) => keyName(from + at));
     found += (await client.mget(names)).filter((stored) => stored === value).length;
   }

@@ -84,16 +84,17 @@ function allThere(cluster: Cluster, keys: number): Promise<true> {
 /** Node gives the room of young objects back when it has been idle for a while. */
 const settle = () => new Promise((resolve) => setTimeout(resolve, settleMs));
 
-/** Linux. */
-function resident(peer: Peer): number[] {
+/** Returns the resident memory of each process, in bytes. It works only on Linux. */
+export function resident(peer: Peer): number[] {
   return peer.pids().map((pid) => {
     const found = /^VmRSS:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'latin1'));
     return Number(found?.[1]) * 1024;
   });
 }
 
+export const mib = (bytes: number) => `${(bytes / 2 ** 20).toFixed(0)} MiB`;
+
 function print(name: string, { empty, filled }: Resident, keys: number): void {
-  const mib = (bytes: number) => `${(bytes / 2 ** 20).toFixed(0)} MiB`;
   console.log(
     `  ${name.padEnd(14)} empty ${mib(empty)}, filled ${mib(filled)}: ` +
       `${(filled / keys).toFixed(1)} bytes per key, ${((filled - empty) / keys).toFixed(1)} ` +

@@ -1,7 +1,9 @@
 /** The parts of `npm run bench` that are not loads: each prints its figures by itself. */
 import type { Command } from 'commander';
+import { benchChangingSizes } from './changing-sizes.js';
 import { benchNear } from './client/near-reads.js';
 import { benchReplica } from './client/replicas.js';
+import { benchCompaction } from './compaction.js';
 import { benchCost } from './cost.js';
 import { benchFailover } from './failover.js';
 import { benchGrowth } from './growth.js';
@@ -63,21 +65,8 @@ export function addOtherBenches(program: Command): void {
     .action(({ rounds, seconds }: { rounds: string; seconds: string }) =>
       benchHttp(Number(rounds), Number(seconds)),
     );
-  program
-    .command('stalls')
-    .description('latencies and event loop during snapshots and an expiry storm')
-    .option('--rounds <n>', 'with and without a snapshot in turns', '5')
-    .option('--keys <n>', 'keys held', million)
-    .action(({ rounds, keys }: { rounds: string; keys: string }) =>
-      benchStalls({ rounds: Number(rounds), keys: Number(keys) }),
-    );
-  program
-    .command('memory')
-    .description('resident memory per key against redis-server')
-    .option('--more', 'also with 10,000,000 keys')
-    .action(({ more }: { more?: true }) =>
-      benchMemory(more === true ? [1_000_000, 10_000_000] : [1_000_000]),
-    );
+  addStalls(program);
+  addMemory(program);
   program
     .command('failover')
     .description('from the fault of a leader to the next acknowledged write')
@@ -102,6 +91,49 @@ export function addOtherBenches(program: Command): void {
     .option('--out <dir>', 'where profiles and flame graphs are kept', 'bench-profiles')
     .option('--set <setting...>', 'NAME=VALUE for the nodes', [])
     .action(benchProfile);
+}
+
+/** Runs the cases whose names contain the text, one after the other. */
+async function runCases(cases: Record<string, () => Promise<void>>, only: string): Promise<void> {
+  const chosen = Object.entries(cases).filter(([name]) => name.includes(only));
+  if (chosen.length === 0) throw new Error(`the cases are: ${Object.keys(cases).join(', ')}`);
+  for (const [, run] of chosen) await run();
+}
+
+function addStalls(program: Command): void {
+  program
+    .command('stalls')
+    .description('latencies and event loop during snapshots, an expiry storm and compaction')
+    .option('--only <text>', 'snapshots, compacted, or only its strings or hashes', '')
+    .option('--rounds <n>', 'with and without a snapshot in turns', '5')
+    .option('--keys <n>', 'keys held during snapshots', million)
+    .option('--megabytes <n>', 'size of the data that is compacted', '1024')
+    .option('--nodes <n>', 'nodes that compact it', '3')
+    .action((given: Record<'only' | 'rounds' | 'keys' | 'megabytes' | 'nodes', string>) => {
+      const size = { megabytes: Number(given.megabytes), nodes: Number(given.nodes) };
+      const cases = {
+        snapshots: () => benchStalls({ rounds: Number(given.rounds), keys: Number(given.keys) }),
+        'compacted strings': () => benchCompaction('strings', size),
+        'compacted hashes': () => benchCompaction('hashes', size),
+      };
+      return runCases(cases, given.only);
+    });
+}
+
+function addMemory(program: Command): void {
+  program
+    .command('memory')
+    .description('resident memory per key, and with changing sizes, against redis-server')
+    .option('--only <text>', 'keys or sizes', '')
+    .option('--more', 'also with 10,000,000 keys')
+    .option('--megabytes <n>', 'maxmemory while sizes change', '100')
+    .action(({ only, more, megabytes }: { only: string; more?: true; megabytes: string }) => {
+      const cases = {
+        keys: () => benchMemory(more === true ? [1_000_000, 10_000_000] : [1_000_000]),
+        sizes: () => benchChangingSizes(Number(megabytes)),
+      };
+      return runCases(cases, only);
+    });
 }
 
 function addQueues(program: Command): void {

@@ -2,42 +2,34 @@
  * `npm run bench -- stalls`: what a snapshot and an expiry storm do to latencies and to the event
  * loop of each node.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
-import path from 'node:path';
 import { closedLoop } from './closed-loop.js';
 import { fillKeys } from './fill.js';
 import { LoadConnection } from './load-connection.js';
 import { type LoadResult, median } from './load-result.js';
 import { encodeCommand, keyName, type LoadShape, makeLoad } from './loads.js';
+import { clearStalls, never, stallLine, startProbedCluster } from './node-stalls.js';
 import { openLoop } from './open-loop.js';
-import { type BenchNode, type Cluster, infoField, startCluster } from './peers/cluster.js';
+import { type Cluster, infoField } from './peers/cluster.js';
 import { ask, until } from './peers/process.js';
-import { type Stall, stallsFile } from './stall-probe.js';
 
 export interface StallsOptions {
   readonly rounds: number;
   readonly keys: number;
 }
 
-const aims = { p999Ratio: 2, stallMs: 20 } as const;
+const aims = { p999Ratio: 2 } as const;
 const load = { connections: 50, pipeline: 1, warmUpMs: 500, measureMs: 6000 } as const;
 /** All nodes, one after the other, take and compact a snapshot in about this time. */
 const throughSnapshotsMsPerKey = 0.024;
 /** After this time garbage collection and LevelDB have finished the work from filling the log. */
 const settleMs = 12_000;
-const never = '1024gb';
 const atOnce = '64kb';
 const storm = { keys: 100_000, overMs: 1000 } as const;
-const preload = new URL('./stall-probe-preload.js', import.meta.url).href;
 
 export async function benchStalls({ rounds, keys }: StallsOptions): Promise<void> {
   const shape = { keys, valueBytes: 100 };
-  const cluster = await startCluster({
-    name: 'tgcache',
-    set: [`snapshot-threshold-bytes=${never}`],
-    nodeFlags: () => ['--import', preload],
-  });
+  const cluster = await startProbedCluster();
   try {
     const startedAt = performance.now();
     await fillKeys(cluster, shape);
@@ -152,34 +144,4 @@ function print(cluster: Cluster, what: string, result: LoadResult): void {
   const busy = loadavg()[0]!.toFixed(1);
   console.log(`${what}: p50 / p99 / p99.9 / most ${figures} ms (load average ${busy})`);
   for (const node of cluster.nodes) console.log(`  ${node.id}: ${stallLine(node)}`);
-}
-
-/**
- * Late is what clients see. Computing is the program's own part. The rest is the machine's: waiting
- * for a CPU, or for a lock whose holder, a thread of the pool, waits for one.
- */
-function stallLine(node: BenchNode): string {
-  const file = path.join(node.runner.dir, stallsFile);
-  const lines = existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n') : [];
-  const stalls = lines.filter((line) => line !== '').map((line) => JSON.parse(line) as Stall);
-  const by = (pick: (stall: Stall) => number): Stall | undefined =>
-    [...stalls].sort((a, b) => pick(b) - pick(a))[0];
-  const [late, computing] = [by(({ lateMs }) => lateMs), by(({ computingMs }) => computingMs)];
-  if (late === undefined || computing === undefined) return 'no stall';
-  const over = stalls.filter(({ computingMs }) => computingMs > aims.stallMs).length;
-  return (
-    `most late: ${describe(late)}; most computing: ${describe(computing)}, ${over} over ` +
-    `${aims.stallMs} ms`
-  );
-}
-
-function describe({ lateMs, computingMs, waitingMs }: Stall): string {
-  return (
-    `${lateMs.toFixed(1)} ms (computing ${computingMs.toFixed(1)}, waiting for a CPU ` +
-    `${waitingMs.toFixed(1)})`
-  );
-}
-
-function clearStalls({ nodes }: Cluster): void {
-  for (const { runner } of nodes) writeFileSync(path.join(runner.dir, stallsFile), '');
 }

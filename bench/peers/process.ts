@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import net from 'node:net';
-import { tmpdir } from 'node:os';
+import { constants, tmpdir } from 'node:os';
 import path from 'node:path';
 
 export interface Peer {
@@ -59,6 +59,25 @@ export async function until<T>(
   }
 }
 
+/** The runners whose directories still exist. */
+const runners = new Set<Runner>();
+
+/**
+ * Ends all servers and deletes their directories when this process ends early: after an exception,
+ * a signal, or because its output was closed.
+ */
+export function removeRunnersAtExit(): void {
+  process.on('exit', () => {
+    for (const runner of runners) runner.signal('SIGKILL');
+    // A process that was just killed may still create a file.
+    for (const { dir } of runners) rmSync(dir, { recursive: true, force: true, maxRetries: 10 });
+  });
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
+    process.on(name, () => process.exit(128 + constants.signals[name]));
+  }
+  for (const output of [process.stdout, process.stderr]) output.on('error', () => process.exit(1));
+}
+
 /** A process with a directory of its own that can be killed and started again. */
 export class Runner {
   readonly dir: string;
@@ -69,6 +88,7 @@ export class Runner {
     private readonly args: (dir: string) => readonly string[],
   ) {
     this.dir = mkdtempSync(path.join(tmpdir(), 'bench-'));
+    runners.add(this);
   }
 
   get pid(): number {
@@ -105,5 +125,6 @@ export class Runner {
   async remove(): Promise<void> {
     await this.kill();
     rmSync(this.dir, { recursive: true, force: true });
+    runners.delete(this);
   }
 }

@@ -189,6 +189,26 @@ tests:
             exp_annotations:
               summary: b refuses connections
               action: Raise maxclients and the limit of open files, or find the program that connects.
+  - name: memory that stays allocated is reported, but no usual surplus and no short one
+    interval: 1m
+    input_series:
+      - { series: 'tgcache_memory_used_bytes{instance="stays"}', values: "1e8x60" }
+      - { series: 'tgcache_memory_allocated_bytes{instance="stays"}', values: "8e8x60" }
+      - { series: 'tgcache_memory_used_bytes{instance="compacted"}', values: "1e8x60" }
+      - { series: 'tgcache_memory_allocated_bytes{instance="compacted"}', values: "8e9x25 2e8x35" }
+      - { series: 'tgcache_memory_used_bytes{instance="large"}', values: "1e10x60" }
+      - { series: 'tgcache_memory_allocated_bytes{instance="large"}', values: "15e9x60" }
+      - { series: 'tgcache_memory_used_bytes{instance="empty"}', values: "0x60" }
+      - { series: 'tgcache_memory_allocated_bytes{instance="empty"}', values: "1e8x60" }
+    alert_rule_test:
+      - { eval_time: 25m, alertname: TgcacheMemoryFragmented }
+      - eval_time: 31m
+        alertname: TgcacheMemoryFragmented
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: stays }
+            exp_annotations:
+              summary: stays holds more than twice the memory that its keys use
+              action: Upgrade all members, as compaction needs cluster level 6. If they are, report it.
   - name: a queue grows, a group has no worker, and the name of another queue is hidden
     interval: 10s
     input_series:

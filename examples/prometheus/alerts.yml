@@ -100,6 +100,14 @@ groups:
         annotations:
           summary: Writes are refused, because the memory is full and no key may be evicted
           action: Raise maxmemory, or choose another maxmemory-policy.
+      - alert: TgcacheMemoryFragmented
+        # Compaction keeps it far below this, but needs some time after many keys were deleted.
+        expr: tgcache_memory_allocated_bytes > 2 * tgcache_memory_used_bytes + 256 * 1024 * 1024
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} holds more than twice the memory that its keys use"
+          action: Upgrade all members, as compaction needs cluster level 6. If they are, report it.
       - alert: TgcacheQueueStuck
         # Without the permission for TYPE, the user of Prometheus gets no names of keys.
         expr: >-

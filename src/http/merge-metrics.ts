@@ -23,6 +23,7 @@ const rules: Readonly<Record<FigureName, Rule>> = {
   evicted: 'leader',
   entries: 'leader',
   memoryBytes: 'leader',
+  memoryAllocatedBytes: 'leader',
   memoryMaxBytes: 'leader',
   keys: 'leader',
 };

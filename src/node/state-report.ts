@@ -118,6 +118,7 @@ export class StateReport implements GroupReport {
       databases: databasesOf(keyspace),
       usedBytes: keyspace.usedBytes,
       unfreedBytes: keyspace.unfreedBytes,
+      allocatedBytes: keyspace.allocatedBytes,
       keptKeys: keyspace.keptKeys,
       keptBytes: keyspace.keptBytes,
       expired: keyspace.expired,

@@ -1,6 +1,6 @@
 /**
  * Reports exceptions in work that only reads, such as a key scan or a measurement. They are bugs,
- * but the replicated state and the disk are not affected. So that work ends, and the node continues.
+ * but the replicated state and the disk are not affected. So only that work ends, not the node.
  */
 import type { Clock } from '../ports.js';
 

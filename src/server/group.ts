@@ -238,6 +238,8 @@ export interface KeyspaceInfo {
   readonly usedBytes: number;
   /** What deleted values counted that are not freed yet. */
   readonly unfreedBytes: number;
+  /** The memory that this node holds for keys, values and their tables, used or not. */
+  readonly allocatedBytes: number;
   /** The keys that are never evicted, whatever the policy is, and what they count. */
   readonly keptKeys: number;
   readonly keptBytes: number;

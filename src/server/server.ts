@@ -279,7 +279,7 @@ function createCommands(early: EarlyParts) {
   return { table, acl, changes, dispatcher, keyScans, jobs };
 }
 
-/** The periodic checks, in their order. Those that only observe may fail without ending the node. */
+/** The periodic checks, in their order. An exception in a guarded one does not end the node. */
 function checksOf(parts: EarlyParts & ReturnType<typeof createCommands>): readonly (() => void)[] {
   const { clock, live, stats, report, changeTimes, metricHistory, clientScheduler } = parts;
   const { acl, machineUsage, maintenance, tracking, changes, keyUses, faults } = parts;

@@ -43,6 +43,26 @@ async function logIn(at: ScenarioNode): Promise<Client> {
 const about = (rate: number) => expect.closeTo(rate, 1);
 const repeated = (times: number, ...words: string[]) => new Array<string[]>(times).fill(words);
 
+it('has the same allocated memory as INFO and the metrics, which follows long values', async () => {
+  const client = await logIn(node);
+  const allocated = async () => {
+    await pass(2 * rowMs);
+    const info = String(await client.call('INFO', 'memory'));
+    const bytes = Number(/^used_memory_allocated:(\d+)/m.exec(info)![1]);
+    const metrics = await node.http('GET', '/metrics', { headers: admin });
+    expect(String(metrics.body)).toContain(`\ntgcache_memory_allocated_bytes ${bytes}\n`);
+    expect(last((await figures('minutes=5')).columns.memoryAllocatedBytes)).toEqual([bytes]);
+    return bytes;
+  };
+  await client.call('SET', 'short', 'v');
+  const before = await allocated();
+  await client.call('SETRANGE', 'long', 4_000_000, 'v');
+  const full = await allocated();
+  expect(full - before).toBeGreaterThan(4_000_000);
+  await client.call('DEL', 'long');
+  expect(full - (await allocated())).toBeGreaterThan(4_000_000);
+});
+
 it('returns the rates per second for every five seconds', async () => {
   const client = await logIn(node);
   await pass(rowMs);

@@ -144,6 +144,11 @@ const families: readonly Family[] = [
   gauge('keys_with_ttl', 'Keys with a TTL.', keyspace('keysWithTtl')),
   gauge('memory_used_bytes', 'Memory that counts towards maxmemory.', keyspace('usedBytes')),
   gauge(
+    'memory_allocated_bytes',
+    'Memory that the node holds for keys and values, used or not.',
+    keyspace('allocatedBytes'),
+  ),
+  gauge(
     'memory_unfreed_bytes',
     'Memory of deleted values that is not freed yet.',
     keyspace('unfreedBytes'),

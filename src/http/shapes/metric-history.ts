@@ -18,7 +18,9 @@ export type FigureName =
   | 'fsyncMs'
   /** The maximum delay of the event loop. */
   | 'loopLateMs'
+  /** The memory that counts towards maxmemory, and that the leader holds for it, used or not. */
   | 'memoryBytes'
+  | 'memoryAllocatedBytes'
   /** 0 means no limit. */
   | 'memoryMaxBytes'
   | 'clients'

@@ -211,7 +211,7 @@ function scripting({ report }: InfoCommandParts): Fields {
  */
 function memory(parts: InfoCommandParts): Fields {
   const measured = memoryStats(parts);
-  const { usedBytes, unfreedBytes, keptBytes, keys } = parts.report.keyspaceInfo();
+  const { usedBytes, unfreedBytes, allocatedBytes, keptBytes, keys } = parts.report.keyspaceInfo();
   const used = usedBytes + unfreedBytes;
   const setting = (name: string) =>
     parts.sharedSettings.clusterSetting(name) ?? parts.settings.redisValue(name) ?? '';
@@ -232,6 +232,7 @@ function memory(parts: InfoCommandParts): Fields {
     ['used_memory_dataset_perc', percent(usedBytes - overhead, used)],
     ['used_memory_unfreed', unfreedBytes],
     ['used_memory_kept', keptBytes],
+    ...sized('used_memory_allocated', allocatedBytes),
     ['allocator_allocated', measured.used],
     ['allocator_active', measured.reserved],
     ['allocator_resident', measured.resident],

@@ -29,6 +29,7 @@ export const metricNames = [
   'fsyncMs',
   'loopLateMs',
   'memoryBytes',
+  'memoryAllocatedBytes',
   'memoryMaxBytes',
   'clients',
   'keys',
@@ -115,7 +116,7 @@ export class MetricHistory {
     const { report, group, stats, clients, answerTimes } = this.parts;
     const seconds = Math.max(now.atMs - before.atMs, 1) / 1000;
     const rate = (name: Exclude<keyof Totals, 'atMs'>) => since(now[name], before[name]) / seconds;
-    const { usedBytes, keys } = report.keyspaceInfo();
+    const { usedBytes, allocatedBytes, keys } = report.keyspaceInfo();
     const { halfMs, mostMs } = answerTimes.take();
     const metrics: Readonly<Record<MetricName, number>> = {
       reads: rate('reads'),
@@ -132,6 +133,7 @@ export class MetricHistory {
       fsyncMs: rate('fsyncUs') / 1000 / rate('fsyncs'),
       loopLateMs: stats.loopDelay.takeWorstMs(),
       memoryBytes: usedBytes,
+      memoryAllocatedBytes: allocatedBytes,
       memoryMaxBytes: group.keyspace().maxmemory,
       clients: clients.size,
       keys,

@@ -43,10 +43,9 @@ function inWords({ text }: ChartKind, { name, values }: Line): string {
 function Legend({ kind, row }: { kind: ChartKind; row: number | null }) {
   const { lines, text } = kind;
   if (lines.length < 2) return null;
-  const named = lines.filter(({ look, name }) => look !== 'a' || name !== 'used');
   return (
     <span class="legend">
-      {named.map(({ name, look, values }) => {
+      {lines.map(({ name, look, values }) => {
         const value = row === null ? null : (values[row] ?? null);
         return (
           <span key={name} class={look === 'limit' ? 'text-bad' : undefined}>

@@ -125,9 +125,14 @@ function hits({ hits: found, misses }: MetricHistoryResponse['columns']): ChartK
   };
 }
 
-function memory({ memoryBytes, memoryMaxBytes }: MetricHistoryResponse['columns']): ChartKind {
+function memory(columns: MetricHistoryResponse['columns']): ChartKind {
+  // A node of 0.4.0 does not report the allocated memory.
+  const { memoryBytes, memoryAllocatedBytes = [], memoryMaxBytes } = columns;
   const limit = memoryMaxBytes.filter((value) => value !== null).at(-1) ?? 0;
-  const used: Line = { name: 'used', look: 'a', values: memoryBytes };
+  const lines: readonly Line[] = [
+    { name: 'used', look: 'a', values: memoryBytes },
+    { name: 'allocated', look: 'b', values: memoryAllocatedBytes },
+  ];
   const common = {
     title: 'Memory',
     figure: formatted((row) => memoryBytes[row] ?? null, size),
@@ -135,15 +140,15 @@ function memory({ memoryBytes, memoryMaxBytes }: MetricHistoryResponse['columns'
     text: bytes,
   };
   if (limit === 0) {
-    const high = topFor(mostOf(memoryBytes), 1024, 1024);
-    return { ...common, lines: [used], unit: 'no limit', high };
+    const high = topFor(mostOf(memoryBytes, memoryAllocatedBytes), 1024, 1024);
+    return { ...common, lines, unit: 'no limit', high };
   }
   const limits = memoryMaxBytes.map((value) => value || null);
   return {
     ...common,
-    lines: [used, { name: 'limit', look: 'limit', values: limits }],
+    lines: [...lines, { name: 'limit', look: 'limit', values: limits }],
     unit: `of ${size(limit)}`,
-    high: Math.max(mostOf(memoryBytes), mostOf(limits)) * 1.1,
+    high: mostOf(memoryBytes, memoryAllocatedBytes, limits) * 1.1,
   };
 }
 
