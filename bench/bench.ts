@@ -31,6 +31,7 @@ import {
   peerNames,
   type Scenario,
   scriptScenarios,
+  storageScenarios,
   title,
   typeScenarios,
 } from './scenarios.js';
@@ -162,9 +163,10 @@ interface Options {
   readonly json?: string;
   readonly chart?: string;
   readonly baseline?: string;
+  readonly files?: true;
 }
 
-/** Compares the cluster with redis-server only. */
+/** Measures only these scenarios, without latencies at a fixed rate. */
 function benchOf(scenarios: readonly Scenario[]) {
   return async ({ rounds, only = '' }: { rounds: string; only?: string }): Promise<void> => {
     const settings = { ...full, rounds: Number(rounds) };
@@ -178,7 +180,11 @@ async function main(options: Options): Promise<void> {
   const base = options.quick === true ? quick : full;
   const rounds = options.rounds === undefined ? base.rounds : Number(options.rounds);
   const all = options.more === true ? [...mainScenarios, ...moreScenarios] : mainScenarios;
-  const wanted = options.baseline === undefined ? all : againstBaseline(all);
+  if (options.files === true && options.baseline === undefined) {
+    program.error('--files needs --baseline; `bench storage` compares the layouts');
+  }
+  const own = options.files === true ? peerNames.files : peerNames.cluster;
+  const wanted = options.baseline === undefined ? all : againstBaseline(all, own);
   const chosen = wanted.filter((scenario) => title(scenario).includes(options.only ?? ''));
   const pool = new PeerPool(options.baseline ?? null);
   const bench = new Bench({ ...base, rounds }, new Progress(process.stderr), pool);
@@ -200,6 +206,7 @@ program
     '--baseline <dist>',
     'compare only with an earlier build (its `dist`, with node_modules above)',
   )
+  .option('--files', 'with --baseline: this build uses `storage files`, as builds up to 0.4.0 do')
   .option('--json <file>', 'write all figures')
   .option('--chart <file>', 'write the ratios as SVG')
   .action(main);
@@ -214,6 +221,12 @@ program
   .option('--only <text>', 'scenarios whose title contains this text')
   .option('--rounds <n>', 'turns; figures are medians', '5')
   .action(benchOf(typeScenarios));
+program
+  .command('storage')
+  .description('short and long SETs with `storage leveldb`, compared with `storage files`')
+  .option('--only <text>', 'scenarios whose title contains this text')
+  .option('--rounds <n>', 'turns; figures are medians', '9')
+  .action(benchOf(storageScenarios));
 addOtherBenches(program);
 removeRunnersAtExit();
 await program.parseAsync();

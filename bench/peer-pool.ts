@@ -19,9 +19,10 @@ interface PeerKind {
   readonly start: (name: string) => Promise<Peer>;
 }
 
-const { cluster, baseline, lease, local, always, none, wait, etcd } = peerNames;
+const { cluster, files, baseline, lease, local, always, none, wait, etcd } = peerNames;
 const kinds: ReadonlyMap<string, PeerKind> = new Map<string, PeerKind>([
   [cluster, { program: null, start: (name) => startCluster({ name }) }],
+  [files, { program: null, start: (name) => startCluster({ name, set: ['storage=files'] }) }],
   [
     lease,
     { program: null, start: (name) => startCluster({ name, set: ['read-consistency=lease'] }) },

@@ -12,6 +12,7 @@ export interface Scenario {
 
 export const peerNames = {
   cluster: 'tgcache x3, fsync',
+  files: 'tgcache x3, storage files',
   baseline: 'tgcache x3, earlier build',
   lease: 'tgcache x3, lease reads',
   local: 'tgcache x3, local reads, all nodes',
@@ -21,7 +22,7 @@ export const peerNames = {
   etcd: 'etcd x3',
 } as const;
 
-const { cluster, baseline, lease, local, always, none, wait, etcd } = peerNames;
+const { cluster, files, baseline, lease, local, always, none, wait, etcd } = peerNames;
 
 function scenario(
   load: string,
@@ -65,6 +66,13 @@ export const typeScenarios: readonly Scenario[] = [
   ...['GET', 'HGET', 'ZRANGE'],
 ].map((load) => scenario(load, [50, 16, 20], [cluster, always]));
 
+/** The default layout of the data directory, `leveldb`, compared with `files`. */
+export const storageScenarios: readonly Scenario[] = [
+  scenario('SET', [50, 1, 100], [cluster, files], { [files]: 0.9 }),
+  scenario('SET', [50, 16, 100], [cluster, files], { [files]: 0.9 }),
+  scenario('SET', [50, 1, 10_240], [cluster, files]),
+];
+
 const sizes = [10, 1024, 65_536, 1_048_576];
 
 /** More scenarios: mixed commands, value sizes and numbers of connections. */
@@ -83,10 +91,10 @@ export const moreScenarios: readonly Scenario[] = [
 ];
 
 /** Returns the scenarios of the cluster, compared only with an earlier build. */
-export function againstBaseline(scenarios: readonly Scenario[]): Scenario[] {
+export function againstBaseline(scenarios: readonly Scenario[], own: string): Scenario[] {
   return scenarios
     .filter(({ peers }) => peers.includes(cluster))
-    .map((of) => ({ ...of, peers: [cluster, baseline], aims: { [baseline]: 1 } }));
+    .map((of) => ({ ...of, peers: [own, baseline], aims: { [baseline]: 1 } }));
 }
 
 export function title({ load, connections, pipeline, valueBytes }: Scenario): string {

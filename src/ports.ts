@@ -64,6 +64,11 @@ export interface SnapshotStore {
    * `reusesMemory` is true, a chunk is only valid until the next one is requested.
    */
   read(meta: SnapshotMeta, reusesMemory?: boolean): AsyncIterable<Uint8Array>;
+  /**
+   * Moves the newest snapshot to where stage() would write it at this level, for stores with
+   * several layouts. Rejects as stage() does; the snapshot then stays where it is.
+   */
+  followLayout?(level: number): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -2,7 +2,7 @@
  * Opens the log with which this node becomes part of a cluster: the one in its data directory or,
  * if that is empty, the first one of a cluster that it forms or joins.
  */
-import { storageFault, type TgError } from '../errors.js';
+import { storageFault, TgError } from '../errors.js';
 import type { Logger } from '../log.js';
 import type { LogStore, PeerHello, SnapshotStore } from '../ports.js';
 import type { Configuration } from '../raft/types.js';
@@ -50,7 +50,19 @@ export class LogOpener {
     if (directory.identity.clusterId === null && first?.configuration != null) {
       await directory.setClusterId(clusterIdOf(first.configuration));
     }
+    await this.moveSnapshot(recovered.machine.level);
     return recovered;
+  }
+
+  /** Completes a change of the layout. Without space for it, the next snapshot does that. */
+  private async moveSnapshot(level: number): Promise<void> {
+    const { snapshotStore, logger } = this.options;
+    try {
+      await snapshotStore.followLayout?.(level);
+    } catch (error) {
+      if (error instanceof TgError) throw error;
+      logger.warn({ err: error }, 'the snapshot stays in the previous layout until the next one');
+    }
   }
 
   /** Forms a cluster if that does not depend on other nodes. Call it if there is none yet. */

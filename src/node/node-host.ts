@@ -41,6 +41,7 @@ import { LogClock } from './time/log-clock.js';
 import { Ticker, tickMs } from './time/ticker.js';
 import { until } from './time/until.js';
 import { WallClocks } from './time/wall-clocks.js';
+import { wantedLayout } from './wanted-layout.js';
 
 interface Stores {
   readonly logStore: LogStore;
@@ -72,7 +73,9 @@ export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<R
   keepReleasedMemory();
   const { id, dataDir, settings } = config;
   const durability = settings.get('durability') === 'os' ? 'os' : 'fsync';
-  const directory = await DataDirectory.open(dataDir, { nodeId: id, durability });
+  const layout = wantedLayout(settings);
+  const directory = await DataDirectory.open(dataDir, { nodeId: id, durability, layout });
+  settings.adopt('storage', directory.layout);
   if (!directory.isPrivate) {
     const text =
       'other users of this machine can read the data directory: make the user that runs the node ' +

@@ -35,6 +35,7 @@ export function nodeFacts(parts: NodeFactsParts): NodeFacts {
     residentBytes: residentBytes(),
     cpuShare: machineUsage.cpuShare,
     disk: machineUsage.disk,
+    storage: parts.settings.redisValue('storage') ?? '',
     certificates: parts.certificates(),
     clockAheadMs: Number(report.raftInfo().get('clock_ahead_ms')),
     // JSON has no infinity, which stands for a node that has not written a backup yet.

@@ -141,6 +141,11 @@ export interface NodeFacts {
   readonly cpuShare?: number | null;
   /** Null before it is known, and if the file system does not report it. */
   readonly disk?: DiskSpace | null;
+  /**
+   * The layout of the data directory: `leveldb` or `files`. Nodes up to 0.4 use `files`, and do not
+   * report this field.
+   */
+  readonly storage?: string;
   /** Empty if the node does not use TLS. Nodes before 0.3 do not report this field. */
   readonly certificates?: readonly CertificateFacts[];
   /**

@@ -424,6 +424,13 @@ const replicationRows: readonly Row[] = [
     doc: 'fsync: synced to disk before the answer. os: written without fsync.',
   },
   {
+    name: 'storage',
+    default: 'leveldb',
+    schema: oneOf('leveldb', 'files'),
+    fixed: true,
+    doc: 'Where log and snapshots are stored. Unless it is set, a directory keeps its layout.',
+  },
+  {
     name: 'election-timeout-ms',
     default: '1000',
     schema: time('ms', 50, 60_000),

@@ -38,6 +38,7 @@ function shown(name: string, value: string): string {
 
 export class Settings {
   private readonly values = new Map<string, string>();
+  private readonly givenNames: ReadonlySet<string>;
   private readonly setWhileRunning = new Set<string>();
   private readonly ceilings = new Map<string, number>();
   private readonly watchers = new Map<string, ((value: string) => void)[]>();
@@ -60,6 +61,7 @@ export class Settings {
       if ('error' in parsed) throw badConfig(from, `${name} ${parsed.error}${shown(name, value)}`);
       this.values.set(name, parsed.value);
     }
+    this.givenNames = new Set(given.map(({ name }) => name));
     this.checkRelations(given);
     const inForce = new Map([...given].reverse().map((each) => [each.name, each]));
     for (const { name, value, from } of inForce.values()) this.remark(name, value, `${from}: `);
@@ -126,6 +128,16 @@ export class Settings {
     if (this.number(name) <= most) return false;
     this.values.set(name, String(most));
     return true;
+  }
+
+  /** Returns whether a flag, the environment or the file has the setting. */
+  isGiven(name: string): boolean {
+    return this.givenNames.has(name);
+  }
+
+  /** Replaces the default of a setting by a valid value that the node has found at its start. */
+  adopt(name: string, value: string): void {
+    this.values.set(name, value);
   }
 
   /** Settings of this node that CONFIG SET has changed, in the format of CONFIG GET. */

@@ -1,7 +1,8 @@
 /**
  * The data directory of one node. It contains the files `identity`, `durable-<group>`,
- * `journal-<group>`, `outline-<group>`, `snapshot-<group>-<number>` and, if leases were ever used,
- * `lease`, and the two LevelDB databases `log` and `snapshots`. The folder `changes` exists if
+ * `journal-<group>`, `outline-<group>`, `lease` if leases were ever used, and the two LevelDB
+ * databases `log` and `snapshots`. With the layout `files` it also has `snapshot-<group>-<number>`.
+ * The folder `changes` exists if
  * other clusters copy keys from here, and the file `backup-place` if the node writes backups.
  * While its contents are being replaced, it also contains the mark of rebuild.ts. Only one process
  * can use it at a time, and the directory of another node is refused.
@@ -15,15 +16,18 @@ import type { GroupId, NodeId } from '../raft/types.js';
 import { DurableIndex } from './durable-index.js';
 import { type Identity, IdentityFile, newIncarnation } from './identity-file.js';
 import { JournaledLogStore } from './journaled-log-store.js';
+import type { Layout } from './layout.js';
 import { LevelDb } from './leveldb-database.js';
 import { LevelDbSnapshotStore } from './leveldb-snapshot-store.js';
 import { makePrivate } from './private-directory.js';
-import { refuseUnfinished } from './rebuild.js';
+import { refuseUnfinished, refuseWithoutSpaceForCopy } from './rebuild.js';
 import { readSealedFile, writeSealedFile } from './sealed-file.js';
 
 export interface DataDirectoryOptions {
   readonly nodeId: NodeId;
   readonly durability: 'fsync' | 'os';
+  /** Without it a directory keeps its layout, and a new one gets `leveldb`. */
+  readonly layout?: Layout | undefined;
   /** True if the caller completes an interrupted restore or recovery (rebuild.ts). */
   readonly rebuilds?: boolean;
 }
@@ -41,6 +45,13 @@ async function exists(file: string): Promise<boolean> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
     throw readFailed(file, error);
   }
+}
+
+/** Only records the layout. The stores move their data at each start that finds it elsewhere. */
+async function changeLayout(dir: string, file: IdentityFile, layout: Layout): Promise<void> {
+  if (layout === file.layout) return;
+  await refuseWithoutSpaceForCopy(dir);
+  await file.save(file.identity, layout);
 }
 
 export class DataDirectory {
@@ -75,8 +86,13 @@ export class DataDirectory {
       if (options.rebuilds !== true) await refuseUnfinished(dir);
       // If the first start was killed, the database exists but is empty (requirement 58).
       if (isNew && !(await log.isEmpty())) throw lostIdentity(dir);
-      const identity = await IdentityFile.open(dir, options.nodeId, fsync);
+      const { nodeId, layout } = options;
+      const identity = await IdentityFile.open(dir, nodeId, fsync, layout ?? 'leveldb');
       const snapshots = await LevelDb.open(path.join(dir, 'snapshots'));
+      await changeLayout(dir, identity, layout ?? identity.layout).catch(async (error: unknown) => {
+        await snapshots.close();
+        throw error;
+      });
       return new DataDirectory(dir, isPrivate, fsync, identity, log, snapshots);
     } catch (error) {
       await log.close();
@@ -86,6 +102,10 @@ export class DataDirectory {
 
   get identity(): Identity {
     return this.identityFile.identity;
+  }
+
+  get layout(): Layout {
+    return this.identityFile.layout;
   }
 
   logStore(group: GroupId): LogStore {
@@ -98,12 +118,13 @@ export class DataDirectory {
       journalFile: path.join(this.dir, `journal-${group}`),
       outlineFile: path.join(this.dir, `outline-${group}`),
       fsync: this.fsync,
+      layout: this.layout,
     });
     return this.store;
   }
 
   snapshotStore(group: GroupId): Promise<SnapshotStore> {
-    return LevelDbSnapshotStore.open(this.snapshots, group, this.fsync);
+    return LevelDbSnapshotStore.open(this.snapshots, group, this.fsync, this.layout);
   }
 
   async setClusterId(clusterId: string): Promise<void> {
@@ -151,9 +172,12 @@ export class DataDirectory {
   }
 
   async close(): Promise<void> {
-    await this.store?.close();
-    this.durable?.close();
-    await this.snapshots.close();
-    await this.log.close();
+    try {
+      await this.store?.close();
+    } finally {
+      this.durable?.close();
+      await this.snapshots.close();
+      await this.log.close();
+    }
   }
 }

@@ -1,12 +1,14 @@
 /**
  * The identity of the data directory, its term and its vote. They are in a small file outside
  * LevelDB, because LevelDB opens as an empty database if its log is lost, and a node that forgot
- * its vote could vote twice.
+ * its vote could vote twice. The file also names the layout of the directory. Releases up to 0.4.0
+ * ignore that field, and omit it when they write.
  */
 import { randomBytes } from 'node:crypto';
 import path from 'node:path';
 import { TgError } from '../errors.js';
 import type { NodeId, Term } from '../raft/types.js';
+import { isLayout, type Layout } from './layout.js';
 import { readSealedFile, writeSealedFile } from './sealed-file.js';
 
 export interface Identity {
@@ -18,39 +20,55 @@ export interface Identity {
   readonly votedFor: NodeId | null;
 }
 
+interface Stored {
+  readonly identity: Identity;
+  readonly layout: Layout;
+}
+
 export class IdentityFile {
   private constructor(
     private readonly file: string,
     private readonly fsync: boolean,
-    private current: Identity,
+    private current: Stored,
   ) {}
 
   get identity(): Identity {
-    return this.current;
+    return this.current.identity;
   }
 
-  static async open(dir: string, nodeId: NodeId, fsync: boolean): Promise<IdentityFile> {
+  get layout(): Layout {
+    return this.current.layout;
+  }
+
+  /** `layout` is used only if the file is new. */
+  static async open(
+    dir: string,
+    nodeId: NodeId,
+    fsync: boolean,
+    layout: Layout,
+  ): Promise<IdentityFile> {
     const file = path.join(dir, 'identity');
     const stored = await readStored(file);
-    if (stored !== null && stored.nodeId !== nodeId) {
+    if (stored !== null && stored.identity.nodeId !== nodeId) {
       throw new TgError(
         'WRONG_DIRECTORY',
-        `${dir} is the data directory of node ${stored.nodeId}, not of ${nodeId}`,
+        `${dir} is the data directory of node ${stored.identity.nodeId}, not of ${nodeId}`,
       );
     }
     if (stored !== null) return new IdentityFile(file, fsync, stored);
     const incarnation = newIncarnation();
     const fresh = { nodeId, clusterId: null, incarnation, term: 0, votedFor: null };
-    const made = new IdentityFile(file, fsync, fresh);
+    const made = new IdentityFile(file, fsync, { identity: fresh, layout });
     await made.save(fresh);
     return made;
   }
 
   /** Resolves when the identity is durable. */
-  async save(identity: Identity): Promise<void> {
+  async save(identity: Identity, layout = this.layout): Promise<void> {
     const { nodeId, clusterId, incarnation, term, votedFor } = identity;
-    await writeSealedFile(this.file, [nodeId, clusterId, incarnation, term, votedFor], this.fsync);
-    this.current = identity;
+    const fields = [nodeId, clusterId, incarnation, term, votedFor, layout];
+    await writeSealedFile(this.file, fields, this.fsync);
+    this.current = { identity, layout };
   }
 }
 
@@ -59,14 +77,19 @@ export function newIncarnation(): string {
 }
 
 /** Returns the identity of the directory, or null if it has none. */
-export function readIdentity(dir: string): Promise<Identity | null> {
-  return readStored(path.join(dir, 'identity'));
+export async function readIdentity(dir: string): Promise<Identity | null> {
+  return (await readStored(path.join(dir, 'identity')))?.identity ?? null;
 }
 
-async function readStored(file: string): Promise<Identity | null> {
+/** Returns the layout of the directory, or null if it has no identity. */
+export async function readLayout(dir: string): Promise<Layout | null> {
+  return (await readStored(path.join(dir, 'identity')))?.layout ?? null;
+}
+
+async function readStored(file: string): Promise<Stored | null> {
   const fields = await readSealedFile(file);
   if (fields === null) return null;
-  const [nodeId, clusterId, incarnation, term, votedFor] = fields;
+  const [nodeId, clusterId, incarnation, term, votedFor, layout = 'files'] = fields;
   const sound =
     typeof nodeId === 'string' &&
     (clusterId === null || typeof clusterId === 'string') &&
@@ -74,5 +97,6 @@ async function readStored(file: string): Promise<Identity | null> {
     Number.isSafeInteger(term) &&
     (votedFor === null || typeof votedFor === 'string');
   if (!sound) throw new TgError('CORRUPT', `${file} is damaged`);
-  return { nodeId, clusterId, incarnation, term: term as Term, votedFor };
+  if (!isLayout(layout)) throw new TgError('UNKNOWN_FORMAT', `${file} names the layout ${layout}`);
+  return { identity: { nodeId, clusterId, incarnation, term: term as Term, votedFor }, layout };
 }

@@ -1,6 +1,6 @@
 /**
- * A ring of records in one file. It makes entries durable and keeps most of them until the log is
- * compacted. This is faster than the log of LevelDB: a file that grows must also sync its length
+ * A ring of records in one file. It makes entries durable and keeps them until they are in LevelDB
+ * or compacted. This is faster than the log of LevelDB: a file that grows must also sync its length
  * with every write, while the ring has a fixed length, and several writes can be in progress at
  * once. Writes complete in the order in which they started. After a failed write the state of the
  * file is unknown, so all later ones fail too. A record that is too long for the ring temporarily
@@ -194,9 +194,14 @@ export class Journal {
     return bytes <= this.capacity / 4 || this.isLong(bytes);
   }
 
+  /** Length of the oldest record, or 0 if there is none. */
+  get oldestBytes(): number {
+    return this.kept[0]?.bytes ?? 0;
+  }
+
   /** Whether the oldest record is long. It is then better not to move it to LevelDB. */
   get beginsLong(): boolean {
-    return this.isLong(this.kept[0]?.bytes ?? 0);
+    return this.isLong(this.oldestBytes);
   }
 
   /**
@@ -419,6 +424,9 @@ export class Journal {
     if (at < 0 || kept[at]!.firstIndex > from) return [];
     const records: Kept[] = [];
     for (let bytes = 0; kept[at]?.durable === true && bytes <= maxBytes; at++) {
+      // A very long record is not read only to find that its entry is too long for the result.
+      const isTooLong = kept[at]!.bytes > Math.max(maxBytes, limits.movedRecordBytesMax);
+      if (isTooLong && records.length > 0) break;
       records.push(kept[at]!);
       bytes += kept[at]!.bytes;
     }

@@ -1,9 +1,9 @@
 /**
- * The log of one group. Entries become durable in the journal and stay there until the log is
- * compacted. If the journal is full, the oldest entries move to LevelDB, which also stores
- * everything that is not an entry. At any time LevelDB contains the log up to some entry, and the
- * journal contains the rest, in the generations that are listed in LevelDB. A write that
- * invalidates records of the journal also stores new generations in the same batch.
+ * The log of one group. Entries become durable in the journal. With the layout `leveldb` they move
+ * on to LevelDB in batches; with `files` they stay until the log is compacted, unless the journal
+ * is full. LevelDB also stores everything that is not an entry. At any time it contains the log up
+ * to some entry, and the journal contains the rest, in the generations that are listed in LevelDB.
+ * A write that invalidates records of the journal also stores new generations in the same batch.
  */
 import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
@@ -19,13 +19,14 @@ import { journalKey } from './leveldb-keys.js';
 import { LevelDbLogStore, type LevelDbLogStoreOptions } from './leveldb-log-store.js';
 import { LogOutline, noSalt, type TermStart } from './log-outline.js';
 import type { EntrySpan } from './log-scan.js';
+import { RecentEntries } from './recent-entries.js';
 
 export interface JournaledLogStoreOptions extends LevelDbLogStoreOptions {
   readonly journalFile: string;
   readonly outlineFile: string;
 }
 
-/** The journal grows when this part of it is used. */
+/** With `files` the journal grows when this part of it is used. */
 const growsFrom = 1 / 2;
 /**
  * If the journal cannot grow, entries move to LevelDB when this part of it is used, until only
@@ -54,6 +55,13 @@ export class JournaledLogStore implements LogStore {
   private lastAppend: Promise<void> = Promise.resolve();
   /** Moves or growth that free space in the journal before it is needed. */
   private makingRoom: Promise<void> | null = null;
+  /** Whether the journal is only a buffer before LevelDB. */
+  private readonly isBuffer: boolean;
+  private readonly recent = new RecentEntries();
+  /** Starts the move of entries that are too few for a batch. */
+  private moveTimer: NodeJS.Timeout | null = null;
+  /** The entries up to this one have waited long enough for a batch. */
+  private overdueThrough: LogIndex = 0;
   private closing = false;
   /** The removal of compacted entries. */
   private removal: Promise<void> = Promise.resolve();
@@ -61,6 +69,7 @@ export class JournaledLogStore implements LogStore {
 
   constructor(private readonly options: JournaledLogStoreOptions) {
     this.log = new LevelDbLogStore(options);
+    this.isBuffer = options.layout === 'leveldb';
   }
 
   async load(
@@ -78,6 +87,8 @@ export class JournaledLogStore implements LogStore {
       const restored = await this.log.load(windowBytesMax, { spans, from }, outline, look);
       await this.beginAfterStart();
       await this.log.removeLeftovers();
+      // The journal has entries after a crash, and the whole log after a change of the layout.
+      while (this.isBuffer && !this.beginsTooLong && (await this.move()));
       return restored;
     } catch (error) {
       // If the log is refused, its files must not change.
@@ -131,6 +142,7 @@ export class JournaledLogStore implements LogStore {
   async close(): Promise<void> {
     if (this.journal === null) return;
     this.closing = true;
+    if (this.moveTimer !== null) clearTimeout(this.moveTimer);
     const journalStays = this.journal.stopGrowing();
     await this.waiting;
     await this.lastAppend;
@@ -138,9 +150,14 @@ export class JournaledLogStore implements LogStore {
     await this.turn;
     await this.removal.catch(() => {});
     await journalStays;
-    // Entries that are not in LevelDB stay in the journal for the next start.
-    this.journal.close();
-    this.journal = null;
+    try {
+      while (this.isBuffer && this.failed === null && (await this.move()));
+    } finally {
+      // Entries that are not in LevelDB stay in the journal for the next start.
+      await this.journal.stopGrowing();
+      this.journal.close();
+      this.journal = null;
+    }
   }
 
   // The methods below handle almost all writes.
@@ -163,6 +180,7 @@ export class JournaledLogStore implements LogStore {
     const done = durable.then(() => {
       for (const { index } of entries.slice(-1)) durableIndex.advance(index);
       if (hardState !== null) durableIndex.recordCommit(hardState.commit);
+      if (this.isBuffer) this.recent.add(entries);
       this.keepRoom();
     });
     this.lastAppend = done.catch((error: unknown) => this.fail(error));
@@ -176,10 +194,11 @@ export class JournaledLogStore implements LogStore {
   }
 
   private keepRoom(): void {
-    const journal = this.journal!;
-    const from = journal.canGrow ? growsFrom : movesFrom;
-    if (journal.usedShare < from || this.makingRoom !== null || this.closing) return;
-    const made = journal.canGrow ? journal.grow() : this.makeRoom();
+    if (this.closing || this.failed !== null) return;
+    if (this.isBuffer) this.watchDelay();
+    if (this.makingRoom !== null) return;
+    const made = this.isBuffer ? this.moveBatches() : this.growOrMove();
+    if (made === null) return;
     // The next write reports the error.
     this.makingRoom = made
       .catch(() => {})
@@ -188,17 +207,48 @@ export class JournaledLogStore implements LogStore {
       });
   }
 
-  private async makeRoom(): Promise<void> {
+  /** Returns null if the journal has enough free space. */
+  private growOrMove(): Promise<void> | null {
     const journal = this.journal!;
-    while (journal.usedShare > growsFrom && !this.closing && !journal.beginsLong) {
-      if (!(await this.move())) return;
-    }
+    if (journal.usedShare < (journal.canGrow ? growsFrom : movesFrom)) return null;
+    if (journal.canGrow) return journal.grow();
+    return this.moveWhile(() => journal.usedShare > growsFrom && !journal.beginsLong);
+  }
+
+  /** Returns null if no batch is due. */
+  private moveBatches(): Promise<void> | null {
+    return this.isBatchDue() ? this.moveWhile(() => this.isBatchDue()) : null;
+  }
+
+  private isBatchDue(): boolean {
+    const isFull = this.journal!.usedBytes >= limits.journalMoveBytes;
+    return (isFull || this.log.last < this.overdueThrough) && !this.beginsTooLong;
+  }
+
+  /** Whether the oldest record would block the node for too long while LevelDB copies it. */
+  private get beginsTooLong(): boolean {
+    return this.journal!.oldestBytes > limits.movedRecordBytesMax;
+  }
+
+  /** Makes the entries of the journal overdue after some time. */
+  private watchDelay(): void {
+    if (this.moveTimer !== null || this.journal!.last === null) return;
+    this.moveTimer = setTimeout(() => {
+      this.moveTimer = null;
+      this.overdueThrough = this.journal!.last ?? 0;
+      this.keepRoom();
+    }, limits.journalDelayMs).unref();
+  }
+
+  private async moveWhile(isWanted: () => boolean): Promise<void> {
+    while (isWanted() && !this.closing && (await this.move()));
   }
 
   /** Moves the oldest entries of the journal to LevelDB. Returns false if there are none. */
   private move(): Promise<boolean> {
     return this.inTurn(async () => {
-      const entries = await this.journal!.read(this.log.last + 1, limits.journalMoveBytes);
+      const [from, bytes] = [this.log.last + 1, limits.journalMoveBytes];
+      const entries = this.recent.take(from, bytes) ?? (await this.journal!.read(from, bytes));
       if (entries === null) return false;
       await this.log.add(entries);
       this.journal!.release(this.log.last);
@@ -218,6 +268,7 @@ export class JournaledLogStore implements LogStore {
     const journal = this.journal!;
     if (!journal.takes(entries)) {
       while (await this.move());
+      this.recent.clear();
       const rest = { ...write, hardState, truncateFrom: null };
       return this.inTurn(() => this.log.write(rest));
     }
@@ -273,7 +324,7 @@ export class JournaledLogStore implements LogStore {
     this.journal = await Journal.open({
       file: this.options.journalFile,
       capacity: limits.journalBytes,
-      capacityMax: limits.journalBytesMax,
+      capacityMax: this.isBuffer ? limits.journalBytes : limits.journalBytesMax,
       fsync: this.options.fsync,
     });
     return this.journal;
@@ -294,11 +345,11 @@ export class JournaledLogStore implements LogStore {
 
   /** Starts a new generation, so that records that a crash interrupted never become valid. */
   private async beginAfterStart(): Promise<void> {
-    const { database, durableIndex } = this.options;
+    const { durableIndex } = this.options;
     const end = this.journal!.last ?? this.log.last;
-    const missing = end === 0 ? await this.log.missingHardState() : [];
+    if (end === 0) await this.log.addMissingHardState();
     await this.beginGeneration(end, this.outline!.termsWith(end, []), (named) =>
-      database.batch([...missing, ...named], true),
+      this.log.writeMarks(named),
     );
     if (end > 0) durableIndex.advance(end);
   }
@@ -319,6 +370,8 @@ export class JournaledLogStore implements LogStore {
     const key = journalKey(this.options.group);
     await this.outline!.change({ salt, terms }, () => write([{ type: 'put', key, value }]));
     this.journal!.begin(generations, through);
+    this.recent.clear();
+    this.overdueThrough = 0;
     // A record is released even if LevelDB contains only a part of it.
     this.journal!.release(this.log.last);
   }

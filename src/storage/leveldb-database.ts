@@ -9,26 +9,57 @@ import { ClassicLevel } from 'classic-level';
 import { readFailed, TgError, writeFailed } from '../errors.js';
 import { checkTables } from './leveldb-tables.js';
 
-/**
- * Size of the buffer for new data, of which up to two are in memory. It is small because log and
- * snapshots are written once and in order, and because an fsync of the log waits for a table that
- * is written at the same time.
- */
-const writeBufferBytes = 4 * 1024 * 1024;
+const KiB = 1024;
+const MiB = 1024 * KiB;
+
+/** The README gives the reasons for these values. */
+const tuning = {
+  compression: false,
+  /** Size of the buffer for new data, of which up to two are in memory, and so of new tables. */
+  writeBufferSize: 2 * MiB,
+  /** Size of the tables that a merge writes. LevelDB allows no smaller ones. */
+  maxFileSize: MiB,
+  /** LevelDB writes each block with a system call of its own. */
+  blockSize: 64 * KiB,
+  /** Data is read once and in order, so a cache would only take memory. */
+  cacheSize: 0,
+  /** Open tables are mapped into memory. LevelDB allows no lower limit, and uses 64 for tables. */
+  maxOpenFiles: 74,
+} as const;
 
 /**
- * Maximum number of open tables in each database. LevelDB maps up to a thousand tables per process
- * into memory. Each further one would keep a file open, and maxclients reserves these for clients.
+ * Size of the values that an iterator reads at a time. The binding keeps a copy of the last ones
+ * until a garbage collection, which does not know their size.
  */
-const tablesOpenMax = 500;
+const iteratedBytes = 128 * KiB;
+/** A key before all others, which no database contains. */
+const noKey = new Uint8Array(1);
+/** Number of merges on request after which the files `LOG` and `MANIFEST` are started again. */
+const reclaimsPerOpening = 256;
+/** How often and at which interval a database tries to get its own lock back. */
+const lockTries = 100;
+const lockPauseMs = 50;
 
 export type Bytes = Uint8Array;
 export type BatchOperation =
   | { readonly type: 'put'; readonly key: Bytes; readonly value: Bytes }
   | { readonly type: 'del'; readonly key: Bytes };
 
+/** Only one database is closed at a time, so the lock of the other one protects the directory. */
+let reopenings: Promise<void> = Promise.resolve();
+
 export class LevelDb {
   #failed: TgError | null = null;
+  /** Writes run one after the other. */
+  private writes: Promise<void> = Promise.resolve();
+  /** The part of the keys that the write buffer contains, or null if it is empty. */
+  private bufferedPart: string | null = null;
+  private readonly running = new Set<Promise<unknown>>();
+  /** Not null while the database is closed to be opened again. */
+  private closed: Promise<void> | null = null;
+  private reopening: Promise<void> | null = null;
+  private readBytes = 0;
+  private reclaims = 0;
 
   private constructor(
     readonly path: string,
@@ -45,13 +76,8 @@ export class LevelDb {
       throw writeFailed(path, error);
     });
     await checkTables(path);
-    const db = new ClassicLevel<Bytes, Bytes>(path, {
-      keyEncoding: 'view',
-      valueEncoding: 'view',
-      compression: false,
-      writeBufferSize: writeBufferBytes,
-      maxOpenFiles: tablesOpenMax,
-    });
+    const encodings = { keyEncoding: 'view', valueEncoding: 'view' };
+    const db = new ClassicLevel<Bytes, Bytes>(path, { ...encodings, ...tuning });
     try {
       await db.open();
     } catch (error) {
@@ -60,112 +86,163 @@ export class LevelDb {
     return new LevelDb(path, db, await driveOf(path));
   }
 
-  async isEmpty(): Promise<boolean> {
-    try {
-      return (await this.db.keys({ limit: 1 }).all()).length === 0;
-    } catch (error) {
-      throw readFailed(this.path, error);
-    }
+  isEmpty(): Promise<boolean> {
+    return this.read(async () => (await this.db.keys({ limit: 1 }).all()).length === 0);
   }
 
-  async batch(operations: BatchOperation[], sync: boolean): Promise<void> {
-    this.check();
-    try {
+  /**
+   * Writes atomically. `part` names a range of keys. Batches of different parts never share a
+   * table, which would overlap all tables between them and cause those to be written again.
+   */
+  batch(operations: BatchOperation[], sync: boolean, part = ''): Promise<void> {
+    return this.write(async () => {
+      if ((this.bufferedPart ?? part) !== part) await this.db.compactRange(noKey, noKey);
+      this.bufferedPart = part;
       // A chained batch is not used, because its memory is freed only by a garbage collection,
       // which does not know its size. After a snapshot this was about 60 MB.
       await this.db.batch(operations, { sync });
       if (sync) await this.drive?.datasync();
-    } catch (error) {
-      throw this.fail(error);
-    }
+    });
   }
 
-  async get(key: Bytes): Promise<Bytes | null> {
-    this.check();
-    try {
-      return (await this.db.get(key)) ?? null;
-    } catch (error) {
-      throw readFailed(this.path, error);
-    }
+  get(key: Bytes): Promise<Bytes | null> {
+    return this.read(async () => {
+      const value = await this.db.get(key);
+      this.readBytes += value?.length ?? 0;
+      return value ?? null;
+    });
   }
 
   /** Returns the last key from `gte` to below `lt`. */
-  async lastKey(gte: Bytes, lt: Bytes): Promise<Bytes | null> {
-    this.check();
-    try {
-      return (await this.db.keys({ gte, lt, reverse: true, limit: 1 }).all())[0] ?? null;
-    } catch (error) {
-      throw readFailed(this.path, error);
-    }
+  lastKey(gte: Bytes, lt: Bytes): Promise<Bytes | null> {
+    const range = { gte, lt, reverse: true, limit: 1 };
+    return this.read(async () => (await this.db.keys(range).all())[0] ?? null);
   }
 
   /**
-   * Yields the pairs from `gte` to below `lt` in the order of their keys. They are read in blocks.
+   * Returns the pairs from `gte` to below `lt` as they were at one moment, in the order of their
+   * keys. Stops when their values are longer than `enoughBytes`.
    */
-  async *pairs(gte: Bytes, lt: Bytes): AsyncGenerator<[Bytes, Bytes]> {
-    this.check();
-    const iterator = this.db.iterator({ gte, lt, highWaterMarkBytes: 1024 * 1024 });
-    const nextBlock = async () => {
+  pairs(gte: Bytes, lt: Bytes, enoughBytes = Number.POSITIVE_INFINITY): Promise<[Bytes, Bytes][]> {
+    return this.read(async () => {
+      const highWaterMarkBytes = Math.min(enoughBytes, iteratedBytes);
+      const iterator = this.db.iterator({ gte, lt, highWaterMarkBytes });
+      const pairs: [Bytes, Bytes][] = [];
       try {
-        return await iterator.nextv(1000);
-      } catch (error) {
-        throw readFailed(this.path, error);
+        for (let bytes = 0; bytes <= enoughBytes; ) {
+          const block = await iterator.nextv(1000);
+          if (block.length === 0) break;
+          for (const [, value] of block) bytes += value.length;
+          pairs.push(...block);
+        }
+      } finally {
+        await iterator.close();
       }
-    };
-    try {
-      for (;;) {
-        const block = await nextBlock();
-        if (block.length === 0) return;
-        yield* block;
-      }
-    } finally {
-      await iterator.close();
-    }
+      for (const [, value] of pairs) this.readBytes += value.length;
+      return pairs;
+    });
   }
 
-  async clear(gte: Bytes, lt: Bytes): Promise<void> {
-    this.check();
-    try {
-      await this.db.clear({ gte, lt });
-    } catch (error) {
-      throw this.fail(error);
-    }
+  clear(gte: Bytes, lt: Bytes): Promise<void> {
+    return this.write(() => this.db.clear({ gte, lt }));
   }
 
   /**
    * Returns the approximate size of the tables between these keys. Deleted data counts until its
    * space is reclaimed.
    */
-  async size(from: Bytes, to: Bytes): Promise<number> {
-    this.check();
-    try {
-      return await this.db.approximateSize(from, to);
-    } catch (error) {
-      throw readFailed(this.path, error);
-    }
+  size(from: Bytes, to: Bytes): Promise<number> {
+    return this.read(() => this.db.approximateSize(from, to));
   }
 
   /**
    * Frees the space of deleted data between these keys. LevelDB does not do this by itself if the
    * data was deleted by small markers only. It reads no deleted values, but rewrites the other data
-   * in the same tables.
+   * in the same tables. Writes continue meanwhile.
    */
   async reclaim(from: Bytes, to: Bytes): Promise<void> {
-    this.check();
-    try {
-      await this.db.compactRange(from, to);
-    } catch (error) {
-      throw this.fail(error);
-    }
+    await this.run(
+      () => this.db.compactRange(from, to),
+      (error) => this.fail(error),
+    );
+    // Both files get a line for each table, and only an opening starts them again.
+    if (++this.reclaims >= reclaimsPerOpening) await this.reopen();
+  }
+
+  /**
+   * Releases the memory of the tables that were read, if it is more than `allowedBytes`. LevelDB
+   * maps them, and they count as memory of the process until it closes them.
+   */
+  async unmap(allowedBytes: number): Promise<void> {
+    if (this.readBytes > allowedBytes) await this.reopen();
   }
 
   async close(): Promise<void> {
+    await this.writes;
+    await this.reopening;
+    this.#failed ??= new TgError('STORAGE_FAILED', `${this.path} is closed`);
     await this.db.close();
     await this.drive?.close();
   }
 
-  private check(): void {
+  /** Closes and opens the database as soon as it is not used. A failure is that of the next use. */
+  private reopen(): Promise<void> {
+    this.reopening ??= reopenings.then(async () => {
+      while (this.running.size > 0) await Promise.allSettled(this.running);
+      if (this.#failed === null) {
+        this.closed = this.closeAndOpen()
+          .catch((error: unknown) => void this.fail(error))
+          .then(() => {
+            this.closed = null;
+          });
+        await this.closed;
+      }
+      this.reopening = null;
+    });
+    reopenings = this.reopening;
+    return this.reopening;
+  }
+
+  private async closeAndOpen(): Promise<void> {
+    await this.db.close();
+    this.readBytes = 0;
+    this.reclaims = 0;
+    this.bufferedPart = null;
+    for (let tries = 1; ; tries++) {
+      try {
+        return await this.db.open({ createIfMissing: false });
+      } catch (error) {
+        // Another process holds the lock only until it finds the other database locked.
+        const refusal = openError(this.path, error);
+        if (refusal.code !== 'DIRECTORY_LOCKED' || tries === lockTries) throw refusal;
+      }
+      await new Promise((resolve) => setTimeout(resolve, lockPauseMs));
+    }
+  }
+
+  private read<T>(work: () => Promise<T>): Promise<T> {
+    return this.run(work, (error) => readFailed(this.path, error));
+  }
+
+  private write(work: () => Promise<void>): Promise<void> {
+    const done = this.writes.then(() => this.run(work, (error) => this.fail(error)));
+    // The caller gets the error, and so does every later one.
+    this.writes = done.catch(() => {});
+    return done;
+  }
+
+  private async run<T>(work: () => Promise<T>, errorOf: (error: unknown) => TgError): Promise<T> {
+    while (this.closed !== null) await this.closed;
     if (this.#failed !== null) throw this.#failed;
+    const running = work();
+    this.running.add(running);
+    try {
+      return await running;
+    } catch (error) {
+      throw errorOf(error);
+    } finally {
+      this.running.delete(running);
+    }
   }
 
   private fail(error: unknown): TgError {

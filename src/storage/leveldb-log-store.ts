@@ -20,6 +20,7 @@ import type {
 } from '../raft/types.js';
 import type { DurableIndex } from './durable-index.js';
 import type { IdentityFile } from './identity-file.js';
+import type { Layout } from './layout.js';
 import type { BatchOperation, LevelDb } from './leveldb-database.js';
 import {
   baseKey,
@@ -33,10 +34,26 @@ import {
 import type { LogOutline } from './log-outline.js';
 import { type EntrySpan, LogScan } from './log-scan.js';
 
+const MiB = 1024 * 1024;
 /** Maximum number of keys in one batch of removals. */
 const removedAtOnce = 1000;
 /** Disk space that removed entries may use before it is reclaimed. */
-const removedBytesMax = 64 * 1024 * 1024;
+const removedBytesMax = 4 * MiB;
+/**
+ * Entries are removed in steps of about this size. LevelDB maps all tables of a step into memory,
+ * and writes no new table meanwhile.
+ */
+const removalStepBytes = 32 * MiB;
+/** Size of the entries that a start reads at a time. */
+const scannedAtOnceBytes = MiB;
+/** Maximum size of entries that stay mapped into memory after they were read. */
+const mappedBytesMax = 16 * MiB;
+
+/**
+ * The ranges of keys that are written, in their order: the hard state, the oldest entries, the
+ * newest entries, and the base and the generations.
+ */
+type Part = 'vote' | 'removed' | 'appended' | 'marks';
 
 export interface LevelDbLogStoreOptions {
   readonly database: LevelDb;
@@ -44,6 +61,7 @@ export interface LevelDbLogStoreOptions {
   readonly identity: IdentityFile;
   readonly durableIndex: DurableIndex;
   readonly fsync: boolean;
+  readonly layout: Layout;
 }
 
 /** A range from `from` to below `end`. */
@@ -98,15 +116,21 @@ export class LevelDbLogStore {
   }
 
   /**
-   * Returns the hard state if a first start was killed after it wrote the identity file. Call it
+   * Stores the hard state if a first start was killed after it wrote the identity file. Call it
    * only for an empty log. If there are entries, a missing hard state means damage.
    */
-  async missingHardState(): Promise<BatchOperation[]> {
+  async addMissingHardState(): Promise<void> {
     const { database, group, identity } = this.options;
     const key = hardStateKey(group);
-    if ((await database.get(key)) !== null) return [];
+    if ((await database.get(key)) !== null) return;
     const { term, votedFor } = identity.identity;
-    return [{ type: 'put', key, value: sealHard({ term, votedFor, commit: 0 }) }];
+    const value = sealHard({ term, votedFor, commit: 0 });
+    await this.store([{ type: 'put', key, value }], true, 'vote');
+  }
+
+  /** Stores keys that describe the log, in one synced batch. */
+  writeMarks(marks: BatchOperation[]): Promise<void> {
+    return this.store(marks, true, 'marks');
   }
 
   async load(
@@ -115,7 +139,6 @@ export class LevelDbLogStore {
     outline: LogOutline,
     look: (index: LogIndex, bytes: number) => void = () => {},
   ): Promise<RestoredLog> {
-    const { database, group } = this.options;
     await this.loadBase();
     const stored = await this.storedHardState();
     this.hardStateStored = stored?.term === this.options.identity.identity.term;
@@ -126,13 +149,7 @@ export class LevelDbLogStore {
       windowBytesMax,
       stored?.commit ?? 0,
     );
-    // The scan does not begin at the first possible key, because removed entries make that slow.
-    const from = entryKey(group, this.firstIndex);
-    for await (const [key, value] of database.pairs(from, kindEnd(group, KeyKind.entry))) {
-      const entry = decodeEntry(value, true);
-      scan.take(indexOfEntryKey(key), entry);
-      look(entry.index, entry.data.length);
-    }
+    await this.scanEntries(scan, look);
     this.lastIndex = scan.lastIndex;
     scan.passOld(more.spans);
     for (const { last, bytes } of more.spans) look(last, bytes);
@@ -140,6 +157,26 @@ export class LevelDbLogStore {
     this.checkPromise(scan.lastIndex);
     outline.check(scan.terms, scan.lastIndex);
     return scan.result(this.hardStateOf(stored, scan.lastIndex));
+  }
+
+  private async scanEntries(
+    scan: LogScan,
+    look: (index: LogIndex, bytes: number) => void,
+  ): Promise<void> {
+    const { database, group } = this.options;
+    const end = kindEnd(group, KeyKind.entry);
+    for (;;) {
+      // The scan does not begin at the first possible key, because removed entries make that slow.
+      const from = entryKey(group, scan.lastIndex + 1);
+      const pairs = await database.pairs(from, end, scannedAtOnceBytes);
+      if (pairs.length === 0) return;
+      for (const [key, value] of pairs) {
+        const entry = decodeEntry(value, true);
+        scan.take(indexOfEntryKey(key), entry);
+        look(entry.index, entry.data.length);
+      }
+      await database.unmap(mappedBytesMax);
+    }
   }
 
   private checkPromise(last: LogIndex): void {
@@ -176,7 +213,9 @@ export class LevelDbLogStore {
     const entries: Entry[] = [];
     let bytes = 0;
     const end = entryKey(group, this.lastIndex + 1);
-    for await (const [key, value] of database.pairs(entryKey(group, from), end)) {
+    const pairs = await database.pairs(entryKey(group, from), end, maxBytes);
+    await database.unmap(mappedBytesMax);
+    for (const [key, value] of pairs) {
       bytes += value.length;
       if (entries.length > 0 && bytes > maxBytes) break;
       const entry = decodeEntry(value, true);
@@ -200,12 +239,12 @@ export class LevelDbLogStore {
   ): Promise<EntryRange> {
     // A newer snapshot was received and installed while this one was being saved.
     if (snapshot.lastIncludedIndex < (this.base?.lastIncludedIndex ?? 0)) return noEntries;
-    const { database, group, fsync } = this.options;
+    const { group, fsync } = this.options;
     const first = Math.max(this.firstIndex, Math.min(through, snapshot.lastIncludedIndex) + 1);
     const removable = { from: this.firstIndex, end: Math.min(first, this.lastIndex + 1) };
     this.beforeTerm = await this.termBefore(first, snapshot, termOf);
     const value = sealBase(snapshot, first, this.beforeTerm);
-    await database.batch([{ type: 'put', key: baseKey(group), value }], fsync);
+    await this.store([{ type: 'put', key: baseKey(group), value }], fsync, 'marks');
     this.base = snapshot;
     this.firstIndex = first;
     this.lastIndex = Math.max(this.lastIndex, first - 1);
@@ -214,7 +253,7 @@ export class LevelDbLogStore {
 
   /** The operations in `more` are part of the same atomic batch, which is always synced. */
   async reset(snapshot: SnapshotMeta, more: readonly BatchOperation[]): Promise<void> {
-    const { database, group, durableIndex } = this.options;
+    const { group, durableIndex } = this.options;
     assert(!this.writing, 'a reset beside a log write');
     const first = snapshot.lastIncludedIndex + 1;
     const operations: BatchOperation[] = [
@@ -230,7 +269,7 @@ export class LevelDbLogStore {
     for (const removal of removals(group, first, this.lastIndex + 1)) operations.push(removal);
     const removable = { from: this.firstIndex, end: Math.min(first, this.lastIndex + 1) };
     durableIndex.record(Math.min(durableIndex.index, snapshot.lastIncludedIndex));
-    await database.batch(operations, true);
+    await this.store(operations, true, 'marks');
     this.base = snapshot;
     this.firstIndex = first;
     this.beforeTerm = snapshot.lastIncludedTerm;
@@ -242,37 +281,44 @@ export class LevelDbLogStore {
   /** Deletes entries by their keys. To clear a range, LevelDB would read and map all its values. */
   async remove({ from, end }: EntryRange): Promise<void> {
     const { database, group } = this.options;
-    for (let at = from; at < end; at += removedAtOnce) {
-      await database.batch(removals(group, at, Math.min(at + removedAtOnce, end)), false);
+    if (from >= end) return;
+    const bytes = await database.size(entryKey(group, from), entryKey(group, end));
+    const perStep = Math.ceil((end - from) / Math.max(1, Math.round(bytes / removalStepBytes)));
+    for (let at = from; at < end; at += perStep) {
+      await this.removeStep({ from: at, end: Math.min(at + perStep, end) });
     }
-    // Usually LevelDB reclaims the space when it merges later entries, but there may be none for a
-    // long time.
-    const { first, last } = this.removable;
-    if ((await database.size(first, last)) >= removedBytesMax) await database.reclaim(first, last);
+  }
+
+  private async removeStep({ from, end }: EntryRange): Promise<void> {
+    const { database, group } = this.options;
+    for (let at = from; at < end; at += removedAtOnce) {
+      await this.store(removals(group, at, Math.min(at + removedAtOnce, end)), false, 'removed');
+    }
+    const [first, last] = [kindStart(group, KeyKind.entry), entryKey(group, end - 1)];
+    if ((await database.size(first, entryKey(group, end))) < removedBytesMax) return;
+    await database.reclaim(first, last);
   }
 
   /** Deletes the entries of a removal that was interrupted. Later removals do not include them. */
   async removeLeftovers(): Promise<void> {
     const { database, group } = this.options;
-    const { first, last } = this.removable;
-    if ((await database.size(first, last)) < removedBytesMax) return;
-    await database.clear(first, entryKey(group, this.firstIndex));
-    await database.reclaim(first, last);
+    const [start, end] = [kindStart(group, KeyKind.entry), entryKey(group, this.firstIndex)];
+    if ((await database.size(start, end)) < removedBytesMax) return;
+    await database.clear(start, end);
+    await database.reclaim(start, entryKey(group, this.firstIndex - 1));
   }
 
-  /** The keys of all entries that may exist before the beginning of the log. */
-  private get removable(): { readonly first: Uint8Array; readonly last: Uint8Array } {
-    const { group } = this.options;
-    return {
-      first: kindStart(group, KeyKind.entry),
-      last: entryKey(group, this.firstIndex - 1),
-    };
+  /** With `files` LevelDB has few entries, so separate tables are not worth their syncs. */
+  private store(operations: BatchOperation[], sync: boolean, part: Part): Promise<void> {
+    const { database, layout } = this.options;
+    return database.batch(operations, sync, layout === 'leveldb' ? part : '');
   }
 
   private async writeOne(write: LogWrite, more: readonly BatchOperation[]): Promise<void> {
-    const { database, group, durableIndex, fsync } = this.options;
+    const { group, durableIndex, fsync } = this.options;
     const operations = [...more];
-    if (write.hardState !== null) await this.saveVote(write.hardState, operations);
+    const sync = more.length > 0 || (fsync && write.sync);
+    if (write.hardState !== null) await this.saveVote(write.hardState, sync);
     let last = this.lastIndex;
     if (write.truncateFrom !== null) {
       for (const one of removals(group, write.truncateFrom, last + 1)) operations.push(one);
@@ -286,21 +332,22 @@ export class LevelDbLogStore {
       operations.push(entryPut(group, entry));
       last = entry.index;
     }
-    const sync = more.length > 0 || (fsync && write.sync);
-    if (operations.length > 0) await database.batch(operations, sync);
+    const part = more.length > 0 ? 'marks' : 'appended';
+    if (operations.length > 0) await this.store(operations, sync, part);
     this.lastIndex = last;
     if (write.sync) durableIndex.advance(last);
     if (write.hardState !== null) durableIndex.recordCommit(write.hardState.commit);
   }
 
   /** The vote is first written outside LevelDB, because it must survive a loss of the log. */
-  private async saveVote(hardState: HardState, operations: BatchOperation[]): Promise<void> {
+  private async saveVote(hardState: HardState, sync: boolean): Promise<void> {
     const { identity, group } = this.options;
     const { term, votedFor } = hardState;
     const known = identity.identity;
     if (this.hardStateStored && known.term === term && known.votedFor === votedFor) return;
     await identity.save({ ...known, term, votedFor });
-    operations.push({ type: 'put', key: hardStateKey(group), value: sealHard(hardState) });
+    const value = sealHard(hardState);
+    await this.store([{ type: 'put', key: hardStateKey(group), value }], sync, 'vote');
     this.hardStateStored = true;
   }
 

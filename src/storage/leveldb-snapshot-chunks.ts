@@ -1,12 +1,22 @@
-/** The chunks of a snapshot in LevelDB, where releases up to level 3 look for them. */
+/** The chunks of a snapshot in LevelDB. */
 import { crc32 } from 'node:zlib';
 import type { GroupId } from '../raft/types.js';
 import type { LevelDb } from './leveldb-database.js';
-import { chunkKey, lastChunkKey } from './leveldb-keys.js';
+import { chunkKey } from './leveldb-keys.js';
 import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
 
 /** The header of each chunk: crc u32, sequence u32. */
 const chunkHeaderBytes = 8;
+/** Chunks that are removed in one step. LevelDB writes no table of the log during a step. */
+const removedAtOnce = 64;
+/**
+ * How much of a snapshot stays mapped into memory while it is read. Each release takes longer the
+ * more tables there are, so a large snapshot gets a share of its size.
+ */
+const mappedBytesMin = 16 * 1024 * 1024;
+const mappedShare = 1 / 32;
+/** How much may stay mapped afterwards. */
+const leftBytesMax = 2 * 1024 * 1024;
 
 export class LevelDbChunkWriter implements ChunkWriter {
   private chunks = 0;
@@ -17,16 +27,19 @@ export class LevelDbChunkWriter implements ChunkWriter {
     private readonly database: LevelDb,
     private readonly group: GroupId,
     private readonly id: number,
-    private readonly fsync: boolean,
   ) {}
 
+  /**
+   * Needs no sync. The manifest belongs to another part of the keys, so all chunks are in tables
+   * before it is written, and LevelDB syncs each table.
+   */
   async write(chunk: Uint8Array): Promise<void> {
     if (this.sealed.length < chunkHeaderBytes + chunk.length) {
       this.sealed = Buffer.allocUnsafeSlow(chunkHeaderBytes + chunk.length);
     }
     const value = sealChunk(chunk, this.chunks, this.sealed);
     const key = chunkKey(this.group, this.id, this.chunks++);
-    await this.database.batch([{ type: 'put', key, value }], this.fsync);
+    await this.database.batch([{ type: 'put', key, value }], false, `chunks of ${this.id}`);
   }
 
   async end(): Promise<ChunksWritten> {
@@ -45,32 +58,40 @@ export async function removeLevelDbChunks(
   id: number,
   chunks: number,
 ): Promise<void> {
-  const operations = Array.from({ length: chunks }, (_, sequence) => ({
-    type: 'del' as const,
-    key: chunkKey(group, id, sequence),
-  }));
-  await database.batch(operations, false);
-  await database.reclaim(chunkKey(group, id, 0), lastChunkKey(group, id));
+  for (let from = 0; from < chunks; from += removedAtOnce) {
+    const length = Math.min(removedAtOnce, chunks - from);
+    const keys = Array.from({ length }, (_, nth) => chunkKey(group, id, from + nth));
+    const operations = keys.map((key) => ({ type: 'del', key }) as const);
+    await database.batch(operations, false, `removed chunks of ${id}`);
+    await database.reclaim(keys[0]!, keys.at(-1)!);
+  }
 }
 
 /** Yields null in the place of a chunk that is missing or damaged. */
 export async function* readLevelDbChunks(
   database: LevelDb,
   group: GroupId,
-  id: number,
-  chunks: number,
+  { id, chunks, bytes }: { readonly id: number; readonly chunks: number; readonly bytes: number },
 ): AsyncGenerator<Uint8Array | null> {
+  const mappedBytes = Math.max(mappedBytesMin, bytes * mappedShare);
   const read = (sequence: number) => {
-    const value = database.get(chunkKey(group, id, sequence));
+    const value = database
+      .unmap(mappedBytes)
+      .then(() => database.get(chunkKey(group, id, sequence)));
     // If the reader stops before this chunk, an error of the read must not be unhandled.
     value.catch(() => {});
     return value;
   };
   let coming = read(0);
-  for (let sequence = 0; sequence < chunks; sequence++) {
-    const value = await coming;
-    if (sequence + 1 < chunks) coming = read(sequence + 1);
-    yield value === null ? null : unsealChunk(value, sequence);
+  try {
+    for (let sequence = 0; sequence < chunks; sequence++) {
+      const value = await coming;
+      if (sequence + 1 < chunks) coming = read(sequence + 1);
+      yield value === null ? null : unsealChunk(value, sequence);
+    }
+  } finally {
+    await coming.catch(() => {});
+    await database.unmap(leftBytesMax);
   }
 }
 

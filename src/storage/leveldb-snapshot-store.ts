@@ -1,9 +1,9 @@
 /**
- * The snapshots of one group. Their manifests are in a database of their own. The chunks of each
- * snapshot are in a file, or in the database as long as the cluster may contain nodes of releases
- * that only know those. Each chunk is synced. The manifest is written last and makes the snapshot
- * visible (requirement 42). After that, older and incomplete snapshots are deleted, unless they are
- * being read.
+ * The snapshots of one group. Their manifests are in a database of their own. With the layout
+ * `leveldb` the chunks are in that database too. With `files` each snapshot has a file, unless the
+ * cluster may contain nodes of releases that do not know those. The manifest is written when all
+ * chunks are durable, and makes the snapshot visible (requirement 42). After that, older and
+ * incomplete snapshots are deleted, unless they are being read.
  */
 import { readdir } from 'node:fs/promises';
 import path from 'node:path';
@@ -14,6 +14,7 @@ import { firstLevel } from '../levels.js';
 import type { SnapshotStore, SnapshotWriter } from '../ports.js';
 import type { GroupId, SnapshotMeta } from '../raft/types.js';
 import { missingSpace } from './disk-space.js';
+import type { Layout } from './layout.js';
 import type { LevelDb } from './leveldb-database.js';
 import {
   chunkKey,
@@ -65,14 +66,16 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     private readonly database: LevelDb,
     private readonly group: GroupId,
     private readonly fsync: boolean,
+    private readonly layout: Layout,
   ) {}
 
   static async open(
     database: LevelDb,
     group: GroupId,
     fsync: boolean,
+    layout: Layout,
   ): Promise<LevelDbSnapshotStore> {
-    const store = new LevelDbSnapshotStore(database, group, fsync);
+    const store = new LevelDbSnapshotStore(database, group, fsync, layout);
     await store.load();
     return store;
   }
@@ -81,10 +84,9 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     await this.checkSpace(aboutBytes);
     const { database, group, fsync } = this;
     const id = this.nextId++;
-    const chunks =
-      level >= filesLevel
-        ? await SnapshotFileWriter.create(this.fileOf(id), fsync)
-        : new LevelDbChunkWriter(database, group, id, fsync);
+    const chunks = this.usesFiles(level)
+      ? await SnapshotFileWriter.create(this.fileOf(id), fsync)
+      : new LevelDbChunkWriter(database, group, id);
     let bytes = 0;
     let checkedBytes = 0;
     let open = true;
@@ -131,7 +133,28 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     }
   }
 
+  /**
+   * Copies the newest snapshot to where the layout has its snapshots, if it is not there. The copy
+   * replaces it in one write of the manifest, so a crash leaves one of the two.
+   */
+  async followLayout(level: number): Promise<void> {
+    const stored = this.newest();
+    if (stored === null || (stored.table !== null) === this.usesFiles(level)) return;
+    const writer = await this.stage(stored.meta, stored.bytes, level);
+    try {
+      for await (const chunk of this.read(stored.meta, true)) await writer.write(chunk);
+    } catch (error) {
+      await writer.abort();
+      throw error;
+    }
+    await writer.commit();
+  }
+
   async close(): Promise<void> {}
+
+  private usesFiles(level: number): boolean {
+    return this.layout === 'files' && level >= filesLevel;
+  }
 
   private find(meta: SnapshotMeta): Stored {
     const found = this.stored.find((stored) => sameSnapshot(stored.meta, meta));
@@ -162,7 +185,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     let bytes = 0;
     const chunks =
       table === null
-        ? readLevelDbChunks(database, group, id, stored.chunks)
+        ? readLevelDbChunks(database, group, stored)
         : readSnapshotFile(this.fileOf(id), table, reusesMemory);
     for await (const chunk of chunks) {
       if (chunk === null) throw damaged(database.path, stored, `chunk ${sequence} is damaged`);
@@ -188,8 +211,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     const fields = [index, term, encodeConfiguration(meta.configuration), id, chunks, bytes];
     const value = table === null ? seal(fields) : seal([...fields, table], filesVersion);
     const key = manifestKey(this.group, index, term);
-    if (table === null) await this.endTable();
-    await this.database.batch([{ type: 'put', key, value }], this.fsync);
+    await this.database.batch([{ type: 'put', key, value }], this.fsync, 'manifests');
     const at = this.stored.findIndex((other) => sameSnapshot(other.meta, meta));
     if (at >= 0) this.replaced.push(this.stored.splice(at, 1)[0]!);
     this.stored.push(stored);
@@ -209,7 +231,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
       this.stored.splice(at, 1);
       const { lastIncludedIndex, lastIncludedTerm } = old.meta;
       const key = manifestKey(this.group, lastIncludedIndex, lastIncludedTerm);
-      await this.database.batch([{ type: 'del', key }], this.fsync);
+      await this.database.batch([{ type: 'del', key }], this.fsync, 'manifests');
       await this.removeChunks(old);
     }
   }
@@ -219,19 +241,10 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return removeLevelDbChunks(this.database, this.group, id, chunks);
   }
 
-  /**
-   * Starts a new table for the data after the chunks. The keys of manifests come before those of
-   * all chunks, so a table with both would overlap all others and cause them to be written again.
-   */
-  private async endTable(): Promise<void> {
-    const nothing = kindStart(this.group, KeyKind.manifest);
-    await this.database.reclaim(nothing, nothing);
-  }
-
   private async load(): Promise<void> {
     const { database, group } = this;
     const start = kindStart(group, KeyKind.manifest);
-    for await (const [, value] of database.pairs(start, kindEnd(group, KeyKind.manifest))) {
+    for (const [, value] of await database.pairs(start, kindEnd(group, KeyKind.manifest))) {
       const stored = readManifest(value, database.path);
       this.stored.push(stored);
       this.nextId = Math.max(this.nextId, stored.id + 1);

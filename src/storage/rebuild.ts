@@ -61,6 +61,11 @@ export async function beginRebuild(
   await writeSealedFile(markOf(dir), [by, members], true);
 }
 
+/** Rejects if the disk has no space for a second copy of the node's data. */
+export async function refuseWithoutSpaceForCopy(dir: string): Promise<void> {
+  await refuseFullDisk(dir, (await ownBytes(dir)) + spareBytes);
+}
+
 async function refuseFullDisk(dir: string, neededBytes: number): Promise<void> {
   const missing = await missingSpace(dir, neededBytes);
   if (missing === null) return;
@@ -100,9 +105,13 @@ export async function ownContents(dir: string): Promise<readonly string[]> {
 
 /** @throws TgError DIRECTORY_LOCKED if a node uses the directory. */
 export async function refuseRunning(dir: string): Promise<void> {
-  const hasLog = (await ownContents(dir)).includes('log');
-  if (hasLog && (await isLocked(path.join(dir, 'log'))))
-    throw new TgError('DIRECTORY_LOCKED', `another process uses ${dir}`);
+  const names = await ownContents(dir);
+  // A node sometimes closes one of its databases for a moment.
+  for (const name of ['log', 'snapshots'].filter((each) => names.includes(each))) {
+    if (await isLocked(path.join(dir, name))) {
+      throw new TgError('DIRECTORY_LOCKED', `another process uses ${dir}`);
+    }
+  }
 }
 
 /**

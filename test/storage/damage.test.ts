@@ -27,13 +27,16 @@ import { keyspaceSpecs } from '../../src/statemachine/keyspace-commands.js';
 import { StateMachine } from '../../src/statemachine/state-machine.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
+import type { Layout } from '../../src/storage/layout.js';
 import { append, configuration, metaAt } from '../conformance/log-store.js';
 import { howMany } from '../full.js';
+import { copyStill } from './copy-still.js';
+import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
 
 const real = { ...limits };
 const options = { nodeId: 'n1', durability: 'os' } as const;
-const triesPerFile = howMany(8, 200);
+const triesPerFile = howMany(4, 200);
 /** A damaged version byte looks like a newer format. */
 const refusals = ['CORRUPT', 'UNKNOWN_FORMAT'];
 const snapshotAt = 60;
@@ -75,11 +78,11 @@ function digestOf(machine: StateMachine): string {
 }
 
 /** Log, snapshot, compaction and several openings, so that LevelDB has tables and logs. */
-async function build(dir: string): Promise<string> {
+async function build(dir: string, layout: Layout): Promise<string> {
   const entries = Array.from({ length: lastIndex }, (_, at) => commandEntry(at + 1));
   const machine = new StateMachine();
   for (const [from, to] of [[0, 30] as const, [30, 70] as const, [70, lastIndex] as const]) {
-    const directory = await DataDirectory.open(dir, options);
+    const directory = await DataDirectory.open(dir, { ...options, layout });
     await directory.setClusterId('cluster');
     const store = directory.logStore(1);
     await store.load(1e6);
@@ -124,7 +127,7 @@ async function outcome(dir: string): Promise<string> {
   }
 }
 
-describe('a damaged data directory', () => {
+describe.each(layouts)('a damaged data directory with storage %s', (layout) => {
   let dir: string;
   let copy: string;
   let intact: string;
@@ -136,7 +139,7 @@ describe('a damaged data directory', () => {
     expect(configuration.voters).toEqual(['n1']);
     dir = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
     copy = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
-    const digest = await build(dir);
+    const digest = await build(dir, layout);
     intact = `${digest} 4 n1`;
     files = readdirSync(dir, { recursive: true, encoding: 'utf8' }).filter(
       (name) => statSync(path.join(dir, name)).isFile() && !/LOCK|LOG/.test(name),
@@ -216,10 +219,10 @@ describe('a damaged data directory', () => {
     /** What a process that is killed now leaves behind. */
     const afterKill = async (step: string) => {
       rmSync(crash, { recursive: true, force: true });
-      cpSync(copy, crash, { recursive: true });
+      copyStill(copy, crash);
       expect(await outcome(crash), step).toBe(intact);
     };
-    const writer = await snapshots.stage(metaOf(machine.appliedIndex));
+    const writer = await snapshots.stage(metaOf(machine.appliedIndex), 0, newestLevel());
     await afterKill('staged');
     const view = machine.openSnapshot();
     let chunks = 0;

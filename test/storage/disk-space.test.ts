@@ -8,10 +8,12 @@ import { limits } from '../../src/limits.js';
 import type { LogStore, SnapshotStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
+import type { Layout } from '../../src/storage/layout.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { chunkKey } from '../../src/storage/leveldb-keys.js';
 import { LevelDbLogStore } from '../../src/storage/leveldb-log-store.js';
 import { append, appendOnly, entryAt, metaAt } from '../conformance/log-store.js';
+import { layouts } from './layouts.js';
 
 /** No more than this is free, as far as anybody can tell. */
 const disk = vi.hoisted(() => ({ freeBytes: Number.POSITIVE_INFINITY }));
@@ -35,10 +37,14 @@ afterEach(() => {
 
 function megabytesIn(folder: string): number {
   const files = readdirSync(path.join(dir, folder));
-  return files.reduce((sum, name) => sum + statSync(path.join(dir, folder, name)).size, 0) / MiB;
+  // LevelDB may delete a file meanwhile.
+  const bytesOf = (name: string) =>
+    statSync(path.join(dir, folder, name), { throwIfNoEntry: false })?.size ?? 0;
+  return files.reduce((sum, name) => sum + bytesOf(name), 0) / MiB;
 }
 
-const open = () => DataDirectory.open(dir, { nodeId: 'n1', durability: 'os' });
+const open = (layout?: Layout) =>
+  DataDirectory.open(dir, { nodeId: 'n1', durability: 'os', layout });
 
 async function take(
   store: SnapshotStore,
@@ -65,7 +71,7 @@ describe('snapshots', () => {
 
   it('in files leave only the newest one, also after a kill', async () => {
     const files = () => readdirSync(dir).filter((name) => name.startsWith('snapshot-'));
-    const directory = await open();
+    const directory = await open('files');
     const store = await directory.snapshotStore(1);
     await take(store, 1, 2);
     for (const index of [2, 3]) await take(store, index, 2, newestLevel());
@@ -130,25 +136,61 @@ describe('snapshots', () => {
   });
 });
 
-it('a snapshot of unknown length ends before the disk is full, and leaves nothing', async () => {
-  const directory = await open();
-  const store = await directory.snapshotStore(1);
-  const writer = await store.stage(metaAt(1, 1));
-  disk.freeBytes = 30 * MiB;
-  let written = 0;
-  const fill = async () => {
-    for (; written < 30; written++) {
-      await writer.write(Buffer.alloc(MiB));
-      disk.freeBytes -= MiB;
-    }
-  };
-  await expect(fill()).rejects.toThrow(/^no space left for a snapshot/);
-  expect(written).toBeGreaterThan(10);
-  await writer.abort();
-  expect(megabytesIn('snapshots')).toBeLessThan(5);
-  disk.freeBytes = Number.POSITIVE_INFINITY;
-  await take(store, 2, 1);
-  await directory.close();
+it.each(layouts)(
+  'a snapshot of unknown length ends before the disk is full, and leaves nothing (%s)',
+  async (layout) => {
+    const directory = await open(layout);
+    const store = await directory.snapshotStore(1);
+    const writer = await store.stage(metaAt(1, 1), 0, newestLevel());
+    disk.freeBytes = 30 * MiB;
+    let written = 0;
+    const fill = async () => {
+      for (; written < 30; written++) {
+        await writer.write(Buffer.alloc(MiB));
+        disk.freeBytes -= MiB;
+      }
+    };
+    await expect(fill()).rejects.toThrow(/^no space left for a snapshot/);
+    expect(written).toBeGreaterThan(10);
+    await writer.abort();
+    expect(megabytesIn('snapshots')).toBeLessThan(5);
+    expect(readdirSync(dir).filter((name) => name.startsWith('snapshot-'))).toEqual([]);
+    disk.freeBytes = Number.POSITIVE_INFINITY;
+    await take(store, 2, 1);
+    await directory.close();
+  },
+);
+
+describe('a change of the layout without space', () => {
+  afterEach(() => {
+    disk.freeBytes = Number.POSITIVE_INFINITY;
+  });
+
+  it('is refused, and the directory keeps its layout', async () => {
+    await (await open('files')).close();
+    disk.freeBytes = 30 * MiB;
+    await expect(open('leveldb')).rejects.toMatchObject({
+      code: 'STORAGE_FAILED',
+      message: expect.stringMatching(/^no space left: .* nothing was changed$/),
+    });
+    const directory = await open();
+    expect(directory.layout).toBe('files');
+    await directory.close();
+  });
+
+  it('leaves the snapshot where it is, if the disk fills up meanwhile', async () => {
+    const before = await open('files');
+    await take(await before.snapshotStore(1), 1, 2, newestLevel());
+    await before.close();
+    const directory = await open('leveldb');
+    const store = await directory.snapshotStore(1);
+    disk.freeBytes = MiB;
+    await expect(store.followLayout!(newestLevel())).rejects.toThrow(/^no space left/);
+    let bytes = 0;
+    for await (const chunk of store.read(metaAt(1, 1))) bytes += chunk.length;
+    expect(bytes).toBe(2 * MiB);
+    await directory.close();
+  });
 });
 
 describe('the log', () => {

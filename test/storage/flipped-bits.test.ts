@@ -21,14 +21,16 @@ import type { LogStore, SnapshotStore } from '../../src/ports.js';
 import type { Entry, LogIndex, SnapshotMeta, Term } from '../../src/raft/types.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
+import type { Layout } from '../../src/storage/layout.js';
 import { append, appendOnly, entryAt, metaAt } from '../conformance/log-store.js';
 import { howMany } from '../full.js';
 import { generator } from '../raft/support.js';
+import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
 
 const options = { nodeId: 'n1', durability: 'fsync' } as const;
 const seeds = howMany(1, 8);
-const flipsPerFile = howMany(6, 50);
+const flipsPerFile = howMany(3, 50);
 const stepsPerSeed = 40;
 const leaseMs = 1500;
 /** A damaged version byte looks like a newer format. */
@@ -62,6 +64,7 @@ class History {
 
   constructor(
     readonly dir: string,
+    private readonly layout: Layout,
     private readonly random: (bound: number) => number,
   ) {}
 
@@ -83,7 +86,7 @@ class History {
   }
 
   private async start(): Promise<void> {
-    this.directory = await DataDirectory.open(this.dir, options);
+    this.directory = await DataDirectory.open(this.dir, { ...options, layout: this.layout });
     this.store = this.directory.logStore(1);
     await this.store.load(1e9);
     this.snapshots = await this.directory.snapshotStore(1);
@@ -209,7 +212,7 @@ function recordsOf(bytes: Buffer): number[] {
   return places;
 }
 
-describe('a stopped node with a flipped bit', () => {
+describe.each(layouts)('a stopped node with storage %s and a flipped bit', (layout) => {
   /** Places in the records of LevelDB's logs and of the journal, and anywhere in other files. */
   function placesIn(name: string, bytes: Buffer, random: (bound: number) => number): number[] {
     let records = Array.from({ length: flipsPerFile }, () => random(bytes.length));
@@ -228,7 +231,7 @@ describe('a stopped node with a flipped bit', () => {
     'requirement 5: starts with the log, vote and term it had, or not at all (seed %i)',
     async (seed) => {
       const random = generator(seed);
-      const history = new History(path.join(root, String(seed)), random);
+      const history = new History(path.join(root, `${layout}-${seed}`), layout, random);
       await history.run();
       const copy = path.join(root, 'copy');
       const tried = { whole: 0, refused: 0 };

@@ -25,6 +25,8 @@ import { append, appendOnly, entryAt, metaAt, range } from '../conformance/log-s
 import { journalEntriesAfter } from './journal-entries.js';
 import { memoryDir } from './memory-dir.js';
 
+/** With this layout the entries stay in the journal, also after a stop. */
+const options = { nodeId: 'n1', durability: 'fsync', layout: 'files' } as const;
 const real = { ...limits };
 let root: string;
 beforeAll(() => {
@@ -50,7 +52,7 @@ async function withLog(
   dir: string,
   use: (store: LogStore, log: RestoredLog) => Promise<void>,
 ): Promise<void> {
-  const directory = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'fsync' });
+  const directory = await DataDirectory.open(dir, options);
   try {
     const store = directory.logStore(1);
     await use(store, await store.load(1e6));
@@ -168,10 +170,8 @@ describe('a vote', () => {
       const compacted = store.compact(5, metaAt(9, 1));
       await store.write(append([], { hardState: { term: 2, votedFor: 'n1', commit: 9 } }));
       expect((await store.read(6, 1e6)).map(({ index }) => index)).toEqual([6, 7, 8, 9]);
-      expect(removed).toHaveBeenCalledWith(
-        [1, 2, 3, 4, 5].map((index) => ({ type: 'del', key: entryKey(1, index) })),
-        false,
-      );
+      const removals = [1, 2, 3, 4, 5].map((index) => ({ type: 'del', key: entryKey(1, index) }));
+      await expect.poll(() => removed).toHaveBeenCalledWith(removals, false, '');
       remove();
       await compacted;
     });
@@ -229,7 +229,7 @@ describe('the journal', () => {
     await withLog(dir, async (store) => store.write(append(range(1, 3, 1))));
     const ring = path.join(dir, 'journal-1');
     renameSync(ring, `${ring}-away`);
-    const directory = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'fsync' });
+    const directory = await DataDirectory.open(dir, options);
     const store = directory.logStore(1);
     for (let start = 0; start < 2; start++) {
       await expect(store.load(1e6)).rejects.toMatchObject({ code: 'CORRUPT' });

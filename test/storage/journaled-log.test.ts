@@ -3,15 +3,7 @@
  * middle of them that tear what is on its way into pieces; what was acknowledged is there, and
  * nothing that was not asked.
  */
-import {
-  cpSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../src/limits.js';
@@ -19,9 +11,12 @@ import type { LogStore } from '../../src/ports.js';
 import type { Entry, RestoredLog } from '../../src/raft/types.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
+import type { Layout } from '../../src/storage/layout.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../conformance/log-store.js';
 import { howMany } from '../full.js';
 import { generator } from '../raft/support.js';
+import { copyStill } from './copy-still.js';
+import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
 
 interface RingWrite {
@@ -63,7 +58,7 @@ const ring = {
   journalMoveBytes: 2 * blockBytes,
 };
 const real = { ...limits };
-const seeds = howMany(5, 200);
+const seeds = howMany(6, 200);
 const sectorBytes = 512;
 const stepsPerSeed = 40;
 
@@ -79,24 +74,6 @@ afterAll(() => {
 
 let dirs = 0;
 const newDir = () => path.join(root, String(++dirs));
-
-/** LevelDB removes and adds tables by itself: a copy from before and after that is none. */
-function copyStill(from: string, to: string): void {
-  const files = () =>
-    readdirSync(from, { recursive: true, encoding: 'utf8' })
-      .map((name) => `${name} ${statSync(path.join(from, name), { throwIfNoEntry: false })?.size}`)
-      .join();
-  for (;;) {
-    const before = files();
-    try {
-      cpSync(from, to, { recursive: true });
-      if (files() === before) return;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-    }
-    rmSync(to, { recursive: true, force: true });
-  }
-}
 
 /** What the log must hold, and what it may hold on top of that. */
 class Model {
@@ -141,10 +118,15 @@ class Killed {
   private dir = newDir();
   private inFlight: Promise<void>[] = [];
 
-  constructor(private readonly random: (bound: number) => number) {}
+  constructor(
+    private readonly random: (bound: number) => number,
+    private layout: Layout,
+  ) {}
 
   async start(): Promise<void> {
-    this.directory = await DataDirectory.open(this.dir, options);
+    // Some starts change the layout.
+    if (this.random(4) === 0) this.layout = layouts[this.random(layouts.length)]!;
+    this.directory = await DataDirectory.open(this.dir, { ...options, layout: this.layout });
     this.store = this.directory.logStore(1);
     this.model.check(await this.store.load(1e9));
     await this.vote();
@@ -287,7 +269,7 @@ describe('a log behind a journal', () => {
     for (let seed = 1; seed <= seeds; seed++) {
       const random = generator(seed);
       disk.random = random;
-      const node = new Killed(random);
+      const node = new Killed(random, layouts[seed % layouts.length]!);
       try {
         await node.start();
         for (let step = 0; step < stepsPerSeed; step++) {
@@ -303,7 +285,7 @@ describe('a log behind a journal', () => {
 
   it('refuses to start without what the journal alone had', async () => {
     const dir = newDir();
-    const directory = await DataDirectory.open(dir, options);
+    const directory = await DataDirectory.open(dir, { ...options, layout: 'files' });
     const store = directory.logStore(1);
     await store.load(1e6);
     await store.write(append(range(1, 2, 1)));

@@ -12,7 +12,8 @@ import { journalKey } from '../../src/storage/leveldb-keys.js';
 import { append, appendOnly, metaAt, range } from '../conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';
 
-const options = { nodeId: 'n1', durability: 'fsync' } as const;
+/** These tests change entries in the journal, where only this layout leaves them. */
+const options = { nodeId: 'n1', durability: 'fsync', layout: 'files' } as const;
 const key = journalKey(1);
 let root: string;
 beforeAll(() => {

@@ -3,10 +3,12 @@ import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { LogStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
+import type { Layout } from '../../src/storage/layout.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { append, logStoreSuite, metaAt, range } from '../conformance/log-store.js';
 import { MemoryDisk } from '../in-memory/memory-disk.js';
 import { MemoryLogStore } from '../in-memory/memory-log-store.js';
+import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
 
 const options = { nodeId: 'n1', durability: 'os' } as const;
@@ -26,7 +28,9 @@ logStoreSuite('memory', async () => {
   return { open: async () => new MemoryLogStore(disk), close: async () => {} };
 });
 
-logStoreSuite('LevelDB', async () => {
+for (const layout of layouts) logStoreSuite(`storage ${layout}`, () => onDisk(layout));
+
+async function onDisk(layout: Layout) {
   const dir = newDir();
   let current: DataDirectory | null = null;
   const close = async () => {
@@ -35,11 +39,11 @@ logStoreSuite('LevelDB', async () => {
   };
   const open = async (): Promise<LogStore> => {
     await close();
-    current = await DataDirectory.open(dir, options);
+    current = await DataDirectory.open(dir, { ...options, layout });
     return current.logStore(1);
   };
   return { open, close };
-});
+}
 
 async function written(dir: string, entries: number): Promise<void> {
   const directory = await DataDirectory.open(dir, options);

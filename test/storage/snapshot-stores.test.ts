@@ -4,6 +4,7 @@ import { afterEach } from 'vitest';
 import { firstLevel, newestLevel } from '../../src/levels.js';
 import type { SnapshotStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
+import type { Layout } from '../../src/storage/layout.js';
 import { type SnapshotStoreWorld, snapshotStoreSuite } from '../conformance/snapshot-store.js';
 import { MemoryDisk } from '../in-memory/memory-disk.js';
 import { MemorySnapshotStore } from '../in-memory/memory-snapshot-store.js';
@@ -19,11 +20,12 @@ snapshotStoreSuite('memory', async () => {
   return { open: async () => new MemorySnapshotStore(disk), close: async () => {} };
 });
 
-snapshotStoreSuite('LevelDB', () => onDisk(firstLevel));
-snapshotStoreSuite('files', () => onDisk(newestLevel()));
+snapshotStoreSuite('storage leveldb', () => onDisk('leveldb', newestLevel()));
+snapshotStoreSuite('storage files', () => onDisk('files', newestLevel()));
+snapshotStoreSuite('storage files in an old cluster', () => onDisk('files', firstLevel));
 
 /** A directory of a cluster that works at this level. */
-async function onDisk(level: number): Promise<SnapshotStoreWorld> {
+async function onDisk(layout: Layout, level: number): Promise<SnapshotStoreWorld> {
   const dir = mkdtempSync(path.join(memoryDir, 'tgcache-snapshots-'));
   made.push(dir);
   let current: DataDirectory | null = null;
@@ -33,7 +35,7 @@ async function onDisk(level: number): Promise<SnapshotStoreWorld> {
   };
   const open = async (): Promise<SnapshotStore> => {
     await close();
-    current = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'os' });
+    current = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'os', layout });
     const store = await current.snapshotStore(1);
     return {
       stage: (meta, bytes) => store.stage(meta, bytes, level),

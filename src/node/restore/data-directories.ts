@@ -4,7 +4,7 @@ import { TgError } from '../../errors.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import { DataDirectory } from '../../storage/data-directory.js';
-import { readIdentity } from '../../storage/identity-file.js';
+import { readIdentity, readLayout } from '../../storage/identity-file.js';
 import {
   beginRebuild,
   deleteContents,
@@ -16,6 +16,7 @@ import {
   refuseUnfinished,
   unfinishedRebuild,
 } from '../../storage/rebuild.js';
+import { wantedLayout } from '../wanted-layout.js';
 import { livingMembers } from './living-members.js';
 import { groupId, type RestoredDirectory } from './restore.js';
 import { readSurvivor, recoverIn, type Survivor } from './survivor.js';
@@ -36,7 +37,9 @@ export async function hasDataToLose(dir: string): Promise<boolean> {
   return (await unfinishedRebuild(dir))?.by !== 'restore';
 }
 
-export function directoryToRestore({ id: nodeId, dataDir }: NodeConfig): RestoredDirectory {
+export function directoryToRestore(config: NodeConfig): RestoredDirectory {
+  const { id: nodeId, dataDir } = config;
+  let layout = wantedLayout(config.settings);
   return {
     begin: async (rebuild, stateBytes) => {
       // Another restore may use the directory, whose mark must stay.
@@ -49,8 +52,13 @@ export function directoryToRestore({ id: nodeId, dataDir }: NodeConfig): Restore
         throw error;
       });
     },
-    deleteContents: () => deleteContents(dataDir),
-    open: () => DataDirectory.open(dataDir, { nodeId, durability: 'fsync', rebuilds: true }),
+    deleteContents: async () => {
+      // A directory whose identity is damaged counts as a new one.
+      layout ??= (await readLayout(dataDir).catch(() => null)) ?? undefined;
+      await deleteContents(dataDir);
+    },
+    open: () =>
+      DataDirectory.open(dataDir, { nodeId, durability: 'fsync', layout, rebuilds: true }),
     end: async () => {
       await giveToOwner(dataDir);
       await endRebuild(dataDir);

@@ -348,6 +348,7 @@ function persistence(parts: InfoCommandParts): Fields {
     // The newest backup of the cluster; 0 and -1 if there is none.
     ['backup_last_time', Math.floor((lastBackup(parts.sharedSettings)?.takenAtMs ?? 0) / 1000)],
     ['backup_age_seconds', backupAgeSeconds(parts)],
+    ['storage', parts.settings.redisValue('storage') ?? ''],
     // 0 means that the file system does not report it.
     ['disk_free_bytes', parts.machineUsage.disk?.freeBytes ?? 0],
     ['disk_total_bytes', parts.machineUsage.disk?.totalBytes ?? 0],

@@ -17,6 +17,12 @@ const MiB = 1024 * 1024;
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());
 
+/** One node has each layout, and the third changes its layout at every start. */
+function layouts(): (at: number) => NodeJS.ProcessEnv {
+  let changes = 0;
+  return (at) => ({ TGCACHE_STORAGE: ['leveldb', 'files'][at < 2 ? at : changes++ % 2] });
+}
+
 async function startTime(id: string): Promise<number> {
   const begun = performance.now();
   cluster.restart(id);
@@ -27,7 +33,7 @@ async function startTime(id: string): Promise<number> {
 
 describe('a crash loop', () => {
   it(`requirement 58: ${kills} kills -9 at random moments under load`, async () => {
-    cluster = await TestCluster.start({ set: ['snapshot-threshold-bytes=64kb'] });
+    cluster = await TestCluster.start({ set: ['snapshot-threshold-bytes=64kb'], env: layouts() });
     const random = generator(58);
     const writers = new Writers(cluster, 16);
     const startMs: number[] = [];
@@ -54,7 +60,7 @@ describe('a crash loop', () => {
   }, 900_000);
 
   it('a long value exists after all nodes were killed', async () => {
-    cluster = await TestCluster.start();
+    cluster = await TestCluster.start({ env: layouts() });
     const leader = await cluster.leader();
     const pipe = await RespPipe.open(cluster.port(leader), 2);
     expect((await pipe.ask([['SET', 'a', 'a'.repeat(8 * MiB)]]))[0]!.raw).toBe('+OK\r\n');

@@ -21,6 +21,7 @@ import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
 import { append, range } from '../../conformance/log-store.js';
+import { layouts } from '../../storage/layouts.js';
 import { freePorts, program, waitFor } from '../harness.js';
 import { needs } from '../tools.js';
 
@@ -91,9 +92,9 @@ describe('a full disk', () => {
     expect(code).toBe(3);
   });
 
-  it('is reported while the node runs', async () => {
+  it.each(layouts)('is reported while the node runs with storage %s', async (layout) => {
     const { words, port } = await flags(disk, 1);
-    const ended = onSmallDisk('true', words);
+    const ended = onSmallDisk('true', [...words, '--set', `storage=${layout}`]);
     const client = new Redis({ port, maxRetriesPerRequest: null });
     client.on('error', () => {});
     const value = Buffer.alloc(1_000_000, 'x');

@@ -34,7 +34,8 @@ async function forwards(nodes: TestCluster, id: string): Promise<void> {
 const title = 'of release %s is upgraded under load and back, and loses no write';
 describe('a cluster', () => {
   it.for(newest)(title, async ([release, level]) => {
-    cluster = await VersionedCluster.start(release);
+    let storage: string | undefined;
+    cluster = await VersionedCluster.start(release, { env: () => ({ TGCACHE_STORAGE: storage }) });
     const { nodes } = cluster;
     const writers = new Writers(nodes, 8);
     const load = () => {
@@ -48,12 +49,18 @@ describe('a cluster', () => {
     const older = 'n2 runs an older version, n3 runs an older version';
     await expect(nodes.command('n1', 'SHOUT', 'k', 'v')).rejects.toThrow(older);
     if (level >= 4) await forwards(nodes, 'n2');
+    // This node changes its layout. The old release must read that one too.
+    storage = 'leveldb';
     await cluster.replace('n2', 'next');
+    storage = undefined;
+    await nodes.command('n2', 'SAVE');
     await cluster.lead('n3');
     if (level >= 4) await forwards(nodes, 'n2');
     await load();
     await cluster.replace('n3', 'next');
     await load();
+    const layoutOf = async (id: string) => (await nodes.info(id, 'persistence')).get('storage');
+    expect(await Promise.all(nodes.ids.map(layoutOf))).toEqual(['files', 'leveldb', 'files']);
     // The way back, to a leader of the old release.
     await cluster.replace('n2', release);
     await cluster.lead('n2');

@@ -1,16 +1,17 @@
 /** Facts about the cluster as a whole. */
 import type { LeaderTerm } from '../../../src/http/shapes/leaders.js';
-import type { ClusterNodes } from '../../../src/http/shapes/nodes.js';
+import type { ClusterNodes, NodeFacts } from '../../../src/http/shapes/nodes.js';
 import { useNow } from '../../data/clock.js';
 import { about, count, joined, moment, size } from '../../data/format.js';
 import { votesOf } from './health.js';
 
-function versions({ nodes }: ClusterNodes): string {
-  const known = nodes.flatMap(({ id, says }) => (says === null ? [] : [{ id, is: says.version }]));
+/** Returns which nodes have which value, such as "0.4.0 on n1 and n2, 0.3.0 on n3". */
+function byNode({ nodes }: ClusterNodes, valueIn: (says: NodeFacts) => string): string {
+  const known = nodes.flatMap(({ id, says }) => (says === null ? [] : [{ id, is: valueIn(says) }]));
   const all = [...new Set(known.map(({ is }) => is))];
   if (all.length === 1 && known.length === nodes.length) return `${all[0]} on all nodes`;
-  const at = (version: string) => known.filter(({ is }) => is === version).map(({ id }) => id);
-  return all.map((version) => `${version} on ${joined(at(version))}`).join(', ');
+  const at = (value: string) => known.filter(({ is }) => is === value).map(({ id }) => id);
+  return all.map((value) => `${value} on ${joined(at(value))}`).join(', ');
 }
 
 /** Returns when the first certificate expires. Null if no node uses TLS. */
@@ -70,8 +71,10 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
           <dd>
             <a href="#eviction">Memory limit</a>
           </dd>
+          <dt>Storage</dt>
+          <dd>{byNode(cluster, ({ storage = 'files' }) => storage)}</dd>
           <dt>Version</dt>
-          <dd>{versions(cluster)}</dd>
+          <dd>{byNode(cluster, ({ version }) => version)}</dd>
         </dl>
       </div>
     </section>
