@@ -372,6 +372,11 @@ export interface WriteSpec extends SpecBase {
    * it.
    */
   readonly treeBytes?: ResultBytes;
+  /**
+   * Returns how many times as long as the arguments the stored members can be, if the command
+   * unpacks them. It must hold for damaged arguments too.
+   */
+  readonly unpackedGrowth?: ResultBytes;
   /** Set if the second key gets the value of the first. */
   readonly movesValue?: true;
   /**

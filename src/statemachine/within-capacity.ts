@@ -14,7 +14,6 @@ import { keyPositions } from './key-arguments.js';
 import { MEMBER_CHANGE_BYTES } from './keyspace/capacity.js';
 import { SIZE_CLASSES } from './keyspace/header.js';
 import { ABSENT } from './keyspace/keyspace-view.js';
-import { BLOCK_BYTES_MAX } from './keyspace/size-classes.js';
 import { SLAB_PAGE_BYTES } from './keyspace/slab.js';
 import { chargeIn, countIn, isTree, rootIn } from './keyspace/trees/collection.js';
 import { chargeOf } from './keyspace/trees/item-tree.js';
@@ -26,8 +25,6 @@ import { chargeOf } from './keyspace/trees/item-tree.js';
 const growthMax = 32;
 /** The same for a batch of a link, in which some bytes may change a member of a shared tree. */
 const batchGrowthMax = MEMBER_CHANGE_BYTES / 8;
-/** The same for a payload of RESTORE. It may be compressed, and a stream repeats long names. */
-const payloadGrowthMax = 88 * (BLOCK_BYTES_MAX / 8);
 /** Number of pages for the last block of each size class, and for a string that grows. */
 const roundingPages = SIZE_CLASSES + 1;
 
@@ -111,10 +108,8 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
     return true;
   } else if (group === 'scripting') return true;
   else if (group === 'cluster') return batchGrowthMax * ofArguments <= free;
-  else if (spec.treeBytes !== undefined) {
-    // The first byte of a payload is its type.
-    const isString = args.bytes[args.start(3)] === 0;
-    return isString ? left >= 0 : payloadGrowthMax * ofArguments <= free;
+  else if (spec.unpackedGrowth !== undefined) {
+    return spec.unpackedGrowth(context, args) * growthMax * ofArguments <= free;
   }
   const ofPatterns = spec.keys.patternAt === undefined ? 0 : 4 * limits.sortedBytesMax;
   const ofKeys = slotsOf(context, spec, args).reduce((sum, slot) => sum + keyspace.charge(slot), 0);

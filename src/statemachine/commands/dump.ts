@@ -144,6 +144,12 @@ function restoredBytes(context: ReadContext, args: Args, ofTrees: boolean): numb
   return bytes > payload.length * growthMax ? 0 : bytes;
 }
 
+/** Returns WriteSpec.unpackedGrowth. A string takes one block, however long it becomes. */
+function unpackedGrowth(context: ReadContext, args: Args): number {
+  const type = typeOfDump(args.view(3), context.level);
+  return type === null || !isTree(type.code) ? 1 : growthMax * (type.repeatsMax ?? 1);
+}
+
 /**
  * Returns the due time in unix ms, or 0 for none. Redis adds in 64 bits, where the sum may wrap
  * around.
@@ -183,6 +189,7 @@ export const dumpCommands: readonly KeyspaceSpec[] = [
       levelOf: (args) => levelOfDump(args.view(3)),
       resultBytes: (context, args) => restoredBytes(context, args, false),
       treeBytes: (context, args) => restoredBytes(context, args, true),
+      unpackedGrowth,
       syntax: 'key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]',
     },
     checkRestore,

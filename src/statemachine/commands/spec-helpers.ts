@@ -57,6 +57,7 @@ const categoryOf: Partial<Record<CommandGroup, AclCategory>> = {
 interface DescribedWrite extends Described {
   readonly resultBytes?: ResultBytes;
   readonly treeBytes?: ResultBytes;
+  readonly unpackedGrowth?: ResultBytes;
   readonly movesValue?: true;
   readonly isQuick?: WriteSpec['isQuick'];
 }
@@ -100,10 +101,11 @@ export function writeSpec(
   apply: WriteSpec['apply'],
 ): WriteSpec {
   const spec = { kind: 'write', opcode, ...base('write', name, arity, described), check, apply };
-  const { resultBytes, treeBytes, movesValue, isQuick } = described;
+  const { resultBytes, treeBytes, unpackedGrowth, movesValue, isQuick } = described;
   const more = {
     ...(resultBytes && { resultBytes }),
     ...(treeBytes && { treeBytes }),
+    ...(unpackedGrowth && { unpackedGrowth }),
     ...(movesValue && { movesValue }),
     ...(isQuick && { isQuick }),
   };

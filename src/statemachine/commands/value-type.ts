@@ -130,4 +130,6 @@ export interface ValueType {
    * members.
    */
   restoredBytes(payload: DumpReader): number;
+  /** Maximum number of times that a byte of an unpacked payload is stored, if it is above 1. */
+  readonly repeatsMax?: number;
 }

@@ -1,6 +1,8 @@
 /** The type of streams, with its form in DUMP, RESTORE and JSON, and what links send of it. */
+
 import { latin1Bytes, latin1Text } from '../../batch-format.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
+import { BLOCK_BYTES_MAX } from '../../keyspace/size-classes.js';
 import { StreamBlock } from '../../keyspace/trees/stream-block.js';
 import { type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
 import { Reported, StreamItems } from '../../keyspace/trees/stream-items.js';
@@ -199,4 +201,6 @@ export const streamType: ValueType = {
       return isWhole && readFacts(payload, stream, estimate, keyspace.wallAheadMs);
     }),
   restoredBytes: (payload) => payload.byteLength,
+  // Each short entry of a payload may get a block with the long names of the first one.
+  repeatsMax: BLOCK_BYTES_MAX / 8,
 };
