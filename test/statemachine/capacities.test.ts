@@ -10,6 +10,7 @@ import type { KeyspaceState } from '../../src/statemachine/keyspace/keyspace-sta
 import { PAGE_META_WORDS } from '../../src/statemachine/keyspace/slab.js';
 import { StreamItems } from '../../src/statemachine/keyspace/trees/stream-items.js';
 import { TransactionBuilder } from '../../src/statemachine/transaction.js';
+import { howMany } from '../full.js';
 import { useLimits } from '../sim/profile.js';
 import { CommandMachine, restored } from './command-machine.js';
 import { LogMaker } from './log-maker.js';
@@ -152,7 +153,7 @@ describe('a log with every write command', () => {
     expect(digestOf(other)).toBe(digestOf(machine));
   });
 
-  it.each([2 ** 14 - 10, 2 ** 15 - 100])(
+  it.each([2 ** 14 - 10, 2 ** 15 - 100].slice(0, howMany(1, 2)))(
     'gives the same replies from page %i on, where addresses are negative',
     (firstPage) => {
       const usual = usualReplies();
