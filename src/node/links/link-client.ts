@@ -244,10 +244,11 @@ export class LinkClient {
     prefixes: readonly string[],
   ): Promise<Opened | null> {
     const { sharedSettings } = this.parts;
-    const { at, copy, prefixes: has } = this.position;
+    const { at, copy } = this.position;
     const [cluster, place] = at.split(' ') as [string, string?];
     const copies = copy?.prefixes ?? [];
     const homes = homesIn(sharedSettings);
+    const has = this.position.prefixes.filter((prefix) => !mayHaveOwnWrites(homes.get(prefix)));
     const request: LinkRequest = {
       reader: ownName(sharedSettings) ?? '',
       source: this.name,
@@ -467,6 +468,13 @@ export class LinkClient {
     await remove();
   }
 }
+
+/**
+ * Returns true if this cluster has heard of the home, but neither got keys from it nor moved it
+ * there. Then it may have been the home itself since the position of the link, and written keys
+ * that only a copy of all keys replaces.
+ */
+const mayHaveOwnWrites = (home: Home | undefined) => home?.via.length === 0 && home.isLast !== true;
 
 const areIn = (some: readonly string[], all: readonly string[]) =>
   some.every((each) => all.includes(each));

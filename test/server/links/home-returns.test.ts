@@ -90,3 +90,21 @@ it('a former home of 0.4.0 gets only the changes since the move', async () => {
   const [, ...keys] = (await client.call('TGCACHE', 'LINK-READ', 'NEXT', 0)) as string[];
   expect(keys).toEqual(['s 0 0', 'k:after', 'v']);
 });
+
+it('a home that was forced, and replaced by force, discards its last writes', async () => {
+  const [eu, us] = await startLinked();
+  await eu.command('SET', 'k:first', 'v');
+  await eu.command('TGCACHE', 'LINK-WAIT', 'us', 0);
+  // This link does not connect while its cluster is the home, so it keeps its position.
+  await us.command('TGCACHE', 'LINK', 'PAUSE', 'eu');
+  await us.command('TGCACHE', 'LINK', 'HOME', 'k:', 'us', 'FORCE');
+  await until(() => statusAt(eu).state === 'follows');
+  await eu.command('TGCACHE', 'LINK', 'PAUSE', 'us');
+  await us.command('SET', 'k:discarded', 'v');
+  await eu.command('TGCACHE', 'LINK', 'HOME', 'k:', 'eu', 'FORCE');
+  await eu.command('TGCACHE', 'LINK', 'RESUME', 'us');
+  await until(() => !isHome(us));
+  await us.command('TGCACHE', 'LINK', 'RESUME', 'eu');
+  await eu.command('TGCACHE', 'LINK-WAIT', 'us', 0);
+  expect(await us.command('KEYS', 'k:*')).toEqual(['k:first']);
+});
