@@ -11,10 +11,11 @@ const checkMs = 100;
 /** V8 alone collects earlier than this in a node with little data and short values. */
 const growthBytesMin = 64 * 1024 * 1024;
 /**
- * The allocator keeps the memory that garbage has taken at its peak. So half as much is enough for
- * a collection if the last one was this number of checks ago, which costs little.
+ * The allocator keeps the memory that garbage has taken at its peak. So this share of it is enough
+ * for a collection while the event loop is hardly used.
  */
-const calmChecks = 20;
+const idleShare = 1 / 4;
+const idleUtilization = 0.1;
 /** A collection looks at all objects, so with much data it is worth it only for more garbage. */
 const growthOfUsed = 1 / 8;
 const shrinkCheckMs = 1000;
@@ -25,7 +26,6 @@ const shrinkOfHeld = 1 / 16;
 export class GrowthLimit {
   /** Memory in use, with as little garbage as was ever seen since the last collection. */
   private leastBytes: number;
-  private checks = 0;
 
   constructor(
     private readonly used: () => number,
@@ -34,15 +34,14 @@ export class GrowthLimit {
     this.leastBytes = used();
   }
 
-  check(): void {
+  check(isIdle: boolean): void {
     const bytes = this.used();
     this.leastBytes = Math.min(this.leastBytes, bytes);
     const growth = bytes - this.leastBytes;
-    const least = ++this.checks < calmChecks ? growthBytesMin : growthBytesMin / 2;
-    if (growth <= Math.max(least, this.leastBytes * growthOfUsed)) return;
+    const most = Math.max(growthBytesMin, this.leastBytes * growthOfUsed);
+    if (growth <= (isIdle ? most * idleShare : most)) return;
     this.collect();
     this.leastBytes = this.used();
-    this.checks = 0;
   }
 }
 
@@ -81,7 +80,12 @@ export function boundGarbage(keyspaceBytes: () => number): void {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
   const limit = new GrowthLimit(usedBytes, collect);
-  setInterval(() => limit.check(), checkMs).unref();
+  let before = performance.eventLoopUtilization();
+  setInterval(() => {
+    const now = performance.eventLoopUtilization();
+    limit.check(performance.eventLoopUtilization(now, before).utilization < idleUtilization);
+    before = now;
+  }, checkMs).unref();
   const shrinking = new ShrinkLimit(keyspaceBytes, collect);
   setInterval(() => shrinking.check(), shrinkCheckMs).unref();
 }

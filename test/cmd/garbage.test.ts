@@ -17,22 +17,21 @@ class Memory {
     },
   );
 
-  /** Adds garbage in steps of this size, and returns how much there was at most. */
-  waste(mebibytes: number, step = 1): number {
+  /** Adds garbage in steps of 1 MiB, and returns how much there was at most. */
+  waste(mebibytes: number, isIdle = false): number {
     let most = 0;
-    for (let i = 0; i < mebibytes; i += step) {
-      this.garbage += step;
+    for (let i = 0; i < mebibytes; i++) {
+      this.garbage++;
       most = Math.max(most, this.garbage);
-      this.limit.check();
+      this.limit.check(isIdle);
     }
     return most;
   }
 }
 
-it('collects after 32 MiB, 64 if they come fast, or an eighth of what a larger node uses', () => {
+it('collects garbage after 64 MiB, or an eighth of what a larger node uses', () => {
   const memory = new Memory();
-  expect(memory.waste(1000)).toBe(33);
-  expect(memory.waste(1000, 8)).toBe(72);
+  expect(memory.waste(1000)).toBe(65);
   memory.used = 8000;
   memory.waste(1);
   expect(memory.waste(10_000)).toBe(1001);
@@ -55,6 +54,10 @@ it('does not collect again and again while all of the memory is in use', () => {
   }
   memory.waste(1);
   expect(memory.collections).toBe(1);
+});
+
+it('collects after a quarter of that while the node is idle', () => {
+  expect(new Memory().waste(1000, true)).toBe(17);
 });
 
 it('collects once when the keyspace has stopped shrinking, and not for small changes', () => {
