@@ -119,6 +119,7 @@ export class StateReport implements GroupReport {
       usedBytes: keyspace.usedBytes,
       unfreedBytes: keyspace.unfreedBytes,
       allocatedBytes: keyspace.allocatedBytes,
+      untouchedBytes: keyspace.untouchedBytes,
       keptKeys: keyspace.keptKeys,
       keptBytes: keyspace.keptBytes,
       expired: keyspace.expired,

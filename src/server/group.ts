@@ -240,6 +240,8 @@ export interface KeyspaceInfo {
   readonly unfreedBytes: number;
   /** The memory that this node holds for keys, values and their tables, used or not. */
   readonly allocatedBytes: number;
+  /** What the engine counts for them in addition, although it takes no memory of the system. */
+  readonly untouchedBytes: number;
   /** The keys that are never evicted, whatever the policy is, and what they count. */
   readonly keptKeys: number;
   readonly keptBytes: number;

@@ -286,8 +286,8 @@ function checksOf(parts: EarlyParts & ReturnType<typeof createCommands>): readon
   return [
     () => live.refresh(),
     faults.guarded('sampling the statistics', () => {
-      const { usedBytes, unfreedBytes } = report.keyspaceInfo();
-      stats.sample(clock.monotonicMs(), usedBytes + unfreedBytes);
+      const { usedBytes, unfreedBytes, untouchedBytes } = report.keyspaceInfo();
+      stats.sample(clock.monotonicMs(), usedBytes + unfreedBytes, untouchedBytes);
     }),
     faults.guarded('measuring the machine', () => machineUsage.sample(clock.monotonicMs())),
     faults.guarded('recording the times of changes', () => changeTimes.sample()),

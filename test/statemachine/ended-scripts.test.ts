@@ -177,6 +177,8 @@ describe('a script that is ended', () => {
     let endedCount = 0;
     for (let round = 0; round < howMany(30, 3000); round++) {
       machine.nowMs += draw.below(300);
+      // Long values are in pools for some rounds, and have buffers of their own for others.
+      Object.assign(limits, { longValuesAloneBytes: round % 8 < 4 ? 0 : 2 ** 30 });
       const script = scriptOf(draw, machine.nowMs);
       const steps = 30 + draw.below(draw.of([200, 3000, 50_000]));
       const view = draw.below(4) === 0 ? machine.machine.openSnapshot() : null;

@@ -35,16 +35,16 @@ export interface MemoryStats {
 }
 
 export function memoryStats({ report, stats, clients }: MemoryParts): MemoryStats {
-  const used = usedBytes();
+  const { usedBytes: dataset, untouchedBytes } = report.keyspaceInfo();
+  const used = usedBytes() - untouchedBytes;
   stats.notePeak(used);
-  const dataset = report.keyspaceInfo().usedBytes;
   let bytesOfClients = 0;
   for (const client of clients.values()) {
     bytesOfClients += client.queryBytes + client.session.queuedBytes + client.outputBytes;
   }
   return {
     used,
-    reserved: reservedBytes(),
+    reserved: reservedBytes() - untouchedBytes,
     resident: residentBytes(),
     peak: stats.peakBytes,
     startup: stats.startupBytes,

@@ -52,14 +52,14 @@ export class ServerStats {
     this.errorsByCode.set(code, (count ?? 0) + 1);
   }
 
-  sample(nowMs: number, datasetBytes: number): void {
+  sample(nowMs: number, datasetBytes: number, untouchedBytes: number): void {
     const { commands, inputBytes, outputBytes } = this;
     this.loopDelay.watch(commands !== this.samples.at(-1)?.commands);
     this.samples.push({ atMs: nowMs, commands, inputBytes, outputBytes });
     if (this.samples.length > samplesMax) this.samples.shift();
     this.peakDatasetBytes = Math.max(this.peakDatasetBytes, datasetBytes);
     // Memory statistics of the engine are expensive to read.
-    if (this.samplesTaken++ % samplesMax === 0) this.notePeak(usedBytes());
+    if (this.samplesTaken++ % samplesMax === 0) this.notePeak(usedBytes() - untouchedBytes);
   }
 
   notePeak(bytes: number): void {

@@ -1,11 +1,11 @@
 /** Commands for keys of any type: DEL, EXISTS, TYPE, RENAME, COPY, FLUSHALL ... */
+import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { ByteRange, equalBytes } from '../bytes/byte-ranges.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext, WriteSpec } from '../command-spec.js';
 import { ABSENT, type KeyspaceView } from '../keyspace/keyspace-view.js';
 import { Kept } from '../keyspace/record-table.js';
-import { SLAB_PAGE_BYTES } from '../keyspace/slab.js';
 import { isTree } from '../keyspace/trees/collection.js';
 import {
   checkDatabase,
@@ -135,12 +135,12 @@ function entryOf(keyspace: ApplyContext['keyspace'], slot: number): Entry {
 }
 
 /**
- * Returns a value that will be removed or left unchanged as a whole. The buffer of a long value is
- * never reused for another one, so it need not be copied.
+ * Returns a value that will be removed or left unchanged as a whole. The buffer of a very long
+ * value is never reused for another one (keyspace/long-memory.ts), so it need not be copied.
  */
 function steadyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
   const buffer = keyspace.valueBuffer(slot);
-  if (buffer.length <= SLAB_PAGE_BYTES) return copyValue(keyspace, slot);
+  if (buffer.length <= limits.pooledValueBytesMax) return copyValue(keyspace, slot);
   const start = keyspace.valueStart(slot);
   return buffer.subarray(start, start + keyspace.valueLength(slot));
 }

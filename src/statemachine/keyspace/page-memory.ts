@@ -13,6 +13,8 @@ import { prefault } from './prefaulted-memory.js';
 /** Unused pages stay as long as they are at most this share of the used ones. */
 const spareShare = 1 / 16;
 
+export type MemorySize = 'usedBytes' | 'allocatedBytes' | 'untouchedBytes';
+
 interface Arena {
   readonly buffer: ArrayBuffer;
   /** Number of pages that were ever taken. The system has provided no memory for the others. */
@@ -55,15 +57,21 @@ export class PageMemory {
     return this.allocated * this.pageBytes;
   }
 
+  /** The part of the newest arena for which the system has provided no memory yet. */
+  get untouchedBytes(): number {
+    return this.newest === null ? 0 : (this.pagesPerArena - this.newest.reached) * this.pageBytes;
+  }
+
   /** Returns a page filled with zeros. */
   take(): Uint8Array {
     return this.ready.pop() ?? this.takeReleased()?.fill(0) ?? this.takeNew();
   }
 
-  /** Returns a page with the same content as another one. */
-  takeCopy(page: Uint8Array): Uint8Array {
+  /** Releases a page of an arena, and returns another one with the same content. */
+  move(page: Uint8Array): Uint8Array {
     const copy = this.takeReleased() ?? this.takeNew();
     copy.set(page);
+    this.give(page);
     return copy;
   }
 
@@ -118,14 +126,14 @@ export class PageMemory {
   }
 
   /**
-   * Releases a page that take() returned. `isKept` is true if a view may still read it, which is
-   * only allowed for separate buffers.
+   * Releases a page that take() returned, or the beginning of one in an arena. `isKept` is true if
+   * a view may still read it, which is only allowed for separate buffers.
    */
   give(page: Uint8Array, isKept = false): void {
     this.taken--;
     const arena = this.arenas.get(page.buffer);
     if (arena !== undefined) {
-      arena.free.push(page);
+      arena.free.push(new Uint8Array(arena.buffer, page.byteOffset, this.pageBytes));
       if (arena !== this.leaving) this.reusable.add(arena);
     } else if (isKept) {
       this.alone--;
@@ -137,7 +145,7 @@ export class PageMemory {
   get hasSurplus(): boolean {
     const unused = this.allocatedBytes - this.usedBytes - this.spare.length * this.pageBytes;
     const most = Math.max(limits.sparePagesBytes, this.usedBytes * spareShare);
-    return this.leaving !== null || unused > most;
+    return this.leaving !== null || unused > (this.taken === 0 ? 0 : most);
   }
 
   /**

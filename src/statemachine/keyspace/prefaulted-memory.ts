@@ -5,6 +5,7 @@
  * and the event loop runs in between. This is local to the node and no part of the state.
  */
 import { limits } from '../../limits.js';
+import type { LongMemory } from './long-memory.js';
 
 const systemPageBytes = 4096;
 
@@ -21,11 +22,13 @@ interface Ready {
 }
 
 export class PrefaultedMemory {
-  private buffers: Ready[] = [];
+  private readonly buffers: Ready[] = [];
+
+  constructor(private readonly memory: Pick<LongMemory, 'take' | 'give'>) {}
 
   /** Requests memory for a later take() of this length or a little less. */
   want(length: number): void {
-    this.buffers.push({ bytes: new Uint8Array(length), touched: 0 });
+    this.buffers.push({ bytes: this.memory.take(length), touched: 0 });
   }
 
   /** Prepares the next part, which takes a few ms. Returns true if nothing is left to do. */
@@ -51,6 +54,6 @@ export class PrefaultedMemory {
 
   /** Releases the buffers that were not taken. */
   clear(): void {
-    if (this.buffers.length > 0) this.buffers = [];
+    for (const { bytes } of this.buffers.splice(0)) this.memory.give(bytes);
   }
 }

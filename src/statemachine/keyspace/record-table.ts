@@ -298,7 +298,8 @@ export class RecordTable {
 
   /** Gives a page new memory, and returns the old one, which can be read until the next change. */
   private replacePage(page: number, bytes: number): Int32Array {
-    const before = this.words[page]!;
+    // The new memory may be the old one, if both are packed.
+    const before = this.isPacked(page) ? this.words[page]!.slice() : this.words[page]!;
     this.region.dropPage(page);
     this.region.addPage(page, bytes);
     return before;

@@ -157,7 +157,7 @@ export class HeldValue {
     const { state, forget } = this.source!;
     const { records, blocks } = state;
     const isLent =
-      records.isLarge(this.slot) && blocks.own.isOfOwnLength(records.get(this.slot, Field.address));
+      records.isLarge(this.slot) && blocks.own.mayLend(records.get(this.slot, Field.address));
     const value = this.view(0, this.length);
     this.copy = isLent ? value : new Uint8Array(value);
     this.source = null;

@@ -1,6 +1,7 @@
 /** Memory and snapshots follow the keys that are there, for every type and every way to shrink. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../../src/limits.js';
+import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { encodeLevel, encodeSettings } from '../../../src/statemachine/batch-format.js';
 import { compactionLevel } from '../../../src/statemachine/keyspace/compaction/compaction.js';
 import { Steps } from '../../../src/statemachine/keyspace/compaction/steps.js';
@@ -8,6 +9,8 @@ import { Int, SIZE_CLASSES } from '../../../src/statemachine/keyspace/header.js'
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { BLOCK_BYTES_MAX } from '../../../src/statemachine/keyspace/size-classes.js';
 import { type CommandMachine, restored } from '../command-machine.js';
+import { drain, stringsOf } from '../long-replies.js';
+import { argsOf, specOf } from '../words.js';
 import { audit, stateOf } from './audit.js';
 import { newMachine, pulse, settle } from './machines.js';
 
@@ -213,6 +216,51 @@ describe('the tables of many short keys', () => {
     expect(keyspace.slotLimit).toBeLessThan(1.01 * slots);
     for (const entry of machine.entries.slice(applied)) replica.replay(entry);
     expect(replica.state().equals(machine.state())).toBe(true);
+  });
+});
+
+describe('long values', () => {
+  const value = (number: number) => text(number, 300_000 + 100_000 * (number % 3));
+  function started(machine: CommandMachine, ...words: string[]): ReplyBuffer {
+    const reply = new ReplyBuffer();
+    machine.applyTo(reply, specOf(words[0]!).opcode, argsOf(...words));
+    return reply;
+  }
+  const get = (machine: CommandMachine, key: string) =>
+    drain(started(machine, 'GET', key), () => {});
+
+  function withLongValues(): CommandMachine {
+    Object.assign(limits, { longValuesAloneBytes: MiB });
+    const machine = newMachine();
+    for (const number of numbers(100)) machine.run('SET', `k${number}`, value(number));
+    return machine;
+  }
+
+  it('give their memory back', () => {
+    const machine = withLongValues();
+    deleteMost(machine, 100);
+    expectBounds(machine);
+    for (const number of [0, 20, 40, 60, 80]) {
+      expect(get(machine, `k${number}`).split('\r\n')[1] === value(number)).toBe(true);
+    }
+  });
+
+  it('stay as they were for a reply and a snapshot, although their memory is used again', () => {
+    const machine = withLongValues();
+    machine.run('RPUSH', 'list', value(3), value(6));
+    const [state, view] = [machine.state(), machine.machine.openSnapshot()];
+    const replies = [started(machine, 'GET', 'k30'), started(machine, 'LRANGE', 'list', '0', '-1')];
+    machine.run('SET', 'k33', value(9));
+    machine.run('DEL', 'k30', 'list');
+    machine.run('RENAME', 'k36', 'renamed');
+    for (const number of numbers(4)) machine.run('SET', `new${number}`, value(12));
+    const [string, list] = replies.map((reply) => drain(reply, () => {}));
+    expect(string!.split('\r\n')[1] === value(30)).toBe(true);
+    expect(stringsOf(list!).join() === [value(3), value(6)].join()).toBe(true);
+    expect(get(machine, 'renamed').split('\r\n')[1] === value(36)).toBe(true);
+    const chunks: Uint8Array[] = [];
+    for (let chunk = view.next(); chunk !== null; chunk = view.next()) chunks.push(chunk.slice());
+    expect(Buffer.concat(chunks).equals(state)).toBe(true);
   });
 });
 

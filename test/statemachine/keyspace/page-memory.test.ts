@@ -59,7 +59,7 @@ describe('PageMemory', () => {
     while (region.returnMemory());
     expect(staying.map((page) => region.words[page]![100])).toEqual(staying);
     expect(new Set(staying.map((page) => region.bytes[page]!.buffer)).size).toBe(1);
-    expect(region.allocatedBytes).toBe((alone + perArena) * pageBytes);
+    expect(region.total('allocatedBytes')).toBe((alone + perArena) * pageBytes);
   });
 
   it('a view keeps the contents of a removed page although its memory is reused', () => {
