@@ -54,7 +54,9 @@ export class LevelDb {
   private writes: Promise<void> = Promise.resolve();
   /** The part of the keys that the write buffer contains, or null if it is empty. */
   private bufferedPart: string | null = null;
-  private readonly running = new Set<Promise<unknown>>();
+  /** Number of operations in progress, and what begins at the moment at which there is none. */
+  private running = 0;
+  private onIdle: (() => void) | null = null;
   /** Not null while the database is closed to be opened again. */
   private closed: Promise<void> | null = null;
   private reopening: Promise<void> | null = null;
@@ -187,23 +189,27 @@ export class LevelDb {
 
   /** Closes and opens the database as soon as it is not used. A failure is that of the next use. */
   private reopen(): Promise<void> {
-    this.reopening ??= reopenings.then(async () => {
-      while (this.running.size > 0) await Promise.allSettled(this.running);
-      if (this.#failed === null) {
+    if (this.reopening !== null) return this.reopening;
+    const whenIdle = (done: () => void) => {
+      this.onIdle = () => {
+        this.onIdle = null;
         this.closed = this.closeAndOpen()
           .catch((error: unknown) => void this.fail(error))
           .then(() => {
             this.closed = null;
+            this.reopening = null;
+            done();
           });
-        await this.closed;
-      }
-      this.reopening = null;
-    });
-    reopenings = this.reopening;
-    return this.reopening;
+      };
+      if (this.running === 0) this.onIdle();
+    };
+    reopenings = reopenings.then(() => new Promise(whenIdle));
+    this.reopening = reopenings;
+    return reopenings;
   }
 
   private async closeAndOpen(): Promise<void> {
+    if (this.#failed !== null) return;
     await this.db.close();
     this.readBytes = 0;
     this.reclaims = 0;
@@ -234,14 +240,13 @@ export class LevelDb {
   private async run<T>(work: () => Promise<T>, errorOf: (error: unknown) => TgError): Promise<T> {
     while (this.closed !== null) await this.closed;
     if (this.#failed !== null) throw this.#failed;
-    const running = work();
-    this.running.add(running);
+    this.running++;
     try {
-      return await running;
+      return await work();
     } catch (error) {
       throw errorOf(error);
     } finally {
-      this.running.delete(running);
+      if (--this.running === 0) this.onIdle?.();
     }
   }
 

@@ -4,8 +4,11 @@ import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
 import { limits } from '../../src/limits.js';
+import { directoryToRestore } from '../../src/node/restore/data-directories.js';
+import type { NodeConfig } from '../../src/settings/node-config.js';
+import { Settings } from '../../src/settings/settings.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
-import { IdentityFile } from '../../src/storage/identity-file.js';
+import { IdentityFile, readLayout } from '../../src/storage/identity-file.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
@@ -114,6 +117,21 @@ describe('the layout of a data directory', () => {
     await writeSealedFile(identity, (await readSealedFile(identity))!.slice(0, 5), false);
     expect(await start(dir)).toBe('files');
     await expectLayout(dir, 'files');
+  });
+
+  it.each([
+    [null, undefined, 'leveldb'],
+    [null, 'files', 'files'],
+    ['files', undefined, 'files'],
+    ['files', 'leveldb', 'leveldb'],
+  ] as const)('that was %s, restored with storage %s, is %s', async (before, value, after) => {
+    const dataDir = before === null ? newDir() : await written(before);
+    const settings = new Settings(value ? [{ name: 'storage', value, from: '--set' }] : []);
+    const restored = directoryToRestore({ id: 'n1', dataDir, settings } as NodeConfig);
+    await restored.begin({ by: 'restore', members: [] }, 0);
+    await restored.deleteContents();
+    await (await restored.open()).close();
+    expect(await readLayout(dataDir)).toBe(after);
   });
 
   it('of a later release is not guessed', async () => {

@@ -1,16 +1,20 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
+import { memoryDir } from './memory-dir.js';
 
 let dir: string;
 
 beforeEach(() => {
-  dir = mkdtempSync(path.join(tmpdir(), 'tgcache-level-'));
+  dir = mkdtempSync(path.join(memoryDir, 'tgcache-level-'));
 });
-afterEach(() => rmSync(dir, { recursive: true }));
+afterEach(() => {
+  vi.restoreAllMocks();
+  rmSync(dir, { recursive: true });
+});
 
 describe('LevelDb', () => {
   it('on macOS: a write that syncs has the drive write down what it keeps', async () => {
@@ -29,6 +33,69 @@ describe('LevelDb', () => {
     await write(true);
     expect(datasync).toHaveBeenCalledTimes(1);
     datasync.mockRestore();
+    await database.close();
+  });
+});
+
+describe('a database that is opened again', () => {
+  const key = Buffer.from('key');
+  const manifest = () => readdirSync(dir).find((name) => name.startsWith('MANIFEST'));
+  const put = (database: LevelDb, value: string) =>
+    database.batch([{ type: 'put', key, value: Buffer.from(value) }], false);
+  const get = async (database: LevelDb) => Buffer.from((await database.get(key))!).toString();
+
+  /** Returns a database from which something was read. */
+  async function mapped(): Promise<LevelDb> {
+    const database = await LevelDb.open(dir);
+    await put(database, 'first');
+    await get(database);
+    return database;
+  }
+
+  it('loses none of the reads and writes that come meanwhile', async () => {
+    const database = await mapped();
+    for (let round = 0; round < 5; round++) {
+      const before = manifest();
+      let isOpen = false;
+      const unmapped = database.unmap(0).then(() => {
+        isOpen = true;
+      });
+      for (let nth = 0; !isOpen; nth++) {
+        await put(database, `${round} ${nth}`);
+        expect(await get(database)).toBe(`${round} ${nth}`);
+      }
+      await unmapped;
+      expect(manifest()).not.toBe(before);
+    }
+    await database.close();
+  });
+
+  it('waits for a process that has taken its lock in between', async () => {
+    const database = await mapped();
+    const cause = Object.assign(new Error('locked'), { code: 'LEVEL_LOCKED' });
+    const open = vi.spyOn(ClassicLevel.prototype, 'open');
+    open.mockRejectedValueOnce(new Error('Database failed to open', { cause }));
+    await database.unmap(0);
+    expect([await get(database), open.mock.calls.length]).toEqual(['first', 2]);
+    await database.close();
+  });
+
+  it('requirement 4: refuses everything with the reason if that fails', async () => {
+    const database = await mapped();
+    const full = Object.assign(new Error('no space'), { code: 'ENOSPC', syscall: 'write' });
+    vi.spyOn(ClassicLevel.prototype, 'open').mockRejectedValueOnce(full);
+    await database.unmap(0);
+    const refusal = { code: 'STORAGE_FAILED', message: expect.stringContaining('no space') };
+    await expect(put(database, 'second')).rejects.toMatchObject(refusal);
+    await expect(get(database)).rejects.toMatchObject(refusal);
+    await database.close();
+  });
+
+  it('starts a new manifest, which would otherwise grow with each merge', async () => {
+    const database = await LevelDb.open(dir);
+    const before = manifest();
+    for (let merge = 0; merge < 256; merge++) await database.reclaim(key, key);
+    expect(manifest()).not.toBe(before);
     await database.close();
   });
 });
