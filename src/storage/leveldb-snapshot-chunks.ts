@@ -67,11 +67,15 @@ export async function removeLevelDbChunks(
   }
 }
 
-/** Yields null in the place of a chunk that is missing or damaged. */
+/**
+ * Yields null in the place of a chunk that is missing or damaged. If `reusesMemory` is true, a
+ * chunk is only valid until the next one.
+ */
 export async function* readLevelDbChunks(
   database: LevelDb,
   group: GroupId,
   { id, chunks, bytes }: { readonly id: number; readonly chunks: number; readonly bytes: number },
+  reusesMemory: boolean,
 ): AsyncGenerator<Uint8Array | null> {
   const mappedBytes = Math.max(mappedBytesMin, bytes * mappedShare);
   const read = (sequence: number) => {
@@ -88,11 +92,22 @@ export async function* readLevelDbChunks(
       const value = await coming;
       if (sequence + 1 < chunks) coming = read(sequence + 1);
       yield value === null ? null : unsealChunk(value, sequence);
+      if (reusesMemory && value !== null) free(value);
     }
   } finally {
     await coming.catch(() => {});
     await database.unmap(leftBytesMax);
   }
+}
+
+/**
+ * Frees the buffer that the binding has allocated for a value. V8 would first let 32 MiB of them
+ * accumulate. A buffer that is transferred to a closed port has no owner any more.
+ */
+function free(value: Uint8Array): void {
+  const { port1 } = new MessageChannel();
+  port1.close();
+  port1.postMessage(null, [value.buffer as ArrayBuffer]);
 }
 
 function sealChunk(chunk: Uint8Array, sequence: number, into: Buffer): Uint8Array {

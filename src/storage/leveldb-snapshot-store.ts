@@ -185,7 +185,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     let bytes = 0;
     const chunks =
       table === null
-        ? readLevelDbChunks(database, group, stored)
+        ? readLevelDbChunks(database, group, stored, reusesMemory)
         : readSnapshotFile(this.fileOf(id), table, reusesMemory);
     for await (const chunk of chunks) {
       if (chunk === null) throw damaged(database.path, stored, `chunk ${sequence} is damaged`);

@@ -36,7 +36,7 @@ function mappedBytes(dir: string): number {
   return maps.filter((map) => map.includes(dir)).reduce((sum, map) => sum + resident(map), 0);
 }
 
-it('maps only a small part of a snapshot and of a log that are read', async () => {
+it('holds only a small part of a snapshot and of a log that are read', async () => {
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-level-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const directory = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'os' });
@@ -51,9 +51,13 @@ it('maps only a small part of a snapshot and of a log that are read', async () =
   }
   await writer.commit();
   const ofSnapshot: number[] = [];
-  for await (const _ of snapshots.read(metaAt(1, 1))) {
+  const chunks: Uint8Array[] = [];
+  for await (const chunk of snapshots.read(metaAt(1, 1), true)) {
+    expect([chunk.length, chunk[0]]).toEqual([MiB, chunks.push(chunk)]);
     ofSnapshot.push(mappedBytes(path.join(dir, 'snapshots')));
   }
+  // The memory of each chunk was freed without a garbage collection.
+  expect(chunks.map(({ length }) => length)).toEqual(Array(60).fill(0));
   const ofLog: number[] = [];
   for (let index = 1; index <= 60; index++) {
     await log.read(index, 1);
