@@ -8,6 +8,7 @@ import { Steps } from '../../../src/statemachine/keyspace/compaction/steps.js';
 import { Int, SIZE_CLASSES } from '../../../src/statemachine/keyspace/header.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { BLOCK_BYTES_MAX } from '../../../src/statemachine/keyspace/size-classes.js';
+import { tinyPages } from '../../sim/tiny-pages.js';
 import { type CommandMachine, restored } from '../command-machine.js';
 import { drain, stringsOf } from '../long-replies.js';
 import { argsOf, specOf } from '../words.js';
@@ -309,6 +310,30 @@ describe('values that share their nodes', () => {
     expectBounds(machine);
   });
 
+  it('do not make the other blocks of their page move for ever', () => {
+    const machine = newMachine();
+    for (const number of numbers(500)) machine.run('HSET', `k${number}`, ...fields(number));
+    for (const copy of numbers(800)) machine.run('COPY', `k${copy % 20}`, `copy${copy}`);
+    each(machine, ['DEL'], numbers(500).slice(21), (number) => [`k${number}`]);
+    for (let left = 50; left > 0; left--) pulse(machine);
+    expect(machine.machine.keyspace.workOwed).toBe(false);
+    audit(machine.machine.keyspace);
+  });
+
   const fields = (number: number) =>
     numbers(8).flatMap((field) => [`f${field}`, text(number, 200)]);
+});
+
+it('leaves half of the reserved pages for deletions, if writes have taken the holes', () => {
+  Object.assign(limits, tinyPages, { compactionStepsPerKiB: 0, compactionStepsPerMs: 100 });
+  const machine = newMachine();
+  const { blocks } = stateOf(machine.machine.keyspace);
+  each(machine, ['MSET'], numbers(500), (number) => [`k${number}`, text(number, 1000)]);
+  each(machine, ['DEL'], numbers(250), (number) => [`k${2 * number}`]);
+  each(machine, ['MSET'], numbers(130), (number) => [`n${number}`, text(number, 1000)]);
+  Object.assign(limits, { slabPagesMax: blocks.openPages + 8, reservedPages: 8 });
+  let most = 0;
+  for (; machine.machine.keyspace.workOwed; pulse(machine)) most = Math.max(most, blocks.openPages);
+  expect(limits.slabPagesMax - most).toBe(4);
+  audit(machine.machine.keyspace);
 });

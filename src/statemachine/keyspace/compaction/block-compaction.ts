@@ -15,8 +15,9 @@ import { type Budget, Steps } from './steps.js';
 /** A pass begins when the holes have grown by this share of the blocks in use. */
 const holeShare = 1 / 8;
 /**
- * After this number of passes in a row that left most of their pages in use, the blocks there are
- * taken as fixed. One such pass may have missed blocks, because writes moved them meanwhile.
+ * After this number of passes in a row that left at least half of their pages in use, the blocks
+ * there are taken as fixed. One such pass may have missed blocks, because writes moved them
+ * meanwhile. Half is no success: the released page may be the one that the pass before has opened.
  */
 const futilePassesMax = 2;
 /** Fixed blocks are tried again when the keys count less than this share of what they did. */
@@ -132,7 +133,7 @@ export class BlockCompaction {
 
   private endPass(): void {
     const { nums } = this;
-    nums[Num.futilePasses] = nums[Num.passScore]! >= 0 ? 0 : nums[Num.futilePasses]! + 1;
+    nums[Num.futilePasses] = nums[Num.passScore]! > 0 ? 0 : nums[Num.futilePasses]! + 1;
     if (nums[Num.futilePasses]! < futilePassesMax) nums[Num.settledHoleBytes] = 0;
     else nums[Num.futilePasses] = 0;
   }

@@ -24,11 +24,16 @@ export class BlockMover {
     const { blocks } = this;
     const page = address >>> PAGE_SHIFT;
     if (!blocks.isEvacuated(page)) return false;
-    if (references === 1) return blocks.canCopyFrom(page);
+    if (references === 1) return blocks.hasFreeBlockLike(page) || this.pagesLeft > 0;
     // The copy of a node may need copies of its children, which can have any size.
-    if (blocks.openPages + SIZE_CLASSES > limits.slabPagesMax) return false;
+    if (this.pagesLeft < SIZE_CLASSES) return false;
     const fitting = blocks.pageBlocks[blocks.meta(page, PageMeta.sizeClass) - 1]!;
     return references * blocks.meta(page, PageMeta.used) <= fitting;
+  }
+
+  /** Half of the reserve stays for what cannot be refused, such as the list of deleted values. */
+  private get pagesLeft(): number {
+    return limits.slabPagesMax - Math.ceil(limits.reservedPages / 2) - this.blocks.openPages;
   }
 
   /** Moves a block of which `length` bytes are used, and returns its new address. */
