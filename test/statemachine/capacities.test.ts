@@ -1,10 +1,16 @@
 /** Writes at the capacities of the state. test/cluster/capacities.test.ts has whole clusters. */
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
 import { limits } from '../../src/limits.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { nullSink, type StreamedReply } from '../../src/resp/reply-sink.js';
 import { levelSetting } from '../../src/statemachine/batch-format.js';
+import { dumpedLength, dumpOf } from '../../src/statemachine/commands/dump-format.js';
+import {
+  dumpedId,
+  dumpedNode,
+  Kind,
+} from '../../src/statemachine/commands/streams/stream-payload.js';
 import { Int } from '../../src/statemachine/keyspace/header.js';
 import type { KeyspaceState } from '../../src/statemachine/keyspace/keyspace-state.js';
 import { PAGE_META_WORDS } from '../../src/statemachine/keyspace/slab.js';
@@ -211,6 +217,57 @@ function streamed(machine: CommandMachine, ...words: string[]): () => string {
     return buffer.take()!.toString('latin1');
   };
 }
+
+it('a reply that would have to follow too many blocks fails alone', () => {
+  use({ unreadBlocksMax: 100 });
+  const machine = new CommandMachine(newest);
+  machine.run('RPUSH', 'nodes', ...members(3000));
+  machine.run('RPUSH', 'items', ...members(1000).map((member) => member.repeat(2)));
+  const replies = ['nodes', 'items'].map((key) => streamed(machine, 'LRANGE', key, '0', '-1'));
+  expect(machine.run('LPOP', 'nodes')).toBe(`$200\r\n${members(1)[0]}\r\n`);
+  expect(machine.run('FLUSHALL')).toBe('+OK\r\n');
+  for (const finish of replies) expect(finish).toThrow('too large to be read while values change');
+});
+
+it('a streamed intersection keeps the long keys of inner nodes', () => {
+  const machine = new CommandMachine(newest);
+  const all = Array.from({ length: 6000 }, (_, at) => String(at).padStart(300, 'm'));
+  const few = all.filter((_, at) => at % 20 === 0);
+  machine.run('ZADD', 'all', ...all.flatMap((member) => ['0', member]));
+  machine.run('ZADD', 'few', ...few.flatMap((member) => ['0', member]));
+  const words = ['ZINTER', '2', 'few', 'all'];
+  const expected = streamed(machine, ...words)();
+  const finish = streamed(machine, ...words);
+  machine.run('FLUSHALL');
+  expect(expected).toMatch(/^\*300\r\n/);
+  expect(finish() === expected).toBe(true);
+});
+
+describe('RESTORE of a stream', () => {
+  it('needs no undo log while many pages are free', () => {
+    const machine = new CommandMachine(newest);
+    for (const value of members(500)) machine.run('XADD', 's', '*', 'f', value);
+    const payload = bulkIn(machine.run('DUMP', 's'));
+    const trial = vi.spyOn(machine.machine.keyspace, 'beginUndoable');
+    expect(machine.run('RESTORE', 'to', '0', payload)).toBe('+OK\r\n');
+    expect(trial).not.toHaveBeenCalled();
+  });
+
+  it('is refused if its entries repeat long names in more pages than are left', () => {
+    const entries = Array.from({ length: 1000 }, (_, at) => ({
+      id: BigInt(at + 1),
+      isSame: true,
+      strings: [Buffer.from('v')],
+    }));
+    const node = dumpedNode(1n, [Buffer.alloc(10_000, 'n')], entries);
+    const facts = [dumpedLength(1000), ...dumpedId(1000n), dumpedLength(0)];
+    const payload = Buffer.from(dumpOf(Kind.first, [dumpedLength(1), ...node, ...facts]));
+    // The pages would be enough for any other payload of this length.
+    use({ slabPagesMax: 200, reservedPages: 0, removalPages: 0, pageBlocksMax: 1 });
+    const machine = new CommandMachine(newest);
+    expect(machine.run('RESTORE', 'to', '0', payload.toString('latin1'))).toContain(noPage);
+  });
+});
 
 it('a group uses the numbers of removed consumers again after the highest one', () => {
   use({ streamNumberMax: 3 });

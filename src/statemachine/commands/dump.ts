@@ -146,8 +146,11 @@ function restoredBytes(context: ReadContext, args: Args, ofTrees: boolean): numb
 
 /** Returns WriteSpec.unpackedGrowth. A string takes one block, however long it becomes. */
 function unpackedGrowth(context: ReadContext, args: Args): number {
-  const type = typeOfDump(args.view(3), context.level);
-  return type === null || !isTree(type.code) ? 1 : growthMax * (type.repeatsMax ?? 1);
+  const payload = args.view(3);
+  const type = typeOfDump(payload, context.level);
+  if (type === null || !isTree(type.code)) return 1;
+  const repeated = type.repeatedBytes?.(openDump(payload, undefined, context.level)) ?? 0;
+  return growthMax + repeated / args.byteLength;
 }
 
 /**

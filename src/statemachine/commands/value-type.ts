@@ -130,6 +130,6 @@ export interface ValueType {
    * members.
    */
   restoredBytes(payload: DumpReader): number;
-  /** Maximum number of times that a byte of an unpacked payload is stored, if it is above 1. */
-  readonly repeatsMax?: number;
+  /** Returns at most how many bytes are stored again, if some of a payload may be stored often. */
+  repeatedBytes?(payload: DumpReader): number;
 }

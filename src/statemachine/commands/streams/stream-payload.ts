@@ -8,6 +8,7 @@ import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Bytes, latin1Text } from '../../batch-format.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
+import { BLOCK_BYTES_MAX } from '../../keyspace/size-classes.js';
 import { StreamBlock } from '../../keyspace/trees/stream-block.js';
 import type { Consumer, Delivery, Group, Pending } from '../../keyspace/trees/stream-groups.js';
 import { HALF_BITS, HALF_MAX, ID_MAX, type StreamId } from '../../keyspace/trees/stream-ids.js';
@@ -30,6 +31,8 @@ const releasedConsumer = latin1Bytes('released');
 const Flag = { deleted: 1, sameFields: 2 } as const;
 /** Elements of an entry in a listpack before its fields: flags, time and sequence number. */
 const entryHeadCount = 3;
+/** Minimum length of an entry in a listpack. */
+const entryBytesMin = 8;
 const idBytes = 16;
 /** ID, time and number of deliveries. */
 const pendingBytesMax = idBytes + 8 + 9;
@@ -186,6 +189,21 @@ export function readEntries(payload: DumpReader, add: AddEntry): boolean {
     if (error instanceof DamagedNode) return false;
     throw error;
   }
+}
+
+/**
+ * Returns at most how many bytes of names are stored again in pages, without unpacking anything.
+ * Each short entry of a node may get a block with the names of the first one. That takes most if
+ * the names are half of the node.
+ */
+export function repeatedNameBytes(payload: DumpReader): number {
+  let bytes = 0;
+  for (let strings = 2 * payload.length(); strings > 0; strings--) {
+    if (payload.take(payload.openString()) === null) break;
+    const length = payload.openedLength;
+    bytes += (length / entryBytesMin) * Math.min(length / 4, BLOCK_BYTES_MAX);
+  }
+  return bytes;
 }
 
 class DamagedNode extends Error {}

@@ -2,7 +2,6 @@
 
 import { latin1Bytes, latin1Text } from '../../batch-format.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
-import { BLOCK_BYTES_MAX } from '../../keyspace/size-classes.js';
 import { StreamBlock } from '../../keyspace/trees/stream-block.js';
 import { type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
 import { Reported, StreamItems } from '../../keyspace/trees/stream-items.js';
@@ -26,6 +25,7 @@ import {
   readEntries,
   readFacts,
   readHead,
+  repeatedNameBytes,
 } from './stream-payload.js';
 import { streamReads } from './stream-reads.js';
 import { streamCode, streamLevel } from './stream-values.js';
@@ -201,6 +201,5 @@ export const streamType: ValueType = {
       return isWhole && readFacts(payload, stream, estimate, keyspace.wallAheadMs);
     }),
   restoredBytes: (payload) => payload.byteLength,
-  // Each short entry of a payload may get a block with the long names of the first one.
-  repeatsMax: BLOCK_BYTES_MAX / 8,
+  repeatedBytes: repeatedNameBytes,
 };
