@@ -5,7 +5,6 @@
  * and the event loop runs in between. This is local to the node and no part of the state.
  */
 import { limits } from '../../limits.js';
-import type { LongMemory } from './long-memory.js';
 
 const systemPageBytes = 4096;
 
@@ -16,6 +15,12 @@ export function prefault(bytes: Uint8Array, from: number, end: number): void {
   for (let at = from; at < end; at += systemPageBytes) bytes[at] = 0;
 }
 
+/** Where the memory comes from (long-memory.ts). */
+interface MemorySource {
+  take(length: number): Uint8Array;
+  give(bytes: Uint8Array): void;
+}
+
 interface Ready {
   readonly bytes: Uint8Array;
   touched: number;
@@ -24,7 +29,7 @@ interface Ready {
 export class PrefaultedMemory {
   private readonly buffers: Ready[] = [];
 
-  constructor(private readonly memory: Pick<LongMemory, 'take' | 'give'>) {}
+  constructor(private readonly memory: MemorySource) {}
 
   /** Requests memory for a later take() of this length or a little less. */
   want(length: number): void {
