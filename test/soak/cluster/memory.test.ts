@@ -57,7 +57,7 @@ const value = 'v'.repeat(1000);
 const long = 'l'.repeat(500_000);
 const kinds: Record<string, readonly [count: number, add: (key: string) => string[]]> = {
   hashes: [200_000, (key) => ['hset', key, 'a', value, 'b', value, 'c', 'short']],
-  'sorted sets': [100_000, (key) => ['zadd', key, '1', `a${value}`, '2', `b${value}`]],
+  'sorted sets': [150_000, (key) => ['zadd', key, '1', `a${value}`, '2', `b${value}`]],
   lists: [200_000, (key) => ['rpush', key, value, value, 'short']],
   streams: [200_000, (key) => ['xadd', key, '*', 'a', value, 'b', value]],
   'long strings': [900, (key) => ['set', key, long]],
