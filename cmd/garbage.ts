@@ -5,17 +5,17 @@
  * may collect nothing for a long time after the keyspace has shrunk.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
+import { measureMemory, runInNewContext } from 'node:vm';
 
 const checkMs = 100;
 /** V8 alone collects earlier than this in a node with little data and short values. */
 const growthBytesMin = 64 * 1024 * 1024;
 /**
  * The allocator keeps the memory that garbage has taken at its peak. So this share of it is enough
- * for a collection while the event loop is hardly used.
+ * for a collection in small steps, unless the event loop is busy for more than this share of time.
  */
-const idleShare = 1 / 4;
-const idleUtilization = 0.1;
+const earlyShare = 1 / 4;
+const busyUtilization = 0.8;
 /** A collection looks at all objects, so with much data it is worth it only for more garbage. */
 const growthOfUsed = 1 / 8;
 const shrinkCheckMs = 1000;
@@ -26,21 +26,32 @@ const shrinkOfHeld = 1 / 16;
 export class GrowthLimit {
   /** Memory in use, with as little garbage as was ever seen since the last collection. */
   private leastBytes: number;
+  private isCollecting = false;
 
   constructor(
     private readonly used: () => number,
     private readonly collect: () => void,
+    private readonly collectInSteps: () => Promise<unknown>,
   ) {
     this.leastBytes = used();
   }
 
-  check(isIdle: boolean): void {
+  check(isBusy: boolean): void {
     const bytes = this.used();
     this.leastBytes = Math.min(this.leastBytes, bytes);
     const growth = bytes - this.leastBytes;
     const most = Math.max(growthBytesMin, this.leastBytes * growthOfUsed);
-    if (growth <= (isIdle ? most * idleShare : most)) return;
-    this.collect();
+    if (growth > most) {
+      this.collect();
+      this.leastBytes = this.used();
+    } else if (growth > most * earlyShare && !isBusy && !this.isCollecting)
+      void this.collectEarly();
+  }
+
+  private async collectEarly(): Promise<void> {
+    this.isCollecting = true;
+    await this.collectInSteps();
+    this.isCollecting = false;
     this.leastBytes = this.used();
   }
 }
@@ -75,17 +86,31 @@ function usedBytes(): number {
   return heap + buffers;
 }
 
+/**
+ * Starts a collection whose marking runs between other work. Measuring the memory is the only
+ * function of Node.js that does so. Its warning that it is experimental says nothing to operators.
+ */
+function collectInSteps(): Promise<unknown> {
+  const { emitWarning } = process;
+  process.emitWarning = () => {};
+  try {
+    return measureMemory({ execution: 'eager' });
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}
+
 /** Starts the checks, which do not keep the process running. */
 export function boundGarbage(keyspaceBytes: () => number): void {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
-  const limit = new GrowthLimit(usedBytes, collect);
+  const limit = new GrowthLimit(usedBytes, collect, collectInSteps);
   let before = performance.eventLoopUtilization();
   setInterval(() => {
     const now = performance.eventLoopUtilization();
-    limit.check(performance.eventLoopUtilization(now, before).utilization < idleUtilization);
+    limit.check(performance.eventLoopUtilization(now, before).utilization > busyUtilization);
     before = now;
   }, checkMs).unref();
-  const shrinking = new ShrinkLimit(keyspaceBytes, collect);
+  const shrinking = new ShrinkLimit(keyspaceBytes, collectInSteps);
   setInterval(() => shrinking.check(), shrinkCheckMs).unref();
 }

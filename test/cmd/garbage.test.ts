@@ -9,21 +9,28 @@ class Memory {
   used = 50;
   garbage = 0;
   collections = 0;
+  /** Number of collections in small steps that have begun. */
+  begun = 0;
   private readonly limit = new GrowthLimit(
     () => (this.used + this.garbage) * MiB,
     () => {
       this.garbage = 0;
       this.collections++;
     },
+    async () => {
+      this.begun++;
+      await null;
+      this.garbage = 0;
+    },
   );
 
   /** Adds garbage in steps of 1 MiB, and returns how much there was at most. */
-  waste(mebibytes: number, isIdle = false): number {
+  waste(mebibytes: number, isBusy = true): number {
     let most = 0;
     for (let i = 0; i < mebibytes; i++) {
       this.garbage++;
       most = Math.max(most, this.garbage);
-      this.limit.check(isIdle);
+      this.limit.check(isBusy);
     }
     return most;
   }
@@ -56,8 +63,15 @@ it('does not collect again and again while all of the memory is in use', () => {
   expect(memory.collections).toBe(1);
 });
 
-it('collects after a quarter of that while the node is idle', () => {
-  expect(new Memory().waste(1000, true)).toBe(17);
+it('collects in small steps after a quarter of that, unless the node is busy', async () => {
+  const memory = new Memory();
+  memory.waste(16, false);
+  expect(memory.begun).toBe(0);
+  memory.waste(10, false);
+  expect(memory.begun).toBe(1);
+  await new Promise(setImmediate);
+  memory.waste(17, false);
+  expect([memory.begun, memory.collections]).toEqual([2, 0]);
 });
 
 it('collects once when the keyspace has stopped shrinking, and not for small changes', () => {
