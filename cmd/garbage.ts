@@ -6,6 +6,8 @@
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { measureMemory, runInNewContext } from 'node:vm';
+import type { KeyspaceMemory } from '../src/node/node-host.js';
+import { HeavyLoad, keepReleasedMemory } from './released-memory.js';
 
 const checkMs = 100;
 /** V8 alone collects earlier than this in a node with little data and short values. */
@@ -14,7 +16,7 @@ const growthBytesMin = 64 * 1024 * 1024;
  * The allocator keeps the memory that garbage has taken at its peak. So this share of it is enough
  * for a collection in small steps, unless the event loop is busy for more than this share of time.
  */
-const earlyShare = 1 / 4;
+const earlyShare = 1 / 8;
 const busyUtilization = 0.8;
 /** A collection looks at all objects, so with much data it is worth it only for more garbage. */
 const growthOfUsed = 1 / 8;
@@ -101,16 +103,20 @@ function collectInSteps(): Promise<unknown> {
 }
 
 /** Starts the checks, which do not keep the process running. */
-export function boundGarbage(keyspaceBytes: () => number): void {
+export function boundGarbage(keyspace: () => KeyspaceMemory): void {
   setFlagsFromString('--expose-gc');
   const collect: () => void = runInNewContext('gc');
-  const limit = new GrowthLimit(usedBytes, collect, collectInSteps);
+  const used = () => usedBytes() - keyspace().untouchedBytes;
+  const limit = new GrowthLimit(used, collect, collectInSteps);
+  const load = new HeavyLoad(keepReleasedMemory);
   let before = performance.eventLoopUtilization();
   setInterval(() => {
     const now = performance.eventLoopUtilization();
-    limit.check(performance.eventLoopUtilization(now, before).utilization > busyUtilization);
+    const isBusy = performance.eventLoopUtilization(now, before).utilization > busyUtilization;
+    load.check(isBusy, used());
+    limit.check(isBusy);
     before = now;
   }, checkMs).unref();
-  const shrinking = new ShrinkLimit(keyspaceBytes, collectInSteps);
+  const shrinking = new ShrinkLimit(() => keyspace().allocatedBytes, collectInSteps);
   setInterval(() => shrinking.check(), shrinkCheckMs).unref();
 }

@@ -141,7 +141,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   if (node === undefined) return stopWhileStarting(starting);
   void node.untilLoaded().then(() => {
     letHeapGrow(heapGrowingPercent);
-    boundGarbage(() => node.keyspaceBytes);
+    boundGarbage(() => node.memory);
   });
   // The settings are logged only now, so that an error of the start is not hidden behind them.
   const settings = config.settings.describe();

@@ -11,6 +11,7 @@ import type { RaftCore } from '../raft/raft.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { spareNodesSetting } from '../server/spare-nodes.js';
 import type { NodeConfig } from '../settings/node-config.js';
+import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
 import { DataDirectory } from '../storage/data-directory.js';
 import type { ClientServer, NodeHooks } from './client-server.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
@@ -31,7 +32,6 @@ import { Spares } from './members/spares.js';
 import { type NodeAdapters, realAdapters } from './node-adapters.js';
 import { NodeParts } from './node-parts.js';
 import { PeerEvents } from './peer-events.js';
-import { keepReleasedMemory } from './released-memory.js';
 import { ClusterLevel } from './shared-settings/cluster-level.js';
 import type { Recovered } from './snapshots/recovery.js';
 import { SurplusMemory } from './surplus-memory.js';
@@ -58,6 +58,8 @@ const handOverMs = 1500;
 /** Maximum time that a stopping node waits for operations in progress. */
 const drainMs = 2000;
 
+export type KeyspaceMemory = Pick<Keyspace, 'allocatedBytes' | 'untouchedBytes'>;
+
 export interface RunningNode {
   /** Transfers leadership, answers operations in progress and closes everything. */
   stop(): Promise<void>;
@@ -65,12 +67,11 @@ export interface RunningNode {
   readonly failed: Promise<TgError>;
   /** Resolves when the state from before the start is restored. */
   untilLoaded(): Promise<void>;
-  /** Memory that the keyspace holds. What it has let go of needs a garbage collection. */
-  readonly keyspaceBytes: number;
+  /** What the keyspace holds. What it has let go of needs a garbage collection. */
+  readonly memory: KeyspaceMemory;
 }
 
 export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<RunningNode> {
-  keepReleasedMemory();
   const { id, dataDir, settings } = config;
   const durability = settings.get('durability') === 'os' ? 'os' : 'fsync';
   const layout = wantedLayout(settings);
@@ -390,8 +391,8 @@ export class NodeHost implements RunningNode {
     await this.leasePromise.renew();
   }
 
-  get keyspaceBytes(): number {
-    return this.parts.state.machine.keyspace.allocatedBytes;
+  get memory(): KeyspaceMemory {
+    return this.parts.state.machine.keyspace;
   }
 
   untilLoaded(): Promise<void> {

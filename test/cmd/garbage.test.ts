@@ -1,6 +1,7 @@
 /** The garbage of a node stays small beside what it uses, without more collections than needed. */
 import { expect, it } from 'vitest';
 import { GrowthLimit, ShrinkLimit } from '../../cmd/garbage.js';
+import { HeavyLoad } from '../../cmd/released-memory.js';
 
 const MiB = 1024 * 1024;
 
@@ -63,14 +64,14 @@ it('does not collect again and again while all of the memory is in use', () => {
   expect(memory.collections).toBe(1);
 });
 
-it('collects in small steps after a quarter of that, unless the node is busy', async () => {
+it('collects in small steps after an eighth of that, unless the node is busy', async () => {
   const memory = new Memory();
-  memory.waste(16, false);
+  memory.waste(8, false);
   expect(memory.begun).toBe(0);
   memory.waste(10, false);
   expect(memory.begun).toBe(1);
   await new Promise(setImmediate);
-  memory.waste(17, false);
+  memory.waste(9, false);
   expect([memory.begun, memory.collections]).toEqual([2, 0]);
 });
 
@@ -83,4 +84,16 @@ it('collects once when the keyspace has stopped shrinking, and not for small cha
   );
   for (held of [100, 1000, 970, 970, 1000, 700, 300, 20, 20, 20, 18, 18, 10, 10]) limit.check();
   expect(collectedAt).toEqual([20, 10]);
+});
+
+it.each([
+  ['a second of full load', true, 0, [9]],
+  ['long values', false, 50, [1]],
+  ['nothing else', false, 40, []],
+])('released memory is kept from the first time of %s on', (_, isBusy, step, expected) => {
+  const found: number[] = [];
+  let check = 0;
+  const load = new HeavyLoad(() => found.push(check));
+  for (; check < 30; check++) load.check(isBusy, check * step * MiB);
+  expect(found).toEqual(expected);
 });

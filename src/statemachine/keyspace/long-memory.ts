@@ -6,7 +6,9 @@
  */
 import { limits } from '../../limits.js';
 import { PageMemory } from './page-memory.js';
-import { BLOCK_BYTES_MAX } from './size-classes.js';
+
+/** Shorter pages are few, or hardly matter. */
+const POOLED_BYTES_MIN = 32 * 1024;
 
 export class LongMemory {
   /** The pools by the size of their pages, and by their arenas. */
@@ -15,10 +17,12 @@ export class LongMemory {
   /** Total size of the separate buffers that are in use. */
   aloneBytes = 0;
 
+  constructor(private readonly aloneBytesMax: () => number) {}
+
   /** Returns memory filled with zeros. */
   take(length: number): Uint8Array {
-    const fitsPool = length > BLOCK_BYTES_MAX && length <= limits.pooledValueBytesMax;
-    if (fitsPool && this.aloneBytes + length > limits.longValuesAloneBytes) {
+    const fitsPool = length > POOLED_BYTES_MIN && length <= limits.pooledValueBytesMax;
+    if (fitsPool && this.aloneBytes + length > this.aloneBytesMax()) {
       const pool = this.poolFor(length);
       return this.own(pool, pool.take(), length);
     }

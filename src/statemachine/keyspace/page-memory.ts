@@ -11,7 +11,7 @@ import { limits } from '../../limits.js';
 import { prefault } from './prefaulted-memory.js';
 
 /** Unused pages stay as long as they are at most this share of the used ones. */
-const spareShare = 1 / 16;
+const spareShare = 1 / 64;
 
 export type MemorySize = 'usedBytes' | 'allocatedBytes' | 'untouchedBytes';
 

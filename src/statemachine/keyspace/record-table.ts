@@ -270,7 +270,7 @@ export class RecordTable {
   /** Leaves only the records of these slots in a page whose free slots are not in the list. */
   pack(page: number, used: readonly number[]): void {
     this.nums[Num.omittedRecords]! += this.recordCount(page) - used.length;
-    const before = this.replacePage(page, packedBytes(used.length));
+    const before = this.region.exchangePage(page, packedBytes(used.length));
     writeHead(this.words[page]!, used);
     copyRecords(before, this.words[page]!, used);
   }
@@ -292,17 +292,8 @@ export class RecordTable {
 
   private unpack(page: number): void {
     this.nums[Num.omittedRecords]! -= this.slotCount(page) - this.recordCount(page);
-    const before = this.replacePage(page, RECORD_PAGE_BYTES);
+    const before = this.region.exchangePage(page, RECORD_PAGE_BYTES);
     copyRecords(before, this.words[page]!, slotsIn(before));
-  }
-
-  /** Gives a page new memory, and returns the old one, which can be read until the next change. */
-  private replacePage(page: number, bytes: number): Int32Array {
-    // The new memory may be the old one, if both are packed.
-    const before = this.isPacked(page) ? this.words[page]!.slice() : this.words[page]!;
-    this.region.dropPage(page);
-    this.region.addPage(page, bytes);
-    return before;
   }
 
   /** Adds the free slots of a page that is not packed to the list, so that the lowest is first. */

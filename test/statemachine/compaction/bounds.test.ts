@@ -267,7 +267,7 @@ describe('long values', () => {
 
 it('nothing is done while there is little to gain', () => {
   const machine = filled('strings');
-  each(machine, ['DEL'], numbers(600), (number) => [`k${10 * number}`]);
+  each(machine, ['DEL'], numbers(150), (number) => [`k${40 * number}`]);
   expect([settle(machine), machine.machine.keyspace.compactionSteps]).toEqual([0, 0]);
 });
 

@@ -13,7 +13,7 @@ import { sparsePages } from './sparse-pages.js';
 import { type Budget, Steps } from './steps.js';
 
 /** A pass begins when the holes have grown by this share of the blocks in use. */
-const holeShare = 1 / 8;
+const holeShare = 1 / 32;
 /**
  * After this number of passes in a row that left at least half of their pages in use, the blocks
  * there are taken as fixed. One such pass may have missed blocks, because writes moved them
