@@ -23,6 +23,17 @@ interface Arena {
   readonly free: Uint8Array[];
 }
 
+/**
+ * Returns the page without the zeros at its end. Many pages are hardly used, and the system
+ * provides no memory for a part that is only read.
+ */
+function writtenPart(page: Uint8Array): Uint8Array {
+  const words = new Int32Array(page.buffer, page.byteOffset, page.length >>> 2);
+  let end = words.length;
+  while (end > 0 && words[end - 1] === 0) end--;
+  return page.subarray(0, end * 4);
+}
+
 export class PageMemory {
   private readonly pagesPerArena: number;
   /** Number of separate buffers, and those of them that were released. */
@@ -64,20 +75,20 @@ export class PageMemory {
 
   /** Returns a page filled with zeros. */
   take(): Uint8Array {
-    return this.ready.pop() ?? this.takeReleased()?.fill(0) ?? this.takeNew();
+    return this.ready.pop() ?? this.takeReleased() ?? this.takeNew();
   }
 
   /** Releases a page of an arena, and returns another one with the same content. */
   move(page: Uint8Array): Uint8Array {
     const copy = this.takeReleased() ?? this.takeNew();
-    copy.set(page);
+    copy.set(writtenPart(page));
     this.give(page);
     return copy;
   }
 
   /** Prepares a page in advance, so that a later take() is cheap. */
   makeReady(): void {
-    const page = this.takeReleased()?.fill(0) ?? this.takeNew();
+    const page = this.takeReleased() ?? this.takeNew();
     prefault(page, 0, page.length);
     this.ready.push(page);
   }
@@ -89,7 +100,9 @@ export class PageMemory {
 
   private takeReleased(): Uint8Array | null {
     const page = this.spare.pop() ?? this.takeFromArena();
-    if (page !== null) this.taken++;
+    if (page === null) return null;
+    this.taken++;
+    writtenPart(page).fill(0);
     return page;
   }
 
