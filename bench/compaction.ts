@@ -109,12 +109,17 @@ async function memoryOf({ nodes }: Cluster, field: string): Promise<number> {
   return all.reduce((sum, bytes) => sum + bytes) / all.length;
 }
 
-/** Waits until the allocated memory has stopped falling. */
+/** Waits until deleted values are freed, and the allocated memory has stopped falling. */
 async function shrinking(cluster: Cluster, from: number) {
   const begunMs = performance.now();
   let lowest = { bytes: from, tookMs: 0 };
-  while (performance.now() - begunMs < lowest.tookMs + quietMs) {
+  for (
+    let freeingMs = 0;
+    performance.now() - begunMs < Math.max(lowest.tookMs, freeingMs) + quietMs;
+  ) {
     await sleep(250);
+    if ((await memoryOf(cluster, 'used_memory_unfreed')) > 0)
+      freeingMs = performance.now() - begunMs;
     const bytes = await memoryOf(cluster, 'used_memory_allocated');
     if (bytes < lowest.bytes) lowest = { bytes, tookMs: performance.now() - begunMs };
   }

@@ -14,9 +14,11 @@ const checkMs = 100;
 const growthBytesMin = 64 * 1024 * 1024;
 /**
  * The allocator keeps the memory that garbage has taken at its peak. So this share of it is enough
- * for a collection in small steps, unless the event loop is busy for more than this share of time.
+ * for a collection in small steps, while the event loop is nearly idle.
  */
 const earlyShare = 1 / 8;
+/** Shares of the time for which an idle and a busy event loop work. */
+const idleUtilization = 0.15;
 const busyUtilization = 0.8;
 /** A collection looks at all objects, so with much data it is worth it only for more garbage. */
 const growthOfUsed = 1 / 8;
@@ -38,7 +40,7 @@ export class GrowthLimit {
     this.leastBytes = used();
   }
 
-  check(isBusy: boolean): void {
+  check(isIdle: boolean): void {
     const bytes = this.used();
     this.leastBytes = Math.min(this.leastBytes, bytes);
     const growth = bytes - this.leastBytes;
@@ -46,8 +48,7 @@ export class GrowthLimit {
     if (growth > most) {
       this.collect();
       this.leastBytes = this.used();
-    } else if (growth > most * earlyShare && !isBusy && !this.isCollecting)
-      void this.collectEarly();
+    } else if (growth > most * earlyShare && isIdle && !this.isCollecting) void this.collectEarly();
   }
 
   private async collectEarly(): Promise<void> {
@@ -112,9 +113,9 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
   let before = performance.eventLoopUtilization();
   setInterval(() => {
     const now = performance.eventLoopUtilization();
-    const isBusy = performance.eventLoopUtilization(now, before).utilization > busyUtilization;
-    load.check(isBusy, used());
-    limit.check(isBusy);
+    const { utilization } = performance.eventLoopUtilization(now, before);
+    load.check(utilization > busyUtilization, used());
+    limit.check(utilization < idleUtilization);
     before = now;
   }, checkMs).unref();
   const shrinking = new ShrinkLimit(() => keyspace().allocatedBytes, collectInSteps);

@@ -26,12 +26,12 @@ class Memory {
   );
 
   /** Adds garbage in steps of 1 MiB, and returns how much there was at most. */
-  waste(mebibytes: number, isBusy = true): number {
+  waste(mebibytes: number, isIdle = false): number {
     let most = 0;
     for (let i = 0; i < mebibytes; i++) {
       this.garbage++;
       most = Math.max(most, this.garbage);
-      this.limit.check(isBusy);
+      this.limit.check(isIdle);
     }
     return most;
   }
@@ -64,14 +64,14 @@ it('does not collect again and again while all of the memory is in use', () => {
   expect(memory.collections).toBe(1);
 });
 
-it('collects in small steps after an eighth of that, unless the node is busy', async () => {
+it('collects in small steps after an eighth of that, while the node is idle', async () => {
   const memory = new Memory();
-  memory.waste(8, false);
+  memory.waste(8, true);
   expect(memory.begun).toBe(0);
-  memory.waste(10, false);
+  memory.waste(10, true);
   expect(memory.begun).toBe(1);
   await new Promise(setImmediate);
-  memory.waste(9, false);
+  memory.waste(9, true);
   expect([memory.begun, memory.collections]).toEqual([2, 0]);
 });
 
