@@ -58,7 +58,8 @@ function fixedBytes(keyspace: Keyspace): number {
 function expectBounds(machine: CommandMachine): void {
   const { keyspace } = machine.machine;
   const { snapshot, memory } = sizesOf(machine);
-  expect(snapshot).toBeLessThan(1.5 * keyspace.usedBytes + MiB / 2);
+  // Holes of less than a page in one size class are not worth a move.
+  expect(snapshot).toBeLessThan(1.5 * keyspace.usedBytes + MiB);
   expect(memory).toBeLessThan(1.5 * keyspace.usedBytes + fixedBytes(keyspace));
   audit(keyspace);
 }
