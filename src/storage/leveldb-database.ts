@@ -16,7 +16,7 @@ const MiB = 1024 * KiB;
 const tuning = {
   compression: false,
   /** Size of the buffer for new data, of which up to two are in memory, and so of new tables. */
-  writeBufferSize: MiB,
+  writeBufferSize: 2 * MiB,
   /** Size of the tables that a merge writes. LevelDB allows no smaller ones. */
   maxFileSize: MiB,
   /** LevelDB writes each block with a system call of its own. */
