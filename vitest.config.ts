@@ -55,10 +55,10 @@ export default defineConfig({
     experimental: { fsModuleCache: true },
     // `npm test -- --coverage` checks this.
     coverage: {
-      include: ['src/{http,node,server}/**/*.ts'],
+      include: ['src/{features,group,node,server}/**/*.ts'],
       reporter: ['text-summary', 'html', 'json-summary'],
       thresholds: Object.fromEntries(
-        ['http', 'node', 'server'].map((folder) => [`src/${folder}/**`, { lines: 90 }]),
+        ['features', 'node', 'server'].map((folder) => [`src/${folder}/**`, { lines: 90 }]),
       ),
     },
     projects: [

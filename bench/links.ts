@@ -8,7 +8,7 @@ import { setTimeout as rest } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { Links } from '../jepsen-lite/links.js';
 import { Relay } from '../jepsen-lite/relay.js';
-import type { LinksReport } from '../src/server/node-reports.js';
+import type { LinksReport } from '../src/group/node-reports.js';
 import { Prng } from '../src/statemachine/prng.js';
 import { closedLoop } from './closed-loop.js';
 import { fillKeys } from './fill.js';

@@ -3,8 +3,8 @@
  * a file or to standard output, and checks such files.
  */
 import { createReadStream } from 'node:fs';
-import { describeState } from '../src/node/restore/describe.js';
-import { readBackup } from '../src/node/restore/restore.js';
+import { describeState } from '../src/admin/restore/describe.js';
+import { readBackup } from '../src/admin/restore/restore.js';
 import { checkBackupTarget, writeBackupFile } from '../src/storage/backup-file.js';
 import { type BackupHead, BackupReader } from '../src/storage/backup-format.js';
 import { type BackupSource, Interrupted, openBackupSource } from './backup-source.js';

@@ -5,8 +5,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { FeedEntry } from '../src/client/feed-entries.js';
-import type { ChangeSink, Command, KeysAndChanges } from '../src/psync/keys-and-changes.js';
-import { leftOutLine, payloadOf } from '../src/rdb/rdb-writer.js';
+import type { ChangeSink, Command, KeysAndChanges } from '../src/move/psync/keys-and-changes.js';
+import { leftOutLine, payloadOf } from '../src/move/rdb/rdb-writer.js';
 import { encodeCommand, type Word } from '../src/resp/words.js';
 import { say } from './backup.js';
 import { followersFirst } from './backup-source.js';

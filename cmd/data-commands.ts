@@ -3,7 +3,7 @@
  * only when they run, because it includes much of a node.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { TargetName } from '../src/rdb/rdb-writer.js';
+import type { TargetName } from '../src/move/rdb/rdb-writer.js';
 import { CommandError } from './command-error.js';
 import { isSource, type SourceOptions } from './live/source.js';
 import { type NodesOptions, withNodes } from './member-commands.js';

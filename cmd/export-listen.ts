@@ -2,9 +2,10 @@
  * Implements `tgcache-node export --listen`: servers that replicate from this port get all keys of
  * a running cluster, and then every change.
  */
+
+import type { FollowerStatus } from '../src/move/psync/follower.js';
+import { FollowerServer } from '../src/move/psync/follower-server.js';
 import { formatHostPort, type HostPort } from '../src/net/host-port.js';
-import type { FollowerStatus } from '../src/psync/follower.js';
-import { FollowerServer } from '../src/psync/follower-server.js';
 import { parseHostPort } from '../src/settings/node-config.js';
 import { say, sizeText } from './backup.js';
 import { ClusterChanges } from './cluster-changes.js';

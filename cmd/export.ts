@@ -2,8 +2,8 @@
  * Implements `tgcache-node export`, which writes the keys of a running cluster at one log index to
  * an RDB file. It reads them as a backup, and holds all of them in memory, as a node does.
  */
-import { readBackup } from '../src/node/restore/restore.js';
-import { writeRdb } from '../src/rdb/rdb-writer.js';
+import { readBackup } from '../src/admin/restore/restore.js';
+import { writeRdb } from '../src/move/rdb/rdb-writer.js';
 import { checkBackupTarget } from '../src/storage/backup-file.js';
 import { checkOutput, progress, readCluster, say, writeOutput } from './backup.js';
 import { CommandError } from './command-error.js';

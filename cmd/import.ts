@@ -5,11 +5,11 @@
  */
 import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HttpError } from '../src/http/http-error.js';
-import { importFile } from '../src/http/import/import-file.js';
-import { KeySender } from '../src/http/import/key-sender.js';
-import type { Imported } from '../src/http/shapes/jobs.js';
-import { isRdb, RdbError } from '../src/rdb/rdb-reader.js';
+import { HttpError } from '../src/features/http/http-error.js';
+import type { Imported } from '../src/features/http/shapes/jobs.js';
+import { importFile } from '../src/move/files/import-file.js';
+import { KeySender } from '../src/move/files/key-sender.js';
+import { isRdb, RdbError } from '../src/move/rdb/rdb-reader.js';
 import { globMatches } from '../src/statemachine/bytes/glob.js';
 import { backupInput, nameOfInput, say, sizeText } from './backup.js';
 import { CommandError } from './command-error.js';

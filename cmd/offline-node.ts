@@ -1,6 +1,6 @@
 /** The configuration of a node that does not run, for commands that change its data directory. */
 import path from 'node:path';
-import { nodeIn } from '../src/node/restore/data-directories.js';
+import { nodeIn } from '../src/admin/restore/data-directories.js';
 import { machineAddresses } from '../src/settings/advertised-addresses.js';
 import { type NodeConfig, nodeConfig } from '../src/settings/node-config.js';
 import type { Given } from '../src/settings/settings.js';

@@ -55,12 +55,12 @@ function buildConsole() {
   const changedMs = (name) => statSync(path.join(root, name)).mtimeMs;
   const page = path.join('dist', 'web', 'index.html');
   const builtMs = existsSync(path.join(root, page)) ? changedMs(page) : 0;
-  const sources = ['web', 'src/http/shapes'].flatMap((folder) =>
+  const sources = ['web', 'src/features/http/shapes'].flatMap((folder) =>
     readdirSync(path.join(root, folder), { recursive: true }).map((name) =>
       path.join(folder, name),
     ),
   );
-  const others = ['src/server/node-reports.ts', 'package-lock.json'];
+  const others = ['src/group/node-reports.ts', 'package-lock.json'];
   if ([...sources, ...others].every((name) => changedMs(name) < builtMs)) return;
   run(process.execPath, path.join(root, 'node_modules', 'vite', 'bin', 'vite.js'), 'build', 'web');
 }

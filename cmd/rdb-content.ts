@@ -1,7 +1,7 @@
 /** Reads a whole RDB file and finds out what is in it, before anything is imported. */
-import { whyLeftOut } from '../src/http/import/rdb-import.js';
-import { type RdbKey, type RdbOther, RdbReader } from '../src/rdb/rdb-reader.js';
-import { shownKey } from '../src/rdb/shown-key.js';
+import { whyLeftOut } from '../src/move/files/rdb-import.js';
+import { type RdbKey, type RdbOther, RdbReader } from '../src/move/rdb/rdb-reader.js';
+import { shownKey } from '../src/move/rdb/shown-key.js';
 import { typeOfKind } from '../src/statemachine/commands/value-types.js';
 
 /** The memory of a key in addition to its name and value (docs/eviction.md). */

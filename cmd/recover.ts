@@ -2,7 +2,7 @@
  * Implements `tgcache-node recover`: after the majority of a cluster was lost for good, one
  * surviving node becomes a new cluster with all data that it has.
  */
-import { type OpenSurvivor, openSurvivor } from '../src/node/restore/data-directories.js';
+import { type OpenSurvivor, openSurvivor } from '../src/admin/restore/data-directories.js';
 import type { NodeConfig } from '../src/settings/node-config.js';
 import { say } from './backup.js';
 import { CommandError } from './command-error.js';

@@ -3,9 +3,13 @@
  * starts with it is a new cluster of one, and others can join.
  */
 
+import {
+  directoryToRestore,
+  hasDataToLose,
+  nodeIn,
+} from '../src/admin/restore/data-directories.js';
+import { readBackup, restoreInto } from '../src/admin/restore/restore.js';
 import { formatHostPort } from '../src/net/host-port.js';
-import { directoryToRestore, hasDataToLose, nodeIn } from '../src/node/restore/data-directories.js';
-import { readBackup, restoreInto } from '../src/node/restore/restore.js';
 import type { NodeConfig } from '../src/settings/node-config.js';
 import { backupInput, nameOfInput, progress, say, sizeText } from './backup.js';
 import { letOthersJoin } from './cluster-file.js';

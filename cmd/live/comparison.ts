@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { FAR_DUE_MAX_MS } from '../../src/limits.js';
-import { shownKey } from '../../src/rdb/shown-key.js';
+import { shownKey } from '../../src/move/rdb/shown-key.js';
 import type { Reply } from '../../src/resp/reply.js';
 import { CommandError } from '../command-error.js';
 import type { Scope } from './changes.js';

@@ -1,4 +1,5 @@
 /** Makes sure that a source reports which keys change, if it does not let others replicate. */
+
 import type { Reply } from '../../src/resp/reply.js';
 import { say } from '../backup.js';
 import { CommandError } from '../command-error.js';

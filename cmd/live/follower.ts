@@ -4,10 +4,10 @@
  * cluster has.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { importFile } from '../../src/http/import/import-file.js';
-import { KeySender, type Send } from '../../src/http/import/key-sender.js';
+import { importFile } from '../../src/move/files/import-file.js';
+import { KeySender, type Send } from '../../src/move/files/key-sender.js';
+import { RdbError } from '../../src/move/rdb/rdb-reader.js';
 import type { HostPort } from '../../src/net/host-port.js';
-import { RdbError } from '../../src/rdb/rdb-reader.js';
 import { CommandError } from '../command-error.js';
 import { RdbContent } from '../rdb-content.js';
 import { TlsError } from '../tls-options.js';

@@ -2,6 +2,7 @@
  * Notices when clients write to the cluster while it follows a source, or after that. To follow the
  * source any longer would then replace what they wrote, and not restore what they deleted.
  */
+
 import type { FeedEntry } from '../../src/client/feed-entries.js';
 import { type Changes, readChanges } from '../change-entries.js';
 import { confirm } from '../confirm.js';

@@ -3,7 +3,7 @@
  * Valkey until it takes over.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { shownKey } from '../../src/rdb/shown-key.js';
+import { shownKey } from '../../src/move/rdb/shown-key.js';
 import type { Reply } from '../../src/resp/reply.js';
 import { say, sizeText } from '../backup.js';
 import { CommandError } from '../command-error.js';

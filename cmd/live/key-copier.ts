@@ -1,6 +1,6 @@
 /** Copies the present state of keys from a source to the cluster. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { shownKey } from '../../src/rdb/shown-key.js';
+import { shownKey } from '../../src/move/rdb/shown-key.js';
 import type { Word } from '../../src/resp/words.js';
 import { CommandError } from '../command-error.js';
 import type { OnceWriter } from '../once-writer.js';

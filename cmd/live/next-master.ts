@@ -4,6 +4,7 @@
  * change of the cluster, so that its users can return.
  */
 import { randomBytes } from 'node:crypto';
+import { FollowerServer } from '../../src/move/psync/follower-server.js';
 import {
   formatHostPort,
   type HostPort,
@@ -11,7 +12,6 @@ import {
   isLoopback,
   withoutMapping,
 } from '../../src/net/host-port.js';
-import { FollowerServer } from '../../src/psync/follower-server.js';
 import { say } from '../backup.js';
 import { ClusterChanges } from '../cluster-changes.js';
 import { CommandError } from '../command-error.js';

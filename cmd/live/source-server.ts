@@ -1,6 +1,7 @@
 /** What a source says about itself. */
+
+import type { TargetName } from '../../src/move/rdb/rdb-writer.js';
 import { formatHostPort } from '../../src/net/host-port.js';
-import type { TargetName } from '../../src/rdb/rdb-writer.js';
 import { parseInfo } from '../resp-client.js';
 import type { Source } from './source.js';
 import type { SourceReader } from './source-reader.js';

@@ -1,4 +1,5 @@
 /** The servers from which `tgcache-node import redis://...` copies: their addresses and logins. */
+
 import { formatHostPort, type HostPort } from '../../src/net/host-port.js';
 import { CommandError } from '../command-error.js';
 import type { Login } from '../resp-client.js';

@@ -1,4 +1,5 @@
 /** Says how clients switch from a source to the cluster, and what is wrong if that hangs. */
+
 import { formatHostPort, type HostPort } from '../../src/net/host-port.js';
 import type { Reply } from '../../src/resp/reply.js';
 import { parseInfo } from '../resp-client.js';

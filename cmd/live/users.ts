@@ -2,6 +2,7 @@
  * Copies the users of a source to the cluster, because neither the copy of its keys nor the stream
  * of changes contains them. Users that the cluster has already are never changed.
  */
+
 import type { Reply } from '../../src/resp/reply.js';
 import type { OnceWriter } from '../once-writer.js';
 import type { SourceReader } from './source-reader.js';

@@ -2,6 +2,8 @@
  * Opens the log with which this node becomes part of a cluster: the one in its data directory or,
  * if that is empty, the first one of a cluster that it forms or joins.
  */
+
+import type { NodeAdapters } from '../assembly/node-adapters.js';
 import { storageFault, TgError } from '../errors.js';
 import type { Logger } from '../log.js';
 import type { LogStore, PeerHello, SnapshotStore } from '../ports.js';
@@ -15,7 +17,6 @@ import {
   firstWrite,
   waitingNote,
 } from './members/formation.js';
-import type { NodeAdapters } from './node-adapters.js';
 import { type Recovered, recover } from './snapshots/recovery.js';
 
 export interface LogOpenerOptions {

@@ -1,7 +1,7 @@
 /** Status of this node in its cluster for /v1/cluster/nodes, in ms instead of ticks. */
 
+import type { Candidacy, Follower, MemberStatus } from '../group/node-reports.js';
 import type { NodeId, PeerStatus, RaftStatus } from '../raft/types.js';
-import type { Candidacy, Follower, MemberStatus } from '../server/node-reports.js';
 import { votesOf } from './shared-settings/leadership-recorder.js';
 import { tickMs } from './time/ticker.js';
 

@@ -3,17 +3,19 @@
  * serves clients. It never ends the process. An error after which it cannot continue safely
  * resolves `failed`, and cmd/ decides what to do.
  */
+
+import type { ClientServer, NodeHooks } from '../assembly/client-server.js';
+import { type NodeAdapters, realAdapters } from '../assembly/node-adapters.js';
 import { storageFault, TgError } from '../errors.js';
+import { spareNodesSetting } from '../group/spare-nodes.js';
 import { formatHostPort, isAnyHost, readHostPort } from '../net/host-port.js';
 import type { Clock, LogStore, PeerHello, SnapshotStore } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
 import type { RaftCore } from '../raft/raft.js';
 import type { GroupId, NodeId } from '../raft/types.js';
-import { spareNodesSetting } from '../server/spare-nodes.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
 import { DataDirectory } from '../storage/data-directory.js';
-import type { ClientServer, NodeHooks } from './client-server.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
 import { clockSlewMaxMs } from './consensus/wall-correction.js';
 import { LogOpener } from './log-opener.js';
@@ -29,7 +31,6 @@ import { PeerManager } from './members/peer-manager.js';
 import { Questions } from './members/questions.js';
 import { RemovalDetector } from './members/removal-detector.js';
 import { Spares } from './members/spares.js';
-import { type NodeAdapters, realAdapters } from './node-adapters.js';
 import { NodeParts } from './node-parts.js';
 import { PeerEvents } from './peer-events.js';
 import { ClusterLevel } from './shared-settings/cluster-level.js';

@@ -1,11 +1,12 @@
 /** Passes connections and messages of other nodes to the parts of this node that they concern. */
+
+import type { ClientServer } from '../assembly/client-server.js';
 import { ApplicationKind } from '../codec/application.js';
 import { ByteReader } from '../codec/byte-cursor.js';
 import type { Logger } from '../log.js';
 import type { Clock, PeerHello, TransportHandler } from '../ports.js';
 import type { Message } from '../raft/messages.js';
 import type { GroupId, NodeId, SnapshotMeta, Term } from '../raft/types.js';
-import type { ClientServer } from './client-server.js';
 import type { ChangeSignal } from './consensus/change-signal.js';
 import type { LogRunner } from './log-runner.js';
 import type { Broadcast } from './members/broadcast.js';

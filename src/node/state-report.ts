@@ -1,8 +1,5 @@
 /** Reports of the Raft group and the applied state for operators, mostly through INFO. */
 
-import type { Clock } from '../ports.js';
-import type { RaftCore } from '../raft/raft.js';
-import type { NodeId, Role } from '../raft/types.js';
 import type {
   DatabaseInfo,
   GroupReport,
@@ -13,11 +10,14 @@ import type {
   RaftTimes,
   ScriptsInfo,
   SnapshotInfo,
-} from '../server/group.js';
-import type { UncertainWrites } from '../server/leadership-history.js';
-import type { LogReport } from '../server/log-report.js';
-import type { MemberStatus } from '../server/node-reports.js';
-import { parseSpareNodes, type SpareNodes, spareNodesSetting } from '../server/spare-nodes.js';
+} from '../group/group.js';
+import type { UncertainWrites } from '../group/leadership-history.js';
+import type { LogReport } from '../group/log-report.js';
+import type { MemberStatus } from '../group/node-reports.js';
+import { parseSpareNodes, type SpareNodes, spareNodesSetting } from '../group/spare-nodes.js';
+import type { Clock } from '../ports.js';
+import type { RaftCore } from '../raft/raft.js';
+import type { NodeId, Role } from '../raft/types.js';
 import { DATABASES_MAX } from '../statemachine/keyspace/databases.js';
 import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
 import type { Scripts } from '../statemachine/scripts/scripts.js';

@@ -7,9 +7,9 @@
  * For them, each node can present itself as the master of a share of the slots (`cluster-masters
  * all`). This works where followers forward commands, because each node then serves every key.
  */
-import type { ClusterNode, Group } from './group.js';
+import type { ClusterNode, Group } from '../group/group.js';
+import type { GroupView } from '../group/nodes.js';
 import type { LiveSettings } from './live-settings.js';
-import type { GroupView } from './nodes.js';
 
 export const slots = 16_384;
 

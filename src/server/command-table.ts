@@ -3,9 +3,9 @@
  * open-addressed hash table that finds a command directly from the bytes of a request.
  */
 import { assert } from '../errors.js';
+import type { SessionReadSpec } from '../group/group.js';
 import type { Args } from '../resp/args.js';
 import type { KeyspaceSpec } from '../statemachine/command-spec.js';
-import type { SessionReadSpec } from './group.js';
 import type { LocalSpec } from './local-spec.js';
 
 export type AnySpec = KeyspaceSpec | SessionReadSpec | LocalSpec;

@@ -5,6 +5,10 @@
  */
 
 import { TgError } from '../errors.js';
+import type { WaitingClients } from '../features/waiting/waiting-clients.js';
+import type { Group, Refusal, SessionReadSpec } from '../group/group.js';
+import { seenBy } from '../group/nodes.js';
+import { noAuth, refusalText } from '../group/refusals.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
@@ -19,15 +23,11 @@ import type { Session } from './clients/session.js';
 import { hasLongKey, keyTooLong, resolve, unknownCommand } from './command-checks.js';
 import type { AnySpec, CommandTable } from './command-table.js';
 import type { Faults } from './faults.js';
-import type { Group, Refusal, SessionReadSpec } from './group.js';
 import type { LiveSettings } from './live-settings.js';
 import type { LocalSpec, Outcome } from './local-spec.js';
 import type { UsageMeter } from './metrics/usage.js';
-import { seenBy } from './nodes.js';
 import { alreadyOnce, attemptFault, noWrite, onlyExec, splitOnce } from './once.js';
 import type { Monitors } from './pushes/monitors.js';
-import { noAuth, refusalText } from './refusals.js';
-import type { WaitingClients } from './waiting/waiting-clients.js';
 
 /** The parts of the server that the dispatcher uses. */
 export interface DispatcherParts {

@@ -1,11 +1,12 @@
 /** The specification of commands that a node answers itself, without the log. */
+
+import type { SessionReadSpec } from '../group/group.js';
 import type { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
 import type { KeySpec, KeyspaceSpec, SpecBase } from '../statemachine/command-spec.js';
 import type { ChannelSpec } from './acl/selector.js';
 import type { Client, Stall } from './clients/client.js';
 import type { LocalCommand } from './clients/session.js';
-import type { SessionReadSpec } from './group.js';
 
 /**
  * Undefined if the reply was written. A stall if the same command must run again later. A promise

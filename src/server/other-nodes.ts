@@ -2,25 +2,25 @@
  * The requests that nodes send each other about their state, so that any node can show the whole
  * cluster. Each request has an entry in the table of handlers. Requests and responses are JSON.
  */
-import { holdChanges } from './changes/change-feed.js';
-import { clientsFor, endClient } from './clients/busiest-clients.js';
+import { holdChanges } from '../features/changes/change-feed.js';
+import { clientsFor, endClient } from '../features/inspection/busiest-clients.js';
+import { keyHistory } from '../features/inspection/key-history/key-history.js';
+import { changeSenders } from '../features/inspection/key-history/sender-exchange.js';
+import { busiestKeys } from '../features/inspection/key-uses.js';
+import { handleMemberRequest } from '../features/inspection/member-requests.js';
+import { rowsFor } from '../features/inspection/metric-history.js';
+import { holdersOfKey, nearCaches, nearCachesFor } from '../features/inspection/near-caches.js';
+import { nodeFacts } from '../features/inspection/node-facts.js';
+import { linkReaders } from '../features/links/link-readers.js';
+import { linkStatuses } from '../features/links/link-status.js';
+import { waitingClients } from '../features/waiting/messages.js';
+import { waitedKeys, waitsForKey } from '../features/waiting/waited-keys.js';
+import type { UncertainWrites } from '../group/leadership-history.js';
+import { leadersLog } from '../group/log-report.js';
 import { sendersByNumber } from './clients/senders.js';
-import { keyHistory } from './key-history/key-history.js';
-import { changeSenders } from './key-history/sender-exchange.js';
-import type { UncertainWrites } from './leadership-history.js';
-import { linkReaders } from './links/link-readers.js';
-import { linkStatuses } from './links/link-status.js';
-import { leadersLog } from './log-report.js';
-import { handleMemberRequest } from './member-requests.js';
-import { busiestKeys } from './metrics/key-uses.js';
-import { rowsFor } from './metrics/metric-history.js';
 import { slowCommandsFor } from './metrics/slow-log.js';
-import { holdersOfKey, nearCaches, nearCachesFor } from './near-caches.js';
-import { nodeFacts } from './node-facts.js';
 import type { Server } from './server.js';
 import { countReplicas, replicasWith } from './stored-writes.js';
-import { waitingClients } from './waiting/messages.js';
-import { waitedKeys, waitsForKey } from './waiting/waited-keys.js';
 
 type Answerer = (server: Server, details: unknown) => unknown;
 

@@ -1,5 +1,5 @@
 /** The remaining TTL of keys in answers that no command of the keyspace gives, such as lists. */
-import type { Group } from './group.js';
+import type { Group } from '../group/group.js';
 
 /**
  * Returns the TTL of the key in a slot in ms, or null if it has none. It is at least 1, because

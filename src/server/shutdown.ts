@@ -1,14 +1,15 @@
 /** Stops the server so that clients lose nothing. */
+
+import type { WaitingClients } from '../features/waiting/waiting-clients.js';
+import type { Group } from '../group/group.js';
 import type { Clock } from '../ports.js';
 import type { Client } from './clients/client.js';
 import type { ClientScheduler } from './clients/client-scheduler.js';
 import type { Connections } from './clients/connections.js';
 import type { Maintenance } from './clients/maintenance.js';
-import type { Group } from './group.js';
 import type { ServerStats } from './metrics/stats.js';
 import type { PeriodicChecks } from './periodic-checks.js';
 import type { Tracking } from './pushes/tracking.js';
-import type { WaitingClients } from './waiting/waiting-clients.js';
 
 interface ShutdownParts {
   readonly clients: ReadonlyMap<number, Client>;

@@ -2,12 +2,13 @@
  * Counts the replicas that have stored the writes of a client, for WAIT. Only the leader knows
  * that, so other nodes ask it.
  */
+
+import type { Group, GroupReport } from '../group/group.js';
+import type { OtherNodes } from '../group/membership.js';
+import { replicaNodes } from '../group/nodes.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import type { Client } from './clients/client.js';
-import type { Group, GroupReport } from './group.js';
-import type { OtherNodes } from './membership.js';
-import { replicaNodes } from './nodes.js';
 
 export interface StoredWritesParts {
   readonly group: Group;

@@ -3,9 +3,9 @@
 import { once } from 'node:events';
 import type http from 'node:http';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Access } from '../../src/http/access.js';
-import { Caller } from '../../src/http/caller.js';
-import type { HttpError } from '../../src/http/http-error.js';
+import { Access } from '../../src/features/http/access.js';
+import { Caller } from '../../src/features/http/caller.js';
+import type { HttpError } from '../../src/features/http/http-error.js';
 import {
   type Answer,
   type Client,

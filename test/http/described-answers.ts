@@ -2,9 +2,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 import { expect } from 'vitest';
-import type { Schema } from '../../src/http/route.js';
-import { openApiOf } from '../../src/http/routes/openapi.js';
-import { routes } from '../../src/http/routes.js';
+import type { Schema } from '../../src/features/http/route.js';
+import { openApiOf } from '../../src/features/http/routes/openapi.js';
+import { routes } from '../../src/features/http/routes.js';
 
 export interface GivenAnswer {
   readonly status: number;

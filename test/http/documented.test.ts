@@ -1,7 +1,7 @@
 /** Generated requests get only the answers that the OpenAPI document names, errors as JSON. */
 import fc from 'fast-check';
 import { beforeAll, expect, it } from 'vitest';
-import type { Parameter } from '../../src/http/route.js';
+import type { Parameter } from '../../src/features/http/route.js';
 import { howMany } from '../full.js';
 import { type ScenarioNode, startNode } from '../scenario/index.js';
 

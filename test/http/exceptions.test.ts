@@ -1,10 +1,10 @@
 /** An exception in work that only reads ends that work alone, and the node logs it. */
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import type { Jobs } from '../../src/http/shapes/jobs.js';
-import { ChangeReader } from '../../src/server/changes/change-reader.js';
-import { FeedRead } from '../../src/server/changes/feed-read.js';
+import { ChangeReader } from '../../src/features/changes/change-reader.js';
+import { FeedRead } from '../../src/features/changes/feed-read.js';
+import type { Jobs } from '../../src/features/http/shapes/jobs.js';
+import { KeyScan } from '../../src/features/inspection/key-scans/key-scans.js';
 import { faultLogText, internalError } from '../../src/server/faults.js';
-import { KeyScan } from '../../src/server/key-scans/key-scans.js';
 import type { ReadSpec } from '../../src/statemachine/command-spec.js';
 import { valueTypes } from '../../src/statemachine/commands/value-types.js';
 import { specByName } from '../../src/statemachine/keyspace-commands.js';

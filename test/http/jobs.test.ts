@@ -1,8 +1,8 @@
 /** What is done to many keys at once: the count before it, the job, and what it leaves alone. */
 
 import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Job, Jobs, KeyCount } from '../../src/http/shapes/jobs.js';
-import { changeKeys } from '../../src/server/jobs/key-changes.js';
+import type { Job, Jobs, KeyCount } from '../../src/features/http/shapes/jobs.js';
+import { changeKeys } from '../../src/features/inspection/jobs/key-changes.js';
 import { generator } from '../raft/support.js';
 import {
   type Cluster,

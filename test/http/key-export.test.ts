@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { beforeAll, expect, it } from 'vitest';
-import { encodePart } from '../../src/http/percent.js';
+import { encodePart } from '../../src/features/http/percent.js';
 import { limits } from '../../src/limits.js';
 import { type ScenarioNode, startNode } from '../scenario/index.js';
 import { responseTo } from './requests.js';

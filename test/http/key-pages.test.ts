@@ -1,8 +1,8 @@
 /** Pages of sorted keys, and folders: what is told after a look at all keys. */
 
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { decodePart } from '../../src/http/percent.js';
-import type { Folders, OrderedKeyPage } from '../../src/http/shapes/keys.js';
+import { decodePart } from '../../src/features/http/percent.js';
+import type { Folders, OrderedKeyPage } from '../../src/features/http/shapes/keys.js';
 import { limits } from '../../src/limits.js';
 import { ByteRange } from '../../src/statemachine/bytes/byte-ranges.js';
 import { Prng } from '../../src/statemachine/prng.js';

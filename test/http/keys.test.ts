@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { Caller } from '../../src/http/caller.js';
+import { Caller } from '../../src/features/http/caller.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../scenario/index.js';
 import { holdAnswers, untilPending } from './requests.js';
 

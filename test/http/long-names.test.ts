@@ -1,9 +1,9 @@
 /** Names of hundreds of kilobytes: lists are complete, in pages and pieces of limited size. */
 import { beforeAll, expect, it } from 'vitest';
-import { jsonOfRows } from '../../src/http/long-json.js';
-import { decodePart } from '../../src/http/percent.js';
-import type { Eviction } from '../../src/http/shapes/eviction.js';
-import type { Folders, KeyPage } from '../../src/http/shapes/keys.js';
+import { jsonOfRows } from '../../src/features/http/long-json.js';
+import { decodePart } from '../../src/features/http/percent.js';
+import type { Eviction } from '../../src/features/http/shapes/eviction.js';
+import type { Folders, KeyPage } from '../../src/features/http/shapes/keys.js';
 import { limits } from '../../src/limits.js';
 import { ByteRange } from '../../src/statemachine/bytes/byte-ranges.js';
 import { type ScenarioNode, startNode } from '../scenario/index.js';

@@ -1,6 +1,6 @@
 /** Who may look at the nodes and change the members, and how a change gets to the leader. */
 import { beforeEach, expect, it, vi } from 'vitest';
-import type { MemberOutcome } from '../../src/server/membership.js';
+import type { MemberOutcome } from '../../src/group/membership.js';
 import { type Cluster, type ScenarioNode, startCluster, until } from '../scenario/index.js';
 
 let cluster: Cluster;

@@ -1,8 +1,8 @@
 /** Paths and queries of any bytes. */
 import fc from 'fast-check';
 import { beforeAll, expect, it } from 'vitest';
-import { HttpError } from '../../src/http/http-error.js';
-import { decodePart, encodePart, Query } from '../../src/http/percent.js';
+import { HttpError } from '../../src/features/http/http-error.js';
+import { decodePart, encodePart, Query } from '../../src/features/http/percent.js';
 import { type ScenarioNode, startNode } from '../scenario/index.js';
 
 let node: ScenarioNode;

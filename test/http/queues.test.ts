@@ -1,7 +1,7 @@
 /** What /v1/queues, the metrics and the list of clients report about queues. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { ClientPage } from '../../src/http/shapes/clients.js';
-import type { QueuePage } from '../../src/http/shapes/queues.js';
+import type { ClientPage } from '../../src/features/http/shapes/clients.js';
+import type { QueuePage } from '../../src/features/http/shapes/queues.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../scenario/index.js';
 import { useLimits } from '../sim/profile.js';
 

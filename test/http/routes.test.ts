@@ -1,8 +1,8 @@
 /** What holds for each route of the table, and what the document says of them. */
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
-import type { Route } from '../../src/http/route.js';
-import { routes } from '../../src/http/routes.js';
+import type { Route } from '../../src/features/http/route.js';
+import { routes } from '../../src/features/http/routes.js';
 import { type ScenarioNode, startNode } from '../scenario/index.js';
 
 let node: ScenarioNode;

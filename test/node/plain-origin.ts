@@ -1,6 +1,7 @@
 /** A client that only reads and writes: no session, no tracking, linearizable reads. */
+
+import type { Origin } from '../../src/group/group.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
-import type { Origin } from '../../src/server/group.js';
 
 export type PlainOrigin = Origin & { readonly reply: ReplyBuffer };
 

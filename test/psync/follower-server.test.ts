@@ -1,8 +1,11 @@
 /** The port for followers, with a source in memory and followers that are plain sockets. */
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { FollowerServer, type FollowerServerOptions } from '../../src/psync/follower-server.js';
-import type { ChangeSink, KeysAndChanges } from '../../src/psync/keys-and-changes.js';
+import {
+  FollowerServer,
+  type FollowerServerOptions,
+} from '../../src/move/psync/follower-server.js';
+import type { ChangeSink, KeysAndChanges } from '../../src/move/psync/keys-and-changes.js';
 
 const backlogBytes = 200_000;
 

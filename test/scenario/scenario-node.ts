@@ -1,7 +1,7 @@
 /** A node in a scenario: a simulated machine, and what a test can do to it. */
 import type { Server } from 'node:http';
 import type { TgError } from '../../src/errors.js';
-import { HttpListener } from '../../src/http/http-listener.js';
+import { HttpListener } from '../../src/features/http/http-listener.js';
 import type { NodeHost } from '../../src/node/node-host.js';
 import { httpPortOffset, nodeConfig, peerPortOffset } from '../../src/settings/node-config.js';
 import type { Settings } from '../../src/settings/settings.js';

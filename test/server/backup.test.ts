@@ -1,6 +1,6 @@
 /** TGCACHE BACKUP at one node: who may read a backup, and what becomes of it. */
 import { beforeEach, expect, it, vi } from 'vitest';
-import { readBackup } from '../../src/node/restore/restore.js';
+import { readBackup } from '../../src/admin/restore/restore.js';
 import type { RespPipe } from '../conformance/resp-pipe.js';
 import { type ScenarioNode, startCluster, startNode, until } from '../scenario/index.js';
 import { ask, logIn } from '../scenario/users.js';

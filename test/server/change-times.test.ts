@@ -1,6 +1,6 @@
 /** Conversion of the version of a key to the time of its last change. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ChangeTimes } from '../../src/server/metrics/change-times.js';
+import { ChangeTimes } from '../../src/features/inspection/change-times.js';
 
 const start = 1_700_000_000_000;
 

@@ -2,7 +2,7 @@
 
 import type { Redis } from 'ioredis';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { LatencyHistogram } from '../../src/server/latency-histogram.js';
+import { LatencyHistogram } from '../../src/group/latency-histogram.js';
 import type { ReadSpec } from '../../src/statemachine/command-spec.js';
 import { specByName } from '../../src/statemachine/keyspace-commands.js';
 import {

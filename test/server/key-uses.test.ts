@@ -1,9 +1,9 @@
 /** The estimate of how often each key is used, from a sample of the commands. */
 import { expect, it } from 'vitest';
+import { KeyUses } from '../../src/features/inspection/key-uses.js';
 import { limits } from '../../src/limits.js';
 import type { Args } from '../../src/resp/args.js';
 import { commandOf } from '../../src/resp/words.js';
-import { KeyUses } from '../../src/server/metrics/key-uses.js';
 import type { SpecBase } from '../../src/statemachine/command-spec.js';
 import { keyspaceSpecs } from '../../src/statemachine/keyspace-commands.js';
 

@@ -3,10 +3,11 @@
  * program, and direct changes by any node that believes to be the leader, two at once or jointly.
  * Neither relies on members that have lost their directory, because their data cannot be restored.
  */
+
+import type { MemberOutcome } from '../../src/group/membership.js';
 import { promoted, withLearner, without } from '../../src/node/members/configuration-changes.js';
 import type { RaftCore } from '../../src/raft/raft.js';
 import type { Configuration, NodeId } from '../../src/raft/types.js';
-import type { MemberOutcome } from '../../src/server/membership.js';
 import { SimFailure } from './failure.js';
 import type { Covered, Fault } from './faults.js';
 import type { Scheduler } from './scheduler.js';

@@ -4,18 +4,19 @@
  * dropped when it dies and wait while it is paused.
  */
 
-import { TgError } from '../../src/errors.js';
-import type { HttpListener } from '../../src/http/http-listener.js';
-import { newestLevel } from '../../src/levels.js';
-import type { Logger } from '../../src/log.js';
-import { formatHostPort } from '../../src/net/host-port.js';
 import {
   type ClientServer,
   createClientServer,
   type NodeHooks,
   type NodeServices,
-} from '../../src/node/client-server.js';
-import type { NodeAdapters } from '../../src/node/node-adapters.js';
+} from '../../src/assembly/client-server.js';
+import type { NodeAdapters } from '../../src/assembly/node-adapters.js';
+import { TgError } from '../../src/errors.js';
+import type { HttpListener } from '../../src/features/http/http-listener.js';
+import type { Membership } from '../../src/group/membership.js';
+import { newestLevel } from '../../src/levels.js';
+import type { Logger } from '../../src/log.js';
+import { formatHostPort } from '../../src/net/host-port.js';
 import { NodeHost } from '../../src/node/node-host.js';
 import type { NodeParts } from '../../src/node/node-parts.js';
 import type { Chance, Clock, PeerHello, TransportHandler } from '../../src/ports.js';
@@ -23,7 +24,6 @@ import type { Message } from '../../src/raft/messages.js';
 import type { RaftCore } from '../../src/raft/raft.js';
 import type { GroupId, NodeId } from '../../src/raft/types.js';
 import { faultLogText } from '../../src/server/faults.js';
-import type { Membership } from '../../src/server/membership.js';
 import type { Server } from '../../src/server/server.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
 import type { MemoryNetwork } from '../in-memory/memory-network.js';

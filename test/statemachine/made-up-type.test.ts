@@ -3,12 +3,12 @@
  * values are lists that may be empty.
  */
 import { beforeAll, expect, it } from 'vitest';
-import { dumpOfJson, jsonOfDump } from '../../src/http/collection-json.js';
+import { dumpOfJson, jsonOfDump } from '../../src/features/http/collection-json.js';
+import { KeyBatch } from '../../src/features/links/key-batch.js';
+import { digestOf } from '../../src/features/links/prefix-digest.js';
 import { newestLevel } from '../../src/levels.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { nullSink } from '../../src/resp/reply-sink.js';
-import { KeyBatch } from '../../src/server/links/key-batch.js';
-import { digestOf } from '../../src/server/links/prefix-digest.js';
 import { dumpedLength, dumpedString, dumpOf } from '../../src/statemachine/commands/dump-format.js';
 import type { DumpReader } from '../../src/statemachine/commands/dump-reader.js';
 import { replyDumped } from '../../src/statemachine/commands/dumped-items.js';

@@ -1,6 +1,6 @@
 /** What random comparisons with Redis 7.0 cannot show of streams, such as IDs from the clock. */
 import { describe, expect, it, vi } from 'vitest';
-import { dumpOfJson, jsonOfDump } from '../../src/http/collection-json.js';
+import { dumpOfJson, jsonOfDump } from '../../src/features/http/collection-json.js';
 import { newestLevel } from '../../src/levels.js';
 import { ItemTree } from '../../src/statemachine/keyspace/trees/item-tree.js';
 import { howMany } from '../full.js';

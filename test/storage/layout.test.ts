@@ -2,9 +2,9 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { directoryToRestore } from '../../src/admin/restore/data-directories.js';
 import { newestLevel } from '../../src/levels.js';
 import { limits } from '../../src/limits.js';
-import { directoryToRestore } from '../../src/node/restore/data-directories.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
 import { Settings } from '../../src/settings/settings.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';

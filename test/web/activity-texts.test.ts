@@ -1,7 +1,7 @@
 /** The sentences about the history of a key, and about the busiest keys. */
 import { expect, it } from 'vitest';
-import type { BusiestKeyPage } from '../../src/http/shapes/busiest-keys.js';
-import type { KeyHistoryPage, PastKeyChange } from '../../src/http/shapes/key-history.js';
+import type { BusiestKeyPage } from '../../src/features/http/shapes/busiest-keys.js';
+import type { KeyHistoryPage, PastKeyChange } from '../../src/features/http/shapes/key-history.js';
 import { rate } from '../../web/data/format.js';
 import { meaningOf, titleOf, withoutIdle } from '../../web/pages/busiest-keys/texts.js';
 import { meaning, title } from '../../web/pages/changes/history-texts.js';

@@ -1,5 +1,9 @@
 /** Runs single commands with /v1/command. Arguments and replies preserve every byte. */
-import type { CommandAnswer, CommandReply, CommandWord } from '../../src/http/shapes/command.js';
+import type {
+  CommandAnswer,
+  CommandReply,
+  CommandWord,
+} from '../../src/features/http/shapes/command.js';
 import { changeJson, type Outcome, readJson, readOnlyRefusal } from './api.js';
 import { keyOfBytes, keyText, shortened, shown, textOf } from './bytes.js';
 

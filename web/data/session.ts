@@ -1,5 +1,5 @@
 /** The login of the user, and what the user has permission for. */
-import type { Me } from '../../src/http/shapes/me.js';
+import type { Me } from '../../src/features/http/shapes/me.js';
 import {
   change,
   changeJson,

@@ -1,6 +1,6 @@
 /** The page Keys: folders, the list of keys, and the value of the open key. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Folders as FoldersShape } from '../../src/http/shapes/keys.js';
+import type { Folders as FoldersShape } from '../../src/features/http/shapes/keys.js';
 import { cluster } from '../data/cluster.js';
 import { clock, plural, size } from '../data/format.js';
 import { goTo } from '../data/route.js';

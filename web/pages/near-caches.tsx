@@ -3,7 +3,10 @@
  * notified of changes, and which keys it holds.
  */
 import type { ComponentChildren } from 'preact';
-import type { NearCaches as All, NearApplication } from '../../src/http/shapes/near-caches.js';
+import type {
+  NearCaches as All,
+  NearApplication,
+} from '../../src/features/http/shapes/near-caches.js';
 import { clock, count, plural } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { Bar } from '../parts/bar.js';

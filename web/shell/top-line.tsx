@@ -1,5 +1,5 @@
 /** The state of the cluster in one line, on every page: its nodes, the leader, and problems. */
-import type { ClusterShape } from '../../src/http/shapes/cluster.js';
+import type { ClusterShape } from '../../src/features/http/shapes/cluster.js';
 import { useNow } from '../data/clock.js';
 import {
   type ClusterNow,

@@ -3,7 +3,7 @@
  * the snapshot is read, and then the log after the snapshot is applied. Progress is counted in
  * bytes, so that each step counts for about the time that it takes.
  */
-import type { LoadingInfo } from '../../server/group.js';
+import type { LoadingInfo } from '../../group/group.js';
 
 export class Loading {
   private totalBytes = 0;

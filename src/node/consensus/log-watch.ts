@@ -5,11 +5,12 @@
  * few. The rest is recorded only for some seconds after each request, so that it costs nothing
  * while it is not used.
  */
+
+import type { EntryNotes, LogMilestone, LogReport } from '../../group/log-report.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, Entry, LogIndex, RaftStatus } from '../../raft/types.js';
-import type { EntryNotes, LogMilestone, LogReport } from '../../server/log-report.js';
 import type { AppliedState } from './applied-state.js';
 import type { Consensus } from './consensus.js';
 

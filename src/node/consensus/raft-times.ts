@@ -2,11 +2,12 @@
  * Latency of the disk, of commits and of each peer, for operators. Events that happen thousands of
  * times a second are sampled: while one is measured, the others are not.
  */
+
+import type { RaftTimes } from '../../group/group.js';
+import { LatencyHistogram } from '../../group/latency-histogram.js';
 import type { Clock } from '../../ports.js';
 import type { Message } from '../../raft/messages.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
-import type { RaftTimes } from '../../server/group.js';
-import { LatencyHistogram } from '../../server/latency-histogram.js';
 
 /** A heartbeat without an answer for this time is considered lost. */
 const lostMs = 1000;

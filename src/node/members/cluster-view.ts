@@ -2,12 +2,12 @@
  * The nodes of the cluster as this node knows them, from the configuration and the hellos of peers.
  */
 
+import type { ClusterNode, NodeAddress } from '../../group/group.js';
 import { newestLevel } from '../../levels.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, NodeId } from '../../raft/types.js';
-import type { ClusterNode, NodeAddress } from '../../server/group.js';
 import { type NodeConfig, parseHostPort } from '../../settings/node-config.js';
 import { reachable } from './configuration-changes.js';
 

@@ -4,9 +4,10 @@
  * zone has been connected and up to date for a while, so a node that often restarts changes
  * nothing.
  */
+
+import type { ClusterNode, Group } from '../../group/group.js';
+import type { Membership } from '../../group/membership.js';
 import type { Clock } from '../../ports.js';
-import type { ClusterNode, Group } from '../../server/group.js';
-import type { Membership } from '../../server/membership.js';
 
 export interface LeaderZoneOptions {
   /** Returns the wanted zone, or an empty text for any. */

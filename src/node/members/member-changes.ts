@@ -4,17 +4,17 @@
  */
 
 import { TgError } from '../../errors.js';
-import { formatHostPort } from '../../net/host-port.js';
-import type { Clock } from '../../ports.js';
-import type { RaftCore } from '../../raft/raft.js';
-import type { Configuration, Member } from '../../raft/types.js';
-import type { Refusal } from '../../server/group.js';
+import type { Refusal } from '../../group/group.js';
 import type {
   MemberOutcome,
   MemberRow,
   Membership,
   NewMemberKind,
-} from '../../server/membership.js';
+} from '../../group/membership.js';
+import { formatHostPort } from '../../net/host-port.js';
+import type { Clock } from '../../ports.js';
+import type { RaftCore } from '../../raft/raft.js';
+import type { Configuration, Member } from '../../raft/types.js';
 import { parseMember } from '../../settings/node-config.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { until } from '../time/until.js';

@@ -11,10 +11,10 @@ import {
   encodeQuestion,
 } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
+import type { OtherNodes } from '../../group/membership.js';
 import { limits } from '../../limits.js';
 import type { Clock, PeerHello } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
-import type { OtherNodes } from '../../server/membership.js';
 
 export interface QuestionsOptions {
   readonly clock: Pick<Clock, 'after'>;

@@ -9,12 +9,13 @@
  * The leader records who is a spare in the log, and a replacement before it makes it. So a new
  * leader continues where the old one stopped.
  */
+
+import { parseSpareNodes, type SpareNodes, spareNodesText } from '../../group/spare-nodes.js';
 import { limits } from '../../limits.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, NodeId, RaftStatus } from '../../raft/types.js';
-import { parseSpareNodes, type SpareNodes, spareNodesText } from '../../server/spare-nodes.js';
 import { until } from '../time/until.js';
 import { keepsQuorum, memberOf, replaced } from './configuration-changes.js';
 import type { MemberReconciler } from './member-reconciler.js';

@@ -8,14 +8,14 @@
  */
 import { ApplicationKind, decodeSubscribers, SubscribersWriter } from '../../codec/application.js';
 import { type ByteReader, damaged } from '../../codec/byte-cursor.js';
-import { limits } from '../../limits.js';
-import type { Clock, PeerHello } from '../../ports.js';
-import type { NodeId } from '../../raft/types.js';
 import {
   ClusterSubscribers,
   type SubscriptionKind,
   subscriptionKinds,
-} from '../../server/pushes/cluster-subscribers.js';
+} from '../../group/cluster-subscribers.js';
+import { limits } from '../../limits.js';
+import type { Clock, PeerHello } from '../../ports.js';
+import type { NodeId } from '../../raft/types.js';
 
 export interface SubscriberExchangeOptions {
   readonly clock: Pick<Clock, 'endOfIteration' | 'nextIteration' | 'monotonicMs'>;

@@ -3,9 +3,9 @@
  * clients can safely retry.
  */
 
+import type { Refusal } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
-import type { Refusal } from '../../server/group.js';
 import { resultFits } from '../../statemachine/apply-write.js';
 import type { SpecBase } from '../../statemachine/command-spec.js';
 import { mayGrow } from '../../statemachine/growth.js';
@@ -15,8 +15,8 @@ import { execSpec, specByOpcode } from '../../statemachine/keyspace-commands.js'
 import { forEachQueued } from '../../statemachine/transaction.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
-import type { HomeCheck } from '../links/home-check.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
+import type { HomeCheck } from './home-check.js';
 
 export interface AdmissionOptions {
   readonly consensus: Pick<Consensus, 'core'>;

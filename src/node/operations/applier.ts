@@ -11,11 +11,11 @@ import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { LogWatch } from '../consensus/log-watch.js';
 import type { EntryApplier } from '../consensus/raft-driver.js';
-import type { HomeCheck } from '../links/home-check.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Arrivals } from '../time/arrivals.js';
 import type { LogClock } from '../time/log-clock.js';
+import type { HomeCheck } from './home-check.js';
 import type { PendingOperations } from './pending-operations.js';
 import { staleMs } from './pulse.js';
 

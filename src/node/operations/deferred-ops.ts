@@ -4,8 +4,9 @@
  * in order, each as soon as the batch that it must follow is applied. An emptied instance reuses
  * its memory.
  */
+
+import type { Origin, SessionReadSpec } from '../../group/group.js';
 import { Args } from '../../resp/args.js';
-import type { Origin, SessionReadSpec } from '../../server/group.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
 import { AHEAD_MAX } from '../../statemachine/keyspace/hash-index.js';
 

@@ -3,10 +3,10 @@
  * when their entry is applied.
  */
 import { assert } from '../../errors.js';
+import type { ExecutionMeter, Origin, SessionReadSpec } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { nullSink } from '../../resp/reply-sink.js';
-import type { ExecutionMeter, Origin, SessionReadSpec } from '../../server/group.js';
 import { fullName, type KeyspaceSpec } from '../../statemachine/command-spec.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { LogClock } from '../time/log-clock.js';

@@ -1,8 +1,9 @@
 /** Replies to operations that were waiting when leadership was lost. */
+
+import type { Origin } from '../../group/group.js';
+import type { UncertainWrites } from '../../group/leadership-history.js';
 import { limits } from '../../limits.js';
 import type { Term } from '../../raft/types.js';
-import type { Origin } from '../../server/group.js';
-import type { UncertainWrites } from '../../server/leadership-history.js';
 import type { LostReplies } from './operation-queue.js';
 
 const readText = 'TRYAGAIN no leader confirmed in time that the read would not be old';

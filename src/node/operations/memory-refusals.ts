@@ -2,8 +2,9 @@
  * Refusals of a follower for lack of memory. They count only if its state contains everything that
  * was acknowledged before the command. So the client waits for that, and tries again.
  */
+
+import type { Origin, Refusal } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
-import type { Origin, Refusal } from '../../server/group.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { PendingOperations } from './pending-operations.js';
 

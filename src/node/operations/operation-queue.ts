@@ -15,10 +15,10 @@
  *   its commands.
  */
 import { assert } from '../../errors.js';
+import type { Origin, SessionReadSpec } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { LogIndex, Term } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
-import type { Origin, SessionReadSpec } from '../../server/group.js';
 import type { BatchWriter } from '../../statemachine/batch-format.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
 import { DeferredOps, type Prefetch } from './deferred-ops.js';

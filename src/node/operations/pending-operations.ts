@@ -8,12 +8,12 @@
  * committed and asks for the commands of each entry.
  */
 import type { ByteReader } from '../../codec/byte-cursor.js';
+import type { Group, Origin, SessionReadSpec } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { ReadReady, RoleChange } from '../../raft/effects.js';
 import type { Entry, LogIndex, NodeId } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
 import { nullSink } from '../../resp/reply-sink.js';
-import type { Group, Origin, SessionReadSpec } from '../../server/group.js';
 import type { Settings } from '../../settings/settings.js';
 import { BatchWriter, batchRoomBytes, PayloadReader } from '../../statemachine/batch-format.js';
 import { type KeyspaceSpec, mayTakeLong } from '../../statemachine/command-spec.js';

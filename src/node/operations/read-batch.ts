@@ -7,9 +7,10 @@
  * acknowledged before the read is already applied here, and what is applied in the meantime is
  * newer.
  */
+
+import type { Origin } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import { Args } from '../../resp/args.js';
-import type { Origin } from '../../server/group.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
 import { AHEAD_MAX } from '../../statemachine/keyspace/hash-index.js';
 import { DeferredOps, type Prefetch } from './deferred-ops.js';

@@ -1,6 +1,7 @@
 /** Provides the facts from which read-path.ts chooses the path of the current read. */
+
+import type { Origin, Refusal, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
-import type { Origin, Refusal, SessionReadSpec } from '../../server/group.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';

@@ -2,7 +2,7 @@
  * Chooses the path of a read. This is a pure function of the facts at its arrival; its test lists
  * all paths.
  */
-import type { Refusal } from '../../server/group.js';
+import type { Refusal } from '../../group/group.js';
 
 export type ReadConsistency = 'linearizable' | 'lease' | 'local';
 

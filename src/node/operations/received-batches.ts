@@ -5,12 +5,12 @@
  */
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import { type BatchHead, encodeBatchRefusal, readBatchHead } from '../../codec/forwarding.js';
+import type { Refusal } from '../../group/group.js';
+import type { GroupView } from '../../group/nodes.js';
+import { refusalText, usersChanging } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';
 import type { LogIndex, NodeId } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
-import type { Refusal } from '../../server/group.js';
-import type { GroupView } from '../../server/nodes.js';
-import { refusalText, usersChanging } from '../../server/refusals.js';
 import { PayloadReader } from '../../statemachine/batch-format.js';
 import { isAlwaysQuick, type KeyspaceSpec, mayTakeLong } from '../../statemachine/command-spec.js';
 import { findSpec, specByOpcode } from '../../statemachine/keyspace-commands.js';

@@ -4,9 +4,6 @@
  * effect.
  */
 import { ApplicationKind } from '../../codec/application.js';
-import type { Clock } from '../../ports.js';
-import type { NodeId } from '../../raft/types.js';
-import type { Args } from '../../resp/args.js';
 import type {
   ClusterNode,
   ExecutionMeter,
@@ -15,7 +12,10 @@ import type {
   Origin,
   Refusal,
   SessionReadSpec,
-} from '../../server/group.js';
+} from '../../group/group.js';
+import type { Clock } from '../../ports.js';
+import type { NodeId } from '../../raft/types.js';
+import type { Args } from '../../resp/args.js';
 import type { Settings } from '../../settings/settings.js';
 import { type KeyspaceSpec, neededLevel, type SpecBase } from '../../statemachine/command-spec.js';
 import type { HandedOut } from '../../statemachine/handed-out/handed-out.js';
@@ -27,7 +27,6 @@ import type { ScriptHost } from '../../statemachine/scripts/host.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
-import type { HomeCheck } from '../links/home-check.js';
 import type { ClusterView } from '../members/cluster-view.js';
 import type { Holds } from '../members/hold.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
@@ -35,6 +34,7 @@ import type { CurrentUsers } from '../shared-settings/current-users.js';
 import { Admission } from './admission.js';
 import type { Executor } from './executor.js';
 import type { Freshness } from './freshness.js';
+import type { HomeCheck } from './home-check.js';
 import { MemoryRefusals } from './memory-refusals.js';
 import { PauseGuard } from './pause-guard.js';
 import type { PendingOperations } from './pending-operations.js';

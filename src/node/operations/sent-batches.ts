@@ -24,10 +24,10 @@
  */
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import { encodeForwardBatch, readBatchRefusal } from '../../codec/forwarding.js';
+import { usersChanging } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Entry, LogIndex, NodeId, Term } from '../../raft/types.js';
-import { usersChanging } from '../../server/refusals.js';
 import {
   type BatchMark,
   batchRoomBytes,

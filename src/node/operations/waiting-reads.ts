@@ -9,11 +9,12 @@
  * lost, another token is requested from the new leader and the reads wait a little longer. Clients
  * do not notice a short failover.
  */
+
+import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { ReadReady } from '../../raft/effects.js';
 import type { LogIndex } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
 import { nullSink } from '../../resp/reply-sink.js';
-import type { Origin, SessionReadSpec } from '../../server/group.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { Consensus } from '../consensus/consensus.js';

@@ -5,17 +5,17 @@
  * depends on the history, so a record that cannot be written is only missing.
  */
 
-import { limits } from '../../limits.js';
-import type { Clock } from '../../ports.js';
-import type { RaftCore } from '../../raft/raft.js';
-import type { ElectionStatus, NodeId } from '../../raft/types.js';
-import type { UncertainWrites } from '../../server/leadership-history.js';
+import type { UncertainWrites } from '../../group/leadership-history.js';
 import {
   countUncertainWrites,
   leadershipHistorySetting,
   parseLeadershipHistory,
-} from '../../server/leadership-history.js';
-import type { LeaderReason, LeaderTerm, Vote } from '../../server/node-reports.js';
+} from '../../group/leadership-history.js';
+import type { LeaderReason, LeaderTerm, Vote } from '../../group/node-reports.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { RaftCore } from '../../raft/raft.js';
+import type { ElectionStatus, NodeId } from '../../raft/types.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import { tickMs } from '../time/ticker.js';
 import type { ReplicatedSettings } from './replicated-settings.js';

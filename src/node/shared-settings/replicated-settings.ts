@@ -2,14 +2,15 @@
  * Settings that all nodes share. They are in the log, and each node uses the applied ones. The
  * leader proposes changes in order with client writes and answers them when they are applied.
  */
-import type { Clock } from '../../ports.js';
-import type { LogIndex, NodeId } from '../../raft/types.js';
+
 import type {
   SettingOutcome,
   SettingPairs,
   SettingsWatcher,
   SharedSettings,
-} from '../../server/group.js';
+} from '../../group/group.js';
+import type { Clock } from '../../ports.js';
+import type { LogIndex, NodeId } from '../../raft/types.js';
 import { encodeSettings } from '../../statemachine/batch-format.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';

@@ -12,10 +12,10 @@ import {
   encodeSharedChanged,
 } from '../../codec/application.js';
 import { type ByteReader, damaged } from '../../codec/byte-cursor.js';
+import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
-import type { SettingOutcome, SettingPairs, SharedSettings } from '../../server/group.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterView } from '../members/cluster-view.js';
 import type { Holds } from '../members/hold.js';

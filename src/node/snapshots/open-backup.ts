@@ -3,9 +3,10 @@
  * slow reader takes no memory, and the state can change meanwhile. After each piece there is a
  * pause, as after the chunks of a snapshot, which leaves most of the time to clients.
  */
+
+import type { OpenBackup } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
-import type { OpenBackup } from '../../server/group.js';
 import { encodeBackup } from '../../storage/backup-format.js';
 import { version } from '../../version.js';
 import type { Snapshotter } from './snapshotter.js';

@@ -3,10 +3,11 @@
  * sends them to followers that lag too far. A copy-on-write view is opened in one step and read one
  * chunk at a time, so that the event loop is never blocked (requirements 42-48).
  */
+
+import type { SnapshotInfo } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock, LogStore, SnapshotStore, Transport } from '../../ports.js';
 import type { GroupId, LogIndex, NodeId, SnapshotMeta } from '../../raft/types.js';
-import type { SnapshotInfo } from '../../server/group.js';
 import type { Keyspace } from '../../statemachine/keyspace/keyspace.js';
 import type { StateView } from '../../statemachine/state-machine.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';

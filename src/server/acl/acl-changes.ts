@@ -3,8 +3,9 @@
  * based on the result of the previous one. If another node has changed the users first, the change
  * is made again from the new state, so that no change is lost.
  */
+
+import type { SettingOutcome, SettingPairs, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
-import type { SettingOutcome, SettingPairs, SharedSettings } from '../group.js';
 
 const triesMax = 20;
 /** The outcome of changeSettings, or an error text of the command itself. */

@@ -7,13 +7,13 @@
  * nodes. From then on, only the log determines the passwords of that user.
  */
 
+import type { Group, SettingPairs, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { fullName } from '../../statemachine/command-spec.js';
 import { specByOpcode } from '../../statemachine/keyspace-commands.js';
 import { forEachQueued } from '../../statemachine/transaction.js';
-import type { Group, SettingPairs, SharedSettings } from '../group.js';
 import { AclChanges, type AclOutcome } from './acl-changes.js';
 import type { AclClient } from './acl-client.js';
 import { AclCommands, type ListedCommand } from './acl-commands.js';

@@ -3,9 +3,10 @@
  * leader for the commit index and applies the log up to it. If that is not possible, the users
  * known here decide, so that operators can log in while there is no majority.
  */
+
+import type { Group } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
-import type { Group } from '../group.js';
 import type { AclClient } from './acl-client.js';
 import type { Login } from './login.js';
 

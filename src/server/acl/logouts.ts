@@ -4,8 +4,8 @@
  * expired.
  */
 import { createHash } from 'node:crypto';
+import type { SettingPairs, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
-import type { SettingPairs, SharedSettings } from '../group.js';
 
 const prefix = 'logout:';
 

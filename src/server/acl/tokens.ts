@@ -3,9 +3,9 @@
  * settings in the log, so that all nodes know them. Only the hash of a token is stored.
  */
 
+import type { SettingPairs, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Chance } from '../../ports.js';
-import type { SettingPairs, SharedSettings } from '../group.js';
 import { hashPassword, isOneOf } from './passwords.js';
 
 const prefix = 'token:';

@@ -1,8 +1,9 @@
 /** Implements CLIENT PAUSE: all commands of this node's clients wait, or only those that write. */
+
+import type { GroupReport } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { SpecBase } from '../../statemachine/command-spec.js';
-import type { GroupReport } from '../group.js';
 import type { ClientScheduler } from './client-scheduler.js';
 import type { Session } from './session.js';
 

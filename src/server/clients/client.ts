@@ -8,6 +8,9 @@
  * its arguments remain valid.
  */
 
+import type { Group, Origin, ReadTracker, Refusal, SessionReadSpec } from '../../group/group.js';
+import { canReach } from '../../group/nodes.js';
+import { noAuth, usersChanging } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import { withoutMapping } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
@@ -21,10 +24,7 @@ import type { Login } from '../acl/login.js';
 import { hasOldRights } from '../acl/script-rights.js';
 import type { User } from '../acl/user.js';
 import type { Faults } from '../faults.js';
-import type { Group, Origin, ReadTracker, Refusal, SessionReadSpec } from '../group.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
-import { canReach } from '../nodes.js';
-import { noAuth, usersChanging } from '../refusals.js';
 import { ReplyQueue } from './reply-queue.js';
 import { Session } from './session.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';

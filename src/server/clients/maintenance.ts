@@ -12,12 +12,13 @@
  * which they notice. So are clients that would connect to another address than the one they are
  * given.
  */
+
+import type { Group, NodeAddress } from '../../group/group.js';
+import { canReach, seenBy, selfNode } from '../../group/nodes.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { encodePush } from '../../resp/push.js';
-import type { Group, NodeAddress } from '../group.js';
 import type { LiveSettings } from '../live-settings.js';
-import { canReach, seenBy, selfNode } from '../nodes.js';
 import type { Client } from './client.js';
 import type { ClientCommand, MaintenanceMode } from './session.js';
 

@@ -1,11 +1,12 @@
 /** The settings that a client has made for its connection, and its transaction. */
+
+import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
 import { TransactionBuilder } from '../../statemachine/transaction.js';
 import type { Login } from '../acl/login.js';
 import type { User } from '../acl/user.js';
-import type { Origin, SessionReadSpec } from '../group.js';
 import type { Wait } from './waiting.js';
 
 /** A command that the server runs itself. LocalSpec adds what only COMMAND and ACL need. */

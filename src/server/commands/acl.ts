@@ -1,5 +1,8 @@
 /** ACL and its subcommands, which manage users and their rights (src/server/acl). */
 
+import type { Group } from '../../group/group.js';
+import { seenBy } from '../../group/nodes.js';
+import { changeRefusal } from '../../group/refusals.js';
 import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import {
@@ -24,11 +27,8 @@ import { mergeSelectors } from '../acl/user.js';
 import type { Client } from '../clients/client.js';
 import { wrongArity } from '../command-checks.js';
 import { arityFits, type CommandTable, subcommandsOf } from '../command-table.js';
-import type { Group } from '../group.js';
 import { container, type LocalSpec, local, type Outcome, wrongSubcommand } from '../local-spec.js';
-import { seenBy } from '../nodes.js';
 import { withoutAttempt } from '../once.js';
-import { changeRefusal } from '../refusals.js';
 
 /** The parts of the server that these commands use. */
 export interface AclCommandParts {

@@ -1,6 +1,8 @@
 /**
  * CLIENT KILL, PAUSE, UNPAUSE, REPLY and UNBLOCK, with which a client controls others of its node.
  */
+
+import type { WaitingClients } from '../../features/waiting/waiting-clients.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -8,7 +10,6 @@ import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
-import type { WaitingClients } from '../waiting/waiting-clients.js';
 
 /** The parts of the server that these commands use. */
 export interface ClientControlParts {

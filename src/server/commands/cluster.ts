@@ -1,13 +1,14 @@
 /** CLUSTER, which returns the map of the cluster (cluster-map.ts) in several formats. */
+
+import { slotOf } from '../../group/crc16.js';
+import type { ClusterNode, Group, GroupReport } from '../../group/group.js';
+import { type GroupView, leaderNode, redisNodeId, seenBy } from '../../group/nodes.js';
+import { noLeader } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
 import { type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { type ClusterMap, isReachable, type Shard, slots } from '../cluster-map.js';
-import { slotOf } from '../crc16.js';
-import type { ClusterNode, Group, GroupReport } from '../group.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
-import { type GroupView, leaderNode, redisNodeId, seenBy } from '../nodes.js';
-import { noLeader } from '../refusals.js';
 import { isLoading } from './info.js';
 import { countKeysInSlot, getKeysInSlot, type SlotKeysParts } from './slot-keys.js';
 

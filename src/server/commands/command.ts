@@ -1,4 +1,6 @@
 /** COMMAND and its subcommands, which describe the available commands to clients. */
+
+import { matchesGlob } from '../../group/glob-names.js';
 import type { Args } from '../../resp/args.js';
 import {
   type Fields,
@@ -13,7 +15,6 @@ import { fullName, type KeySpec, type KeyUse } from '../../statemachine/command-
 import { noKeys, oneKey } from '../../statemachine/commands/spec-helpers.js';
 import { keyPositions, storedUse, useOfKey, usesOf } from '../../statemachine/key-arguments.js';
 import { type AnySpec, arityFits, type CommandTable, subcommandsOf } from '../command-table.js';
-import { matchesGlob } from '../glob-names.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { withoutAttempt } from '../once.js';
 import { type DocArgument, parseSyntax } from './command-syntax.js';

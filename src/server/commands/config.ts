@@ -1,4 +1,10 @@
 /** CONFIG, which reads and changes the settings of this node and those that all nodes share. */
+
+import type { WaitedKeys } from '../../features/waiting/waited-keys.js';
+import { matchesGlob } from '../../group/glob-names.js';
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import { seenBy } from '../../group/nodes.js';
+import { changeRefusal, refusalText } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -11,15 +17,10 @@ import { noKeys } from '../../statemachine/commands/spec-helpers.js';
 import { keepSpec } from '../../statemachine/keyspace-commands.js';
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
-import { matchesGlob } from '../glob-names.js';
-import type { Group, GroupReport, SharedSettings } from '../group.js';
 import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
 import type { UsageMeter } from '../metrics/usage.js';
-import { seenBy } from '../nodes.js';
-import { changeRefusal, refusalText } from '../refusals.js';
-import type { WaitedKeys } from '../waiting/waited-keys.js';
 
 /** The parts of the server that these commands use. */
 export interface ConfigCommandParts {

@@ -1,4 +1,8 @@
 /** Commands for the connection itself, such as HELLO, AUTH, PING, SELECT, RESET and QUIT. */
+
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import { selfNode } from '../../group/nodes.js';
+import { refusalText } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { writeFields } from '../../resp/reply-fields.js';
@@ -11,13 +15,10 @@ import type { Client } from '../clients/client.js';
 import type { Maintenance } from '../clients/maintenance.js';
 import { shownMax } from '../command-checks.js';
 import type { Dispatcher } from '../dispatcher.js';
-import type { Group, GroupReport, SharedSettings } from '../group.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
-import { selfNode } from '../nodes.js';
 import type { Monitors } from '../pushes/monitors.js';
 import type { PubSub } from '../pushes/pubsub.js';
 import type { Tracking } from '../pushes/tracking.js';
-import { refusalText } from '../refusals.js';
 import { redisVersion } from './info.js';
 
 /** The parts of the server that these commands use. */

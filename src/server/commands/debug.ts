@@ -1,12 +1,13 @@
 /** DEBUG, with the subcommands that are used by test suites and for troubleshooting. */
+
+import { matchesGlob } from '../../group/glob-names.js';
+import type { GroupReport } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
 import { encodePush } from '../../resp/push.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { keyspaceSubcommands } from '../../statemachine/keyspace-commands.js';
 import { noPush, noSuchSample, replySamples } from '../../statemachine/scripts/reply-samples.js';
 import type { Client } from '../clients/client.js';
-import { matchesGlob } from '../glob-names.js';
-import type { GroupReport } from '../group.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 
 /** The parts of the server that these commands use. */

@@ -1,5 +1,12 @@
 /** INFO. The sections and their fields have the order of Redis, followed by those of tgcache. */
 import { arch, platform, release, totalmem } from 'node:os';
+import { backupAgeMs, lastBackup } from '../../features/backups/last-backup.js';
+import type { LinkClients } from '../../features/links/link-status.js';
+import type { KeyWaits } from '../../features/waiting/key-waits.js';
+import type { WaitingClients } from '../../features/waiting/waiting-clients.js';
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { CertificateFacts } from '../../group/node-reports.js';
+import { leaderNode, redisNodeId, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -7,21 +14,14 @@ import { bytesOfSetting, type SettingsAccess } from '../../settings/settings-acc
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
-import type { Group, GroupReport, SharedSettings } from '../group.js';
-import { backupAgeMs, lastBackup } from '../last-backup.js';
-import type { LinkClients } from '../links/link-status.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local } from '../local-spec.js';
 import type { MachineUsage } from '../metrics/machine-usage.js';
 import { memoryStats } from '../metrics/memory.js';
 import type { ServerStats } from '../metrics/stats.js';
 import type { UsageMeter } from '../metrics/usage.js';
-import type { CertificateFacts } from '../node-reports.js';
-import { leaderNode, redisNodeId, replicaNodes, seenBy, selfNode } from '../nodes.js';
-import type { KeyWaits } from '../pushes/key-waits.js';
 import type { PubSub } from '../pushes/pubsub.js';
 import type { Tracking } from '../pushes/tracking.js';
-import type { WaitingClients } from '../waiting/waiting-clients.js';
 import { lastSaveSeconds } from './persistence.js';
 
 /** The parts of the server that these commands use. */

@@ -1,5 +1,5 @@
 /** All commands that a node answers itself. */
-import type { SessionReadSpec } from '../group.js';
+import type { SessionReadSpec } from '../../group/group.js';
 import type { LocalSpec } from '../local-spec.js';
 import type { StoredWritesParts } from '../stored-writes.js';
 import { type AclCommandParts, aclCommands } from './acl.js';

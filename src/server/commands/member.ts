@@ -2,14 +2,20 @@
  * TGCACHE MEMBER and TGCACHE TRANSFER-LEADER, which manage the members of the cluster and its
  * leader.
  */
+
+import type { Group, Refusal } from '../../group/group.js';
+import type {
+  MemberOutcome,
+  MemberRow,
+  Membership,
+  NewMemberKind,
+} from '../../group/membership.js';
+import { refusalText } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
 import { type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Client } from '../clients/client.js';
-import type { Group, Refusal } from '../group.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
-import type { MemberOutcome, MemberRow, Membership, NewMemberKind } from '../membership.js';
-import { refusalText } from '../refusals.js';
 
 /** The parts of the server that these commands use. */
 export interface MemberCommandParts {

@@ -1,11 +1,11 @@
 /** TGCACHE SESSION, and the specification of TGCACHE ONCE, which the dispatcher implements. */
 
 import { assert } from '../../errors.js';
+import type { Group } from '../../group/group.js';
 import type { Chance } from '../../ports.js';
 import { attemptLevel } from '../../statemachine/command-spec.js';
 import { openSessionSpec } from '../../statemachine/once/open-session.js';
 import type { Dispatcher } from '../dispatcher.js';
-import type { Group } from '../group.js';
 import { type LocalSpec, local } from '../local-spec.js';
 import { newSecret } from '../once.js';
 

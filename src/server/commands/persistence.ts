@@ -2,14 +2,15 @@
  * SAVE, BGSAVE, BGREWRITEAOF and LASTSAVE. Acknowledged writes are on the disk even without these
  * commands. They write a snapshot of this node, after which its log can be shortened.
  */
+
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import { refusalText } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { noKeys } from '../../statemachine/commands/spec-helpers.js';
 import type { Client } from '../clients/client.js';
-import type { Group, GroupReport, SharedSettings } from '../group.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
-import { refusalText } from '../refusals.js';
 
 /** The parts of the server that these commands use. */
 export interface PersistenceCommandParts {

@@ -2,12 +2,19 @@
  * The SENTINEL commands with which clients find a master. Each node answers for the only master,
  * "tgcache", which is the leader. The other nodes are the sentinels.
  */
+
+import type { ClusterNode, Group } from '../../group/group.js';
+import {
+  type GroupView,
+  leaderNode,
+  redisNodeId,
+  replicaNodes,
+  seenBy,
+} from '../../group/nodes.js';
 import type { Args } from '../../resp/args.js';
 import { type Fields, type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import type { ClusterNode, Group } from '../group.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
-import { type GroupView, leaderNode, redisNodeId, replicaNodes, seenBy } from '../nodes.js';
 import { masterName } from '../pushes/switch-master.js';
 
 /** The parts of the server that these commands use. */

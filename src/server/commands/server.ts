@@ -1,21 +1,21 @@
 /** TIME, ROLE, LOLWUT, SHUTDOWN, TGCACHE and MODULE. */
 
+import { type BackupCommandParts, backupCommand } from '../../features/backups/backup-command.js';
+import { type NearCommandParts, nearCommand } from '../../features/changes/near-command.js';
+import { type PlacedGetParts, placedGet } from '../../features/changes/placed-get.js';
+import { type LinkCommandParts, linkCommands } from '../../features/links/link-commands.js';
+import type { Group, GroupReport } from '../../group/group.js';
+import { type GroupView, leaderNode, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { raiseLevelSpec } from '../../statemachine/raise-level.js';
 import type { Client } from '../clients/client.js';
-import type { Group, GroupReport } from '../group.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
-import { type GroupView, leaderNode, replicaNodes, seenBy, selfNode } from '../nodes.js';
-import { type BackupCommandParts, backupCommand } from './backup.js';
 import { redisVersion } from './info.js';
-import { type LinkCommandParts, linkCommands } from './link.js';
 import { type MemberCommandParts, memberCommands } from './member.js';
-import { type NearCommandParts, nearCommand } from './near.js';
 import { type OnceCommandParts, onceCommands } from './once.js';
-import { type PlacedGetParts, placedGet } from './placed-get.js';
 import { type TokenCommandParts, tokenCommands } from './token.js';
 
 /** The parts of the server that these commands use. */

@@ -3,6 +3,9 @@
  * all slots, so both commands scan the whole keyspace. The first one counts the keys at this node.
  * The second one is executed by the group, like other reads.
  */
+
+import { slotOf } from '../../group/crc16.js';
+import type { Group, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
 import {
   countKeys,
@@ -10,9 +13,7 @@ import {
   replyKeys,
 } from '../../statemachine/commands/streamed-replies.js';
 import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import { slotOf } from '../crc16.js';
 import type { Dispatcher } from '../dispatcher.js';
-import type { Group, SessionReadSpec } from '../group.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 
 /** The parts of the server that these commands use. */

@@ -4,6 +4,15 @@
  * `tgcache:changed-keys:PREFIX` without values.
  */
 
+import type { ChangeFeed, NoReader } from '../../features/changes/change-feed.js';
+import type { Ending } from '../../features/changes/change-reader.js';
+import { fromBegin, isLoading, placeOfId } from '../../features/changes/feed-id.js';
+import type { FeedRead, FeedWanted } from '../../features/changes/feed-read.js';
+import type { FeedReaders } from '../../features/changes/feed-readers.js';
+import type { KeyWaits } from '../../features/waiting/key-waits.js';
+import type { WaitedKeys } from '../../features/waiting/waited-keys.js';
+import type { Group } from '../../group/group.js';
+import { olderNodes, refusalText } from '../../group/refusals.js';
 import { firstLevel } from '../../levels.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
@@ -21,20 +30,11 @@ import { replyNews, startOfRead } from '../../statemachine/commands/streams/stre
 import { keyPositions } from '../../statemachine/key-arguments.js';
 import { keyspaceSubcommands, specByName } from '../../statemachine/keyspace-commands.js';
 import type { Acl } from '../acl/acl.js';
-import type { ChangeFeed, NoReader } from '../changes/change-feed.js';
-import type { Ending } from '../changes/change-reader.js';
-import { fromBegin, isLoading, placeOfId } from '../changes/feed-id.js';
-import type { FeedRead, FeedWanted } from '../changes/feed-read.js';
-import type { FeedReaders } from '../changes/feed-readers.js';
 import type { Client } from '../clients/client.js';
 import { noLeaderInTime, replyNothing, type Wait, whileWaiting } from '../clients/waiting.js';
 import type { CommandTable } from '../command-table.js';
 import { internalError } from '../faults.js';
-import type { Group } from '../group.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
-import type { KeyWaits } from '../pushes/key-waits.js';
-import { olderNodes, refusalText } from '../refusals.js';
-import type { WaitedKeys } from '../waiting/waited-keys.js';
 
 /**
  * Maximum time that a reader waits for a change. Then it gets the position from which to continue.

@@ -1,5 +1,8 @@
 /** TGCACHE TOKEN, which manages access tokens of users for programs that use HTTP. */
 
+import type { Group } from '../../group/group.js';
+import { seenBy } from '../../group/nodes.js';
+import { changeRefusal } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { fieldsOf, writeValue } from '../../resp/reply-fields.js';
@@ -7,10 +10,7 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { CommandTable } from '../command-table.js';
-import type { Group } from '../group.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
-import { seenBy } from '../nodes.js';
-import { changeRefusal } from '../refusals.js';
 
 /** The parts of the server that these commands use. */
 export interface TokenCommandParts {

@@ -4,6 +4,7 @@
  * compared when it is executed.
  */
 import { assert } from '../../errors.js';
+import type { Group, Origin, SessionReadSpec } from '../../group/group.js';
 import { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { ReadContext } from '../../statemachine/command-spec.js';
@@ -15,7 +16,6 @@ import { withRights } from '../acl/script-rights.js';
 import { Client } from '../clients/client.js';
 import type { Execution, LocalCommand, QueuedCommand } from '../clients/session.js';
 import type { Dispatcher } from '../dispatcher.js';
-import type { Group, Origin, SessionReadSpec } from '../group.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { UsageMeter } from '../metrics/usage.js';

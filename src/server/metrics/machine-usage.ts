@@ -1,5 +1,5 @@
 /** The CPU time that this process uses, and the space on the disk with its data. */
-import type { DiskSpace } from '../node-reports.js';
+import type { DiskSpace } from '../../group/node-reports.js';
 
 /** Over a shorter time, one long command would look like a busy node. */
 const cpuMsMin = 4000;

@@ -4,8 +4,8 @@
  * not end the node.
  */
 import { getHeapStatistics } from 'node:v8';
+import type { GroupReport } from '../../group/group.js';
 import type { Client } from '../clients/client.js';
-import type { GroupReport } from '../group.js';
 
 /** The parts of the server that the statistics come from. */
 export interface MemoryParts {

@@ -2,8 +2,9 @@
  * Measures the response times of Redis clients, from the arrival of a command to its reply. Reading
  * the clock for each command would cost too much, so only one command is measured at a time.
  */
+
+import { LatencyHistogram } from '../../group/latency-histogram.js';
 import type { Clock } from '../../ports.js';
-import { LatencyHistogram } from '../latency-histogram.js';
 
 export interface ResponseTimePercentiles {
   /** Median and 99th percentile in milliseconds; NaN if there were no commands. */

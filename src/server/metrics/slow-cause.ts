@@ -2,12 +2,13 @@
  * Facts that may explain why a command was slow. They are collected only after a slow command, so
  * other commands have no extra cost.
  */
+
+import type { Origin } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
 import { fullName, type SpecBase } from '../../statemachine/command-spec.js';
 import { ABSENT, type StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
 import { isExec } from '../../statemachine/keyspace-commands.js';
 import { Client } from '../clients/client.js';
-import type { Origin } from '../group.js';
 import { countSent } from './redacted-arguments.js';
 
 export interface SlowCause {

@@ -5,16 +5,16 @@
  * sixteen is measured and represents the others.
  */
 
+import type { KeyUses } from '../../features/inspection/key-uses.js';
+import type { ExecutionMeter, Group, Origin } from '../../group/group.js';
+import { LatencyHistogram } from '../../group/latency-histogram.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { fullName, type SpecBase } from '../../statemachine/command-spec.js';
 import { isExec, specByOpcode } from '../../statemachine/keyspace-commands.js';
 import { forEachQueued } from '../../statemachine/transaction.js';
 import { Client } from '../clients/client.js';
-import type { ExecutionMeter, Group, Origin } from '../group.js';
-import { LatencyHistogram } from '../latency-histogram.js';
 import type { LiveSettings } from '../live-settings.js';
-import type { KeyUses } from './key-uses.js';
 import type { LatencyEvents } from './latency-events.js';
 import { slowLogArguments } from './redacted-arguments.js';
 import { slowCauseOf } from './slow-cause.js';

@@ -2,8 +2,9 @@
  * Lets several listeners share the single one that the group supports. They are called for each
  * change, so no call creates an object.
  */
+
+import type { Group } from '../../group/group.js';
 import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
-import type { Group } from '../group.js';
 
 export class KeyListeners {
   private active: readonly KeyListener[] = [];

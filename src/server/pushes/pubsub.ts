@@ -3,14 +3,15 @@
  * and those of other nodes through the broadcast: at most once, and in the order in which a node
  * sent them. A node that cannot be reached misses them, as on the cluster bus of Redis.
  */
-import { encodePush } from '../../resp/push.js';
-import type { Subscriber } from '../clients/subscriptions.js';
-import { matchesGlob } from '../glob-names.js';
+
 import {
   type ClusterSubscribers,
   type SubscriptionKind,
   subscriptionKinds,
-} from './cluster-subscribers.js';
+} from '../../group/cluster-subscribers.js';
+import { matchesGlob } from '../../group/glob-names.js';
+import { encodePush } from '../../resp/push.js';
+import type { Subscriber } from '../clients/subscriptions.js';
 
 /** Channels and payloads are bytes. Where they are used as keys, they are stored as latin1 text. */
 export interface PublishedMessage {

@@ -4,6 +4,7 @@
  * leader writes their log messages and shows them with MONITOR.
  */
 
+import type { Group } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { SpecBase } from '../../statemachine/command-spec.js';
@@ -11,7 +12,6 @@ import type { Rights, ScriptHost, ScriptMessage } from '../../statemachine/scrip
 import type { Acl } from '../acl/acl.js';
 import { rightsOf, senderIn } from '../acl/script-rights.js';
 import type { CommandTable } from '../command-table.js';
-import type { Group } from '../group.js';
 import type { Monitors } from './monitors.js';
 import type { PubSub } from './pubsub.js';
 

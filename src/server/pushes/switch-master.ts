@@ -1,8 +1,8 @@
 /**
  * Notifies the Sentinel clients of this node of a new leader, as Sentinel does after a failover.
  */
-import type { Group, NodeAddress } from '../group.js';
-import { type GroupView, replicaNodes, seenBy, withTls } from '../nodes.js';
+import type { Group, NodeAddress } from '../../group/group.js';
+import { type GroupView, replicaNodes, seenBy, withTls } from '../../group/nodes.js';
 import type { PubSub } from './pubsub.js';
 
 export const masterName = 'tgcache';

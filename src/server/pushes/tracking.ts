@@ -8,6 +8,8 @@
  * Where the node may not be able to report the next change, the client must forget the key at once:
  * when the client moves to another node, and when this node stops or is cut off from the others.
  */
+
+import type { Group, ReadTracker } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
@@ -19,7 +21,6 @@ import type { KeyListener, Removal } from '../../statemachine/keyspace/key-liste
 import { isExec, specByOpcode } from '../../statemachine/keyspace-commands.js';
 import { forEachQueued } from '../../statemachine/transaction.js';
 import type { Client } from '../clients/client.js';
-import type { Group, ReadTracker } from '../group.js';
 import type { LiveSettings } from '../live-settings.js';
 import { BroadcastTracking } from './broadcast-tracking.js';
 import type { KeyListeners } from './key-listeners.js';

@@ -1,6 +1,6 @@
 /** When the first leader after a stop of all nodes accepts writes of linked keys. */
 import { beforeEach, expect, it } from 'vitest';
-import { HomeCheck } from '../../../src/node/links/home-check.js';
+import { HomeCheck } from '../../../src/node/operations/home-check.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 

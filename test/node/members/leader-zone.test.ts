@@ -1,7 +1,7 @@
 /** When the leader gives the leadership to a node in the wanted zone. */
 import { beforeEach, expect, it } from 'vitest';
+import type { ClusterNode } from '../../../src/group/group.js';
 import { LeaderZone, leaderZoneCheckMs } from '../../../src/node/members/leader-zone.js';
-import type { ClusterNode } from '../../../src/server/group.js';
 
 type Node = Pick<ClusterNode, 'id' | 'zone' | 'role' | 'connected' | 'offset' | 'self'>;
 

@@ -1,8 +1,8 @@
 /** When a spare replaces a lost member, and what the leader records about it. */
 import { beforeEach, describe, expect, it } from 'vitest';
+import { parseSpareNodes, spareNodesText } from '../../../src/group/spare-nodes.js';
 import { Spares } from '../../../src/node/members/spares.js';
 import type { Configuration, Member } from '../../../src/raft/types.js';
-import { parseSpareNodes, spareNodesText } from '../../../src/server/spare-nodes.js';
 import { ack, type Bench, configurationOf, leaderBench, memberOf } from '../../raft/support.js';
 import { FakeClock } from '../fake-clock.js';
 

@@ -2,11 +2,11 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ByteReader, GrowingWriter } from '../../../src/codec/byte-cursor.js';
+import type { Group, Origin, Refusal, SessionReadSpec } from '../../../src/group/group.js';
 import { firstLevel } from '../../../src/levels.js';
 import { limits } from '../../../src/limits.js';
 import { OlderFollowers } from '../../../src/node/operations/older-followers.js';
 import type { Args } from '../../../src/resp/args.js';
-import type { Group, Origin, Refusal, SessionReadSpec } from '../../../src/server/group.js';
 import { BatchWriter, commandCode } from '../../../src/statemachine/batch-format.js';
 import type { KeyspaceSpec } from '../../../src/statemachine/command-spec.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import type { Origin } from '../../../src/group/group.js';
 import { limits } from '../../../src/limits.js';
 import { type Execute, OperationQueue } from '../../../src/node/operations/operation-queue.js';
 import type { Args } from '../../../src/resp/args.js';
 import { nullSink, type ReplySink } from '../../../src/resp/reply-sink.js';
 import { RequestParser } from '../../../src/resp/request-parser.js';
-import type { Origin } from '../../../src/server/group.js';
 import { BatchWriter } from '../../../src/statemachine/batch-format.js';
 import type { KeyspaceSpec } from '../../../src/statemachine/command-spec.js';
 import { argsOf } from '../../statemachine/words.js';

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import type { Origin } from '../../../src/group/group.js';
 import { limits } from '../../../src/limits.js';
 import { ReadBatch } from '../../../src/node/operations/read-batch.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';
-import type { Origin } from '../../../src/server/group.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 
 const get = specOf('get');

@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ByteReader } from '../../../src/codec/byte-cursor.js';
 import { encodeForwardBatch } from '../../../src/codec/forwarding.js';
+import type { Refusal } from '../../../src/group/group.js';
 import { limits } from '../../../src/limits.js';
 import { LostCounts } from '../../../src/node/operations/lost-operations.js';
 import {
@@ -13,7 +14,6 @@ import { ReceivedBatches } from '../../../src/node/operations/received-batches.j
 import { SentBatches } from '../../../src/node/operations/sent-batches.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';
-import type { Refusal } from '../../../src/server/group.js';
 import { BatchWriter } from '../../../src/statemachine/batch-format.js';
 import type { KeyspaceSpec } from '../../../src/statemachine/command-spec.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';

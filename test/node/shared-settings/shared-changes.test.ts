@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ApplicationKind } from '../../../src/codec/application.js';
 import { ByteReader } from '../../../src/codec/byte-cursor.js';
+import type { SettingOutcome, SettingPairs } from '../../../src/group/group.js';
 import { limits } from '../../../src/limits.js';
 import { SharedChanges } from '../../../src/node/shared-settings/shared-changes.js';
 import { AclChanges } from '../../../src/server/acl/acl-changes.js';
-import type { SettingOutcome, SettingPairs } from '../../../src/server/group.js';
 import { settle } from '../consensus/fake-drives.js';
 import { FakeClock } from '../fake-clock.js';
 

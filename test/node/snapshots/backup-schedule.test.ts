@@ -3,9 +3,9 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { openBackupPlace } from '../../../src/node/snapshots/backup-place.js';
-import { BackupSchedule } from '../../../src/node/snapshots/backup-schedule.js';
-import type { GroupReport, OpenBackup } from '../../../src/server/group.js';
+import { openBackupPlace } from '../../../src/features/backups/backup-place.js';
+import { BackupSchedule } from '../../../src/features/backups/backup-schedule.js';
+import type { GroupReport, OpenBackup } from '../../../src/group/group.js';
 import { Settings } from '../../../src/settings/settings.js';
 import { memoryDir } from '../../storage/memory-dir.js';
 import { FakeClock } from '../fake-clock.js';

@@ -1,8 +1,8 @@
 /** The stream of changes contains everything that happened, and is the same at every node. */
 import { describe, expect, it } from 'vitest';
+import { type Change, positionIn, positionText } from '../../../src/features/changes/change.js';
 import { newestLevel } from '../../../src/levels.js';
 import { limits } from '../../../src/limits.js';
-import { type Change, positionIn, positionText } from '../../../src/server/changes/change.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { TransactionBuilder } from '../../../src/statemachine/transaction.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';

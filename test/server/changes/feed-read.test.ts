@@ -3,11 +3,11 @@
  * existed. This holds for any writes, at whichever nodes it continues and from whichever entry.
  */
 import { expect, it, vi } from 'vitest';
+import { type FeedPlace, fromBegin, placeOfId } from '../../../src/features/changes/feed-id.js';
+import { FeedRead } from '../../../src/features/changes/feed-read.js';
 import { newestLevel } from '../../../src/levels.js';
 import { type Reply, ReplyReader } from '../../../src/resp/reply.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
-import { type FeedPlace, fromBegin, placeOfId } from '../../../src/server/changes/feed-id.js';
-import { FeedRead } from '../../../src/server/changes/feed-read.js';
 import { typeOfValue } from '../../../src/statemachine/commands/value-types.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { isTree } from '../../../src/statemachine/keyspace/trees/collection.js';

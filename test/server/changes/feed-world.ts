@@ -1,12 +1,12 @@
 /** A change feed on a state machine to which the test applies entries, with a simulated clock. */
-import type { Change, Position } from '../../../src/server/changes/change.js';
-import { ChangeFeed, type FeedParts } from '../../../src/server/changes/change-feed.js';
+import type { Change, Position } from '../../../src/features/changes/change.js';
+import { ChangeFeed, type FeedParts } from '../../../src/features/changes/change-feed.js';
 import type {
   ChangeConsumer,
   ChangeReader,
   Ending,
   Wanted,
-} from '../../../src/server/changes/change-reader.js';
+} from '../../../src/features/changes/change-reader.js';
 import { KeyListeners } from '../../../src/server/pushes/key-listeners.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 

@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
+import {
+  HistoryRing,
+  type RecordedEvent,
+} from '../../../src/features/inspection/key-history/history-ring.js';
 import { limits } from '../../../src/limits.js';
-import { HistoryRing, type RecordedEvent } from '../../../src/server/key-history/history-ring.js';
 
 const change = (hash: number, index: number, timeMs: number): RecordedEvent => ({
   ...{ hash, tail: -7, database: 15, index, place: 1, timeMs },

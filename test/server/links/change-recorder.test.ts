@@ -1,7 +1,7 @@
 /** Which changes are recorded for links. */
 import { expect, it } from 'vitest';
-import { ChangeRecorder } from '../../../src/server/links/change-recorder.js';
-import { endOf, KeyLog } from '../../../src/server/links/key-log.js';
+import { ChangeRecorder } from '../../../src/features/links/change-recorder.js';
+import { endOf, KeyLog } from '../../../src/features/links/key-log.js';
 import { KeyListeners } from '../../../src/server/pushes/key-listeners.js';
 import { startNode } from '../../scenario/index.js';
 

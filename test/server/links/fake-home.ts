@@ -1,7 +1,7 @@
 /** The other cluster of a link: it keeps the requests, and sends what a test wants. */
 import type { Socket } from 'node:net';
+import type { BatchHead, LinkRequest, Opened } from '../../../src/features/links/link-messages.js';
 import { type Reply, ReplyReader } from '../../../src/resp/reply.js';
-import type { BatchHead, LinkRequest, Opened } from '../../../src/server/links/link-messages.js';
 import { scenario } from '../../scenario/index.js';
 
 type Value = string | readonly Value[];

@@ -2,7 +2,7 @@
 
 import type { Redis } from 'ioredis';
 import { beforeAll, expect, it, vi } from 'vitest';
-import { LogWriter } from '../../../src/server/links/log-writer.js';
+import { LogWriter } from '../../../src/group/log-writer.js';
 import type { WriteSpec } from '../../../src/statemachine/command-spec.js';
 import { linkApplySpec, specByName } from '../../../src/statemachine/keyspace-commands.js';
 import { type ScenarioNode, startNode, until } from '../../scenario/index.js';

@@ -1,6 +1,6 @@
 /** A home moves away and back at once, while clients write in both clusters. */
 import { expect, it } from 'vitest';
-import type { LinkRequest } from '../../../src/server/links/link-messages.js';
+import type { LinkRequest } from '../../../src/features/links/link-messages.js';
 import { howMany } from '../../full.js';
 import { pass, type ScenarioNode, scenario, startNode, until } from '../../scenario/index.js';
 import { FakeHome } from './fake-home.js';

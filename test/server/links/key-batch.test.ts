@@ -1,7 +1,7 @@
 /** What links send of keys with many members. */
 import { expect, it } from 'vitest';
+import { KeyBatch } from '../../../src/features/links/key-batch.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
-import { KeyBatch } from '../../../src/server/links/key-batch.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 
 it('sends each new entry of a stream once, however many commands added them', () => {

@@ -1,9 +1,9 @@
 /** The log of changed keys: positions, limits, files, and what a restart keeps. */
 import { afterEach, expect, it } from 'vitest';
+import { endOf, KeyLog, type KeyLogCursor } from '../../../src/features/links/key-log.js';
+import { RecordKind } from '../../../src/features/links/key-record.js';
 import { limits } from '../../../src/limits.js';
 import type { ChangeFiles } from '../../../src/ports.js';
-import { endOf, KeyLog, type KeyLogCursor } from '../../../src/server/links/key-log.js';
-import { RecordKind } from '../../../src/server/links/key-record.js';
 
 class Files implements ChangeFiles {
   readonly all = new Map<number, Buffer>();

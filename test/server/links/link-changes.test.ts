@@ -1,6 +1,6 @@
 /** Changes of links at a node that has not yet applied what another node has acknowledged. */
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { LogWriter } from '../../../src/server/links/log-writer.js';
+import { LogWriter } from '../../../src/group/log-writer.js';
 import { homeText } from '../../../src/statemachine/links/homes.js';
 import { linkSetSpec } from '../../../src/statemachine/links/link-commands.js';
 import {

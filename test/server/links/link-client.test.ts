@@ -1,12 +1,12 @@
 /** What a link does with the answers of the other cluster, also with wrong ones. */
 import type { Redis } from 'ioredis';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { faultIn } from '../../../src/features/links/copied-batch.js';
+import { LinkConnection } from '../../../src/features/links/link-connection.js';
+import { batchHeadIn } from '../../../src/features/links/link-messages.js';
+import { homesIn, positionOf } from '../../../src/features/links/link-settings.js';
 import { limits } from '../../../src/limits.js';
-import { faultIn } from '../../../src/node/links/copied-batch.js';
-import { LinkConnection } from '../../../src/node/links/link-connection.js';
 import type { Reply } from '../../../src/resp/reply.js';
-import { batchHeadIn } from '../../../src/server/links/link-messages.js';
-import { homesIn, positionOf } from '../../../src/server/links/link-settings.js';
 import { type ScenarioNode, scenario, startNode } from '../../scenario/index.js';
 import { useLimits } from '../../sim/profile.js';
 import { eventually } from '../situations.js';

@@ -1,9 +1,9 @@
 /** TGCACHE LINK and LINK-READ, as operators and other clusters send them. */
 import type { Redis } from 'ioredis';
 import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import type { BatchHead, LinkRequest } from '../../../src/features/links/link-messages.js';
+import { NoAnswer } from '../../../src/features/links/link-status.js';
 import { limits } from '../../../src/limits.js';
-import type { BatchHead, LinkRequest } from '../../../src/server/links/link-messages.js';
-import { NoAnswer } from '../../../src/server/links/link-status.js';
 import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
 import { countWrites, eventually } from '../situations.js';
 

@@ -1,5 +1,5 @@
 /** A prefix whose home is another cluster, without that cluster. */
-import type { LinkRequest } from '../../../src/server/links/link-messages.js';
+import type { LinkRequest } from '../../../src/features/links/link-messages.js';
 import type { TestNode } from '../../scenario/index.js';
 
 /** The cluster `eu` reads from this one, and reports that it has become the home of the prefix. */

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { slotOf } from '../../../src/group/crc16.js';
 import { limits } from '../../../src/limits.js';
-import { slotOf } from '../../../src/server/crc16.js';
 import { howMany } from '../../full.js';
 import {
   type Client,

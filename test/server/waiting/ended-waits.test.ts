@@ -1,7 +1,7 @@
 /** A wait that has ended, for example by CLIENT KILL, takes nothing that is added afterwards. */
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import type { WaitChanges } from '../../../src/features/waiting/messages.js';
 import { limits } from '../../../src/limits.js';
-import type { WaitChanges } from '../../../src/server/waiting/messages.js';
 import { type Cluster, encode, now, pass, startCluster, until } from '../../scenario/index.js';
 import { blockedAt, cutOff } from '../situations.js';
 

@@ -1,7 +1,7 @@
 /** Clients that wait for elements at a follower, which is lost, cut off or started again. */
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { waitingClients } from '../../../src/features/waiting/messages.js';
 import { answerOf } from '../../../src/server/other-nodes.js';
-import { waitingClients } from '../../../src/server/waiting/messages.js';
 import { noAttempt } from '../../../src/statemachine/handed-out/hand-out-commands.js';
 import { handOutSpec } from '../../../src/statemachine/keyspace-commands.js';
 import { howMany } from '../../full.js';

@@ -1,9 +1,12 @@
 /** Clients that wait for elements at a single node, and elements whose clients are lost. */
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import {
+  keyHistory,
+  type PastChanges,
+} from '../../../src/features/inspection/key-history/key-history.js';
+import { LogWriter } from '../../../src/group/log-writer.js';
 import { limits } from '../../../src/limits.js';
-import { keyHistory, type PastChanges } from '../../../src/server/key-history/key-history.js';
-import { LogWriter } from '../../../src/server/links/log-writer.js';
 import { answerOf } from '../../../src/server/other-nodes.js';
 import { handOutSpec, settleSpec } from '../../../src/statemachine/keyspace-commands.js';
 import {

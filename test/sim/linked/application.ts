@@ -1,5 +1,5 @@
 /** Simulated applications: connections to any node of a cluster, and what their answers mean. */
-import { LinkConnection } from '../../../src/node/links/link-connection.js';
+import { LinkConnection } from '../../../src/features/links/link-connection.js';
 import type { Reply } from '../../../src/resp/reply.js';
 import { SimFailure } from '../failure.js';
 import { clientPort } from '../node-config.js';

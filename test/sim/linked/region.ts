@@ -1,5 +1,5 @@
 /** One of several linked clusters: its nodes, the network between them, and what they agree on. */
-import { digestOf, type PrefixDigest } from '../../../src/server/links/prefix-digest.js';
+import { digestOf, type PrefixDigest } from '../../../src/features/links/prefix-digest.js';
 import {
   decodePrefix,
   type Home,

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { writeRdb } from '../../../src/rdb/rdb-writer.js';
+import { writeRdb } from '../../../src/move/rdb/rdb-writer.js';
 import { RedisProcess, redisVersion } from '../../conformance/redis-process.js';
 import { RespPipe } from '../../conformance/resp-pipe.js';
 import { expectSameKeys } from '../../conformance/same-keys.js';

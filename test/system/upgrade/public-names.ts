@@ -17,7 +17,7 @@ export async function publicNames(): Promise<PublicNames> {
     settings: settingsTable.map(({ name }) => name),
     commandLine: namesOfCommand(await makeProgram('0.0.0', true), ''),
     packageExports: source.exportsOf('src/client/index.ts', 'src/testing/index.ts'),
-    jsonFields: source.fieldGroupsIn('src/http/shapes/', 'src/server/node-reports.ts'),
+    jsonFields: source.fieldGroupsIn('src/features/http/shapes/', 'src/group/node-reports.ts'),
     logFields: source.logFields(),
     ...(await servedNames()),
   };

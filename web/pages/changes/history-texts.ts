@@ -1,5 +1,8 @@
 /** Texts about the history of a key. They claim nothing about times that no node remembers. */
-import type { KeyHistoryPage, PastKeyChange } from '../../../src/http/shapes/key-history.js';
+import type {
+  KeyHistoryPage,
+  PastKeyChange,
+} from '../../../src/features/http/shapes/key-history.js';
 import { about, moment } from '../../data/format.js';
 
 const causes: Readonly<Record<PastKeyChange['cause'], readonly [icon: string, text: string]>> = {

@@ -2,7 +2,10 @@
  * What happened to one key, also if it no longer exists: each change with its cause, the client and
  * the user. The nodes record it, so no page has to be open at that time.
  */
-import type { KeyHistoryPage, PastKeyChange } from '../../../src/http/shapes/key-history.js';
+import type {
+  KeyHistoryPage,
+  PastKeyChange,
+} from '../../../src/features/http/shapes/key-history.js';
 import { type KeyId, keyOfText, keyText, keyTitle } from '../../data/bytes.js';
 import { clock, moment } from '../../data/format.js';
 import { usePolled } from '../../data/poll.js';

@@ -2,7 +2,7 @@
  * Checks a command before it is sent: whether it contains a secret, and whether the user must
  * confirm it.
  */
-import type { CommandAnswer } from '../../../src/http/shapes/command.js';
+import type { CommandAnswer } from '../../../src/features/http/shapes/command.js';
 import { readJson } from '../../data/api.js';
 import { type KeyId, keyOfBytes } from '../../data/bytes.js';
 import { count, plural } from '../../data/format.js';

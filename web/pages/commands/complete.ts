@@ -1,5 +1,5 @@
 /** Completes a line with names of commands that the user may run, and with names of keys. */
-import type { KeyPage } from '../../../src/http/shapes/keys.js';
+import type { KeyPage } from '../../../src/features/http/shapes/keys.js';
 import { readJson } from '../../data/api.js';
 import { bytesOfKey, keyOfBytes, textOf } from '../../data/bytes.js';
 import { patternOfFolder } from '../keys/pattern.js';

@@ -1,5 +1,5 @@
 /** The documentation of all commands, from COMMAND DOCS. It is loaded once. */
-import type { CommandAnswer, CommandReply } from '../../../src/http/shapes/command.js';
+import type { CommandAnswer, CommandReply } from '../../../src/features/http/shapes/command.js';
 import { readJson } from '../../data/api.js';
 import { Store } from '../../data/store.js';
 

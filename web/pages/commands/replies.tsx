@@ -3,7 +3,7 @@
  * text.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { CommandReply } from '../../../src/http/shapes/command.js';
+import type { CommandReply } from '../../../src/features/http/shapes/command.js';
 import { shown } from '../../data/bytes.js';
 import { bytesOfWord } from '../../data/command.js';
 import { count, size, took } from '../../data/format.js';

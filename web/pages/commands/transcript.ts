@@ -1,5 +1,5 @@
 /** The commands that were sent, and their results. They are kept while the console is open. */
-import type { CommandAnswer } from '../../../src/http/shapes/command.js';
+import type { CommandAnswer } from '../../../src/features/http/shapes/command.js';
 import { changeJson, type Outcome } from '../../data/api.js';
 import { textOf } from '../../data/bytes.js';
 import { wordOf } from '../../data/command.js';

@@ -4,7 +4,7 @@
  */
 import type { RefObject } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Folder, Folders as FoldersShape } from '../../../src/http/shapes/keys.js';
+import type { Folder, Folders as FoldersShape } from '../../../src/features/http/shapes/keys.js';
 import { readJson } from '../../data/api.js';
 import type { KeyId } from '../../data/bytes.js';
 import { count, plural, size } from '../../data/format.js';

@@ -2,7 +2,11 @@
  * Changes single members of hashes, sets, sorted sets and lists, only if they still are as the user
  * saw them. Each change has an opposite one, which undoes it.
  */
-import type { CommandAnswer, CommandReply, CommandWord } from '../../../src/http/shapes/command.js';
+import type {
+  CommandAnswer,
+  CommandReply,
+  CommandWord,
+} from '../../../src/features/http/shapes/command.js';
 import type { Outcome } from '../../data/api.js';
 import { bytesOfKey, keyTitle } from '../../data/bytes.js';
 import { sendWrite, wordOf, wordTitle } from '../../data/command.js';

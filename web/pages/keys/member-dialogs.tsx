@@ -1,6 +1,6 @@
 /** Dialogs that add a member, show and change one, and delete the last one. */
 import { useState } from 'preact/hooks';
-import type { CommandWord } from '../../../src/http/shapes/command.js';
+import type { CommandWord } from '../../../src/features/http/shapes/command.js';
 import { useNow } from '../../data/clock.js';
 import { bytesOfWord, idOfWord, wordOf, wordTitle } from '../../data/command.js';
 import { msOfText, span } from '../../data/format.js';

@@ -1,5 +1,5 @@
 /** Reads the members of a hash, set, sorted set, list or stream, page by page. */
-import type { CommandReply, CommandWord } from '../../../src/http/shapes/command.js';
+import type { CommandReply, CommandWord } from '../../../src/features/http/shapes/command.js';
 import { ResponseError } from '../../data/api.js';
 import { bytesOfKey } from '../../data/bytes.js';
 import { bytesOfWord, idOfWord, readReply, wordOf } from '../../data/command.js';

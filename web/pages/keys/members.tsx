@@ -1,6 +1,6 @@
 /** The members of the open key, if it is a hash, set, sorted set or list. */
 import { useMemo, useState } from 'preact/hooks';
-import type { CommandWord } from '../../../src/http/shapes/command.js';
+import type { CommandWord } from '../../../src/features/http/shapes/command.js';
 import { wordTitle } from '../../data/command.js';
 import { count, plural } from '../../data/format.js';
 import { reportOutcome, showNote } from '../../data/notes.js';

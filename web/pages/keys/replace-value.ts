@@ -3,7 +3,7 @@
  * that one names its version. A user without WATCH gets no tags: then one command compares the
  * whole value.
  */
-import type { CommandAnswer, CommandWord } from '../../../src/http/shapes/command.js';
+import type { CommandAnswer, CommandWord } from '../../../src/features/http/shapes/command.js';
 import { change, type Outcome } from '../../data/api.js';
 import { bytesOfKey, isSame } from '../../data/bytes.js';
 import { sendWrite, wordOf } from '../../data/command.js';

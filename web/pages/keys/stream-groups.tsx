@@ -1,6 +1,6 @@
 /** The consumer groups of a stream, and the consumers and pending entries of one of them. */
 import { useEffect, useState } from 'preact/hooks';
-import type { CommandReply, CommandWord } from '../../../src/http/shapes/command.js';
+import type { CommandReply, CommandWord } from '../../../src/features/http/shapes/command.js';
 import { ResponseError } from '../../data/api.js';
 import { bytesOfKey } from '../../data/bytes.js';
 import { idOfWord, readReply, wordOf, wordTitle } from '../../data/command.js';

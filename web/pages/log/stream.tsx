@@ -1,6 +1,11 @@
 /** The list of entries, with the nodes that have each of them on disk. */
 import { useEffect, useRef } from 'preact/hooks';
-import type { LogCommand, LogDisk, LogEntry, LogPage } from '../../../src/http/shapes/log.js';
+import type {
+  LogCommand,
+  LogDisk,
+  LogEntry,
+  LogPage,
+} from '../../../src/features/http/shapes/log.js';
 import { keyText } from '../../data/bytes.js';
 import { shortNames } from '../../data/cluster.js';
 import { about, clock, plural, took } from '../../data/format.js';

@@ -1,5 +1,10 @@
 /** What the console says about queues, on their page and on the page Nodes. */
-import type { GroupRow, QueuePage, QueueRow, QueueState } from '../../../src/http/shapes/queues.js';
+import type {
+  GroupRow,
+  QueuePage,
+  QueueRow,
+  QueueState,
+} from '../../../src/features/http/shapes/queues.js';
 import { keyTitle } from '../../data/bytes.js';
 import { about, count, joined, plural } from '../../data/format.js';
 

@@ -1,0 +1,112 @@
+/** Opens real data directories for a restore or a recovery while no node runs on them. */
+
+import { TgError } from '../../errors.js';
+import { formatHostPort } from '../../net/host-port.js';
+import { wantedLayout } from '../../node/wanted-layout.js';
+import type { NodeConfig } from '../../settings/node-config.js';
+import { DataDirectory } from '../../storage/data-directory.js';
+import { readIdentity, readLayout } from '../../storage/identity-file.js';
+import {
+  beginRebuild,
+  deleteContents,
+  endRebuild,
+  giveToOwner,
+  ownContents,
+  type Rebuild,
+  refuseRunning,
+  refuseUnfinished,
+  unfinishedRebuild,
+} from '../../storage/rebuild.js';
+import { livingMembers } from './living-members.js';
+import { groupId, type RestoredDirectory } from './restore.js';
+import { readSurvivor, recoverIn, type Survivor } from './survivor.js';
+
+/** Returns the id of the node in this directory, or null if there is none or it cannot be read. */
+export async function nodeIn(dir: string): Promise<string | null> {
+  const identity = await readIdentity(dir).catch(() => null);
+  return identity?.nodeId ?? null;
+}
+
+/**
+ * Returns whether a restore deletes data of a node. The data of an interrupted restore does not
+ * count. @throws TgError DIRECTORY_LOCKED if a node uses the directory.
+ */
+export async function hasDataToLose(dir: string): Promise<boolean> {
+  if ((await ownContents(dir)).length === 0) return false;
+  await refuseRunning(dir);
+  return (await unfinishedRebuild(dir))?.by !== 'restore';
+}
+
+export function directoryToRestore(config: NodeConfig): RestoredDirectory {
+  const { id: nodeId, dataDir } = config;
+  let layout = wantedLayout(config.settings);
+  return {
+    begin: async (rebuild, stateBytes) => {
+      // Another restore may use the directory, whose mark must stay.
+      await refuseRunning(dataDir);
+      const isRepeated = (await unfinishedRebuild(dataDir)) !== null;
+      await beginRebuild(dataDir, rebuild, stateBytes);
+      // A node may have started since the last check. From now on none can.
+      await refuseRunning(dataDir).catch(async (error: unknown) => {
+        if (!isRepeated) await endRebuild(dataDir);
+        throw error;
+      });
+    },
+    deleteContents: async () => {
+      // A directory whose identity is damaged counts as a new one.
+      layout ??= (await readLayout(dataDir).catch(() => null)) ?? undefined;
+      await deleteContents(dataDir);
+    },
+    open: () =>
+      DataDirectory.open(dataDir, { nodeId, durability: 'fsync', layout, rebuilds: true }),
+    end: async () => {
+      await giveToOwner(dataDir);
+      await endRebuild(dataDir);
+    },
+  };
+}
+
+/** The directory of a node whose cluster is lost. No other process can use it until close(). */
+export interface OpenSurvivor extends Survivor {
+  /** Returns a text about each other member that may still run. */
+  living(): Promise<string[]>;
+  /** Makes this node the only member of a new cluster. */
+  recover(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** @throws TgError BAD_CONFIG if the node never belonged to a cluster. */
+export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
+  const { id: nodeId, dataDir } = config;
+  const unfinished = await unfinishedRebuild(dataDir);
+  if (unfinished?.by === 'restore') await refuseUnfinished(dataDir);
+  const options = { nodeId, durability: 'fsync', rebuilds: true } as const;
+  const directory = await DataDirectory.open(dataDir, options);
+  const log = directory.logStore(groupId);
+  const snapshots = await directory.snapshotStore(groupId);
+  const marks = {
+    begin: (rebuild: Rebuild, stateBytes: number) => beginRebuild(dataDir, rebuild, stateBytes),
+    end: () => endRebuild(dataDir),
+  };
+  try {
+    const found = await readSurvivor(log, snapshots);
+    // An interrupted recovery may have replaced the members in the log.
+    const survivor = { ...found, members: unfinished?.members ?? found.members };
+    if (survivor.members.length === 0) {
+      throw new TgError('BAD_CONFIG', `${dataDir} never belonged to a cluster: there is no data`);
+    }
+    const peerAddress = formatHostPort(config.peerAdvertise);
+    return {
+      ...survivor,
+      living: () => livingMembers(survivor.members, config, directory.identity),
+      recover: () => recoverIn(marks, { directory, log, snapshots }, survivor, peerAddress),
+      close: async () => {
+        await directory.close();
+        await giveToOwner(dataDir);
+      },
+    };
+  } catch (error) {
+    await directory.close();
+    throw error;
+  }
+}

@@ -1,0 +1,94 @@
+/** Reads a backup, and makes a data directory from it with which a new cluster can begin. */
+import { TgError } from '../../errors.js';
+import { definitionText, linksIn } from '../../features/links/link-settings.js';
+import { finishRestore } from '../../node/snapshots/recovery.js';
+import { linkPrefix } from '../../statemachine/links/homes.js';
+import { type StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
+import { type BackupHead, BackupReader } from '../../storage/backup-format.js';
+import type { DataDirectory } from '../../storage/data-directory.js';
+import type { Rebuild } from '../../storage/rebuild.js';
+import { type FirstState, writeNewCluster } from './new-cluster.js';
+
+export interface ReadBackup {
+  readonly head: BackupHead;
+  /** The digest of the state, as `DEBUG DIGEST` returns it. */
+  readonly digest: string;
+  readonly machine: FirstState['machine'];
+}
+
+/** The directory to restore. Its operations are in storage/rebuild.ts. */
+export interface RestoredDirectory {
+  begin(rebuild: Rebuild, stateBytes: number): Promise<void>;
+  deleteContents(): Promise<void>;
+  open(): Promise<
+    Pick<DataDirectory, 'identity' | 'beginCluster' | 'logStore' | 'snapshotStore' | 'close'>
+  >;
+  end(): Promise<void>;
+}
+
+/** The only group of a node. */
+export const groupId = 1;
+
+/**
+ * Reads and checks a whole backup. `name` is for errors, and `onProgress` gets the share that was
+ * read. @throws TgError CORRUPT or UNKNOWN_FORMAT
+ */
+export async function readBackup(
+  name: string,
+  source: AsyncIterable<Uint8Array>,
+  onProgress: (head: BackupHead, readBytes: number) => void = () => {},
+): Promise<ReadBackup> {
+  const reader = new BackupReader(name, source);
+  const head = await reader.head();
+  const restorer = new StateMachineRestorer();
+  for await (const chunk of reader.chunks()) {
+    restorer.chunk(chunk);
+    onProgress(head, reader.position);
+  }
+  const { index: lastIncludedIndex, term: lastIncludedTerm } = head;
+  const configuration = { voters: [], outgoing: [], learners: [], members: [] };
+  const meta = { lastIncludedIndex, lastIncludedTerm, configuration };
+  return { head, digest: reader.digest, machine: finishRestore(restorer, meta) };
+}
+
+/**
+ * Pauses the links from other clusters. A restored copy may be a test, whose links would change the
+ * homes of keys in clusters that are in use. Returns the names of the links.
+ */
+function pauseLinks(machine: StateMachine): readonly string[] {
+  const links = linksIn(machine);
+  for (const [name, link] of links) {
+    machine.links.set(linkPrefix + name, definitionText({ ...link, isPaused: true }));
+  }
+  return [...links.keys()];
+}
+
+/**
+ * Replaces the contents of the directory. After a crash it has its old contents, or the new ones,
+ * or a start refuses it until this was repeated. Returns the names of the links, which are
+ * paused now.
+ */
+export async function restoreInto(
+  directory: RestoredDirectory,
+  { head, machine }: Pick<ReadBackup, 'head' | 'machine'>,
+  peerAddress: string,
+): Promise<readonly string[]> {
+  if (machine.appliedIndex !== head.index) {
+    throw new TgError('INVARIANT', 'the state of a backup was changed before it was restored');
+  }
+  const paused = pauseLinks(machine);
+  await directory.begin({ by: 'restore', members: [] }, machine.keyspace.usedBytes);
+  await directory.deleteContents();
+  const opened = await directory.open();
+  try {
+    const log = opened.logStore(groupId);
+    const snapshots = await opened.snapshotStore(groupId);
+    const { term, clusterId } = head;
+    const state = { machine, term, clusterId, peerAddress };
+    await writeNewCluster({ directory: opened, log, snapshots }, state);
+  } finally {
+    await opened.close();
+  }
+  await directory.end();
+  return paused;
+}

@@ -1,0 +1,74 @@
+/**
+ * Makes a new cluster from the data directory of one node, after the others were lost. It keeps all
+ * entries that the node has in its log, because each may have been acknowledged.
+ */
+import { limits } from '../../limits.js';
+import { Loading } from '../../node/consensus/loading.js';
+import { recover } from '../../node/snapshots/recovery.js';
+import type { LogStore, SnapshotStore } from '../../ports.js';
+import type { LogIndex, Member, RestoredLog } from '../../raft/types.js';
+import { nullSink } from '../../resp/reply-sink.js';
+import type { StateMachine } from '../../statemachine/state-machine.js';
+import type { Rebuild } from '../../storage/rebuild.js';
+import { type FirstState, type OpenStores, writeNewCluster } from './new-cluster.js';
+
+export interface Survivor extends Pick<FirstState, 'machine' | 'term'> {
+  /** All members in the newest configuration of the log, this node included. */
+  readonly members: readonly Member[];
+}
+
+/** Reads the log and the snapshots of a node that does not run, and applies the whole log. */
+export async function readSurvivor(log: LogStore, snapshots: SnapshotStore): Promise<Survivor> {
+  const { log: restored, machine } = await recover(log, snapshots, new Loading(Date.now()));
+  await applyLog(machine, log, restored.beforeIndex + restored.entries.length);
+  return { machine, term: restored.hardState.term, members: newestMembers(restored) };
+}
+
+/** Applies the entries of a log up to an index. */
+export async function applyLog(
+  machine: StateMachine,
+  log: Pick<LogStore, 'read'>,
+  through: LogIndex,
+): Promise<void> {
+  while (machine.appliedIndex < through) {
+    for (const entry of await log.read(machine.appliedIndex + 1, limits.appendBytesMax)) {
+      if (entry.index > through) return;
+      if (entry.kind !== 'command') {
+        machine.skipEntry(entry.index);
+        continue;
+      }
+      const commands = machine.beginEntry(entry.index, entry.data);
+      for (let nth = 0; nth < commands; nth++) machine.applyNext(nullSink);
+      machine.endEntry();
+    }
+  }
+}
+
+function newestMembers({ configurations, snapshot }: RestoredLog): readonly Member[] {
+  const newest = configurations.at(-1)?.configuration ?? snapshot?.configuration;
+  return newest?.members ?? [];
+}
+
+/** The marks with which a start refuses the directory meanwhile; see storage/rebuild.ts. */
+export interface RecoveredDirectory {
+  /** Rejects before anything is changed if the disk has no space for `stateBytes`. */
+  begin(rebuild: Rebuild, stateBytes: number): Promise<void>;
+  end(): Promise<void>;
+}
+
+/**
+ * Makes the directory that of a new cluster. After a crash it has its old state, or the new one, or
+ * a start refuses it until this was repeated. No data is deleted before the new state is complete.
+ */
+export async function recoverIn(
+  marks: RecoveredDirectory,
+  stores: OpenStores,
+  survivor: Survivor,
+  peerAddress: string,
+): Promise<void> {
+  const { machine, term, members } = survivor;
+  const { clusterId } = stores.directory.identity;
+  await marks.begin({ by: 'recover', members }, machine.keyspace.usedBytes);
+  await writeNewCluster(stores, { machine, term, clusterId, peerAddress });
+  await marks.end();
+}

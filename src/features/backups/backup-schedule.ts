@@ -1,0 +1,213 @@
+/**
+ * Writes backups of this node regularly, if the setting `backup-dir` names a directory, and deletes
+ * old ones. The names of the files tell when the last one was written, so a restart neither delays
+ * the next one nor adds one.
+ */
+import { access, constants, readdir, rm, stat } from 'node:fs/promises';
+import path from 'node:path';
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import { limits } from '../../limits.js';
+import type { Logger } from '../../log.js';
+import type { Clock } from '../../ports.js';
+import type { Settings } from '../../settings/settings.js';
+import { writeBackupFile } from '../../storage/backup-file.js';
+import { missingSpace } from '../../storage/disk-space.js';
+import { openBackupPlace } from './backup-place.js';
+import { recordBackup } from './last-backup.js';
+
+export interface BackupScheduleOptions {
+  readonly nodeId: string;
+  /** The directory with the log and the snapshots of the node. */
+  readonly dataDir: string;
+  readonly settings: Settings;
+  readonly group: Pick<Group, 'catchUp' | 'nodes'>;
+  readonly report: Pick<GroupReport, 'openBackup' | 'keyspaceInfo'>;
+  readonly sharedSettings: SharedSettings;
+  readonly clock: Pick<Clock, 'after' | 'wallMs'>;
+  readonly logger: Pick<Logger, 'info' | 'warn'>;
+}
+
+/** Time until the next attempt after a failure, unless the interval is shorter. */
+const retryMs = 60_000;
+/** Time until the first check, and the next one while there is no leader. */
+const leaderlessMs = 1000;
+
+interface StoredBackup {
+  readonly name: string;
+  readonly takenAtMs: number;
+}
+
+export class BackupSchedule {
+  private cancel: () => void = () => {};
+  /** The file that is being written. */
+  private writing: Promise<void> = Promise.resolve();
+  private isRunning = false;
+  private isStopped = false;
+  /** The last error without its numbers, such as the free space, which change all the time. */
+  private lastError = '';
+  /** When this node took its newest backup. */
+  private newestMs = Number.NEGATIVE_INFINITY;
+  /** Size of the last snapshot for a backup. It can be much larger than the keys that are left. */
+  private snapshotBytes = 0;
+
+  constructor(private readonly options: BackupScheduleOptions) {
+    options.settings.onChange('backup-interval', () => {
+      if (!this.isRunning) this.checkAfter(0);
+    });
+  }
+
+  /** An absolute path, or an empty text if this node writes no backups. */
+  private get dir(): string {
+    const dir = this.options.settings.get('backup-dir');
+    return dir === '' ? '' : path.resolve(dir);
+  }
+
+  /** Age of the newest backup of this node. Null if it writes none. */
+  get ageMs(): number | null {
+    return this.dir === '' ? null : Math.max(0, this.options.clock.wallMs() - this.newestMs);
+  }
+
+  private get intervalMs(): number {
+    return this.options.settings.number('backup-interval') * 1000;
+  }
+
+  start(): void {
+    this.checkAfter(leaderlessMs);
+  }
+
+  /** Resolves when no file is being written any more. An incomplete one is deleted. */
+  stop(): Promise<void> {
+    this.isStopped = true;
+    this.cancel();
+    return this.writing;
+  }
+
+  private checkAfter(ms: number): void {
+    this.cancel();
+    if (this.dir === '' || this.isStopped) return;
+    // Timers of Node.js hold at most 2^31 ms.
+    const waitMs = Math.min(ms, 2 ** 31 - 1);
+    this.cancel = this.options.clock.after(waitMs, () => void this.check());
+  }
+
+  private async check(): Promise<void> {
+    this.isRunning = true;
+    let waitMs = Math.min(retryMs, this.intervalMs);
+    try {
+      waitMs = await this.writeIfDue();
+      this.lastError = '';
+    } catch (error) {
+      const text = String(error).replace(/\d+/g, '');
+      // A full disk is reported once, not every minute.
+      if (!this.isStopped && text !== this.lastError) {
+        this.options.logger.warn({ error: String(error) }, 'a backup could not be written');
+      }
+      this.lastError = text;
+    }
+    this.isRunning = false;
+    this.checkAfter(waitMs);
+  }
+
+  /** Returns the time until the next backup is due. */
+  private async writeIfDue(): Promise<number> {
+    const { clock } = this.options;
+    await openBackupPlace(this.dir, this.options.dataDir);
+    this.newestMs = (await this.stored()).at(-1)?.takenAtMs ?? Number.NEGATIVE_INFINITY;
+    const leftMs = Math.min(this.newestMs, clock.wallMs()) + this.intervalMs - clock.wallMs();
+    if (leftMs > 0) return leftMs;
+    await this.waitForOthers();
+    // The backup must contain everything that was acknowledged. Other parts report a lost leader.
+    if (!(await this.options.group.catchUp())) return leaderlessMs;
+    if (!this.isStopped) await this.write();
+    return this.intervalMs;
+  }
+
+  /**
+   * The backups of all nodes are due at about the same time. Each waits until those before it have
+   * probably ended.
+   */
+  private async waitForOthers(): Promise<void> {
+    const { group, report, clock, nodeId } = this.options;
+    const before = group.nodes().filter(({ id }) => id < nodeId).length;
+    const ms = (before * report.keyspaceInfo().usedBytes) / limits.snapshotTurnBytesPerMs;
+    if (ms >= 1) await new Promise<void>((resolve) => clock.after(ms, resolve));
+  }
+
+  private async write(): Promise<void> {
+    const { report, sharedSettings, logger } = this.options;
+    await this.deleteOld();
+    await access(this.dir, constants.W_OK);
+    // Without space the node should not even write the snapshot.
+    await this.checkSpace(Math.max(report.keyspaceInfo().usedBytes, this.snapshotBytes));
+    const backup = await report.openBackup();
+    if (backup === null) throw new Error('the snapshot could not be written');
+    this.snapshotBytes = backup.bytes;
+    const file = path.join(this.dir, this.nameOf(backup.takenAtMs));
+    const written = this.checkSpace(backup.bytes)
+      .then(() => writeBackupFile(file, this.untilStop(backup.pieces)))
+      .finally(backup.close);
+    this.writing = written.catch(() => {});
+    await written;
+    this.newestMs = backup.takenAtMs;
+    logger.info({ file, index: backup.index }, 'wrote a backup');
+    await this.deleteOld();
+    // Without a leader, the next backup is recorded.
+    await recordBackup(sharedSettings, backup);
+  }
+
+  /**
+   * Throws if there is no space for a backup of this size. A node without space for its log stops,
+   * so on the same disk there must also be space for the next snapshot and the log until then.
+   */
+  private async checkSpace(bytes: number): Promise<void> {
+    const { dataDir } = this.options;
+    const sharesDisk = (await stat(this.dir)).dev === (await stat(dataDir)).dev;
+    const needed = sharesDisk ? 3 * bytes + limits.journalBytesMax : bytes;
+    const missing = await missingSpace(this.dir, needed);
+    if (missing !== null) throw new Error(`no space left: ${missing}`);
+  }
+
+  private async *untilStop(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const piece of pieces) {
+      if (this.isStopped) throw new Error('the node stops');
+      yield piece;
+    }
+  }
+
+  private get prefix(): string {
+    return `tgcache-${this.options.nodeId}-`;
+  }
+
+  /** Colons are not allowed in the names of files on some systems. */
+  private nameOf(takenAtMs: number): string {
+    const time = new Date(takenAtMs).toISOString().slice(0, 19).replaceAll(':', '-');
+    return `${this.prefix}${time}Z.backup`;
+  }
+
+  /** Returns the backups of this node, oldest first. Nodes may share a directory. */
+  private async stored(): Promise<StoredBackup[]> {
+    const names = (await readdir(this.dir)).filter((name) => name.startsWith(this.prefix));
+    const found = names.flatMap((name) => {
+      const time = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)Z\.backup$/.exec(
+        name.slice(this.prefix.length),
+      );
+      if (time === null) return [];
+      const [, day, hour, minute, second] = time;
+      return [{ name, takenAtMs: Date.parse(`${day}T${hour}:${minute}:${second}Z`) }];
+    });
+    return found.sort((a, b) => a.takenAtMs - b.takenAtMs);
+  }
+
+  /** Also deletes files that a crash left incomplete. */
+  private async deleteOld(): Promise<void> {
+    const kept = this.options.settings.number('backup-keep');
+    const old = (await this.stored()).slice(0, -kept).map(({ name }) => name);
+    // The id of another node can begin with that of this node, so the rest is compared too.
+    const partial = (await readdir(this.dir)).filter(
+      (name) =>
+        name.startsWith(this.prefix) &&
+        /^[\d-]+T[\d-]+Z\.backup\.\d+\.part$/.test(name.slice(this.prefix.length)),
+    );
+    for (const name of [...old, ...partial]) await rm(path.join(this.dir, name), { force: true });
+  }
+}

@@ -1,0 +1,102 @@
+/**
+ * The backups that clients read from this node with TGCACHE BACKUP, one piece after the other. Each
+ * keeps a snapshot on the disk until it was read, or until its client is gone or silent.
+ */
+import { TgError } from '../../errors.js';
+import type { GroupReport, OpenBackup } from '../../group/group.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { Client } from '../../server/clients/client.js';
+
+interface Transfer {
+  /** Resolves to null if no snapshot could be written. */
+  readonly opened: Promise<OpenBackup | null>;
+  /** The next piece, if it was requested and not returned yet. */
+  next: Promise<Uint8Array | null> | null;
+  isRead: boolean;
+  usedAtMs: number;
+}
+
+export interface BackupsParts {
+  readonly report: Pick<GroupReport, 'openBackup'>;
+  readonly clock: Pick<Clock, 'after' | 'monotonicMs'>;
+}
+
+export class Backups {
+  private readonly transfers = new Map<Client, Transfer>();
+
+  constructor(private readonly parts: BackupsParts) {}
+
+  /** Whether this client can begin a backup now. */
+  hasRoomFor(client: Client): boolean {
+    return this.transfers.has(client) || this.transfers.size < limits.backupsMax;
+  }
+
+  /** Begins a backup of everything that is applied here. An earlier one of this client ends. */
+  begin(client: Client): void {
+    this.forget(client);
+    const opened = this.parts.report.openBackup();
+    // The request for the first piece gets the error.
+    opened.catch(() => {});
+    const usedAtMs = this.parts.clock.monotonicMs();
+    this.transfers.set(client, { opened, next: null, isRead: false, usedAtMs });
+  }
+
+  /**
+   * Returns the next piece, or null after the last one. `wait` means that it will take longer.
+   * Undefined if this client has not begun a backup.
+   */
+  async next(client: Client): Promise<Uint8Array | 'wait' | null | undefined> {
+    const transfer = this.transfers.get(client);
+    if (transfer === undefined) return undefined;
+    transfer.usedAtMs = this.parts.clock.monotonicMs();
+    transfer.next ??= pieceOf(transfer.opened);
+    const piece = await this.orWait(transfer.next);
+    if (piece === 'wait') return piece;
+    transfer.next = null;
+    transfer.isRead = piece === null;
+    return piece;
+  }
+
+  /** Ends the backup of a client. Returns it if the client has read all of it, otherwise null. */
+  async end(client: Client): Promise<OpenBackup | null> {
+    const transfer = this.transfers.get(client);
+    this.forget(client);
+    return transfer?.isRead === true ? transfer.opened : null;
+  }
+
+  forget(client: Client): void {
+    const transfer = this.transfers.get(client);
+    this.transfers.delete(client);
+    transfer?.opened.then(
+      (backup) => backup?.close(),
+      () => {},
+    );
+  }
+
+  /** Called periodically. */
+  tick(): void {
+    const since = this.parts.clock.monotonicMs() - limits.backupSilenceMsMax;
+    for (const [client, { usedAtMs }] of this.transfers) if (usedAtMs < since) this.forget(client);
+  }
+
+  private async orWait<T>(next: Promise<T>): Promise<T | 'wait'> {
+    let cancel = () => {};
+    const late = new Promise<'wait'>((resolve) => {
+      cancel = this.parts.clock.after(limits.backupAnswerMsMax, () => resolve('wait'));
+    });
+    return Promise.race([next, late]).finally(() => cancel());
+  }
+}
+
+async function pieceOf(opened: Promise<OpenBackup | null>): Promise<Uint8Array | null> {
+  const backup = await opened;
+  if (backup === null) {
+    throw new TgError(
+      'STORAGE_FAILED',
+      'the snapshot could not be written: see the log of this node',
+    );
+  }
+  const { value, done } = await backup.pieces.next();
+  return done === true ? null : value;
+}

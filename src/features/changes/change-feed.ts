@@ -1,0 +1,511 @@
+/**
+ * The stream of all changes to keys, in the order of the log. Each node creates it from the entries
+ * that it applies. So a position means the same at every node, and a reader that loses its node
+ * continues at another one. While the stream is read at any node, and for some minutes after, all
+ * nodes hold the newest changes in memory. At other times it records nothing.
+ *
+ * Readers receive changes in the next event loop iteration, or a few milliseconds later if there
+ * are many. All readers together stay within one limit of work per iteration. They are the readers
+ * of /v1/changes (change-reader.ts) and of XREAD (feed-read.ts).
+ */
+
+import type { Group, GroupReport } from '../../group/group.js';
+import type { OtherNodes } from '../../group/membership.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import { Args } from '../../resp/args.js';
+import type { Acl } from '../../server/acl/acl.js';
+import { ReadableKeys } from '../../server/acl/readable-keys.js';
+import type { User } from '../../server/acl/user.js';
+import type { CommandTable } from '../../server/command-table.js';
+import type { Faults } from '../../server/faults.js';
+import type { KeyListeners } from '../../server/pushes/key-listeners.js';
+import type {
+  DatabaseEvent,
+  EventClass,
+  KeyListener,
+} from '../../statemachine/keyspace/key-listener.js';
+import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
+import { isTree } from '../../statemachine/keyspace/trees/collection.js';
+import { type Position, positionText } from './change.js';
+import {
+  type ChangeConsumer,
+  ChangeReader,
+  type Ending,
+  type Reader,
+  type Wanted,
+} from './change-reader.js';
+import { ChangeRing, type Cursor, type Mark, type RecordedChange } from './change-ring.js';
+import { FeedFollowers } from './feed-followers.js';
+import { type FeedPlace, fromBegin, logNumber, positionOf } from './feed-id.js';
+import { FeedRead, type FeedWanted } from './feed-read.js';
+
+/**
+ * The reason why a reader is refused. `too-old` is explained in change-reader.ts. `not-now` means
+ * that this node does not have everything that was acknowledged. `full` means that the maximum
+ * number of readers is reached.
+ */
+export type NoReader = 'too-old' | 'not-now' | 'full';
+
+export interface FeedParts {
+  readonly group: Group;
+  readonly report: GroupReport;
+  readonly clock: Clock;
+  readonly others: OtherNodes;
+  readonly listeners: KeyListeners;
+  readonly acl: Acl;
+  readonly table: CommandTable;
+  readonly faults: Pick<Faults, 'report'>;
+}
+
+/**
+ * The request that makes other nodes hold their changes. With `values: true` they also hold the
+ * values.
+ */
+export const holdChanges = 'hold-changes';
+
+const noArgs = new Args();
+
+export class ChangeFeed implements KeyListener {
+  /** The recorded changes; null while the stream is not read. */
+  private ring: ChangeRing | null = null;
+  private heldUntilMs = 0;
+  private valuesUntilMs = Number.NEGATIVE_INFINITY;
+  private othersReadUntilMs = Number.NEGATIVE_INFINITY;
+  /** Whether `othersReadUntilMs` is in the future. Updated periodically. */
+  private othersRead = false;
+  /**
+   * Whether this leader has just sent new entries to the followers: 'again' if there was another
+   * change since.
+   */
+  private sentNewEntries: 'no' | 'once' | 'again' = 'no';
+  private askedOthersAtMs = Number.NEGATIVE_INFINITY;
+  private askedForValuesAtMs = Number.NEGATIVE_INFINITY;
+  /** The last call of FeedFollowers.forgetUnused(). */
+  private forgotAtMs = Number.NEGATIVE_INFINITY;
+  /** Readers that check each change by themselves. */
+  private readonly readers = new Set<Reader>();
+  /** Those of them that may have something to do. */
+  private readonly waiting = new Set<Reader>();
+  /** Reads that only wait for new changes; null while nothing is recorded. */
+  private followers: FeedFollowers | null = null;
+  /**
+   * True if there are new changes. The next run, which is already scheduled, then checks them all.
+   */
+  private hasNews = false;
+  private willRun = false;
+  /** Time before which no run starts, so that other work gets its share of the time. */
+  private pausedUntilMs = 0;
+  /** Cancels the timer of a delayed run; null if no run is delayed. */
+  private cancelPause: (() => void) | null = null;
+  private readonly runNow = () => this.run();
+  private usersVersion = 0;
+  private readonly noted: RecordedChange = {
+    event: '',
+    timeMs: 0,
+    database: 0,
+    otherDatabase: 0,
+    type: null,
+    valueBytes: null,
+    ttlMs: null,
+    version: 0,
+    value: null,
+    valueStart: 0,
+  };
+  /** True if the current command has recorded a change. */
+  private isNoting = false;
+  /** Length of the value that was removed last; null if something else has changed since. */
+  private removedBytes: number | null = null;
+
+  /** Where the changes of the running script begin. */
+  private undoableFrom: { readonly end: Mark; readonly isNoting: boolean } | null = null;
+
+  constructor(private readonly parts: FeedParts) {}
+
+  /** Called when another node requests it, because changes are read there. */
+  holdForOthers(details: unknown): void {
+    this.hold((details as { readonly values?: unknown } | null)?.values === true);
+    this.othersReadUntilMs = this.parts.clock.monotonicMs() + 2 * limits.changesAskedAgainMs;
+    this.othersRead = true;
+  }
+
+  /** Starts to record changes. Recording ends unless this is called again regularly. */
+  hold(withValues = false): void {
+    const { clock, listeners } = this.parts;
+    const { changesPieceBytes: pieceBytes, changesHeldMs } = limits;
+    this.heldUntilMs = clock.monotonicMs() + changesHeldMs;
+    if (this.ring === null) {
+      this.ring = new ChangeRing({ pieceBytes, from: this.now }, limits.changesBytesMax);
+      this.followers = new FeedFollowers(this.ring, (read, error) => this.fail(read, error));
+      listeners.use(this, true);
+    }
+    if (!withValues) return;
+    this.valuesUntilMs = this.heldUntilMs;
+    this.ring.valuesFloor ??= this.now;
+    this.ring.bytesMax = limits.changesWithValuesBytesMax;
+  }
+
+  /** The number that distinguishes the IDs of this cluster from those of others. */
+  get log(): number {
+    return logNumber(this.parts.report.clusterId);
+  }
+
+  /** The position after everything that is applied here. */
+  get now(): Position {
+    return { index: this.parts.group.appliedIndex, place: Number.POSITIVE_INFINITY };
+  }
+
+  /** Called periodically. */
+  tick(): void {
+    const { ring } = this;
+    if (ring === null) return;
+    const nowMs = this.parts.clock.monotonicMs();
+    this.othersRead = nowMs <= this.othersReadUntilMs;
+    if (nowMs - this.forgotAtMs > limits.changesAskedAgainMs) {
+      this.forgotAtMs = nowMs;
+      this.followers!.forgetUnused();
+    }
+    if (this.readerCount > 0) {
+      this.hold();
+      this.checkUsers();
+      if (nowMs - this.askedOthersAtMs > limits.changesAskedAgainMs) void this.askOthersToHold();
+    }
+    if (nowMs > this.valuesUntilMs) {
+      ring.valuesFloor = null;
+      ring.bytesMax = limits.changesBytesMax;
+    }
+    if (nowMs <= this.heldUntilMs) return;
+    this.parts.listeners.use(this, false);
+    this.ring = null;
+    this.followers = null;
+  }
+
+  private get readerCount(): number {
+    return this.readers.size + (this.followers?.size ?? 0);
+  }
+
+  /**
+   * Asks the other nodes to hold their changes, including the values if a reader here has recently
+   * requested them.
+   */
+  private async askOthersToHold(): Promise<void> {
+    const { clock, others } = this.parts;
+    const nowMs = clock.monotonicMs();
+    const values = nowMs <= this.valuesUntilMs;
+    this.askedOthersAtMs = nowMs;
+    if (values) this.askedForValuesAtMs = nowMs;
+    await others.askAll(holdChanges, { values });
+  }
+
+  /**
+   * Starts a reader with the changes after `after`. If that is null, it starts with new changes, or
+   * with those that are held if the reader wants only the newest. Other nodes can continue from
+   * each position that the reader receives.
+   */
+  async follow(
+    wanted: Wanted,
+    user: User,
+    after: Position | null,
+    taker: ChangeConsumer,
+  ): Promise<ChangeReader | NoReader> {
+    const { group, report, table } = this.parts;
+    if (this.readerCount >= limits.changeReadersMax) return 'full';
+    this.hold();
+    if (after === null || after.index > group.appliedIndex) {
+      // The other nodes then hold all changes after what is applied here when catchUp() ends.
+      await this.askOthersToHold();
+      await group.catchUp();
+    }
+    if (report.loadingInfo() !== null) return 'not-now';
+    const ring = this.ring!;
+    if (after !== null && after.index > group.appliedIndex) {
+      // The position belongs to another log, unless there is no leader that could confirm how far
+      // this log goes.
+      return group.leader() === null ? 'not-now' : 'too-old';
+    }
+    const now = wanted.newest === null ? ring.end() : ring.begin();
+    const cursor = after === null ? now : ring.behind(after);
+    if (cursor === null) return 'too-old';
+    const readable = new ReadableKeys(user, table.named('type')!);
+    const mayFollow = () => this.mayFollow(user);
+    const reader = new ChangeReader(wanted, taker, cursor, readable, mayFollow);
+    this.readers.add(reader);
+    this.resume(reader);
+    return reader;
+  }
+
+  /**
+   * Starts to read for XREAD, with the changes after `from`, or with new changes if that is null. A
+   * complete answer contains everything that was acknowledged before the request.
+   */
+  async read(wanted: FeedWanted, user: User, from: FeedPlace | null): Promise<FeedRead | NoReader> {
+    const { group, clock, table } = this.parts;
+    if (this.readerCount >= limits.changeReadersMax) return 'full';
+    this.hold(wanted.hasValues);
+    await this.askOthersBeforeRead(wanted.hasValues);
+    if (!(await group.catchUp())) return 'not-now';
+    if (from !== null && from.index > group.appliedIndex) return 'too-old';
+    const read = new FeedRead(wanted, {
+      group,
+      wallMs: () => clock.wallMs(),
+      // A cache must learn of changes to all keys that it can have read.
+      readable: new ReadableKeys(user, wanted.hasValues ? table.named('get') : null),
+      from: from ?? { ...this.now, place: 0, due: 0 },
+      log: this.log,
+      onEnd: () => this.leave(read),
+    });
+    if (read.refusal !== null) return 'too-old';
+    const after = from === null ? this.now : positionOf(from);
+    if (read.isWaiting && this.followers!.add(read, after)) return read;
+    const cursor = this.cursorBehind(from, wanted.hasValues);
+    if (cursor === null) return 'too-old';
+    read.startAt(cursor);
+    this.readers.add(read);
+    return read;
+  }
+
+  /** Makes other nodes hold their changes. Only the first read waits for their responses. */
+  private async askOthersBeforeRead(withValues: boolean): Promise<void> {
+    const { changesAskedAgainMs, changesHeldMs } = limits;
+    const askedAtMs = withValues ? this.askedForValuesAtMs : this.askedOthersAtMs;
+    const sinceMs = this.parts.clock.monotonicMs() - askedAtMs;
+    if (sinceMs < changesAskedAgainMs) return;
+    const asked = this.askOthersToHold();
+    if (sinceMs > changesHeldMs / 2) await asked;
+  }
+
+  /** Returns null if the changes after this position are no longer held. */
+  private cursorBehind(from: FeedPlace | null, withValues: boolean): Cursor | null {
+    const ring = this.ring!;
+    if (from === null || from === fromBegin) return ring.end();
+    return ring.behind(positionOf(from), withValues);
+  }
+
+  /** Called when the reader can accept more changes. */
+  resume(reader: Reader): void {
+    if (this.readers.has(reader)) this.waiting.add(reader);
+    else if (!this.followers?.resume(reader)) return;
+    if (reader.isUrgent) this.pausedUntilMs = 0;
+    this.runSoon();
+  }
+
+  leave(reader: Reader): void {
+    this.readers.delete(reader);
+    this.waiting.delete(reader);
+    this.followers?.remove(reader);
+  }
+
+  /**
+   * Returns a position up to which the reader has received everything that it wants, so that it can
+   * continue from there.
+   */
+  positionOf(reader: ChangeReader): string {
+    const { place } = reader;
+    if (!place.isAtChange) return positionText(this.now);
+    const { index, place: nth } = place.position;
+    return positionText({ index, place: nth - 1 });
+  }
+
+  // Delivery
+
+  private runSoon(): void {
+    const { clock } = this.parts;
+    const waitMs = this.pausedUntilMs - clock.monotonicMs();
+    if (this.willRun && (waitMs > 0 || this.cancelPause === null)) return;
+    this.cancelPause?.();
+    this.cancelPause = null;
+    this.willRun = true;
+    if (waitMs > 0) this.cancelPause = clock.after(waitMs, this.runNow);
+    else clock.nextIteration(this.runNow);
+  }
+
+  private run(): void {
+    const { clock } = this.parts;
+    const begunMs = clock.monotonicMs();
+    this.willRun = false;
+    this.cancelPause = null;
+    this.checkUsers();
+    for (const reader of this.readers) {
+      if (reader.isLost) this.end(reader, 'too-old');
+      else if (this.hasNews) this.waiting.add(reader);
+    }
+    this.hasNews = false;
+    let workLeft: number = limits.changesWorkPerIterationMax;
+    // The others get half of the time, however many changes there are.
+    workLeft -= this.followers?.run(this.waiting.size > 0 ? workLeft / 2 : workLeft) ?? 0;
+    for (const reader of this.waiting) {
+      this.waiting.delete(reader);
+      if (!reader.continues) continue;
+      try {
+        workLeft -= reader.step(workLeft);
+      } catch (error) {
+        this.fail(reader, error);
+      }
+      // If the reader has more to do, it continues after the others.
+      if (this.readers.has(reader) && !this.letFollow(reader)) this.waiting.add(reader);
+      if (workLeft <= 0) break;
+    }
+    const nowMs = clock.monotonicMs();
+    const pauseMs = Math.min((nowMs - begunMs) * limits.changesRestShare, limits.changesRestMsMax);
+    this.pausedUntilMs = nowMs + pauseMs;
+    if (this.waiting.size === 0 && this.followers?.hasMore !== true) return;
+    this.willRun = true;
+    clock.nextIteration(this.runNow);
+  }
+
+  /** Returns true if the reader needs no more attention until there is a change for it. */
+  private letFollow(reader: Reader): boolean {
+    if (!(reader instanceof FeedRead) || !reader.isWaiting) return false;
+    if (!this.followers!.add(reader, this.ring!.last)) return false;
+    this.readers.delete(reader);
+    return true;
+  }
+
+  /**
+   * Ends readers whose user may no longer follow changes. The right to read a key is checked for
+   * each change.
+   */
+  private checkUsers(): void {
+    const { acl } = this.parts;
+    if (acl.version === this.usersVersion) return;
+    this.usersVersion = acl.version;
+    for (const reader of [...this.readers, ...(this.followers?.all ?? [])]) {
+      const { refusal } = reader;
+      if (refusal !== null) this.end(reader, refusal);
+    }
+  }
+
+  private mayFollow(user: User): boolean {
+    return user.enabled && user.check(this.parts.table.named('scan')!, noArgs) === null;
+  }
+
+  /** Ends a reader after an exception in its work. */
+  fail(reader: Reader, error: unknown): void {
+    this.parts.faults.report('a reader of changes', error);
+    this.end(reader, 'failed');
+  }
+
+  private end(reader: Reader, why: Ending): void {
+    this.leave(reader);
+    reader.end(why);
+  }
+
+  // KeyListener
+
+  event(
+    kind: EventClass,
+    name: string,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    database: number,
+  ): void {
+    // Misses change nothing, and a new key is reported by the event of the command that created it.
+    if (kind === 'm' || kind === 'n') return;
+    const ring = this.ring!;
+    // SET with a TTL is one change, not two. If the TTL has already expired, the change is the
+    // removal of the key.
+    const isMore = name === 'expire' || name === 'persist' || name === 'expired';
+    const belongs = isMore && this.isNoting && ring.isNewest(database, bytes, start, end);
+    const slot =
+      kind === 'x' || kind === 'e'
+        ? ABSENT
+        : this.parts.group.keyspace().find(bytes, start, end, database);
+    this.check(name, slot, database, database);
+    if (belongs) ring.amend(this.noted, slot !== ABSENT);
+    else this.note(bytes, start, end);
+  }
+
+  /** Fills in `noted` with the state of the key after the change. */
+  private check(event: string, slot: number, database: number, otherDatabase: number): void {
+    const { noted } = this;
+    const keyspace = this.parts.group.keyspace();
+    const { nowMs } = keyspace;
+    const dueMs = slot === ABSENT ? 0 : keyspace.dueMs(slot);
+    noted.event = event;
+    noted.timeMs = keyspace.unixMs;
+    noted.database = database;
+    noted.otherDatabase = otherDatabase;
+    noted.type = slot === ABSENT ? null : keyspace.typeOf(slot);
+    noted.valueBytes = slot === ABSENT ? this.removedBytes : keyspace.valueSize(slot);
+    noted.ttlMs = dueMs === 0 ? null : dueMs - nowMs;
+    noted.version = slot === ABSENT ? 0 : keyspace.version(slot);
+    const isHeld =
+      slot !== ABSENT &&
+      !isTree(noted.type!) &&
+      this.ring!.valuesFloor !== null &&
+      noted.valueBytes! <= limits.changeValueBytesMax;
+    noted.value = isHeld ? keyspace.valueBuffer(slot) : null;
+    noted.valueStart = isHeld ? keyspace.valueStart(slot) : 0;
+  }
+
+  private note(bytes: Uint8Array | null, start = 0, end = 0): void {
+    this.isNoting = true;
+    this.removedBytes = null;
+    this.ring!.add(this.parts.group.appliedIndex + 1, this.noted, bytes, start, end);
+  }
+
+  databases(event: DatabaseEvent, database: number, otherDatabase: number): void {
+    this.removedBytes = null;
+    this.check(event, ABSENT, database, otherDatabase);
+    this.note(null);
+  }
+
+  undoable(): void {
+    this.undoableFrom = { end: this.ring!.mark(), isNoting: this.isNoting };
+  }
+
+  undone(): void {
+    const { end, isNoting } = this.undoableFrom!;
+    this.ring!.dropAfter(end);
+    this.isNoting = isNoting;
+    this.removedBytes = null;
+  }
+
+  changed(): void {
+    this.removedBytes = null;
+  }
+
+  removed(_bytes: Uint8Array, _start: number, _end: number, _why: string, valueBytes: number) {
+    this.removedBytes = valueBytes;
+  }
+
+  settled(): void {
+    this.undoableFrom = null;
+    if (!this.isNoting) return;
+    this.isNoting = false;
+    if (this.othersRead) this.replicateNow();
+    if (this.hasNews || (this.readers.size === 0 && !this.followers!.isUsed)) return;
+    this.hasNews = true;
+    this.runSoon();
+  }
+
+  /**
+   * Sends new entries to the followers at once, so that readers there do not wait for the next tick
+   * of the log. Frequent changes are sent together.
+   */
+  private replicateNow(): void {
+    const { group, clock } = this.parts;
+    if (this.sentNewEntries !== 'no') {
+      this.sentNewEntries = 'again';
+      return;
+    }
+    if (!group.isLeader) return;
+    this.sentNewEntries = 'once';
+    clock.endOfIteration(() => group.replicateNow());
+    clock.after(limits.changesHurryMs, () => {
+      const hasMore = this.sentNewEntries === 'again';
+      this.sentNewEntries = 'no';
+      if (hasMore) this.replicateNow();
+    });
+  }
+
+  flushed(): void {
+    this.removedBytes = null;
+  }
+
+  replaced(): void {
+    this.ring!.restart(this.now);
+    this.runSoon();
+  }
+}

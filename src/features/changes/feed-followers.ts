@@ -1,0 +1,214 @@
+/**
+ * The reads of XREAD that have everything and wait for new changes, usually those of near caches.
+ * There may be thousands of them, and most changes concern none. So each change is compared with
+ * all their prefixes once, in an index, and costs only what the reads with its prefixes cost.
+ *
+ * A near cache reads again and again. So for each prefix the position of its newest change is
+ * remembered: if a read continues at a later one, it need not search the changes in between.
+ */
+import { limits } from '../../limits.js';
+import { PrefixIndex } from '../../server/prefix-index.js';
+import { isAfter, type Position } from './change.js';
+import type { Ending, Reader } from './change-reader.js';
+import type { ChangeRing, Cursor } from './change-ring.js';
+import type { FeedRead, FeedWanted } from './feed-read.js';
+
+/** What the reads of one prefix share. */
+interface Watched {
+  readonly reads: Set<FeedRead>;
+  /** Later changes did not concern the prefix, up to the position that all reads have reached. */
+  changed: Position;
+  /** Whether a read has begun since the last call of forgetUnused(). */
+  isUsed: boolean;
+}
+
+interface Follower {
+  readonly watched: Watched;
+  /** The position up to which the read has all changes. */
+  readonly after: Position;
+}
+
+export class FeedFollowers {
+  /** The prefixes of each database. */
+  private readonly databases: PrefixIndex<Watched>[] = [];
+  private watchedCount = 0;
+  /** The next change. It is lost if it was discarded before the reads could get it. */
+  private next: Cursor;
+  /** The position of the newest change that was compared with the prefixes. */
+  private reached: Position;
+  /** Reads that still have to get the newest one. */
+  private recipients: FeedRead[] = [];
+  private readonly reads = new Map<FeedRead, Follower>();
+  /** Reads that are answered when they have all changes. */
+  private readonly ready = new Set<FeedRead>();
+
+  /** `fail` ends a read after an exception in its work. */
+  constructor(
+    private readonly ring: ChangeRing,
+    private readonly fail: (read: FeedRead, error: unknown) => void,
+  ) {
+    this.next = ring.end();
+    this.reached = ring.last;
+  }
+
+  get size(): number {
+    return this.reads.size;
+  }
+
+  /**
+   * Whether run() must be called after changes. It remains true for some seconds after a read,
+   * because the next one usually follows.
+   */
+  get isUsed(): boolean {
+    return this.watchedCount > 0;
+  }
+
+  get all(): Iterable<FeedRead> {
+    return this.reads.keys();
+  }
+
+  /**
+   * Adds a read that has all changes up to `after`. Returns false if it must search the changes
+   * after that by itself first.
+   */
+  add(read: FeedRead, after: Position): boolean {
+    // Nothing is known that could be lost.
+    if (!this.isUsed) this.skip();
+    if (this.next.isLost) return false;
+    const watched = this.watch(read.wanted);
+    if (watched === null || isAfter(watched.changed, after)) return false;
+    watched.reads.add(read);
+    this.reads.set(read, { watched, after });
+    return true;
+  }
+
+  /** Continues after the newest change. Nothing is known about those before it. */
+  private skip(): void {
+    this.recipients = [];
+    this.databases.length = 0;
+    this.watchedCount = 0;
+    this.next = this.ring.end();
+    this.reached = this.ring.last;
+  }
+
+  /** Returns null if there are too many prefixes, or this one is too long. */
+  private watch({ database, prefix }: FeedWanted): Watched | null {
+    if (prefix.length > limits.nearTextBytesMax) return null;
+    this.databases[database] ??= new PrefixIndex();
+    const index = this.databases[database];
+    const name = Buffer.from(prefix).toString('latin1');
+    const known = index.get(name);
+    if (known !== undefined) {
+      known.isUsed = true;
+      return known;
+    }
+    if (this.watchedCount >= limits.feedPrefixesMax) this.forgetUnused();
+    if (this.watchedCount >= limits.feedPrefixesMax) return null;
+    const watched = { reads: new Set<FeedRead>(), changed: this.reached, isUsed: true };
+    index.set(name, watched);
+    this.watchedCount++;
+    return watched;
+  }
+
+  /** Forgets prefixes without reads since the last call. Called periodically. */
+  forgetUnused(): void {
+    for (const index of this.databases) {
+      for (const [prefix, watched] of index?.entries() ?? []) {
+        const isUsed = watched.isUsed || watched.reads.size > 0;
+        watched.isUsed = false;
+        if (isUsed) continue;
+        index.delete(prefix);
+        this.watchedCount--;
+      }
+    }
+  }
+
+  remove(reader: Reader): void {
+    const read = reader as FeedRead;
+    this.reads.get(read)?.watched.reads.delete(read);
+    this.reads.delete(read);
+    this.ready.delete(read);
+  }
+
+  /** Returns true if the read is one of these and must be answered in the next run. */
+  resume(reader: Reader): boolean {
+    if (!reader.isUrgent || !this.reads.has(reader as FeedRead)) return false;
+    this.ready.add(reader as FeedRead);
+    return true;
+  }
+
+  /**
+   * Passes new changes on, with about `workMax` units of work at most, and answers the reads that
+   * got some. Returns the number of units used.
+   */
+  run(workMax: number): number {
+    if (this.next.isLost) this.end('too-old');
+    let work = 0;
+    while (work < workMax) {
+      const read = this.recipients.pop();
+      if (read !== undefined) {
+        work += this.give(read);
+        if (this.recipients.length === 0) this.next.step();
+      } else if (this.next.isAtChange) {
+        work++;
+        this.compare(this.next);
+        if (this.recipients.length === 0) this.next.step();
+      } else {
+        for (const each of this.ready) this.finish(each);
+        break;
+      }
+    }
+    return work;
+  }
+
+  /** True if run() has more to do. */
+  get hasMore(): boolean {
+    return this.next.isLost || this.next.isAtChange || this.ready.size > 0;
+  }
+
+  /** Finds the reads that want the change. */
+  private compare(change: Cursor): void {
+    this.reached = change.position;
+    const note = (watched: Watched) => {
+      watched.changed = this.reached;
+      for (const read of watched.reads) this.recipients.push(read);
+    };
+    if (!change.isWhole) {
+      const index = this.databases[change.database];
+      if (index !== undefined && index.size > 0) index.find(change.keyText(index.longest), note);
+      return;
+    }
+    for (const [database, index] of this.databases.entries()) {
+      if (index === undefined || !change.isIn(database)) continue;
+      for (const [, watched] of index.entries()) note(watched);
+    }
+  }
+
+  private give(read: FeedRead): number {
+    const follower = this.reads.get(read);
+    if (follower === undefined || !isAfter(this.reached, follower.after)) return 1;
+    try {
+      const work = read.take(this.next);
+      // A full read has answered already. One without permission for the key has nothing to answer.
+      if (this.reads.has(read) && read.entries.count > 0) this.ready.add(read);
+      return work;
+    } catch (error) {
+      this.fail(read, error);
+      return 1;
+    }
+  }
+
+  private finish(read: FeedRead): void {
+    try {
+      read.finish();
+    } catch (error) {
+      this.fail(read, error);
+    }
+  }
+
+  /** Ends all reads, and forgets what is known about prefixes. */
+  end(why: Ending): void {
+    for (const read of this.reads.keys()) read.end(why);
+    this.skip();
+  }
+}

@@ -1,0 +1,353 @@
+/**
+ * One XREAD of a feed until it is answered. It sends all changes after a position, then existing
+ * keys with their current values. Before each further batch of keys it sends the new changes. So a
+ * reader learns of each change to a key that it has received, and everything is in the order of the
+ * log. The work is divided among event loop iterations; see ChangeFeed.run().
+ */
+
+import type { Group } from '../../group/group.js';
+import { limits } from '../../limits.js';
+import type { ReadableKeys } from '../../server/acl/readable-keys.js';
+import type { Invalidation } from '../../server/pushes/tracking.js';
+import { remainingTtlMs } from '../../server/remaining-ttl.js';
+import { equalBytes } from '../../statemachine/bytes/byte-ranges.js';
+import { ABSENT, type StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
+import { isTree } from '../../statemachine/keyspace/trees/collection.js';
+import type { Ending, Reader } from './change-reader.js';
+import type { Cursor } from './change-ring.js';
+import { FeedEntries } from './feed-entries.js';
+import { behindAll, type FeedPlace, feedId, fromBegin, isLoading, markBehind } from './feed-id.js';
+
+export interface FeedWanted {
+  /** Only keys with this prefix are wanted. */
+  readonly prefix: Uint8Array;
+  readonly database: number;
+  /** Whether values and TTLs are included. */
+  readonly hasValues: boolean;
+  /** Maximum number of entries, not counting a mark. */
+  readonly countMax: number;
+}
+
+export interface FeedReadParts {
+  readonly group: Pick<Group, 'appliedIndex' | 'keyspace' | 'clockMs'>;
+  readonly wallMs: () => number;
+  readonly readable: ReadableKeys;
+  /** The place after which the read starts. */
+  readonly from: FeedPlace;
+  /** The number of the log, for IDs. */
+  readonly log: number;
+  /** Called when the read has ended, with or without an answer. */
+  readonly onEnd: () => void;
+}
+
+/**
+ * Sending an entry counts as much work as checking this number of keys or changes. Long entries
+ * count more.
+ */
+const workOfEntry = 10;
+const bytesPerWork = 1024;
+const newestMax = 5;
+const longKey = limits.invalidatedKeyBytesMax;
+
+export class FeedRead implements Reader {
+  readonly entries = new FeedEntries();
+  /** Resolves to null when there is an answer, otherwise to the reason why there is none. */
+  readonly ended: Promise<Ending | null>;
+  private resolve!: (why: Ending | null) => void;
+  private isEnded = false;
+  /** The next change to check; null while the read only waits for new ones (feed-followers.ts). */
+  private cursor: Cursor | null = null;
+  /** True if the read must be answered without waiting for changes, even if only with a mark. */
+  private isDue = false;
+  /** The place of the newest entry. */
+  private last: FeedPlace;
+  /** The next slot to check for existing keys; null if all were sent. */
+  private slot: number | null;
+  private checked = 0;
+  /** Number of keys and changes that were skipped since the last entry. */
+  private skipped = 0;
+  private readonly begunIndex: number;
+  /** True if the answer ends with a mark, which means that it is complete. */
+  hasAll = false;
+  /** Number of changes in the answer, and the cursors of the newest ones. */
+  changes = 0;
+  private readonly newest: Cursor[] = [];
+
+  constructor(
+    readonly wanted: FeedWanted,
+    private readonly parts: FeedReadParts,
+  ) {
+    const { from, group } = parts;
+    this.last = from;
+    this.slot = isLoading(from) ? from.due - 1 : null;
+    this.isDue = this.slot !== null;
+    this.begunIndex = from === fromBegin ? group.appliedIndex : from.index;
+    this.ended = new Promise((resolve) => {
+      this.resolve = resolve;
+    });
+  }
+
+  /** Makes the read check the changes from a position on. */
+  startAt(cursor: Cursor): void {
+    this.cursor = cursor;
+  }
+
+  /** Ends the read soon, with the entries that there are. Call ChangeFeed.resume() too. */
+  endSoon(): void {
+    this.isDue = true;
+  }
+
+  // Reader
+
+  get isLost(): boolean {
+    return this.cursor?.isLost === true;
+  }
+
+  get continues(): boolean {
+    return this.isDue || this.cursor?.isAtChange === true;
+  }
+
+  get isUrgent(): boolean {
+    return this.isDue;
+  }
+
+  get refusal(): Ending | null {
+    return this.parts.readable.user.changedIndex > this.begunIndex ? 'too-old' : null;
+  }
+
+  end(why: Ending): void {
+    // Entries that were collected are still sent. The next read receives the reason why the stream
+    // ended. After an exception the last entry may be half written.
+    const isValid = why !== 'failed' && this.refusal === null;
+    if (isValid && this.entries.count > 0) return this.close(null);
+    this.entries.drop();
+    this.close(why);
+  }
+
+  /** True if the read has everything, and only waits for new changes. */
+  get isWaiting(): boolean {
+    return !this.isEnded && !this.isDue && this.slot === null && !this.cursor?.isAtChange;
+  }
+
+  step(workMax: number): number {
+    const cursor = this.cursor!;
+    let work = this.readChanges(workMax);
+    if (this.isEnded) return work;
+    if (!cursor.isAtChange && !this.isFull) work += this.readExistingKeys(workMax - work);
+    this.checked += work;
+    if (!cursor.isAtChange && this.slot === null) {
+      if (this.isDue || this.entries.count > 0) this.endComplete();
+      else this.checked = 0;
+    } else if (this.isFull) this.endPartial();
+    return work;
+  }
+
+  /** Receives a new change while the read waits. Ends the read if it is full. */
+  take(change: Cursor): number {
+    const work = this.consider(change);
+    if (!this.isEnded && this.isFull) this.close(null);
+    return work;
+  }
+
+  /** Answers the read, which has everything. */
+  finish(): void {
+    this.endComplete();
+  }
+
+  private get isFull(): boolean {
+    const { feedEntriesMax, feedBytesMax, feedChecksMax } = limits;
+    const { count, byteLength } = this.entries;
+    const countMax = Math.min(this.wanted.countMax, feedEntriesMax);
+    return count >= countMax || byteLength >= feedBytesMax || this.checked >= feedChecksMax;
+  }
+
+  // Changes
+
+  private readChanges(workMax: number): number {
+    const cursor = this.cursor!;
+    let work = 0;
+    while (work < workMax && !this.isFull && cursor.isAtChange) {
+      work += this.consider(cursor);
+      if (this.isEnded) return work;
+      cursor.step();
+    }
+    return work;
+  }
+
+  private consider(change: Cursor): number {
+    if (!this.wants(change)) return this.skip();
+    if (!change.isWhole || change.event !== 'swapdb') return this.giveChange(change);
+    this.end('too-old');
+    return 1;
+  }
+
+  private skip(): number {
+    this.skipped++;
+    return 1;
+  }
+
+  private wants(cursor: Cursor): boolean {
+    if (!cursor.isIn(this.wanted.database)) return false;
+    const { bytes, keyStart, keyBytes } = cursor;
+    if (cursor.isWhole) return true;
+    return this.wantsKey(bytes, keyStart, keyBytes) && !this.isSentLater(cursor);
+  }
+
+  /**
+   * Returns whether the change can be left out, because the key will be sent later with its current
+   * value. Otherwise, frequent writes could fill each answer, so that the existing keys would never
+   * be finished. Keys with a TTL are not left out, because they may expire before. Only SET is left
+   * out, because it keeps a key that was already sent in its slot.
+   */
+  private isSentLater({ event, isGone, bytes, keyStart, keyBytes }: Cursor): boolean {
+    if (this.slot === null || isGone || event !== 'set') return false;
+    const keyspace = this.parts.group.keyspace();
+    const slot = keyspace.find(bytes, keyStart, keyStart + keyBytes, this.wanted.database);
+    return slot !== ABSENT && slot >= this.slot && keyspace.dueMs(slot) === 0;
+  }
+
+  private wantsKey(bytes: Uint8Array, start: number, length: number): boolean {
+    const { prefix } = this.wanted;
+    if (length < prefix.length || !equalBytes(bytes, start, prefix, 0, prefix.length)) return false;
+    return this.parts.readable.has(bytes, start, start + length);
+  }
+
+  private giveChange(cursor: Cursor): number {
+    const { entries, wanted } = this;
+    const { isWhole, isGone, bytes, keyStart, keyBytes, heldBytes } = cursor;
+    const hasValue = wanted.hasValues && !isWhole && !isGone;
+    const keyspace = this.parts.group.keyspace();
+    const isRead = hasValue && heldBytes === null && !isTree(cursor.type);
+    const slot = isRead ? slotOf(keyspace, cursor, wanted.database) : ABSENT;
+    // A long value has already been replaced. The next change of the key follows.
+    if (isRead && slot === ABSENT) return this.skip();
+    const ttlMs = hasValue ? cursor.ttlMs : null;
+    const fields = 2 + (isWhole ? 0 : 1) + (hasValue ? 1 : 0) + (ttlMs === null ? 0 : 1);
+    const { index, place } = cursor.position;
+    const before = entries.byteLength;
+    this.newest[this.changes++ % newestMax] = cursor.clone();
+    this.begin({ index, place, due: this.due }, fields);
+    entries.field('event', cursor.event);
+    const valueStart = keyStart + keyBytes;
+    if (!isWhole) entries.bytes('key', bytes, keyStart, valueStart);
+    if (slot !== ABSENT) entries.value(keyspace, slot);
+    else if (hasValue && heldBytes === null) entries.type(cursor.type);
+    else if (hasValue) entries.bytes('value', bytes, valueStart, valueStart + heldBytes!);
+    if (ttlMs !== null) entries.field('ttl', String(ttlMs));
+    entries.field('time', String(cursor.timeMs));
+    return workOf(entries.byteLength - before);
+  }
+
+  private get due(): number {
+    return this.slot === null ? 0 : this.slot + 1;
+  }
+
+  private begin(place: FeedPlace, fields: number): void {
+    this.entries.begin(feedId(place, this.parts.log), fields);
+    this.last = place;
+    this.skipped = 0;
+  }
+
+  // Existing keys
+
+  private readExistingKeys(workMax: number): number {
+    const keyspace = this.parts.group.keyspace();
+    let work = 0;
+    while (work < workMax && !this.isFull && this.slot !== null) {
+      const slot = this.slot++;
+      if (slot >= keyspace.slotLimit) this.slot = null;
+      else if (!keyspace.isLiveIn(slot, this.wanted.database)) work += this.skip();
+      else if (!this.wantsSlot(keyspace, slot)) work += this.skip();
+      else work += this.giveKey(keyspace, slot);
+    }
+    return work;
+  }
+
+  private wantsSlot(keyspace: StreamedView, slot: number): boolean {
+    return this.wantsKey(
+      keyspace.keyBuffer(slot),
+      keyspace.keyStart(slot),
+      keyspace.keyLength(slot),
+    );
+  }
+
+  private giveKey(keyspace: StreamedView, slot: number): number {
+    const { entries, wanted } = this;
+    const ttlMs = wanted.hasValues ? remainingTtlMs(this.parts.group, slot) : null;
+    const start = keyspace.keyStart(slot);
+    const before = entries.byteLength;
+    this.begin(this.currentPlace, 1 + (wanted.hasValues ? 1 : 0) + (ttlMs === null ? 0 : 1));
+    entries.bytes('key', keyspace.keyBuffer(slot), start, start + keyspace.keyLength(slot));
+    if (wanted.hasValues) entries.value(keyspace, slot);
+    if (ttlMs !== null) entries.field('ttl', String(ttlMs));
+    return workOf(entries.byteLength - before);
+  }
+
+  /** The place up to which everything was checked. */
+  private get currentPlace(): FeedPlace {
+    const { group } = this.parts;
+    const { due } = this;
+    const cursor = this.cursor!;
+    if (!cursor.isAtChange) return { index: group.appliedIndex, place: behindAll, due };
+    const { index, place } = cursor.position;
+    return { index, place: place - 1, due };
+  }
+
+  // End of the read
+
+  /**
+   * Ends a complete answer with a mark. It contains everything that was acknowledged before the
+   * request.
+   */
+  private endComplete(): void {
+    this.hasAll = true;
+    this.giveEvent('mark', markBehind(this.last, this.parts.group.appliedIndex));
+    this.close(null);
+  }
+
+  /** Ends an answer after which more entries follow. */
+  private endPartial(): void {
+    if (this.skipped > 0) this.giveEvent('place', this.currentPlace);
+    this.close(null);
+  }
+
+  private giveEvent(event: string, place: FeedPlace): void {
+    this.begin(place, 2);
+    this.entries.field('event', event);
+    this.entries.field('time', String(this.parts.wallMs()));
+  }
+
+  /** Returns the newest changes of the answer that are still held, oldest first. */
+  newestInvalidations(): readonly Invalidation[] {
+    const from = this.changes % newestMax;
+    const inOrder = [...this.newest.slice(from), ...this.newest.slice(0, from)];
+    return inOrder
+      .filter(({ isLost, keyBytes }) => !isLost && keyBytes < longKey)
+      .map(invalidationOf);
+  }
+
+  private close(why: Ending | null): void {
+    this.isEnded = true;
+    this.parts.onEnd();
+    this.resolve(why);
+  }
+}
+
+/** Returns the slot of the key if it is unchanged since, otherwise ABSENT. */
+function slotOf(keyspace: StreamedView, cursor: Cursor, database: number): number {
+  const { bytes, keyStart, keyBytes, version } = cursor;
+  const slot = keyspace.find(bytes, keyStart, keyStart + keyBytes, database);
+  return slot !== ABSENT && keyspace.version(slot) === version ? slot : ABSENT;
+}
+
+function invalidationOf(cursor: Cursor): Invalidation {
+  const { event, isWhole, isGone, bytes, keyStart, keyBytes, timeMs: atMs } = cursor;
+  if (isWhole) return { key: null, why: 'flushed', atMs };
+  const key = Buffer.from(bytes.subarray(keyStart, keyStart + keyBytes)).toString('latin1');
+  const why = event === 'expired' || event === 'evicted' ? event : 'deleted';
+  return { key, why: isGone ? why : 'changed', atMs };
+}
+
+function workOf(bytes: number): number {
+  return workOfEntry + Math.floor(bytes / bytesPerWork);
+}

@@ -1,0 +1,40 @@
+/**
+ * TGCACHE GET, which returns values and the log position at which they were read. A client that
+ * caches the values can then determine which changes of the stream (server/changes/) they already
+ * include.
+ */
+
+import type { Group, SessionReadSpec } from '../../group/group.js';
+import { giveStrings } from '../../statemachine/commands/strings/strings.js';
+import { positionText } from './change.js';
+
+/** The parts of the server that these commands use. */
+export interface PlacedGetParts {
+  readonly group: Group;
+}
+
+export function placedGet({ group }: PlacedGetParts): SessionReadSpec {
+  return {
+    kind: 'session-read',
+    isAlwaysConfirmed: true,
+    name: 'get',
+    container: 'tgcache',
+    arity: -3,
+    group: 'string',
+    acl: ['read', 'string', 'fast'],
+    flags: ['readonly', 'fast', 'noscript', 'no_multi'],
+    keys: { first: 2, last: -1, step: 1 },
+    since: '7.2.4',
+    summary: 'Returns the log position of the read, followed by the values of the keys.',
+    complexity: 'O(N) with N keys.',
+    syntax: 'key [key ...]',
+    run(origin, context, args, reply) {
+      reply.array(args.count - 1);
+      // The position is the end of this entry. The next entry may be partially applied, so its
+      // changes must still be sent.
+      reply.text(positionText({ index: group.appliedIndex, place: Number.POSITIVE_INFINITY }));
+      giveStrings(context, args, 2, reply);
+      origin.tracker?.read(this, args);
+    },
+  };
+}

@@ -1,0 +1,36 @@
+/** Runs commands for a request and turns their error replies into HTTP errors. */
+import type { Reply } from '../../resp/reply.js';
+import { commandOf, type Word } from '../../resp/words.js';
+import type { Server } from '../../server/server.js';
+import type { Caller } from './caller.js';
+import { errorOfReply } from './http-error.js';
+
+/** Runs one command. Throws HttpError if it is refused or fails. */
+export async function ask(caller: Caller, ...words: readonly Word[]): Promise<Reply> {
+  return throwIfError(await caller.ask(commandOf(...words)));
+}
+
+/** Throws HttpError if the reply is an error. */
+export function throwIfError(reply: Reply): Reply {
+  if (reply instanceof Error) throw errorOfReply(reply);
+  return reply;
+}
+
+/** Returns null if the user lacks the permission. Throws HttpError for other errors. */
+export function nullIfDenied(reply: Reply): Reply {
+  return reply instanceof Error && reply.message.startsWith('NOPERM ') ? null : throwIfError(reply);
+}
+
+/**
+ * Like Caller.ask(), for a detail of a key. Returns null if the user has no permission for the
+ * command. ACL LOG does not record that, because the user did not run it.
+ */
+export function askIfAllowed(
+  { caller, server }: { readonly caller: Caller; readonly server: Pick<Server, 'table'> },
+  name: string,
+  key: Uint8Array,
+): Promise<Reply> {
+  const command = commandOf(...name.split('|'), key);
+  const denial = caller.client.user.check(server.table.named(name)!, command);
+  return denial === null ? caller.ask(command) : Promise.resolve(null);
+}

@@ -1,0 +1,174 @@
+/**
+ * Runs commands for HTTP requests. A caller is an ordinary client of the server, with this class as
+ * its link in place of a socket. So the command table, permissions, limits, slow log and CLIENT
+ * LIST apply to HTTP requests too.
+ */
+
+import { limits } from '../../limits.js';
+import { type CertificateUsers, certificateUsers } from '../../net/tls/certificate-user.js';
+import type { Args } from '../../resp/args.js';
+import { type Reply, ReplyReader } from '../../resp/reply.js';
+import { ReplyBuffer } from '../../resp/reply-buffer.js';
+import type { Client, ClientLink, Endpoints } from '../../server/clients/client.js';
+import type { Server } from '../../server/server.js';
+import { failedClient } from './http-error.js';
+
+/** Receives a streamed reply piece by piece, as its command produces it. */
+export interface PieceTaker {
+  /** Receives bytes as RESP sends them: the length, the value and a line end. */
+  take(pieces: readonly Buffer[]): void;
+  /** While true, no more pieces are passed on until resume() is called. */
+  readonly isFull: boolean;
+}
+
+interface Asked {
+  readonly resolve: (reply: Reply) => void;
+  /** Receives a streamed reply. The promise then resolves with null. */
+  readonly pieces: PieceTaker | null;
+}
+
+const notTaken = 'TRYAGAIN the node takes no more commands of this client; nothing was done';
+const loggedOut = 'NOAUTH the login has ended; nothing was done';
+const notKnown = 'UNCERTAIN the node has closed the client: it may or may not take effect';
+const tooLong =
+  `UNCERTAIN the answers are longer than ${limits.httpRepliesBytesMax} bytes, so the node has ` +
+  'closed the client: what changes something may or may not take effect';
+
+/** The parts of the server that a caller uses. */
+export type CallerParts = Pick<Server, 'connections' | 'streamedReplies' | 'live'>;
+
+export class Caller implements ClientLink {
+  readonly client: Client;
+  /** Receives push messages, which do not answer a command. */
+  onPush: (push: Reply) => void = () => {};
+  onClose: () => void = () => {};
+  readonly takesLate = true;
+  readonly goesToLeader = true;
+  readonly endsWithLogin = true;
+  private readonly certificateUsers: CertificateUsers;
+  isOfConsole = false;
+  readonly hasInputRoom = false;
+  readonly inputBytes = 0;
+  readonly inputBufferBytes = 0;
+  readonly unsentBytes = 0;
+  private readonly commands: Args[] = [];
+  private readonly asked: Asked[] = [];
+  /** Bytes of the replies since the client was last idle. */
+  replyBytes = 0;
+  /** Whether the last reply was a status such as OK, and not a string. */
+  saidStatus = false;
+  private readonly piece = new ReplyBuffer();
+  private readonly reader = new ReplyReader((reply) => this.replied(reply));
+
+  constructor(
+    private readonly server: CallerParts,
+    ends: Endpoints,
+  ) {
+    this.certificateUsers = certificateUsers(ends);
+    this.client = server.connections.admit(this, ends);
+  }
+
+  get certificateUser(): string | null {
+    return this.certificateUsers[this.server.live.certificateUserPart];
+  }
+
+  /** Whether all commands are answered. */
+  get isIdle(): boolean {
+    return this.asked.length === 0;
+  }
+
+  /**
+   * Runs a command. Commands run and are answered in the order of the calls. If the client is
+   * closed, the promise resolves with an Error and does not reject, because the caller may have
+   * stopped waiting for some of its promises.
+   */
+  ask(command: Args, pieces: PieceTaker | null = null): Promise<Reply> {
+    return new Promise((resolve) => {
+      const { isEnding, isAuthenticated } = this.client;
+      if (isEnding) return resolve(new Error(isAuthenticated ? notTaken : loggedOut));
+      this.client.markActive();
+      if (this.isIdle) this.replyBytes = 0;
+      this.asked.push({ resolve, pieces });
+      this.commands.push(command);
+      this.next();
+    });
+  }
+
+  private replied(reply: Reply): void {
+    const asked = this.asked.shift();
+    this.saidStatus = this.reader.isStatus(reply);
+    if (asked === undefined) this.onPush(reply);
+    else asked.resolve(reply);
+  }
+
+  // The methods below implement ClientLink.
+
+  next(): void {
+    while (this.client.isReady) {
+      const command = this.commands.shift();
+      if (command === undefined) return;
+      this.client.run(command);
+    }
+  }
+
+  send(): void {
+    const { output } = this.client;
+    if (output.isEmpty) return;
+    try {
+      this.read(output.takeParts());
+    } catch (error) {
+      this.client.fail('an HTTP request', error);
+    }
+    if (output.hasLate) this.server.streamedReplies.add(this);
+  }
+
+  private read(parts: readonly Buffer[]): void {
+    for (const part of parts) {
+      this.replyBytes += part.length;
+      this.reader.take(part);
+    }
+    // Push messages are not kept in memory, so they do not count.
+    if (this.replyBytes > limits.httpRepliesBytesMax && !this.isIdle) this.client.close();
+  }
+
+  /** Writes the next piece of a streamed reply. Called by StreamedReplies. */
+  writePiece(): boolean {
+    const { client, piece } = this;
+    const { output } = client;
+    const pieces = this.asked[0]?.pieces ?? null;
+    const late = output.nextLate;
+    if (client.closed || late === null || pieces?.isFull === true) return false;
+    // A client that reads a long reply slowly is not idle.
+    client.markActive();
+    const isWhole = late.next(piece);
+    const made = piece.takeParts();
+    if (pieces === null) this.read(made);
+    else pieces.take(made);
+    if (client.closed) return false;
+    if (!isWhole) return true;
+    late.close();
+    output.endLate();
+    if (pieces !== null) this.replied(null);
+    this.read(output.takeParts());
+    if (output.hasLate) return true;
+    client.scheduleFlush();
+    return false;
+  }
+
+  /** Continues a streamed reply when its receiver has capacity again. */
+  resume(): void {
+    if (this.client.output.hasLate) this.server.streamedReplies.add(this);
+  }
+
+  end(): void {
+    this.client.close();
+  }
+
+  close(): void {
+    this.commands.length = 0;
+    const isTooLong = this.replyBytes > limits.httpRepliesBytesMax;
+    const why = this.client.hadException ? failedClient : isTooLong ? tooLong : notKnown;
+    for (const { resolve } of this.asked.splice(0)) resolve(new Error(why));
+    this.onClose();
+  }
+}

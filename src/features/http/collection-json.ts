@@ -1,0 +1,44 @@
+/**
+ * Values with members as JSON, in exports and imports: `{"field": "text"}`, `["member"]`,
+ * `{"member": 1.5}` and `["element"]`. Their types convert them from and to the payloads of DUMP
+ * and RESTORE, so a whole value is read at one moment and stored at once, or not at all.
+ */
+import { openDump } from '../../statemachine/commands/dump-format.js';
+import { typeOfDump, valueTypes } from '../../statemachine/commands/value-types.js';
+import type { CollectionAnswer, MemberJson } from './shapes/keys.js';
+import { bytesOfText, utf8TextOf, wordJson } from './utf8-text.js';
+
+/** The names of the types in the reply of TYPE. */
+export const collectionNames: readonly string[] = valueTypes
+  .filter(({ json }) => json !== undefined)
+  .map(({ name }) => name);
+
+type CollectionJson = NonNullable<CollectionAnswer['value']>;
+
+/**
+ * Returns the value in a payload of DUMP, or null if it needs more than texts, because a string is
+ * not UTF-8 or a field expires.
+ */
+export function jsonOfDump(payload: Uint8Array): CollectionJson | null {
+  let isText = true;
+  const textOf = (bytes: Uint8Array): string => {
+    const text = utf8TextOf(bytes);
+    if (text === null) isText = false;
+    return text ?? '';
+  };
+  const value = typeOfDump(payload)!.json!.read(openDump(payload), textOf);
+  return isText ? (value as CollectionJson | null) : null;
+}
+
+/** Returns all members in a payload of DUMP. `unixMs` is the time by the clock of its deadlines. */
+export function membersOfDump(payload: Uint8Array, unixMs: number): readonly MemberJson[] {
+  const members = typeOfDump(payload)!.json!.members(openDump(payload), wordJson, unixMs);
+  return members as readonly MemberJson[];
+}
+
+/**
+ * Returns the payload for RESTORE. Throws an Error that explains what is wrong with the value.
+ */
+export function dumpOfJson(type: string, value: unknown): Uint8Array {
+  return valueTypes.find(({ name }) => name === type)!.json!.write(value, bytesOfText);
+}

@@ -1,0 +1,127 @@
+/** Reads the bodies of HTTP requests, and builds commands from them. */
+
+import type { IncomingMessage } from 'node:http';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import { Args } from '../../resp/args.js';
+import { bytesOf, gapBytes, putAll, type Word } from '../../resp/words.js';
+import type { Caller } from './caller.js';
+import { busy, HttpError } from './http-error.js';
+
+/**
+ * The owner of the bytes of a body. No other code uses them, so a long body becomes part of the log
+ * entry without a copy.
+ */
+const ownerOfBody = { letGo: () => {} };
+
+/** The request whose body is read, and its client. */
+interface Sender {
+  readonly request: IncomingMessage;
+  readonly caller: Caller;
+}
+
+/** Throws HttpError 408 if the next part of a body does not arrive in time. */
+function inTime<T>(part: Promise<T>, clock: Pick<Clock, 'after'>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const text = `nothing of the body came for ${limits.httpIdleMsMax / 1000} s`;
+    const late = () => reject(new HttpError(408, text, { connection: 'close' }));
+    const cancel = clock.after(limits.httpIdleMsMax, late);
+    part.then(resolve, reject).finally(cancel);
+  });
+}
+
+/** Reads request bodies and bounds the memory that they use together. */
+export class Bodies {
+  private bytesHeld = 0;
+
+  constructor(private readonly clock: Pick<Clock, 'after'>) {}
+
+  /** Yields the parts of a body as they arrive. Throws HttpError 408 if no more arrive. */
+  async *parts({ request, caller }: Sender): AsyncGenerator<Buffer> {
+    // A refused client must be able to read the answer, so the connection is not destroyed.
+    const parts = request.iterator({ destroyOnReturn: false }) as AsyncIterableIterator<Buffer>;
+    let isWaiting = false;
+    try {
+      for (;;) {
+        isWaiting = true;
+        const { value, done } = await inTime(parts.next(), this.clock);
+        isWaiting = false;
+        if (done === true) return;
+        // A client that sends a long body slowly is not idle.
+        caller.client.markActive();
+        yield value;
+      }
+    } finally {
+      // While a part is awaited, return() would wait for it too.
+      if (!isWaiting) await parts.return?.();
+    }
+  }
+
+  /**
+   * Reads a body as one argument of a command, between the arguments `before` and `after`. Memory
+   * grows with the bytes received, not with Content-Length. Throws HttpError 413 if the body is
+   * longer than `most` bytes, 503 if other bodies use all the memory, and 408 if the body stops
+   * arriving.
+   */
+  async command(
+    sender: Sender,
+    before: readonly Word[],
+    after: readonly Word[],
+    most: number,
+  ): Promise<Args> {
+    const announced = Number(sender.request.headers['content-length'] ?? 0);
+    if (announced > most) throw tooLong(most);
+    const args = new Args();
+    const [first, last] = [before.map(bytesOf), after.map(bytesOf)];
+    const around = [...first, ...last].reduce((sum, part) => sum + part.length + gapBytes, 0);
+    // Pages of this buffer that are not written to take no memory yet.
+    let bytes = Buffer.allocUnsafeSlow(limits.takenRoomBytes + around + (announced || 4096));
+    args.reset(bytes);
+    args.owner = ownerOfBody;
+    const start = putAll(args, bytes, limits.takenRoomBytes, first);
+    let end = start;
+    try {
+      for await (const piece of this.parts(sender)) {
+        if (end + piece.length - start > most) throw tooLong(most);
+        this.hold(piece.length);
+        if (end + piece.length + around > bytes.length) {
+          const wider = Buffer.allocUnsafeSlow(2 * bytes.length + piece.length);
+          bytes.copy(wider, 0, 0, end);
+          bytes = wider;
+          args.rebase(wider, 0);
+        }
+        piece.copy(bytes, end);
+        end += piece.length;
+      }
+    } finally {
+      this.letGo(end - start);
+    }
+    args.push(start, end);
+    putAll(args, bytes, end + gapBytes, last);
+    return args;
+  }
+
+  /**
+   * Reserves memory for bytes that are read elsewhere. Release it with letGo(). Throws HttpError
+   * 503.
+   */
+  hold(bytes: number): void {
+    if (this.bytesHeld + bytes > limits.httpBodyBytesMax) {
+      throw busy('the buffer for request bodies is full');
+    }
+    this.bytesHeld += bytes;
+  }
+
+  letGo(bytes: number): void {
+    this.bytesHeld -= bytes;
+  }
+
+  /** Reads the whole body. Throws the same errors as command(). */
+  async read(sender: Sender, most: number): Promise<Uint8Array> {
+    return (await this.command(sender, [], [], most)).view(0);
+  }
+}
+
+function tooLong(most: number): HttpError {
+  return new HttpError(413, `the body is longer than ${most} bytes`);
+}

@@ -1,0 +1,351 @@
+/**
+ * The HTTP listener. Each connection is one client of the node, and its requests run one after the
+ * other. The routes handle them.
+ */
+
+import {
+  createServer,
+  type IncomingMessage,
+  STATUS_CODES as namesOfStatus,
+  type ServerResponse,
+} from 'node:http';
+import type { Socket } from 'node:net';
+import { limits } from '../../limits.js';
+import { withoutMapping } from '../../net/host-port.js';
+import { Listener, type Network } from '../../net/sockets.js';
+import { isEncrypted, tlsAtPlainPort, tlsFirstByte } from '../../net/tls/is-encrypted.js';
+import type { RefusalLog } from '../../net/tls/refusal-log.js';
+import type { ServerTls } from '../../net/tls/server-tls.js';
+import { type ClientListener, fullText } from '../../server/clients/connections.js';
+import { internalError } from '../../server/faults.js';
+import type { Server } from '../../server/server.js';
+import { Access, refuseForeignPage } from './access.js';
+import { Bodies } from './command.js';
+import { Connection } from './connection.js';
+import { allowedOrigin, allowReading, answerPreflight } from './cors.js';
+import { type Exchange, sendJson } from './exchange.js';
+import { busy, HttpError } from './http-error.js';
+import { isConsoleRequest, memberOriginOf } from './member-origins.js';
+import { Query } from './percent.js';
+import { checkRequest } from './request-checks.js';
+import type { Method } from './route.js';
+import { type Match, Router } from './router.js';
+import { prepareMetrics } from './routes/metrics.js';
+import { routes } from './routes.js';
+
+/** A node that stops keeps idle connections for this time, to answer what still comes. */
+const httpLeaveMsMax = 1000;
+
+export interface HttpListenerOptions {
+  /** If absent, the network of the machine is used. */
+  readonly network?: Network;
+  readonly host: string;
+  /** The port to listen on. 0 means any free port, which HttpListener.port then returns. */
+  readonly port: number;
+  /** Host names and addresses that other machines use for this node. */
+  readonly names: readonly string[];
+  /** If null, the port serves plain text. */
+  readonly tls?: ServerTls | null;
+  readonly refusals?: Pick<RefusalLog, 'refused'>;
+  /**
+   * Called if the port is in use. The node then runs without HTTP. If absent, open() fails instead.
+   */
+  readonly onTaken?: () => void;
+  /** Called if a request fails because of an error in the node. */
+  readonly onError: (what: string, error: unknown) => void;
+}
+
+/** The error of Node.js for a request that cannot be parsed, and what was received last. */
+interface UnreadError extends NodeJS.ErrnoException {
+  readonly rawPacket?: Buffer;
+}
+
+const askForPassword = { 'www-authenticate': 'Basic realm="tgcache", charset="UTF-8"' };
+
+/** HTTP status for requests that cannot be parsed, by error code. All other codes give 400. */
+const unreadable: ReadonlyMap<string | undefined, number> = new Map([
+  ['ERR_HTTP_REQUEST_TIMEOUT', 408],
+  ['HPE_HEADER_OVERFLOW', 431],
+]);
+
+export class HttpListener implements ClientListener {
+  private readonly http = createServer(
+    {
+      maxHeaderSize: limits.httpHeadersBytesMax,
+      headersTimeout: limits.httpHeadersMsMax,
+      requestTimeout: limits.httpRequestMsMax,
+      connectionsCheckingInterval: limits.httpSlowCheckMs,
+      keepAliveTimeout: limits.httpIdleMsMax,
+    },
+    (request, response) => this.take(request, response),
+  );
+  private readonly listener: Listener;
+  private readonly connections = new Map<Socket, Connection>();
+  private readonly router = new Router(routes);
+  private readonly bodies: Bodies;
+  private readonly access: Access;
+  /** Requests that send their body only after the answer 100 Continue. */
+  private readonly asksFirst = new WeakSet<IncomingMessage>();
+  /** Requests of authenticated users. They may take longer to send a long body. */
+  private readonly known = new WeakSet<IncomingMessage>();
+  /** The number of requests that are running. */
+  private requests = 0;
+  /** Called when the last connection is closed. */
+  private onAllClosed: () => void = () => {};
+
+  constructor(
+    private readonly server: Server,
+    private readonly options: HttpListenerOptions,
+  ) {
+    this.bodies = new Bodies(server.clock);
+    this.access = new Access(server, new Set(options.names));
+    this.http.on('checkContinue', (request, response) => {
+      this.asksFirst.add(request);
+      this.take(request, response);
+    });
+    this.http.on('clientError', (error, socket) => this.refuseUnread(error, socket as Socket));
+    this.listener = new Listener({
+      network: options.network,
+      buffer: null,
+      allowHalfOpen: true,
+      keepAlive: false,
+      refusal: () => null,
+      onSocket: (socket) => this.connected(socket),
+      onError: (error) => options.onError('HTTP port', error),
+      tls: options.tls ?? null,
+    });
+  }
+
+  /** The port on which it listens, or 0 before open(). */
+  get port(): number {
+    return this.listener.port;
+  }
+
+  async open(): Promise<void> {
+    const { host, port, onTaken } = this.options;
+    // The Node.js server never listens by itself: it receives sockets from `listener`. It checks
+    // for slow requests only after this event.
+    this.http.emit('listening');
+    await prepareMetrics(this.server);
+    try {
+      await this.listener.start(host, port);
+    } catch (error) {
+      if (onTaken === undefined || (error as NodeJS.ErrnoException).code !== 'EADDRINUSE')
+        throw error;
+      onTaken();
+    }
+  }
+
+  get size(): number {
+    return this.connections.size;
+  }
+
+  check(): void {}
+
+  /**
+   * Accepts no more connections and answers further requests on the open ones with `Connection:
+   * close`, because a request that arrives while its connection is closed would fail. Resolves when
+   * all connections are closed, or when clients that are not idle have had enough time to receive
+   * the notice.
+   */
+  async leave(): Promise<void> {
+    const { clock } = this.server;
+    const nextIteration = () => new Promise<void>((resolve) => clock.nextIteration(resolve));
+    // At the start of an iteration no connection is left that the system has accepted for this
+    // node.
+    await nextIteration();
+    void this.listener.close();
+    for (const connection of this.connections.values()) connection.leave();
+    if (this.connections.size === 0) return;
+    await new Promise<void>((resolve) => {
+      const cancel = clock.after(httpLeaveMsMax, resolve);
+      this.onAllClosed = () => {
+        cancel();
+        resolve();
+      };
+    });
+    await nextIteration();
+  }
+
+  close(): Promise<void> {
+    for (const connection of this.connections.values()) connection.finish();
+    this.http.close();
+    return this.listener.close();
+  }
+
+  private connected(socket: Socket): null {
+    this.connections.set(socket, new Connection(this.server, socket));
+    socket.once('close', () => {
+      this.connections.delete(socket);
+      if (this.connections.size === 0) this.onAllClosed();
+    });
+    this.http.emit('connection', socket);
+    if (this.server.connections.surplus > 0) this.makeRoom();
+    return null;
+  }
+
+  /**
+   * Closes the oldest idle keep-alive connection, whose client reconnects when it needs to. If
+   * there is none and the limit is reached, it closes a connection that has sent nothing yet, with
+   * an error that says why.
+   */
+  makeRoom(): void {
+    let silent: Socket | null = null;
+    for (const [socket, connection] of this.connections) {
+      if (!connection.isIdle) continue;
+      if (connection.hasServed) return connection.finish();
+      silent ??= socket;
+    }
+    if (silent === null || this.server.connections.surplus <= limits.httpSpareConnections) return;
+    this.server.stats.rejectedConnections++;
+    writeFinalError(silent, busy(fullText));
+    this.connections.get(silent)!.finish();
+  }
+
+  private take(request: IncomingMessage, response: ServerResponse): void {
+    const connection = this.connections.get(request.socket);
+    if (connection === undefined) return;
+    if (connection.length >= limits.httpPipelinedMax) {
+      return this.refuse(request, response, busy('too many pipelined requests on this connection'));
+    }
+    const begin = () => void this.execute(connection, request, response);
+    connection.take({ request, response, begin });
+  }
+
+  private async execute(
+    connection: Connection,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
+    this.requests++;
+    try {
+      if (this.requests > limits.httpRequestsMax) throw busy('too many requests at once');
+      await this.answer(connection, request, response);
+    } catch (error) {
+      this.refuse(request, response, error);
+    } finally {
+      this.requests--;
+    }
+  }
+
+  private async answer(
+    connection: Connection,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> {
+    // A request through a proxy may contain the absolute URL.
+    request.url = request.url!.replace(/^https?:\/\/[^/?]*/i, '');
+    const member = memberOriginOf(this.server, request);
+    const origin = member ?? allowedOrigin(this.server, request);
+    if (origin !== null) allowReading(response, origin, member !== null);
+    if (origin !== null && request.method === 'OPTIONS') return answerPreflight(request, response);
+    const [path, query = ''] = splitOnce(request.url, '?');
+    const { route, named } = this.choose(path, request.method ?? 'GET');
+    const { server, bodies, access } = this;
+    const own = route.hasOwnClient === true ? connection.newCaller() : null;
+    let known = own;
+    const exchange: Exchange = {
+      ...{ server, request, response, bodies, access, named, query: Query.of(query) },
+      get caller() {
+        // One request uses one client to the end. Another client could have the permissions of
+        // another user.
+        known ??= connection.caller;
+        return known;
+      },
+    };
+    try {
+      if (route.access === 'user') {
+        exchange.caller.isOfConsole = member !== null || isConsoleRequest(request);
+        await this.access.check(request, exchange.caller, route);
+        // What the console reads to show it is not a use of the keys.
+        exchange.caller.client.session.noTouch = exchange.caller.isOfConsole;
+        this.known.add(request);
+      } else if (route.method !== 'GET') refuseForeignPage(request, member);
+      if (request.method === 'PUT' && request.headers['content-range'] !== undefined) {
+        throw new HttpError(400, 'Content-Range: a value can only be set as a whole');
+      }
+      await checkRequest(exchange, route);
+      if (this.asksFirst.delete(request)) response.writeContinue();
+      await route.handle(exchange);
+    } finally {
+      own?.client.close();
+    }
+  }
+
+  private choose(path: string, method: string): Match {
+    const matches = this.router.find(path);
+    // No command is called v1.
+    const isLost = path.startsWith('/v1/') && matches[0]?.route.path === '/{command...}';
+    if (matches.length === 0 || isLost) {
+      const hint = isLost ? '; write a slash within a key as %2F' : '';
+      throw new HttpError(404, `unknown path ${path.slice(0, 200)}${hint}`);
+    }
+    const wanted = method === 'HEAD' ? 'GET' : method;
+    const match = matches.find(({ route }) => route.method === wanted);
+    if (match !== undefined) return match;
+    const known = matches.map(({ route }) => route.method satisfies Method).join(', ');
+    throw new HttpError(405, `method not allowed; this path accepts ${known}`, { allow: known });
+  }
+
+  private refuse(request: IncomingMessage, response: ServerResponse, error: unknown): void {
+    if (request.socket.destroyed) return;
+    const { status, message, headers } = this.errorOf(error);
+    // The client already has a part of the answer. It must see that the rest is missing.
+    if (response.headersSent) return void request.socket.destroy();
+    // A browser would show its own password dialog before the page receives the answer.
+    const isByPage = request.headers['x-requested-with'] !== undefined;
+    const asks = status === 401 && !isByPage ? askForPassword : {};
+    // The client may or may not send the body after this answer, so the connection cannot be
+    // reused.
+    const last = this.asksFirst.has(request) ? { connection: 'close' } : {};
+    sendJson(response, status, { error: message }, { ...headers, ...asks, ...last });
+    // The rest of the body is read and discarded. If the connection were closed now, a client that
+    // is still sending would not receive the answer.
+    request.resume();
+  }
+
+  /** Answers a request that is malformed, too long or too slow. Nothing after it can be parsed. */
+  private refuseUnread(error: UnreadError, socket: Socket): void {
+    if (error.rawPacket?.[0] === tlsFirstByte && !isEncrypted(socket)) {
+      this.options.refusals?.refused(tlsAtPlainPort, withoutMapping(socket.remoteAddress ?? ''));
+    }
+    const connection = this.connections.get(socket);
+    const arriving = connection?.arriving ?? null;
+    const isTimeout = error.code === 'ERR_HTTP_REQUEST_TIMEOUT';
+    // Bodies.parts() ends this request if nothing more arrives.
+    if (isTimeout && arriving !== null && this.known.has(arriving)) return;
+    // The client would take this for the answer to the request that is running.
+    const isAlone = connection?.length === 0;
+    if (!isAlone || !socket.writable) return void socket.destroy();
+    const status = unreadable.get(error.code) ?? 400;
+    writeFinalError(socket, new HttpError(status, `the request cannot be read: ${error.message}`));
+    socket.destroySoon();
+  }
+
+  private errorOf(error: unknown): HttpError {
+    if (error instanceof HttpError) return error;
+    this.server.faults.report('an HTTP request', error);
+    return new HttpError(500, internalError);
+  }
+}
+
+/**
+ * Writes an answer directly to the socket if there is no request to answer. The caller closes the
+ * connection.
+ */
+function writeFinalError(socket: Socket, { status, message, headers }: HttpError): void {
+  const body = `${JSON.stringify({ error: message })}\n`;
+  const lines = [
+    `HTTP/1.1 ${status} ${namesOfStatus[status]}`,
+    'connection: close',
+    'content-type: application/json',
+    `content-length: ${Buffer.byteLength(body)}`,
+    ...Object.entries(headers).map(([name, value]) => `${name}: ${value}`),
+  ];
+  socket.write(`${lines.join('\r\n')}\r\n\r\n${body}`);
+}
+
+function splitOnce(text: string, separator: string): readonly [string, string?] {
+  const at = text.indexOf(separator);
+  return at < 0 ? [text] : [text.slice(0, at), text.slice(at + 1)];
+}

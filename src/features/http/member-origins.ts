@@ -1,0 +1,42 @@
+/**
+ * Recognizes requests from pages of the web console, including pages that another member served. A
+ * page whose node is lost continues at this one, so it has the same rights here as a page of this
+ * node. A browser sends the cookie only if all nodes have the same host name, for example on one
+ * machine.
+ */
+import type { IncomingMessage } from 'node:http';
+import { isEncrypted } from '../../net/tls/is-encrypted.js';
+import type { Server } from '../../server/server.js';
+
+/**
+ * Returns the origins of the pages that the other members serve. They use TLS if this node does, as
+ * a browser does not let a page with TLS send requests without it.
+ */
+export function memberOrigins(
+  { group }: Pick<Server, 'group'>,
+  { socket }: IncomingMessage,
+): readonly string[] {
+  const scheme = isEncrypted(socket) ? 'https' : 'http';
+  return group
+    .nodes()
+    .flatMap(({ httpAddress, self }) =>
+      httpAddress === null || self ? [] : [`${scheme}://${httpAddress}`],
+    );
+}
+
+/**
+ * Returns whether the request comes from a page that this node served. Only browsers add these
+ * headers by themselves.
+ */
+export function isConsoleRequest({ headers }: IncomingMessage): boolean {
+  return headers['sec-fetch-site'] === 'same-origin' || headers.cookie !== undefined;
+}
+
+/** Returns the origin of the page, or null if the request is not from a page of another member. */
+export function memberOriginOf(
+  server: Pick<Server, 'group'>,
+  request: IncomingMessage,
+): string | null {
+  const { origin } = request.headers;
+  return origin !== undefined && memberOrigins(server, request).includes(origin) ? origin : null;
+}

@@ -1,0 +1,174 @@
+/**
+ * Adds, removes and promotes members and transfers the leadership. Any node accepts these requests,
+ * and the leader executes them. A request that was certainly not executed is retried for a moment,
+ * because the leader may have changed.
+ */
+import type { ClusterNode } from '../../../group/group.js';
+import { type MemberRequest, sendMemberRequest } from '../../inspection/member-requests.js';
+import { ask } from '../ask.js';
+import { type Exchange, parseJsonObject, sendNoContent } from '../exchange.js';
+import { busy, errorOfReply, HttpError } from '../http-error.js';
+import type { Route } from '../route.js';
+
+/** How long requests are retried, in ms. By then a new leader knows which voters it reaches. */
+const retryMsMax = 3000;
+const pauseMs = 100;
+
+function wordsOf(order: MemberRequest): readonly string[] {
+  switch (order.what) {
+    case 'add':
+      return ['MEMBER', 'ADD', order.id, order.address, ...(order.learner ? ['LEARNER'] : [])];
+    case 'transfer':
+      return ['TRANSFER-LEADER', ...(order.id === null ? [] : [order.id])];
+    default:
+      return ['MEMBER', order.what, order.id];
+  }
+}
+
+/** Returns null if the request was executed. Errors with status 503 can be retried. */
+async function tryAt(
+  { caller, request, server }: Exchange,
+  leader: ClusterNode,
+  order: MemberRequest,
+): Promise<HttpError | null> {
+  const outcome = await sendMemberRequest(
+    server,
+    leader.id,
+    caller.client.session.user.name,
+    order,
+  );
+  if (outcome === null) {
+    const location = `http://${leader.httpAddress}${request.url}`;
+    const headers = leader.httpAddress === null ? {} : { location };
+    return new HttpError(
+      421,
+      `${leader.id} is the leader, but this node cannot forward requests to it`,
+      headers,
+    );
+  }
+  if (outcome === undefined) {
+    return new HttpError(
+      504,
+      `UNCERTAIN ${leader.id} has not answered: the change may or may not take effect`,
+    );
+  }
+  if (outcome.kind === 'done') return null;
+  return outcome.kind === 'error' ? errorOfReply(new Error(outcome.text)) : noLeader;
+}
+
+const noLeader = busy('no leader is known');
+
+async function change(exchange: Exchange, order: MemberRequest): Promise<void> {
+  const { caller, response, server } = exchange;
+  const { clock, group } = server;
+  const here = () =>
+    ask(caller, 'TGCACHE', ...wordsOf(order)).then(
+      () => null,
+      (error: unknown) => {
+        if (error instanceof HttpError) return error;
+        throw error;
+      },
+    );
+  const untilMs = clock.monotonicMs() + retryMsMax;
+  // This also checks the permissions of the user, whichever node is the leader.
+  let error = await here();
+  let isRefused = error?.status === 421 || error?.status === 503;
+  while (isRefused && clock.monotonicMs() < untilMs) {
+    const leader = group.nodes().find(({ role }) => role === 'leader');
+    if (leader === undefined) error = noLeader;
+    else error = await (leader.self ? here() : tryAt(exchange, leader, order));
+    isRefused = error?.status === 503 || (error?.status === 421 && leader?.self === true);
+    if (isRefused) await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
+  }
+  if (error !== null) throw error;
+  sendNoContent(response);
+}
+
+async function addMember(exchange: Exchange): Promise<void> {
+  const { id, address, learner = false } = await parseJsonObject(exchange);
+  if (typeof id !== 'string' || typeof address !== 'string' || typeof learner !== 'boolean') {
+    throw new HttpError(
+      400,
+      'the body must contain id and address (HOST:PEERPORT), and can contain learner',
+    );
+  }
+  await change(exchange, { what: 'add', id, address, learner });
+}
+
+async function transfer(exchange: Exchange): Promise<void> {
+  const { id = null } = await parseJsonObject(exchange);
+  if (id !== null && typeof id !== 'string') throw new HttpError(400, 'id must be a string');
+  await change(exchange, { what: 'transfer', id });
+}
+
+const changed = {
+  204: 'Done, or nothing had to be changed.',
+  400: 'Not done: the request is invalid.',
+  403: 'The user has no permission.',
+  421:
+    'Not done: the leader runs a version that cannot receive forwarded requests. `Location` ' +
+    'contains its address.',
+  503: 'Not done: try again.',
+  504: 'The leader was lost in the meantime. The change may or may not take effect.',
+} as const;
+
+export const memberRoutes: readonly Route[] = [
+  {
+    method: 'POST',
+    path: '/v1/cluster/members',
+    operation: 'addMember',
+    about: 'Adds a member. An example of a body is {"id": "n4", "address": "10.0.0.4:17001"}.',
+    access: 'user',
+    body: {
+      type: 'application/json',
+      schema: {
+        type: 'object',
+        properties: {
+          id: { type: 'string' },
+          address: { type: 'string', description: 'Host and peer port.' },
+          learner: {
+            type: 'boolean',
+            description: 'The member gets no vote until it is promoted.',
+          },
+        },
+        required: ['id', 'address'],
+      },
+    },
+    answers: changed,
+    handle: addMember,
+  },
+  {
+    method: 'POST',
+    path: '/v1/cluster/members/{id}/promote',
+    operation: 'promoteMember',
+    about: 'Makes a learner a voting member.',
+    access: 'user',
+    answers: changed,
+    handle: (exchange) => change(exchange, { what: 'promote', id: String(exchange.named.id) }),
+  },
+  {
+    method: 'DELETE',
+    path: '/v1/cluster/members/{id}',
+    operation: 'removeMember',
+    about: 'Removes a member.',
+    access: 'user',
+    answers: changed,
+    handle: (exchange) => change(exchange, { what: 'remove', id: String(exchange.named.id) }),
+  },
+  {
+    method: 'POST',
+    path: '/v1/cluster/leader',
+    operation: 'transferLeadership',
+    about:
+      'Transfers the leadership to the node that the body names, as in {"id": "n2"}, or to the ' +
+      'most suitable one.',
+    access: 'user',
+    body: {
+      type: 'application/json',
+      schema: { type: 'object', properties: { id: { type: 'string' } } },
+      isOptional: true,
+    },
+    answers: changed,
+    handle: transfer,
+  },
+];

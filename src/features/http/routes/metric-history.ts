@@ -1,0 +1,53 @@
+/** Returns the metrics of the last hour, for one node or merged for all nodes. */
+import { rowMs } from '../../inspection/metric-history.js';
+import { collect } from '../all-nodes.js';
+import { type Exchange, sendJson } from '../exchange.js';
+import { HttpError } from '../http-error.js';
+import { mergeMetrics, parseMetricRows } from '../merge-metrics.js';
+import type { Route } from '../route.js';
+import type { MetricHistoryResponse } from '../shapes/metric-history.js';
+
+const minutesMax = 60;
+
+async function sendMetricHistory({ query, response, server }: Exchange): Promise<void> {
+  const minutes = query.number('minutes') ?? minutesMax;
+  const node = query.text('node');
+  const isMember = server.group.nodes().some(({ id }) => id === node);
+  if (node !== null && !isMember) throw new HttpError(404, 'no such node');
+  const count = (minutes * 60_000) / rowMs;
+  // One more row than requested: if another node has not started the newest row yet, the answer
+  // ends with the row before.
+  const { byNode, silent } = await collect(server, 'last-hour', count + 1, parseMetricRows, node);
+  const merged = mergeMetrics(byNode, server.metricHistory.take(0).newest, count);
+  const history: MetricHistoryResponse = { ...merged, silent };
+  sendJson(response, 200, history);
+}
+
+export const metricHistoryRoutes: readonly Route[] = [
+  {
+    method: 'GET',
+    path: '/v1/figures',
+    operation: 'getMetricHistory',
+    gives: { shape: 'MetricHistoryResponse' },
+    about:
+      'The metrics of the last hour, of one node or of all nodes together, as columns with a ' +
+      'value every five seconds.',
+    access: 'user',
+    rights: ['info'],
+    parameters: [
+      {
+        name: 'minutes',
+        type: 'integer',
+        least: 1,
+        most: minutesMax,
+        about: 'The number of minutes, up to 60. The default is 60.',
+      },
+      { name: 'node', type: 'string', about: 'The id of a member. The default is all members.' },
+    ],
+    answers: {
+      200: 'The metrics. `silent` names members that did not answer.',
+      404: 'There is no such node.',
+    },
+    handle: sendMetricHistory,
+  },
+];

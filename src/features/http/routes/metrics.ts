@@ -1,0 +1,397 @@
+/**
+ * Serves /metrics for Prometheus. All values are counted anyway, and a scrape does no work that
+ * grows with the number of keys. If there are queues, it asks the other nodes for their workers.
+ */
+// The rest of the package takes long to load, and only collects metrics in other ways.
+import Registry from 'prom-client/lib/registry.js';
+import type { KeyspaceInfo } from '../../../group/group.js';
+import { LatencyHistogram } from '../../../group/latency-histogram.js';
+import type { DiskSpace, LinkStatus } from '../../../group/node-reports.js';
+import { parseSpareNodes, spareNodesSetting } from '../../../group/spare-nodes.js';
+import { limits } from '../../../limits.js';
+import { residentBytes } from '../../../server/metrics/memory.js';
+import type { Server } from '../../../server/server.js';
+import { backupAgeMs } from '../../backups/last-backup.js';
+import { type Exchange, sendText } from '../exchange.js';
+import { type Labels, queueGauges, returnedJobs, type Sample } from '../queue-metrics.js';
+import { noQueues, type QueueReport, reportQueues } from '../queue-report.js';
+import type { Route } from '../route.js';
+
+interface Family {
+  readonly name: string;
+  readonly help: string;
+  readonly type: 'counter' | 'gauge';
+  /** A number is the only sample. A metric without a sample, or with null, is omitted. */
+  readonly samples: (server: Server, queues: QueueReport) => number | null | readonly Sample[];
+}
+
+const secondsOf = (ms: number | null) => (ms === null ? null : ms / 1000);
+const spareNodesOf = ({ sharedSettings }: Server) =>
+  parseSpareNodes(sharedSettings.clusterSetting(spareNodesSetting));
+const raft =
+  (field: string): Family['samples'] =>
+  ({ report }) =>
+    Number(report.raftInfo().get(field));
+const reads =
+  (field: 'hits' | 'misses'): Family['samples'] =>
+  ({ report }) =>
+    report.keyspaceInfo()[field];
+
+/**
+ * Omits a metric until the node has caught up after its start. Prometheus would take a smaller
+ * value for a counter reset, and then count everything twice.
+ */
+function ofState(samples: Family['samples']): Family['samples'] {
+  return (server, queues) =>
+    server.sharedSettings.settingsKnown === 'current' ? samples(server, queues) : null;
+}
+
+const keyspace = (field: keyof Omit<KeyspaceInfo, 'databases'>) =>
+  ofState(({ report }) => report.keyspaceInfo()[field]);
+
+/** Links that bring keys from other clusters; null values are omitted. Only the leader has them. */
+const links =
+  (read: (link: LinkStatus) => number | null): Family['samples'] =>
+  ({ linkClients }) =>
+    linkClients.statuses.flatMap((link): Sample[] => {
+      const value = read(link);
+      return value === null ? [] : [[value, { link: link.name }]];
+    });
+
+/** Omitted if the file system does not report it. */
+const disk =
+  (field: keyof DiskSpace): Family['samples'] =>
+  ({ machineUsage }) =>
+    machineUsage.disk?.[field] ?? null;
+
+function gauge(name: string, help: string, samples: Family['samples']): Family {
+  return { name: `tgcache_${name}`, help, type: 'gauge', samples };
+}
+
+function counter(name: string, help: string, samples: Family['samples']): Family {
+  return { name: `tgcache_${name}_total`, help, type: 'counter', samples };
+}
+
+const families: readonly Family[] = [
+  gauge('raft_leader', 'Whether this node is the leader.', ({ group }) => (group.isLeader ? 1 : 0)),
+  gauge('raft_term', 'Current term, which increases with each election.', raft('term')),
+  gauge(
+    'raft_commit_index',
+    'Index of the newest entry known to be committed.',
+    raft('commit_index'),
+  ),
+  gauge(
+    'raft_applied_index',
+    'Index of the newest entry applied on this node.',
+    raft('last_applied'),
+  ),
+  gauge('raft_last_index', 'Index of the newest log entry.', raft('last_log_index')),
+  gauge(
+    'raft_snapshot_index',
+    'Index of the newest entry in the last snapshot.',
+    raft('snapshot_index'),
+  ),
+  gauge(
+    'raft_lag_entries',
+    'Committed entries that are not applied on this node yet.',
+    raft('lag_entries'),
+  ),
+  gauge(
+    'plain_text_peers',
+    'Connected nodes to which a connection is not encrypted.',
+    raft('plain_text_peers'),
+  ),
+  gauge(
+    'clock_ahead_seconds',
+    'How far the wall clock of this node is ahead of those of most other nodes.',
+    ({ report }) => Number(report.raftInfo().get('clock_ahead_ms')) / 1000,
+  ),
+  counter(
+    'raft_leader_changes',
+    'Leaders that this node has followed, including itself.',
+    ({ report }) => report.raftTimes?.leaderChanges ?? 0,
+  ),
+  counter(
+    'raft_proposals',
+    'Entries that this node proposed as leader.',
+    ({ report }) => report.raftTimes?.proposals ?? 0,
+  ),
+  gauge('members', 'Members, by whether this node is connected to them.', ({ group }) => {
+    const nodes = group.nodes();
+    const connected = nodes.filter((node) => node.connected).length;
+    return [
+      [connected, { connected: 'yes' }],
+      [nodes.length - connected, { connected: 'no' }],
+    ];
+  }),
+  gauge(
+    'spares',
+    'Spare nodes, which replace lost members.',
+    (server) => spareNodesOf(server).spares.length,
+  ),
+  gauge(
+    'replaced_members',
+    'Members that a spare has replaced and that have not returned.',
+    (server) => spareNodesOf(server).replaced.length,
+  ),
+  gauge(
+    'keys',
+    'Keys, by database.',
+    ofState(({ report }) =>
+      report.keyspaceInfo().databases.map(({ database, keys }) => [keys, { db: database }]),
+    ),
+  ),
+  gauge('keys_with_ttl', 'Keys with a TTL.', keyspace('keysWithTtl')),
+  gauge('memory_used_bytes', 'Memory that counts towards maxmemory.', keyspace('usedBytes')),
+  gauge(
+    'memory_allocated_bytes',
+    'Memory that the node holds for keys and values, used or not.',
+    keyspace('allocatedBytes'),
+  ),
+  gauge(
+    'memory_unfreed_bytes',
+    'Memory of deleted values that is not freed yet.',
+    keyspace('unfreedBytes'),
+  ),
+  gauge(
+    'memory_kept_bytes',
+    'Memory of keys that are never evicted, such as queues.',
+    keyspace('keptBytes'),
+  ),
+  gauge('kept_keys', 'Keys that are never evicted.', keyspace('keptKeys')),
+  gauge(
+    'memory_max_bytes',
+    'The setting maxmemory. 0 means no limit.',
+    ({ group }) => group.keyspace().maxmemory,
+  ),
+  counter('expired_keys', 'Keys that expired.', keyspace('expired')),
+  counter('expired_fields', 'Fields of hashes that expired.', keyspace('expiredMembers')),
+  counter('evicted_keys', 'Keys evicted to stay within the limits.', keyspace('evicted')),
+  counter(
+    'evicted_keys_without_ttl',
+    'Evicted keys without a TTL, which may be jobs, since clients first waited for a queue.',
+    keyspace('evictedWithoutTtl'),
+  ),
+  counter('hits', 'Reads on this node that found their key.', reads('hits')),
+  counter('misses', 'Reads on this node that did not find their key.', reads('misses')),
+  gauge('clients', 'Clients of this node.', ({ clients }) => clients.size),
+  gauge(
+    'tracking_clients',
+    'Clients that use client-side caching.',
+    ({ tracking }) => tracking.clientCount,
+  ),
+  gauge(
+    'tracking_keys',
+    'Keys that clients with client-side caching may hold.',
+    ({ tracking }) => tracking.keyCount,
+  ),
+  gauge(
+    'certificate_expiry_timestamp_seconds',
+    'Unix time at which each certificate of this node expires.',
+    ({ certificates }) =>
+      certificates().map(({ use, expiresAtMs }) => [expiresAtMs / 1000, { use }]),
+  ),
+  gauge(
+    'certificate_due',
+    'Whether each certificate of this node expires so soon that it should have been renewed.',
+    ({ certificates }) => certificates().map(({ use, isDue }) => [isDue ? 1 : 0, { use }]),
+  ),
+  counter('connections', 'Accepted client connections.', ({ stats }) => stats.connections),
+  counter(
+    'rejected_connections',
+    'Rejected client connections.',
+    ({ stats }) => stats.rejectedConnections,
+  ),
+  counter('input_bytes', 'Bytes received from clients.', ({ stats }) => stats.inputBytes),
+  counter('output_bytes', 'Bytes sent to clients.', ({ stats }) => stats.outputBytes),
+  counter('commands', 'Executed commands, by name.', ({ usage }) =>
+    [...usage.all].map(([command, { calls }]) => [calls, { command }]),
+  ),
+  counter('errors', 'Error replies, by their first word.', ({ stats }) =>
+    [...stats.errorsByCode].map(([code, count]) => [count, { code }]),
+  ),
+  gauge(
+    'event_loop_late_seconds',
+    'Event loop delay, 99th percentile.',
+    ({ stats }) => stats.loopDelay.late.p99 / 1000,
+  ),
+  gauge('process_resident_bytes', 'Resident memory of the process.', () => residentBytes()),
+  gauge(
+    'link_connected',
+    'Whether the link receives changes from the other cluster.',
+    links(({ state }) => (state === 'waits' || state === 'paused' ? 0 : 1)),
+  ),
+  gauge(
+    'link_behind_seconds',
+    'Time since this cluster had all changes of the other one.',
+    links(({ behindMs }) => secondsOf(behindMs)),
+  ),
+  gauge(
+    'link_behind_entries',
+    'Log entries of the other cluster whose changes are not here yet.',
+    links(({ behindEntries }) => behindEntries),
+  ),
+  counter(
+    'link_keys',
+    'Keys that the link has written.',
+    links(({ keys }) => keys),
+  ),
+  counter(
+    'link_bytes',
+    'Bytes that the link has received.',
+    links(({ bytes }) => bytes),
+  ),
+  counter(
+    'link_copies',
+    'Times that the link has copied all keys.',
+    links(({ copies }) => copies),
+  ),
+  ...queueGauges.map(([name, help, read]) =>
+    gauge(
+      name,
+      help,
+      ofState((_, queues) => read(queues)),
+    ),
+  ),
+  counter(
+    'queue_returned_jobs',
+    'Jobs that returned to the queue because their workers did not get them.',
+    ofState((_, queues) => returnedJobs(queues)),
+  ),
+  counter(
+    'returned_jobs',
+    'Jobs that returned to any queue.',
+    ofState(({ queueWatch }) => queueWatch.returnedInAll),
+  ),
+  gauge('disk_free_bytes', 'Free space on the disk with the data.', disk('freeBytes')),
+  gauge('disk_total_bytes', 'Size of the disk with the data.', disk('totalBytes')),
+  gauge(
+    'backup_age_seconds',
+    'Age of the newest backup of the cluster. +Inf if there is none.',
+    ofState(({ sharedSettings, clock }) => backupAgeMs(sharedSettings, clock.wallMs()) / 1000),
+  ),
+  gauge(
+    'node_backup_age_seconds',
+    'Age of the newest backup that this node wrote to backup-dir. +Inf if there is none.',
+    ({ ownBackupAgeMs }) => secondsOf(ownBackupAgeMs()),
+  ),
+  counter('process_cpu_seconds', 'CPU time of the process.', () => {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1e6;
+  }),
+];
+
+/** Upper bounds of the histogram buckets, in seconds. */
+const bounds = [0.000016, 0.000064, 0.00025, 0.001, 0.004, 0.016, 0.064, 0.25, 1];
+
+type Timed = readonly [histogram: LatencyHistogram, labels?: Labels];
+
+interface TimeFamily {
+  readonly name: string;
+  readonly help: string;
+  readonly timed: (server: Server) => readonly Timed[];
+}
+
+/** Latencies by command group. One histogram for each command would give thousands of lines. */
+function commandTimes({ usage, table }: Server): readonly Timed[] {
+  const groups = new Map<string, LatencyHistogram>();
+  for (const [name, { histogram }] of usage.all) {
+    if (histogram === null) continue;
+    const group = table.named(name)?.group ?? 'transactions';
+    const sum = groups.get(group) ?? new LatencyHistogram();
+    sum.add(histogram);
+    groups.set(group, sum);
+  }
+  return [...groups].map(([group, histogram]) => [histogram, { group }]);
+}
+
+const timeFamilies: readonly TimeFamily[] = [
+  {
+    name: 'tgcache_command_duration_seconds',
+    help: 'Execution time of commands on this node, without waiting for the cluster.',
+    timed: commandTimes,
+  },
+  {
+    name: 'tgcache_raft_log_write_seconds',
+    help: 'Time until a write to the log was synced to disk.',
+    timed: ({ report }) => (report.raftTimes === null ? [] : [[report.raftTimes.logWrites]]),
+  },
+  {
+    name: 'tgcache_raft_commit_seconds',
+    help: 'Time from the proposal of an entry on this node until it was committed.',
+    timed: ({ report }) => (report.raftTimes === null ? [] : [[report.raftTimes.commits]]),
+  },
+  {
+    name: 'tgcache_raft_round_trip_seconds',
+    help: 'Round-trip time of heartbeats from this leader, by peer.',
+    timed: ({ report }) =>
+      [...(report.raftTimes?.roundTrips ?? [])].map(([peer, histogram]) => [histogram, { peer }]),
+  },
+];
+
+function bucketsOf(name: string, [histogram, labels = {}]: Timed) {
+  const value = (part: string, number: number, more: Labels = {}) => ({
+    metricName: `${name}_${part}`,
+    value: number,
+    labels: { ...labels, ...more },
+  });
+  return [
+    ...bounds.map((le) => value('bucket', histogram.atMost(le * 1e6), { le })),
+    value('bucket', histogram.total, { le: '+Inf' }),
+    value('sum', histogram.totalUs / 1e6),
+    value('count', histogram.total),
+  ];
+}
+
+/** Each scrape has its own registry, because the names of queues depend on its user. */
+function registryOf(server: Server, queues: QueueReport): Registry {
+  const registry = new Registry();
+  const register = (name: string, help: string, type: string, values: () => readonly object[]) => {
+    const get = async () => ({ name, help, type, values: values(), aggregator: 'sum' });
+    registry.registerMetric({ name, get } as unknown as Parameters<Registry['registerMetric']>[0]);
+  };
+  for (const { name, help, type, samples } of families) {
+    register(name, help, type, () => {
+      const found = samples(server, queues) ?? [];
+      const all: readonly Sample[] = typeof found === 'number' ? [[found]] : found;
+      return all.map(([value, labels = {}]) => ({ value, labels }));
+    });
+  }
+  for (const { name, help, timed } of timeFamilies) {
+    register(name, help, 'histogram', () => timed(server).flatMap((each) => bucketsOf(name, each)));
+  }
+  return registry;
+}
+
+async function sendMetrics(exchange: Exchange): Promise<void> {
+  const { response, server } = exchange;
+  const queues = server.queueWatch.mayHaveQueues
+    ? await reportQueues(exchange, limits.queueSeriesMax)
+    : noQueues;
+  const registry = registryOf(server, queues);
+  sendText(response, 200, registry.contentType, await registry.metrics());
+}
+
+/**
+ * Renders the metrics once before the node serves requests, because the first time takes longest.
+ */
+export async function prepareMetrics(server: Server): Promise<void> {
+  await registryOf(server, noQueues).metrics();
+}
+
+export const metricsRoutes: readonly Route[] = [
+  {
+    method: 'GET',
+    path: '/metrics',
+    operation: 'getMetrics',
+    about: 'The metrics of this node, for Prometheus.',
+    access: 'user',
+    rights: ['info'],
+    parameters: [],
+    gives: { type: 'text/plain' },
+    answers: {
+      200: 'The metrics.',
+    },
+    handle: sendMetrics,
+  },
+];

@@ -1,0 +1,153 @@
+/**
+ * Estimates when keys were changed. A key does not store the time of its last change, but only its
+ * version, which is the total number of changes at that time. This table periodically records the
+ * current number. So a version can be converted to a time and a log position, for changes since the
+ * start of this node and up to about a day ago.
+ */
+
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+
+export interface ChangeTime {
+  /** Unix time in milliseconds. */
+  readonly unixMs: number;
+  /** Approximate index of the log entry that made the change. It is usually exact. */
+  readonly entry: number;
+}
+
+interface Note {
+  /** Number of changes up to then, modulo 2^32. */
+  readonly changes: number;
+  /**
+   * Time of the newest entry in Unix milliseconds; null if the entries since the previous note were
+   * already old when they arrived here.
+   */
+  readonly unixMs: number | null;
+  readonly entry: number;
+}
+
+const everyMs = 1000;
+/** Minimum distance between older notes, as a share of their age. */
+const gapShare = 1 / 64;
+const ageMsMax = 86_400_000;
+/** An entry that took longer to arrive here was sent to this node to catch up. */
+const lateMsMax = 5000;
+/**
+ * Maximum number of changes by which a key that was read at another node can be ahead of this node.
+ */
+const aheadMax = 1_000_000;
+
+interface Parts {
+  readonly group: Group;
+  readonly report: GroupReport;
+  readonly sharedSettings: SharedSettings;
+  readonly clock: Clock;
+}
+
+export class ChangeTimes {
+  /** Oldest first. */
+  private notes: Note[] = [];
+  /** Monotonic time of the newest note in milliseconds. */
+  private notedAtMs = Number.NEGATIVE_INFINITY;
+  /** The keyspace at the last check. A snapshot replaces it. */
+  private keyspace: object | null = null;
+  /** Whether everything that other nodes had reported was applied here at the last check. */
+  private wasCurrent = false;
+  /**
+   * The latest log time, in Unix milliseconds, at which the number of changes was still that of the
+   * newest note.
+   */
+  private unchangedMs = 0;
+
+  constructor(private readonly parts: Parts) {}
+
+  /** Called periodically. */
+  sample(): void {
+    const { group, clock } = this.parts;
+    const keyspace = group.keyspace();
+    const last = this.notes.at(-1);
+    if (keyspace.changes === last?.changes) {
+      this.keyspace = keyspace;
+      this.wasCurrent = this.isCurrent;
+      this.unchangedMs = keyspace.unixMs;
+      return;
+    }
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.notedAtMs < everyMs) return;
+    const note = this.noteNow();
+    // Consecutive gaps are merged into one.
+    if (note.unixMs === null && last?.unixMs === null) this.notes.pop();
+    this.notes.push(note);
+    this.notedAtMs = nowMs;
+    this.keyspace = keyspace;
+    this.wasCurrent = this.isCurrent && (keyspace.changes === 0 || !this.isLate(keyspace.unixMs));
+    this.unchangedMs = keyspace.unixMs;
+    if (this.notes.length > limits.changeNotesMax) this.thin();
+  }
+
+  /** Returns null if the change is too old to be known at this node. */
+  of(version: number): ChangeTime | null {
+    const now = this.noteNow();
+    const ago = (now.changes - version) >>> 0;
+    const isAhead = ago > 2 ** 32 - aheadMax;
+    const at = isAhead ? this.notes.length : this.firstSince(now.changes, ago);
+    const after = this.notes[at] ?? now;
+    const before = this.notes[at - 1];
+    if (before === undefined || after.unixMs === null) return null;
+    // Assumes that changes are distributed evenly over the entries between two notes.
+    const changes = (after.changes - before.changes) >>> 0;
+    const share = isAhead ? 1 : ((version - before.changes) >>> 0) / changes;
+    const entry = before.entry + Math.ceil((after.entry - before.entry) * share);
+    return { unixMs: after.unixMs, entry };
+  }
+
+  private get isCurrent(): boolean {
+    const { group, sharedSettings } = this.parts;
+    return group.leader() !== null && sharedSettings.settingsKnown === 'current';
+  }
+
+  /** Returns whether the newest entry was already old when it arrived here. */
+  private isLate(unixMs: number): boolean {
+    return this.parts.clock.wallMs() - unixMs > lateMsMax;
+  }
+
+  private noteNow(): Note {
+    const { group, report } = this.parts;
+    const keyspace = group.keyspace();
+    const { changes, unixMs } = keyspace;
+    const isLive = keyspace === this.keyspace && this.wasCurrent && !this.isLate(unixMs);
+    // Entries received to catch up have a known time too if they cover only a short period.
+    const isShort = unixMs - this.unchangedMs < lateMsMax;
+    return {
+      changes,
+      unixMs: isLive || isShort ? unixMs : null,
+      entry: Number(report.raftInfo().get('last_applied')),
+    };
+  }
+
+  /** Returns the index of the first note that includes this change. */
+  private firstSince(changes: number, ago: number): number {
+    let [low, high] = [0, this.notes.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if ((changes - this.notes[middle]!.changes) >>> 0 <= ago) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+
+  /** Removes notes, more of them the older they are. A few hundred remain for a day. */
+  private thin(): void {
+    const nowMs = this.notes.at(-1)!.unixMs ?? this.parts.clock.wallMs();
+    const kept: Note[] = [];
+    this.notes.forEach((note, at) => {
+      const [before, after] = [kept.at(-1), this.notes[at + 1]];
+      const isEdge = !before?.unixMs || !after?.unixMs || note.unixMs === null;
+      const gapMs = isEdge ? Number.POSITIVE_INFINITY : after.unixMs! - before.unixMs!;
+      if (gapMs > (nowMs - (note.unixMs ?? 0)) * gapShare) kept.push(note);
+    });
+    const first = kept.findIndex(({ unixMs }) => unixMs !== null && nowMs - unixMs < ageMsMax);
+    this.notes = kept.slice(Math.max(0, first, kept.length - limits.changeNotesMax / 2));
+  }
+}

@@ -1,0 +1,264 @@
+/**
+ * Applies one action to many keys: finds them with a key scan and changes a few at a time, with the
+ * rights of the user who started the job. Only one such batch is in progress at a time, followed by
+ * a pause, so that other clients are not affected. Keys that were set or changed after the keys
+ * were counted are left alone. The job continues when the leader changes. It ends with its client:
+ * when the node stops, when the login that started it ends, or by CLIENT KILL.
+ */
+
+import type { Group } from '../../../group/group.js';
+import { limits } from '../../../limits.js';
+import type { Clock } from '../../../ports.js';
+import { Args } from '../../../resp/args.js';
+import { denialText } from '../../../server/acl/denials.js';
+import type { CheckedSpec } from '../../../server/acl/selector.js';
+import type { User } from '../../../server/acl/user.js';
+import type { CommandTable } from '../../../server/command-table.js';
+import { type Faults, internalError } from '../../../server/faults.js';
+import { fullName } from '../../../statemachine/command-spec.js';
+import { ABSENT, type StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import type { KeyScan, KeyScanScheduler, KeyVisitor } from '../key-scans/key-scans.js';
+import { keyOf } from '../key-scans/key-stats.js';
+import { changeKeys, commandOf, type JobAction, type SeenKey, type Worker } from './key-changes.js';
+
+/** Maximum pause of a job after a change. */
+const jobRestMsMax = 10;
+/** Maximum total size of the keys in one change by a job. */
+const jobKeyBytesAtOnce = 64 * 1024;
+
+export interface JobOrder {
+  readonly action: JobAction;
+  readonly database: number;
+  readonly match: Uint8Array;
+  readonly type: string | null;
+  /** Used by `expire`. */
+  readonly ttlMs: number | null;
+  /** The total number of changes when the keys were counted. */
+  readonly until: number;
+}
+
+export type JobState = 'counts' | 'works' | 'waits' | 'done' | 'stopped' | 'failed';
+
+export interface JobParts {
+  readonly group: Group;
+  readonly clock: Clock;
+  readonly keyScans: KeyScanScheduler;
+  readonly table: CommandTable;
+  readonly faults: Pick<Faults, 'report'>;
+}
+
+/** Delay before a batch that made no progress is tried again. */
+const retryDelayMs = 100;
+
+export class Job {
+  state: JobState = 'counts';
+  why: string | null = null;
+  readonly startedAtMs: number;
+  keys = 0;
+  done = 0;
+  already = 0;
+  spared = 0;
+  refused = 0;
+  notKnown = 0;
+  private readonly begunMs: number;
+  private endedMs: number | null = null;
+  private isStopped = false;
+  /** Keys that may have been changed. They are checked again at the end. */
+  private readonly open: SeenKey[] = [];
+  private readonly spec: CheckedSpec;
+  /**
+   * The user with the rights from the start of the job. The job fails at a key for which the user
+   * has lost its rights.
+   */
+  private readonly initialUser: User;
+  private readonly command = new Args();
+
+  constructor(
+    readonly id: string,
+    readonly order: JobOrder,
+    private readonly worker: Worker,
+    private readonly parts: JobParts,
+  ) {
+    this.startedAtMs = parts.clock.wallMs();
+    this.begunMs = parts.clock.monotonicMs();
+    this.spec = parts.table.named(commandOf[order.action])!;
+    this.initialUser = worker.client.user.copy();
+  }
+
+  get userName(): string {
+    return this.worker.client.user.name;
+  }
+
+  get tookMs(): number {
+    return (this.endedMs ?? this.parts.clock.monotonicMs()) - this.begunMs;
+  }
+
+  get hasEnded(): boolean {
+    return this.endedMs !== null;
+  }
+
+  /** Stops the job after the current batch. */
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  private get isOver(): boolean {
+    const { isAuthenticated, isEnding } = this.worker.client;
+    return this.isStopped || isEnding || !isAuthenticated;
+  }
+
+  /**
+   * Called at each step of a scan. It also updates the activity time, because a client that scans
+   * many keys is not idle.
+   */
+  private readonly isOverMeanwhile = (): boolean => {
+    this.worker.client.markActive();
+    return this.isOver;
+  };
+
+  /** Never rejects: an exception makes the job fail. */
+  async run(): Promise<void> {
+    try {
+      await this.count();
+      await this.changeFound();
+      await this.changeOpen();
+      if (this.why === null) this.state = this.isOver ? 'stopped' : 'done';
+      if (!this.isStopped && this.isOver) {
+        const { isAuthenticated } = this.worker.client;
+        this.why = isAuthenticated ? 'its client was closed' : 'the login that began it has ended';
+      }
+    } catch (error) {
+      this.parts.faults.report('a job', error);
+      this.fail(internalError);
+    } finally {
+      this.endedMs = this.parts.clock.monotonicMs();
+      this.worker.client.close();
+    }
+  }
+
+  private async count(): Promise<void> {
+    const scan = this.scan((keyspace, slot) => {
+      if (this.judge(keyspace, slot) === 'meant') this.keys++;
+    });
+    await this.parts.keyScans.schedule(scan, this.isOverMeanwhile);
+  }
+
+  private scan(visit: KeyVisitor): KeyScan {
+    const { database, match, type } = this.order;
+    return this.parts.keyScans.begin({ user: this.initialUser, database, match, type }, visit);
+  }
+
+  private judge(keyspace: StreamedView, slot: number): 'meant' | 'spared' | 'refused' | 'needless' {
+    const { action, until } = this.order;
+    if (!keyspace.isUnchanged(slot, until)) return 'spared';
+    if (action === 'persist' && keyspace.dueMs(slot) === 0) return 'needless';
+    const start = keyspace.keyStart(slot);
+    const end = start + keyspace.keyLength(slot);
+    const { user } = this.worker.client;
+    if (user.unrestricted) return 'meant';
+    this.command.reset(keyspace.keyBuffer(slot));
+    // An empty argument in place of the command name.
+    this.command.push(start, start);
+    this.command.push(start, end);
+    const denial = user.check(this.spec, this.command);
+    if (denial === null) return 'meant';
+    const isLost = this.initialUser.check(this.spec, this.command) === null;
+    if (isLost && !this.isOver) this.fail(denialText(denial, user.name, fullName(this.spec)));
+    return 'refused';
+  }
+
+  private async changeFound(): Promise<void> {
+    let found: SeenKey[] = [];
+    let bytes = 0;
+    const scan = this.scan((keyspace, slot) => {
+      const verdict = this.judge(keyspace, slot);
+      if (verdict === 'spared') this.spared++;
+      else if (verdict === 'refused') this.refused++;
+      if (verdict !== 'meant') return;
+      found.push({ key: keyOf(keyspace, slot), version: keyspace.version(slot) });
+      bytes += keyspace.keyLength(slot);
+      if (found.length === limits.jobKeysAtOnce || bytes > jobKeyBytesAtOnce) scan.rest();
+    });
+    while (!scan.isWhole && !this.isOver) {
+      await this.parts.keyScans.schedule(scan, this.isOverMeanwhile);
+      await this.change(found, false);
+      found = [];
+      bytes = 0;
+      if (this.open.length > limits.jobKeysOpenMax) await this.changeOpen();
+    }
+  }
+
+  /**
+   * Tries keys again whose outcome is unknown. A key cannot be changed twice, because its version
+   * would differ.
+   */
+  private async changeOpen(): Promise<void> {
+    while (this.open.length > 0 && !this.isOver) {
+      const some = this.open.splice(0, limits.jobKeysAtOnce);
+      this.notKnown -= some.length;
+      await this.change(some, true);
+    }
+  }
+
+  /**
+   * Changes the keys. It continues until the outcome of each key is known or the key is in `open`.
+   */
+  private async change(keys: readonly SeenKey[], wasOpen: boolean): Promise<void> {
+    const { clock, group } = this.parts;
+    const { action, ttlMs } = this.order;
+    let left = keys;
+    while (left.length > 0 && !this.isOver) {
+      const before = left.length;
+      const begunMs = clock.monotonicMs();
+      const ending = await changeKeys(this.worker, left, action, ttlMs);
+      this.state = ending.kind === 'later' ? 'waits' : 'works';
+      if (ending.kind === 'done') {
+        this.done += ending.changed;
+        this.already += left.length - ending.changed;
+        left = [];
+      } else if (ending.kind === 'not-known') {
+        this.notKnown += left.length;
+        this.open.push(...left);
+        left = [];
+      } else if (ending.kind === 'outdated') {
+        await group.catchUp();
+        left = left.filter((seen) => this.isUnchanged(seen, wasOpen));
+      } else if (ending.kind === 'refused') {
+        // After the login has ended, every command is refused.
+        if (!this.isOver) this.fail(ending.why);
+        return;
+      }
+      const tookMs = clock.monotonicMs() - begunMs;
+      const restMs = left.length === before ? retryDelayMs : Math.min(tookMs, jobRestMsMax);
+      await new Promise<void>((resolve) => clock.after(restMs, resolve));
+    }
+  }
+
+  /**
+   * Returns whether the key is unchanged, and counts it otherwise. `wasOpen` means that this job
+   * may have changed it.
+   */
+  private isUnchanged({ key, version }: SeenKey, wasOpen: boolean): boolean {
+    const keyspace = this.parts.group.keyspace();
+    const slot = keyspace.find(key, 0, key.length, this.order.database);
+    if (slot !== ABSENT && keyspace.version(slot) === version) return true;
+    if (wasOpen && this.isAlreadyChanged(keyspace, slot)) this.done++;
+    else if (slot === ABSENT) this.already++;
+    else this.spared++;
+    return false;
+  }
+
+  private isAlreadyChanged(keyspace: StreamedView, slot: number): boolean {
+    const { action, ttlMs } = this.order;
+    if (slot === ABSENT) return action === 'delete';
+    const dueMs = keyspace.dueMs(slot);
+    if (action === 'persist') return dueMs === 0;
+    return action === 'expire' && dueMs !== 0 && dueMs <= keyspace.nowMs + ttlMs!;
+  }
+
+  private fail(why: string): void {
+    this.why = why;
+    this.state = 'failed';
+    this.isStopped = true;
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * The jobs of this node: those in progress and the last ones that ended. They are kept only in
+ * memory, so they end with the node.
+ */
+import { limits } from '../../../limits.js';
+import { Job, type JobOrder, type JobParts } from './job.js';
+import type { Worker } from './key-changes.js';
+
+/** The report about a job that nodes send each other. */
+export type JobReport = ReturnType<typeof reportOf>;
+
+function reportOf(job: Job) {
+  const { id, order, state, why, startedAtMs, keys } = job;
+  const { done, already, spared, refused, notKnown } = job;
+  const { action, database, type, ttlMs } = order;
+  return {
+    ...{ id, state, why, keys, done, already, spared, refused, notKnown, action, type, ttlMs },
+    user: Buffer.from(job.userName, 'latin1').toString(),
+    /** Latin1 text, with one character per byte. */
+    match: Buffer.from(order.match).toString('latin1'),
+    db: database,
+    startedAt: startedAtMs,
+    tookMs: Math.round(job.tookMs),
+  };
+}
+
+export class Jobs {
+  private jobs: readonly Job[] = [];
+  private begun = 0;
+
+  constructor(private readonly parts: JobParts & { readonly nodeId: string }) {}
+
+  get isFull(): boolean {
+    return this.jobs.filter(({ hasEnded }) => !hasEnded).length >= limits.jobsMax;
+  }
+
+  /** The client of the worker belongs to the job and is closed with it. */
+  begin(order: JobOrder, worker: Worker): JobReport {
+    const ended = this.jobs.filter(({ hasEnded }) => hasEnded).slice(-limits.jobsEndedMax);
+    // The id contains the time, so that it differs from the ids before a restart.
+    const id = `${this.parts.nodeId}-${this.parts.clock.wallMs().toString(36)}${this.begun++}`;
+    const job = new Job(id, order, worker, this.parts);
+    this.jobs = [...this.jobs.filter((each) => !each.hasEnded || ended.includes(each)), job];
+    void job.run();
+    return reportOf(job);
+  }
+
+  get reports(): readonly JobReport[] {
+    return this.jobs.map(reportOf);
+  }
+
+  /** Returns false if there is no such job in progress. */
+  stop(id: unknown): boolean {
+    const job = this.jobs.find((each) => each.id === id && !each.hasEnded);
+    job?.stop();
+    return job !== undefined;
+  }
+}

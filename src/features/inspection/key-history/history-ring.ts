@@ -1,0 +1,215 @@
+/**
+ * The newest changes of one kind. They are only searched for a given key, so they hold a hash
+ * instead of its bytes. Every write of the cluster ends here, so a change creates no object and
+ * takes little memory: what all changes of a log entry have in common is stored once.
+ */
+import { assert } from '../../../errors.js';
+import { limits } from '../../../limits.js';
+
+/** A change to record. One object is reused for all changes. */
+export interface RecordedEvent {
+  /** Two numbers that identify the key: no two keys have both in common by accident. */
+  hash: number;
+  tail: number;
+  database: number;
+  /** The index of the log entry, and the number of the change within it, from 1 on. */
+  index: number;
+  place: number;
+  /** Unix time in milliseconds. */
+  timeMs: number;
+  /** The numbers of the event's name, and of the command that was applied. */
+  event: number;
+  command: number;
+  /** Whether the key did not exist before. */
+  isNew: boolean;
+  /** The client (clients/senders.ts) and the number of its node; 0 if no client is known. */
+  sender: number;
+  node: number;
+}
+
+/** The client of a change. `hash` is that of the key. */
+export type ReportedSender = Pick<RecordedEvent, 'index' | 'place' | 'hash' | 'sender' | 'node'>;
+
+/** Positions of the 4-byte numbers of a change. */
+const Word = { hash: 0, tail: 1, entry: 2, place: 3, sender: 4, rest: 5 } as const;
+const wordsPerChange = 6;
+/** The number of changes for which a ring makes space at first. */
+const reservedMin = 1024;
+/** Positions of the bits of the last one. */
+const Bit = { node: 4, command: 12, event: 22, isNew: 29 } as const;
+
+const nodeIn = (rest: number) => (rest & ((1 << Bit.command) - 1)) >> Bit.node;
+
+export class HistoryRing {
+  private changes = new Int32Array(0);
+  private count = 0;
+  /** The number of changes that the arrays can hold now. */
+  private reserved = 0;
+  /** Two numbers for each entry: its index and its time. */
+  private entries = new Float64Array(0);
+  private entryCount = 0;
+  private newestIndex = -1;
+  private readonly mask: number;
+  /** Unix time in milliseconds from which on changes were recorded. */
+  private beganMs = 0;
+
+  /** @param capacity A power of two. */
+  constructor(private readonly capacity: number) {
+    assert((capacity & (capacity - 1)) === 0, 'the capacity must be a power of two');
+    this.mask = capacity - 1;
+  }
+
+  /** Makes space for more changes. A node with few changes never needs the whole capacity. */
+  private grow(): void {
+    const { changes, entries } = this;
+    this.reserved = Math.min(this.capacity, Math.max(reservedMin, 4 * this.reserved));
+    this.changes = new Int32Array(this.reserved * wordsPerChange);
+    this.changes.set(changes);
+    this.entries = new Float64Array(this.reserved * 2);
+    this.entries.set(entries);
+  }
+
+  /** The number of changes so far, for forgetAfter(). */
+  get total(): number {
+    return this.count;
+  }
+
+  /** Forgets all changes after the first `total` ones. */
+  forgetAfter(total: number): void {
+    for (let nth = Math.max(total, this.count - this.capacity); nth < this.count; nth++) {
+      const at = (nth & this.mask) * wordsPerChange;
+      // No key has these numbers.
+      this.changes[at + Word.hash] = 0;
+      this.changes[at + Word.tail] = 0;
+      this.changes[at + Word.sender] = 0;
+    }
+  }
+
+  /**
+   * Returns whether the next change is worth recording. While changes come so fast that the ring
+   * would only cover seconds, most are left out: nobody could find them, and each costs time.
+   */
+  takes(nowMs: number): boolean {
+    if (this.count < this.capacity) return true;
+    const entry = this.changes[(this.count & this.mask) * wordsPerChange + Word.entry]!;
+    const oldestMs = this.entries[(entry & this.mask) * 2 + 1]!;
+    if (nowMs - oldestMs >= limits.keyHistorySpanMs) return true;
+    this.beganMs = nowMs;
+    return false;
+  }
+
+  add(event: RecordedEvent): void {
+    if (this.count === this.reserved && this.reserved < this.capacity) this.grow();
+    if (event.index !== this.newestIndex) this.addEntry(event.index, event.timeMs);
+    const { changes } = this;
+    const at = (this.count & this.mask) * wordsPerChange;
+    this.count++;
+    changes[at + Word.hash] = event.hash;
+    changes[at + Word.tail] = event.tail;
+    changes[at + Word.entry] = this.entryCount - 1;
+    changes[at + Word.place] = event.place;
+    changes[at + Word.sender] = event.sender;
+    changes[at + Word.rest] =
+      (event.isNew ? 1 << Bit.isNew : 0) |
+      (event.event << Bit.event) |
+      (event.command << Bit.command) |
+      (event.node << Bit.node) |
+      event.database;
+  }
+
+  /** There are never more entries than changes, so those of all kept changes are kept. */
+  private addEntry(index: number, timeMs: number): void {
+    const at = (this.entryCount & this.mask) * 2;
+    this.entryCount++;
+    this.entries[at] = index;
+    this.entries[at + 1] = timeMs;
+    this.newestIndex = index;
+  }
+
+  /** Unix time in milliseconds since which the ring holds all changes. */
+  get sinceMs(): number {
+    if (this.count <= this.capacity) return this.beganMs;
+    return Math.max(this.beganMs, this.read(this.count).timeMs);
+  }
+
+  /** Says that changes before this time are not known. */
+  missedUntil(timeMs: number): void {
+    this.beganMs = Math.max(this.beganMs, timeMs);
+  }
+
+  /** Returns the newest changes of a key, at most `countMax`, beginning with the newest. */
+  find(hash: number, tail: number, database: number, countMax: number): RecordedEvent[] {
+    const { changes } = this;
+    const found: RecordedEvent[] = [];
+    const oldest = Math.max(0, this.count - this.capacity);
+    for (let nth = this.count - 1; nth >= oldest && found.length < countMax; nth--) {
+      const at = (nth & this.mask) * wordsPerChange;
+      if (changes[at + Word.hash] !== hash || changes[at + Word.tail] !== tail) continue;
+      const event = this.read(nth);
+      if (event.database === database) found.push(event);
+    }
+    return found;
+  }
+
+  /**
+   * Returns the newest changes after a log index by clients of this node, at most `countMax`,
+   * beginning with the newest.
+   */
+  ofNodeAfter(node: number, index: number, countMax: number): RecordedEvent[] {
+    const found: RecordedEvent[] = [];
+    const oldest = Math.max(0, this.count - this.capacity);
+    for (let nth = this.count - 1; nth >= oldest && found.length < countMax; nth--) {
+      if (!this.isAfter(nth, index, Number.POSITIVE_INFINITY)) break;
+      const at = (nth & this.mask) * wordsPerChange;
+      if (this.changes[at + Word.sender] === 0) continue;
+      if (nodeIn(this.changes[at + Word.rest]!) === node) found.push(this.read(nth));
+    }
+    return found;
+  }
+
+  /** Adds the clients of changes that another node has reported, beginning with the newest. */
+  addSenders(reported: readonly ReportedSender[]): void {
+    const { changes } = this;
+    const oldest = Math.max(0, this.count - this.capacity);
+    let nth = this.count - 1;
+    for (const { index, place, hash, sender, node } of reported) {
+      while (nth >= oldest && this.isAfter(nth, index, place)) nth--;
+      if (nth < oldest) return;
+      const at = (nth & this.mask) * wordsPerChange;
+      // The other node may have recorded changes that were left out here.
+      if (this.isAfter(nth, index, place - 1) && changes[at + Word.hash] === hash) {
+        changes[at + Word.sender] = sender;
+        changes[at + Word.rest] =
+          (changes[at + Word.rest]! & ~(0xff << Bit.node)) | (node << Bit.node);
+      }
+    }
+  }
+
+  /** Returns whether a change comes after this place in this log entry. */
+  private isAfter(nth: number, index: number, place: number): boolean {
+    const at = (nth & this.mask) * wordsPerChange;
+    const found = this.entries[(this.changes[at + Word.entry]! & this.mask) * 2]!;
+    return found > index || (found === index && this.changes[at + Word.place]! > place);
+  }
+
+  private read(nth: number): RecordedEvent {
+    const { changes, entries } = this;
+    const at = (nth & this.mask) * wordsPerChange;
+    const entry = (changes[at + Word.entry]! & this.mask) * 2;
+    const rest = changes[at + Word.rest]!;
+    const bits = (from: number, to: number) => (rest >> from) & ((1 << (to - from)) - 1);
+    return {
+      index: entries[entry]!,
+      timeMs: entries[entry + 1]!,
+      hash: changes[at + Word.hash]!,
+      tail: changes[at + Word.tail]!,
+      place: changes[at + Word.place]!,
+      sender: changes[at + Word.sender]!,
+      isNew: rest >> Bit.isNew === 1,
+      event: bits(Bit.event, Bit.isNew),
+      command: bits(Bit.command, Bit.event),
+      node: nodeIn(rest),
+      database: bits(0, Bit.node),
+    };
+  }
+}

@@ -1,0 +1,360 @@
+/**
+ * Remembers what happened to each key, whether or not anyone is watching: which command of which
+ * client changed or deleted it, or that it expired or was evicted. Each node records what it
+ * applies, so all nodes know the same changes. Only the node of a client knows which are its own,
+ * and the other nodes learn it a moment later (sender-exchange.ts).
+ *
+ * Changes of three kinds are held apart: a cache sets, expires and evicts keys all the time, and
+ * these must not displace the few that were deleted by a command.
+ */
+
+import type { Group } from '../../../group/group.js';
+import { limits } from '../../../limits.js';
+import type { Sender, Senders } from '../../../server/clients/senders.js';
+import type { KeyListeners } from '../../../server/pushes/key-listeners.js';
+import { fullName, type SpecBase } from '../../../statemachine/command-spec.js';
+import { hashBytes } from '../../../statemachine/keyspace/key-hash.js';
+import type {
+  DatabaseEvent,
+  EventClass,
+  KeyListener,
+} from '../../../statemachine/keyspace/key-listener.js';
+import { specByName } from '../../../statemachine/keyspace-commands.js';
+import type { WaitingClients } from '../../waiting/waiting-clients.js';
+import { HistoryRing, type RecordedEvent } from './history-ring.js';
+
+/** `deleted` includes keys that were renamed or flushed, `expired` those that were evicted. */
+export type ChangeKind = 'deleted' | 'expired' | 'changed';
+
+/** A change as nodes report it to each other. */
+export interface PastChange {
+  readonly index: number;
+  readonly place: number;
+  readonly timeMs: number;
+  /** The name in Redis' keyspace notifications, or flushall, flushdb or swapdb. */
+  readonly event: string;
+  /** Whether the key did not exist before. */
+  readonly isNew: boolean;
+  /** The full name of the command; null if something expired or was evicted. */
+  readonly command: string | null;
+  /** The node and the number of the client there (clients/senders.ts), or null if not known. */
+  readonly sender: readonly [node: string, number: number] | null;
+  /** What the reporting node knows about that client. */
+  readonly client?: Sender | null;
+}
+
+/** The client of a change, as nodes report it to each other. */
+export type ChangeSender = readonly [
+  index: number,
+  place: number,
+  /** The hash of the key, or 0 for a change of a whole database. */
+  hash: number,
+  node: string,
+  number: number,
+];
+
+/** The clients of changes, each list beginning with the newest. */
+export interface ChangeSenders {
+  readonly deleted: readonly ChangeSender[];
+  readonly changed: readonly ChangeSender[];
+  /** Changes of whole databases. */
+  readonly databases: readonly ChangeSender[];
+}
+
+export interface PastChanges {
+  /** The newest comes first. */
+  readonly changes: readonly PastChange[];
+  /** Unix time in milliseconds since which all changes of each kind are known. */
+  readonly since: Readonly<Record<ChangeKind, number>>;
+}
+
+/** The request for the history of a key at another node, with a `HistoryRequest`. */
+export const keyHistory = 'key-history';
+
+export interface HistoryRequest {
+  /** Latin1 text. */
+  readonly key: string;
+  readonly database: number;
+  readonly count: number;
+}
+
+export interface KeyHistoryParts {
+  readonly nodeId: string;
+  readonly group: Pick<
+    Group,
+    'appliedIndex' | 'keyspace' | 'applyingOrigin' | 'applyingCommand' | 'listen'
+  >;
+  readonly listeners: Pick<KeyListeners, 'use'>;
+  readonly senders: Pick<Senders, 'of'>;
+  readonly waitingClients: Pick<WaitingClients, 'senderOf'>;
+}
+
+interface DatabaseChange extends PastChange {
+  readonly databases: readonly number[];
+}
+
+/** Returns whether the key no longer exists after the event. */
+const isEnding = (name: string) => name === 'del' || name === 'rename_from' || name === 'move_from';
+
+/** Returns the last bytes and the length of a key as one number. */
+function tailOf(bytes: Uint8Array, start: number, end: number): number {
+  let tail = end - start;
+  for (let at = Math.max(start, end - 4); at < end; at++) tail = (tail << 8) ^ bytes[at]!;
+  return tail | 0;
+}
+
+export class KeyHistory implements KeyListener {
+  private readonly rings: Readonly<Record<ChangeKind, HistoryRing>> = {
+    deleted: new HistoryRing(limits.keyHistoryChangesMax),
+    expired: new HistoryRing(limits.keyHistoryChangesMax),
+    changed: new HistoryRing(limits.keyHistoryChangesMax),
+  };
+  /** Changes of whole databases, the newest first. */
+  private databaseChanges: readonly DatabaseChange[] = [];
+  /** What was there before the changes of the running script, which may be undone. */
+  private readonly before = {
+    ...{ deleted: 0, expired: 0, changed: 0 },
+    databaseChanges: this.databaseChanges,
+  };
+  private readonly events = new Numbered<string>();
+  private readonly commands = new Numbered<SpecBase | null>([null]);
+  private readonly nodes = new Numbered<string>();
+  /** The newest change. */
+  private readonly newest: RecordedEvent = {
+    ...{ hash: 0, tail: 0, database: 0, index: 0, place: 0, timeMs: 0 },
+    ...{ event: 0, command: 0, isNew: false, sender: 0, node: 0 },
+  };
+  /** The log entry whose changes are counted, and their number so far. */
+  private countedIndex = 0;
+  private place = 0;
+  /** Whether the current command has already changed a key. */
+  private isNoting = false;
+  /** The command that runs for a waiting client, and the number of that client here, or 0. */
+  private served: { readonly command: SpecBase; readonly sender: number } | null = null;
+  /** Whether the current command has created the key that it reports next. */
+  private isNew = false;
+
+  constructor(private readonly parts: KeyHistoryParts) {
+    this.replaced();
+    parts.listeners.use(this, true);
+  }
+
+  /** Answers the request of another node. Returns undefined if it is invalid. */
+  answer(details: unknown): PastChanges | undefined {
+    const { key, database, count } = Object(details) as Partial<HistoryRequest>;
+    const isValid =
+      typeof key === 'string' && Number.isInteger(database) && Number.isInteger(count);
+    if (!isValid) return undefined;
+    const countMax = Math.min(count!, limits.keyHistoryShownMax);
+    return this.of(Buffer.from(key, 'latin1'), database!, countMax);
+  }
+
+  private of(key: Uint8Array, database: number, countMax: number): PastChanges {
+    const { deleted, expired, changed } = this.rings;
+    const [hash, tail] = [hashBytes(key, 0, key.length), tailOf(key, 0, key.length)];
+    const ofKey = [deleted, expired, changed]
+      .flatMap((ring) => ring.find(hash, tail, database, countMax))
+      .map((event) => this.shown(event));
+    const ofDatabase = this.databaseChanges
+      .filter(({ databases }) => databases.length === 0 || databases.includes(database))
+      .map(({ databases: _, ...change }) => change);
+    const changes = [...ofKey, ...ofDatabase].sort(
+      (one, other) => other.index - one.index || other.place - one.place,
+    );
+    return {
+      changes: changes.slice(0, countMax).map((change) => {
+        return { ...change, client: change.sender && this.parts.senders.of(...change.sender) };
+      }),
+      since: { deleted: deleted.sinceMs, expired: expired.sinceMs, changed: changed.sinceMs },
+    };
+  }
+
+  private shown({ index, place, timeMs, isNew, ...event }: RecordedEvent): PastChange {
+    const command = this.commands.at(event.command);
+    return {
+      ...{ index, place, timeMs, isNew, event: this.events.at(event.event) },
+      command: command === null ? null : fullName(command),
+      sender: event.sender === 0 ? null : [this.nodes.at(event.node), event.sender],
+    };
+  }
+
+  /** The log index of the newest change. */
+  get newestIndex(): number {
+    return this.newest.index;
+  }
+
+  /** Returns the newest changes after a log index that clients of this node have made. */
+  sendersAfter(after: number): ChangeSenders {
+    const { nodeId } = this.parts;
+    const node = this.nodes.numberOf(nodeId);
+    const ofRing = (ring: HistoryRing): readonly ChangeSender[] =>
+      ring
+        .ofNodeAfter(node, after, limits.keyHistorySendersMax)
+        .map(({ index, place, hash, sender }) => [index, place, hash, nodeId, sender]);
+    return {
+      deleted: ofRing(this.rings.deleted),
+      changed: ofRing(this.rings.changed),
+      databases: this.databaseChanges.flatMap(({ index, place, sender }) =>
+        index > after && sender?.[0] === nodeId ? [[index, place, 0, ...sender] as const] : [],
+      ),
+    };
+  }
+
+  /** Adds what sendersAfter() has returned at another node. */
+  learnSenders({ deleted, changed, databases }: ChangeSenders): void {
+    const add = (ring: HistoryRing, changes: readonly ChangeSender[]) =>
+      ring.addSenders(
+        changes.map(([index, place, hash, node, sender]) => {
+          return { index, place, hash, sender, node: this.nodes.numberOf(node) };
+        }),
+      );
+    add(this.rings.deleted, deleted);
+    add(this.rings.changed, changed);
+    for (const [index, place, , ...sender] of databases) {
+      const isIt = (change: PastChange) => change.index === index && change.place === place;
+      this.databaseChanges = this.databaseChanges.map((change) =>
+        isIt(change) ? { ...change, sender } : change,
+      );
+    }
+  }
+
+  // KeyListener
+
+  event(
+    kind: EventClass,
+    name: string,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    database: number,
+  ): void {
+    if (kind === 'm') return;
+    if (kind === 'n') {
+      this.isNew = true;
+      return;
+    }
+    const { newest } = this;
+    this.countPlace();
+    const isExpired = kind === 'x' || kind === 'e';
+    const ring = this.rings[isExpired ? 'expired' : isEnding(name) ? 'deleted' : 'changed'];
+    if (!ring.takes(this.parts.group.keyspace().unixMs)) return;
+    const hash = hashBytes(bytes, start, end);
+    const tail = tailOf(bytes, start, end);
+    const isSameKey = hash === newest.hash && tail === newest.tail && database === newest.database;
+    // SET with a TTL is one change, not two.
+    if (this.isNoting && isSameKey && (name === 'expire' || name === 'persist')) return;
+    newest.hash = hash;
+    newest.tail = tail;
+    newest.database = database;
+    this.note(name, !isExpired);
+    // A rename reports the new name after the old one.
+    if (ring === this.rings.changed) {
+      newest.isNew = this.isNew;
+      this.isNew = false;
+    }
+    ring.add(newest);
+  }
+
+  /**
+   * Counts the changes of a log entry, also those that are left out: others may record them, and
+   * all nodes must name a change in the same way.
+   */
+  private countPlace(): void {
+    const index = this.parts.group.appliedIndex + 1;
+    if (index !== this.countedIndex) {
+      this.countedIndex = index;
+      this.place = 0;
+    }
+    this.place++;
+  }
+
+  /** Fills in what does not depend on the key. */
+  private note(name: string, isByCommand: boolean): void {
+    const { newest, parts } = this;
+    const { group } = parts;
+    const index = group.appliedIndex + 1;
+    if (index !== newest.index) {
+      newest.index = index;
+      newest.timeMs = group.keyspace().unixMs;
+    }
+    newest.place = this.place;
+    newest.isNew = false;
+    newest.event = this.events.numberOf(name);
+    // Fields of hashes expire between commands.
+    const { command, sender } = this.served ?? {
+      command: group.applyingCommand,
+      sender: group.applyingOrigin?.sender ?? 0,
+    };
+    newest.command = this.commands.numberOf(isByCommand ? command : null);
+    newest.sender = isByCommand && command !== null ? sender : 0;
+    newest.node = newest.sender === 0 ? 0 : this.nodes.numberOf(parts.nodeId);
+    this.isNoting = true;
+  }
+
+  handingOut(owner: string, wait: number, name: string): void {
+    const sender = this.parts.waitingClients.senderOf(owner, wait);
+    this.served = { command: specByName(name)!, sender };
+  }
+
+  databases(event: DatabaseEvent, database: number, other: number): void {
+    this.countPlace();
+    this.note(event, true);
+    const databases = event === 'flushall' ? [] : [database, other];
+    const all = [{ ...this.shown(this.newest), databases }, ...this.databaseChanges];
+    const dropped = all[limits.keyHistoryFlushesMax];
+    this.databaseChanges = all.slice(0, limits.keyHistoryFlushesMax);
+    if (dropped === undefined) return;
+    this.rings.deleted.missedUntil(dropped.timeMs);
+  }
+
+  undoable(): void {
+    const { deleted, expired, changed } = this.rings;
+    const { before } = this;
+    before.deleted = deleted.total;
+    before.expired = expired.total;
+    before.changed = changed.total;
+    before.databaseChanges = this.databaseChanges;
+  }
+
+  undone(): void {
+    const { rings, before } = this;
+    rings.deleted.forgetAfter(before.deleted);
+    rings.expired.forgetAfter(before.expired);
+    rings.changed.forgetAfter(before.changed);
+    this.databaseChanges = before.databaseChanges;
+    this.settled();
+  }
+
+  settled(): void {
+    this.served = null;
+    this.isNoting = false;
+    this.isNew = false;
+  }
+
+  /** A snapshot has replaced the state, without the changes that led to it. */
+  replaced(): void {
+    const { group } = this.parts;
+    const sinceMs = group.appliedIndex === 0 ? 0 : group.keyspace().unixMs;
+    for (const ring of Object.values(this.rings)) ring.missedUntil(sinceMs);
+  }
+}
+
+/** Gives each value a number. The last one is cached, because the next is usually the same. */
+class Numbered<T> {
+  private last: T | null = null;
+  private lastNumber = 0;
+
+  constructor(private readonly known: T[] = []) {}
+
+  numberOf(value: T): number {
+    if (value === this.last) return this.lastNumber;
+    const at = this.known.indexOf(value);
+    this.last = value;
+    this.lastNumber = at >= 0 ? at : this.known.push(value) - 1;
+    return this.lastNumber;
+  }
+
+  at(number: number): T {
+    return this.known[number]!;
+  }
+}

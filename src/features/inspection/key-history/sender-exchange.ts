@@ -1,0 +1,107 @@
+/**
+ * Learns which clients made the newest changes, so that this is still known when their nodes have
+ * restarted. Only the node of a client knows what it has changed, and who it is. So all nodes ask
+ * each other: once a second, and only if keys were changed.
+ */
+
+import type { OtherNodes } from '../../../group/membership.js';
+import { limits } from '../../../limits.js';
+import type { Clock } from '../../../ports.js';
+import { type Sender, type Senders, sendersByNumber } from '../../../server/clients/senders.js';
+import type { ChangeSender, ChangeSenders, KeyHistory } from './key-history.js';
+
+/** The request to other nodes, with the log index after which the changes are wanted. */
+export const changeSenders = 'change-senders';
+
+const everyMs = 1000;
+
+export interface SenderExchangeParts {
+  readonly nodeId: string;
+  readonly others: Pick<OtherNodes, 'ask' | 'askAll'>;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly senders: Senders;
+  readonly keyHistory: Pick<KeyHistory, 'newestIndex' | 'learnSenders'>;
+}
+
+function isSender(value: unknown): value is Sender {
+  const { id, name, address, user } = Object(value) as Partial<Sender>;
+  return typeof id === 'number' && [name, address, user].every((text) => typeof text === 'string');
+}
+
+const isChange = (value: unknown): value is ChangeSender =>
+  Array.isArray(value) &&
+  value.length === 5 &&
+  value.every((each, at) => typeof each === (at === 3 ? 'string' : 'number'));
+
+/** Returns null if the answer is invalid. */
+function sendersIn(answer: unknown): ChangeSenders | null {
+  const { deleted, changed, databases } = Object(answer) as Partial<ChangeSenders>;
+  const isWhole = [deleted, changed, databases].every(
+    (some) => Array.isArray(some) && some.every(isChange),
+  );
+  return isWhole ? (answer as ChangeSenders) : null;
+}
+
+export class SenderExchange {
+  private askedAtMs = Number.NEGATIVE_INFINITY;
+  /** The newest change here when the other nodes were asked, and when they were asked before. */
+  private askedIndex = 0;
+  private knownIndex = 0;
+  private isAsking = false;
+
+  constructor(private readonly parts: SenderExchangeParts) {}
+
+  /** Call it regularly. */
+  async tick(): Promise<void> {
+    const { clock, keyHistory } = this.parts;
+    const { newestIndex } = keyHistory;
+    const now = clock.monotonicMs();
+    const isDue = now - this.askedAtMs >= everyMs && newestIndex !== this.knownIndex;
+    if (!isDue || this.isAsking) return;
+    this.askedAtMs = now;
+    this.isAsking = true;
+    try {
+      await this.ask(newestIndex);
+    } finally {
+      this.isAsking = false;
+    }
+  }
+
+  private async ask(newestIndex: number): Promise<void> {
+    const { others, keyHistory } = this.parts;
+    // Other nodes may have applied less than this one, so each change is asked for twice.
+    const answers = await others.askAll(changeSenders, this.knownIndex);
+    const reported = [...answers.values()].map(sendersIn).filter((senders) => senders !== null);
+    for (const senders of reported) {
+      keyHistory.learnSenders(senders);
+      const { deleted, changed, databases } = senders;
+      await this.learnClients([...databases, ...deleted, ...changed]);
+    }
+    if (reported.length > 0) {
+      this.knownIndex = this.askedIndex;
+      this.askedIndex = newestIndex;
+    }
+  }
+
+  private async learnClients(changes: readonly ChangeSender[]): Promise<void> {
+    const { nodeId, others, senders } = this.parts;
+    const wanted = new Map<string, Set<number>>();
+    for (const [, , , node, number] of changes) {
+      if (node === nodeId || senders.of(node, number) !== null) continue;
+      const numbers = wanted.get(node) ?? new Set();
+      wanted.set(node, numbers);
+      // Clients that change more keys are learned the next time.
+      if (numbers.size < limits.keyHistoryShownMax) numbers.add(number);
+    }
+    const ask = async ([node, some]: readonly [string, ReadonlySet<number>]) => {
+      const numbers = [...some];
+      const answer = await others.ask(node, sendersByNumber, numbers);
+      if (!Array.isArray(answer)) return;
+      for (const [at, number] of numbers.entries()) {
+        const sender: unknown = answer[at];
+        if (isSender(sender)) senders.learn(node, number, sender);
+      }
+    };
+    await Promise.all([...wanted].map(ask));
+  }
+}

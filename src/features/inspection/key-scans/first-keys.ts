@@ -1,0 +1,118 @@
+/**
+ * Finds the first keys in a certain order, starting after a given one. It keeps up to twice the
+ * wanted number and then discards the worse half, so that most keys need only one comparison. Of a
+ * long name it keeps only the beginning. Names with the same beginning are sorted by their hashes.
+ */
+import { equalBytes } from '../../../statemachine/bytes/byte-ranges.js';
+import { hashBytes } from '../../../statemachine/keyspace/key-hash.js';
+import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+
+export interface Ranked {
+  /**
+   * The primary sort value: the size in bytes or the time of expiry. Equal ranks are sorted by key.
+   */
+  readonly rank: number;
+  /** The name, or the beginning of a long one. */
+  readonly head: Uint8Array;
+  /** The hash of a long name; null if `head` is the whole name. */
+  readonly hash: number | null;
+}
+
+interface Found extends Ranked {
+  readonly slot: number;
+}
+
+/** Names up to this length are kept whole. In a URL they fit into the headers of a request. */
+const headBytes = 8 * 1024;
+
+/** The rank of a key in each order. Keys without a TTL expire last. */
+const rankOf = {
+  key: () => 0,
+  bytes: (keyspace: StreamedView, slot: number) => keyspace.charge(slot),
+  ttl: (keyspace: StreamedView, slot: number) => keyspace.dueMs(slot) || Number.POSITIVE_INFINITY,
+} as const;
+
+export const orders = ['key', '-key', 'bytes', '-bytes', 'ttl', '-ttl'] as const;
+export type Order = (typeof orders)[number];
+
+export class TopKeys {
+  /** Number of keys that were added, and of those that come after `after`. */
+  found = 0;
+  behind = 0;
+  private rows: Found[] = [];
+  /** Keys that come after this one are not needed; null while any key may be needed. */
+  private worst: Ranked | null = null;
+  private readonly rank: (keyspace: StreamedView, slot: number) => number;
+  private readonly rankSign: number;
+  private readonly keySign: number;
+
+  constructor(
+    order: Order,
+    private readonly count: number,
+    private readonly after: Ranked | null,
+  ) {
+    this.rank = rankOf[order.replace('-', '') as keyof typeof rankOf];
+    this.rankSign = order.startsWith('-') ? -1 : 1;
+    this.keySign = order === '-key' ? -1 : 1;
+  }
+
+  add(keyspace: StreamedView, slot: number): void {
+    this.found++;
+    const rank = this.rank(keyspace, slot);
+    const bytes = keyspace.keyBuffer(slot);
+    const start = keyspace.keyStart(slot);
+    const length = keyspace.keyLength(slot);
+    const end = start + Math.min(length, headBytes);
+    const hash = length > headBytes ? hashBytes(bytes, start, start + length) : null;
+    if (this.after !== null && this.compare(rank, bytes, start, end, hash, this.after) <= 0) return;
+    this.behind++;
+    if (this.worst !== null && this.compare(rank, bytes, start, end, hash, this.worst) >= 0) return;
+    this.rows.push({ rank, head: bytes.slice(start, end), hash, slot });
+    if (this.rows.length === 2 * this.count) this.worst = this.best().at(-1)!;
+  }
+
+  /** Returns the first keys in order. They may have changed since they were found. */
+  best(): readonly Found[] {
+    const { rows } = this;
+    rows.sort((a, b) => this.compare(a.rank, a.head, 0, a.head.length, a.hash, b));
+    rows.length = Math.min(rows.length, this.count);
+    return rows;
+  }
+
+  private compare(
+    rank: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    hash: number | null,
+    other: Ranked,
+  ): number {
+    if (rank !== other.rank) return rank < other.rank ? -this.rankSign : this.rankSign;
+    const { head } = other;
+    const both = Math.min(end - start, head.length);
+    for (let at = 0; at < both; at++) {
+      const difference = bytes[start + at]! - head[at]!;
+      if (difference !== 0) return difference * this.keySign;
+    }
+    const difference = end - start - head.length || (hash ?? noHash) - (other.hash ?? noHash);
+    return difference * this.keySign;
+  }
+}
+
+/** Sorts a name before the longer ones that begin with it. */
+const noHash = -(2 ** 32);
+
+/** Returns whether the key still exists in this slot. */
+export function isStillAt(
+  keyspace: StreamedView,
+  { slot, head, hash }: Found,
+  database: number,
+): boolean {
+  if (!keyspace.isLiveIn(slot, database)) return false;
+  const bytes = keyspace.keyBuffer(slot);
+  const start = keyspace.keyStart(slot);
+  const length = keyspace.keyLength(slot);
+  if (hash === null ? length !== head.length : length <= head.length) return false;
+  if (!equalBytes(bytes, start, head, 0, head.length)) return false;
+  return hash === null || hash === hashBytes(bytes, start, start + length);
+}

@@ -1,0 +1,161 @@
+/**
+ * Scans all keys of a database for requests that concern many keys: a sorted page, the sizes of
+ * folders, or a count. A key keeps its slot as long as it exists, so a scan visits the slots one
+ * after the other. All scans together use a few milliseconds in each event loop iteration. A scan
+ * visits each key that exists throughout exactly once, and no key that its user may not read.
+ */
+
+import type { Group } from '../../../group/group.js';
+import { limits } from '../../../limits.js';
+import type { Clock } from '../../../ports.js';
+import { ReadableKeys } from '../../../server/acl/readable-keys.js';
+import type { User } from '../../../server/acl/user.js';
+import type { CommandTable } from '../../../server/command-table.js';
+import { globMatchesRange } from '../../../statemachine/bytes/glob.js';
+import { valueTypes } from '../../../statemachine/commands/value-types.js';
+import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+
+/** Selects the keys to visit. */
+export interface KeyScanFilter {
+  /** The user who requested the scan. Keys that the user may not read are skipped. */
+  readonly user: User;
+  readonly database: number;
+  /** A pattern like that of KEYS; null for all keys. */
+  readonly match: Uint8Array | null;
+  /** The name of a type as returned by TYPE; null for all types. */
+  readonly type: string | null;
+}
+
+/** Called for each selected key. */
+export type KeyVisitor = (keyspace: StreamedView, slot: number) => void;
+
+const star = 42;
+/** Visiting this number of bytes of a name takes as long as another slot. */
+const bytesPerSlot = 1024;
+
+/** One scan of all slots. KeyScanScheduler.schedule() continues it. */
+export class KeyScan {
+  /** Number of keys that the user may read, selected or not. */
+  looked = 0;
+  /** True if all keys were visited. */
+  isWhole = false;
+  private rests = false;
+  private readonly match: Uint8Array | null;
+  /** The code of the type; null for all types. */
+  private readonly type: number | null;
+
+  constructor(
+    private readonly wanted: KeyScanFilter,
+    private readonly visit: KeyVisitor,
+    private readonly readable: ReadableKeys,
+    /** The next slot to visit. */
+    public slot: number,
+  ) {
+    const { match, type } = wanted;
+    this.match = match?.length === 1 && match[0] === star ? null : match;
+    const code = valueTypes.find(({ name }) => name === type?.toLowerCase())?.code ?? -1;
+    this.type = type === null ? null : code;
+  }
+
+  /** Called during the visit of a key to pause the scan until it is scheduled again. */
+  rest(): void {
+    this.rests = true;
+  }
+
+  /**
+   * Visits at most this number of slots, fewer if keys have long names. Returns true if the scan is
+   * paused or complete.
+   */
+  step(keyspace: StreamedView, slots: number): boolean {
+    const { database } = this.wanted;
+    this.rests = false;
+    for (let left = slots; left > 0 && this.slot < keyspace.slotLimit && !this.rests; left--) {
+      const slot = this.slot++;
+      if (!keyspace.isLiveIn(slot, database)) continue;
+      left -= Math.floor(keyspace.keyLength(slot) / bytesPerSlot);
+      if (this.wants(keyspace, slot)) this.visit(keyspace, slot);
+    }
+    this.isWhole = this.slot >= keyspace.slotLimit;
+    return this.isWhole || this.rests;
+  }
+
+  private wants(keyspace: StreamedView, slot: number): boolean {
+    const bytes = keyspace.keyBuffer(slot);
+    const start = keyspace.keyStart(slot);
+    const end = start + keyspace.keyLength(slot);
+    if (!this.readable.has(bytes, start, end)) return false;
+    this.looked++;
+    if (this.type !== null && keyspace.typeOf(slot) !== this.type) return false;
+    return this.match === null || globMatchesRange(this.match, bytes, start, end);
+  }
+}
+
+interface Waiting {
+  readonly scan: KeyScan;
+  readonly isOver: () => boolean;
+  readonly resolve: (isThere: boolean) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+interface KeyScanSchedulerParts {
+  readonly group: Pick<Group, 'keyspace'>;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration'>;
+  readonly table: CommandTable;
+}
+
+export class KeyScanScheduler {
+  private readonly waiting: Waiting[] = [];
+  private readonly resume = () => this.run();
+
+  constructor(private readonly parts: KeyScanSchedulerParts) {}
+
+  /** Whether the maximum number of scans is reached. */
+  get isFull(): boolean {
+    return this.waiting.length >= limits.keyScansMax;
+  }
+
+  /**
+   * Creates a scan that begins with slot `from`. `reading` is the command that the user must be
+   * allowed to run on a key.
+   */
+  begin(wanted: KeyScanFilter, visit: KeyVisitor, reading = 'type', from = 0): KeyScan {
+    const readable = new ReadableKeys(wanted.user, this.parts.table.named(reading)!);
+    return new KeyScan(wanted, visit, readable, from);
+  }
+
+  /**
+   * Continues a scan. Resolves to true when it is paused or complete, and to false if `isOver`
+   * returned true because the result is no longer needed. Call group.catchUp() before to include
+   * everything that was acknowledged. An exception during the scan rejects this promise alone.
+   */
+  schedule(scan: KeyScan, isOver: () => boolean): Promise<boolean> {
+    return new Promise((resolve, reject) => {
+      this.waiting.push({ scan, isOver, resolve, reject });
+      if (this.waiting.length === 1) this.parts.clock.nextIteration(this.resume);
+    });
+  }
+
+  /** Runs one step of the scan that has waited longest. */
+  private run(): void {
+    const next = this.waiting.shift();
+    if (next === undefined) return;
+    try {
+      if (next.isOver()) next.resolve(false);
+      else if (this.step(next.scan)) next.resolve(true);
+      else this.waiting.push(next);
+    } catch (error) {
+      next.reject(error);
+    }
+    if (this.waiting.length > 0) this.parts.clock.nextIteration(this.resume);
+  }
+
+  private step(scan: KeyScan): boolean {
+    const { clock, group } = this.parts;
+    const keyspace = group.keyspace();
+    const until = clock.monotonicMs() + limits.keyScanStepMs;
+    do {
+      if (scan.step(keyspace, limits.keyScanSlotsBetweenChecks)) return true;
+    } while (clock.monotonicMs() < until);
+    return false;
+  }
+}

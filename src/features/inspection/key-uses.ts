@@ -1,0 +1,189 @@
+/**
+ * Estimates how often each key is read and written at this node, from a random sample of the
+ * commands. Each command runs at one node only, so the estimates of all nodes can be added.
+ *
+ * About the same number of commands is sampled in each second, however many run, so the cost stays
+ * the same. Recent uses count more: a use counts half after 40 seconds, and little after some
+ * minutes.
+ */
+
+import type { Origin } from '../../group/group.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { Args } from '../../resp/args.js';
+import type { SpecBase } from '../../statemachine/command-spec.js';
+import { keyPositions, useOfKey } from '../../statemachine/key-arguments.js';
+
+/** Number of uses per second. */
+export interface UseRates {
+  readonly reads: number;
+  readonly writes: number;
+}
+
+/** The keys of one database that are used most at one node, as nodes report them to each other. */
+export interface BusiestKeys extends UseRates {
+  /** The key is latin1 text. The busiest one comes first. */
+  readonly keys: readonly (UseRates & { readonly key: string })[];
+}
+
+/** The request for the busiest keys at another node, with the number of the database. */
+export const busiestKeys = 'busiest-keys';
+
+interface Uses {
+  reads: number;
+  writes: number;
+  /** The variance of both together, because only a sample was counted. */
+  variance: number;
+}
+
+/** Time constant of the decay. */
+const recentSeconds = 60;
+/** Interval at which counts decay and the size of the sample is adjusted. */
+const stepMs = 1000;
+/** Keys with fewer uses than this are forgotten: one use, three minutes ago. */
+const usesMin = 0.05;
+
+const usesIn = ({ reads, writes }: UseRates) => reads + writes;
+
+/** Returns false if the estimate is so uncertain that the key may have been met by accident. */
+const isCertain = (uses: Uses) => usesIn(uses) >= 2 * Math.sqrt(uses.variance);
+
+export class KeyUses {
+  /** The first character of each name is the number of the database, the others are the key. */
+  private readonly keys = new Map<string, Uses>();
+  /** The uses of all keys, by database. */
+  private readonly totals = new Map<number, Uses>();
+  /** On average, one in this number of commands is sampled. */
+  private every = 1;
+  private untilNext = 1;
+  /** The samples since the last step, and the number of commands that they represent. */
+  private taken = 0;
+  private represented = 0;
+  /** The time in which the counted uses took place. It decays as they do. */
+  private seconds = 0;
+  private steppedAtMs: number;
+
+  constructor(
+    private readonly clock: Pick<Clock, 'monotonicMs'>,
+    /** Returns a number in [0, 1). */
+    private readonly random: () => number,
+  ) {
+    this.steppedAtMs = clock.monotonicMs();
+  }
+
+  /** Returns whether to pass this command to add(). Call it once for each command. */
+  isSampled(): boolean {
+    return --this.untilNext <= 0;
+  }
+
+  add(origin: Pick<Origin, 'isOfConsole'>, spec: SpecBase, args: Args, database: number): void {
+    const weight = this.every;
+    this.represented += weight;
+    this.taken++;
+    if (this.taken >= limits.keyUsesSampledPerSecond) {
+      // More commands arrive than before. The next step finds the right share.
+      this.taken = 0;
+      this.every *= 2;
+    }
+    this.skip();
+    const positions = keyPositions(spec, args);
+    const step = Math.ceil(positions.length / limits.keyUsesPerCommandMax);
+    for (let nth = Math.floor(this.random() * step); nth < positions.length; nth += step) {
+      // What needs no permission is no key, such as the stream of changes that near caches read.
+      if (spec.keys.isFree?.(args, positions[nth]!)) continue;
+      const isRead = useOfKey(spec, args, nth).startsWith('RO');
+      // The console reads keys to show them, which does not make them busy.
+      if (isRead && origin.isOfConsole === true) continue;
+      this.count(database, args, positions[nth]!, isRead, weight * step);
+    }
+  }
+
+  /**
+   * Chooses the next command at random. Whether a command is sampled does not depend on the ones
+   * before it, so this may be called at any time.
+   */
+  private skip(): void {
+    const share = 1 / this.every;
+    this.untilNext =
+      share === 1 ? 1 : 1 + Math.floor(Math.log(1 - this.random()) / Math.log(1 - share));
+  }
+
+  private count(database: number, args: Args, at: number, isRead: boolean, weight: number): void {
+    const total = usesOf(this.totals, database);
+    addTo(total, isRead, weight);
+    if (args.length(at) > limits.keyUsesNameBytesMax) return;
+    addTo(usesOf(this.keys, String.fromCharCode(database) + args.text(at)), isRead, weight);
+    if (this.keys.size > 2 * limits.keyUsesKeysMax) this.dropIdlest();
+  }
+
+  /** Drops the keys with the fewest uses. A busy key is never among them, so its count is whole. */
+  private dropIdlest(): void {
+    const sorted = Float64Array.from(this.keys.values(), usesIn).sort();
+    const least = sorted[sorted.length - limits.keyUsesKeysMax]!;
+    for (const [name, uses] of this.keys) {
+      if (this.keys.size <= limits.keyUsesKeysMax) return;
+      if (usesIn(uses) <= least) this.keys.delete(name);
+    }
+  }
+
+  /** Call it regularly. */
+  tick(): void {
+    const now = this.clock.monotonicMs();
+    const passedMs = now - this.steppedAtMs;
+    if (passedMs < stepMs) return;
+    const seconds = passedMs / 1000;
+    const fading = Math.exp(-seconds / recentSeconds);
+    this.seconds = (this.seconds + seconds) * fading;
+    this.steppedAtMs = now;
+    this.every = Math.max(1, this.represented / seconds / limits.keyUsesSampledPerSecond);
+    this.taken = 0;
+    this.represented = 0;
+    this.skip();
+    for (const uses of this.totals.values()) fade(uses, fading);
+    for (const [name, uses] of this.keys) {
+      fade(uses, fading);
+      if (usesIn(uses) < usesMin) this.keys.delete(name);
+    }
+  }
+
+  /** Answers the request of another node. Returns undefined if it is invalid. */
+  answer(database: unknown): BusiestKeys | undefined {
+    if (!Number.isInteger(database)) return undefined;
+    const sinceStep = (this.clock.monotonicMs() - this.steppedAtMs) / 1000;
+    const seconds = Math.max(1, this.seconds + sinceStep);
+    const rates = ({ reads, writes }: UseRates) => ({
+      reads: reads / seconds,
+      writes: writes / seconds,
+    });
+    const prefix = String.fromCharCode(Number(database));
+    const busiest = [...this.keys]
+      .filter(([name, uses]) => name.startsWith(prefix) && isCertain(uses))
+      .sort(([, one], [, other]) => usesIn(other) - usesIn(one))
+      .slice(0, limits.keyUsesReportedMax);
+    return {
+      ...rates(this.totals.get(Number(database)) ?? { reads: 0, writes: 0 }),
+      keys: busiest.map(([name, uses]) => ({ key: name.slice(1), ...rates(uses) })),
+    };
+  }
+}
+
+function usesOf<T>(all: Map<T, Uses>, name: T): Uses {
+  let uses = all.get(name);
+  if (uses === undefined) {
+    uses = { reads: 0, writes: 0, variance: 0 };
+    all.set(name, uses);
+  }
+  return uses;
+}
+
+function addTo(uses: Uses, isRead: boolean, weight: number): void {
+  if (isRead) uses.reads += weight;
+  else uses.writes += weight;
+  uses.variance += weight * (weight - 1);
+}
+
+function fade(uses: Uses, fading: number): void {
+  uses.reads *= fading;
+  uses.writes *= fading;
+  uses.variance *= fading * fading;
+}

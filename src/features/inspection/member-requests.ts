@@ -1,0 +1,83 @@
+/**
+ * Forwards changes of the members from any node to the leader. The leader executes them with the
+ * rights that the user has there.
+ */
+
+import type { MemberOutcome, Membership, OtherNodes } from '../../group/membership.js';
+import { Args } from '../../resp/args.js';
+import type { Acl } from '../../server/acl/acl.js';
+import type { CommandTable } from '../../server/command-table.js';
+
+/** Plain data, because it is sent between nodes. */
+export type MemberRequest =
+  | {
+      readonly what: 'add';
+      readonly id: string;
+      readonly address: string;
+      readonly learner: boolean;
+    }
+  | { readonly what: 'promote' | 'remove'; readonly id: string }
+  | { readonly what: 'transfer'; readonly id: string | null };
+
+interface Ordered {
+  readonly user: string;
+  readonly order: MemberRequest;
+}
+
+/**
+ * Timeout of a request. It is longer than a change of the leader and the membership change together
+ * may take.
+ */
+const orderMsMax = 12_000;
+
+function runRequest(membership: Membership, order: MemberRequest): Promise<MemberOutcome> {
+  switch (order.what) {
+    case 'add':
+      return membership.add(order.id, order.address, order.learner ? 'learner' : 'voter');
+    case 'promote':
+      return membership.promote(order.id);
+    case 'remove':
+      return membership.remove(order.id);
+    case 'transfer':
+      return membership.transferLeadership(order.id);
+  }
+}
+
+interface MemberRequestParts {
+  readonly acl: Acl;
+  readonly table: CommandTable;
+  readonly membership: Membership;
+}
+
+/** Executes the request of another node's sendMemberRequest() at the leader. */
+export async function handleMemberRequest(
+  { acl, table, membership }: MemberRequestParts,
+  details: unknown,
+): Promise<MemberOutcome> {
+  const { user: name, order } = details as Ordered;
+  const user = acl.find(name);
+  const spec = table.named(
+    order.what === 'transfer' ? 'tgcache|transfer-leader' : 'tgcache|member',
+  );
+  if (user === null || !user.enabled || spec === null || user.check(spec, new Args()) !== null) {
+    return { kind: 'error', text: `NOPERM ${name} may not change the members at the leader` };
+  }
+  return runRequest(membership, order);
+}
+
+/**
+ * Resolves to undefined if the leader did not respond, so the outcome is unknown, and to null if
+ * the request cannot be sent to `leader`.
+ */
+export async function sendMemberRequest(
+  { others }: { readonly others: OtherNodes },
+  leader: string,
+  user: string,
+  order: MemberRequest,
+): Promise<MemberOutcome | undefined | null> {
+  if (!others.canAsk(leader)) return null;
+  const details: Ordered = { user, order };
+  return (await others.ask(leader, 'member-order', details, orderMsMax)) as
+    | MemberOutcome
+    | undefined;
+}

@@ -1,0 +1,176 @@
+/**
+ * Metrics of this node during the last hour, for charts, with one row for every five seconds. A row
+ * contains the differences of existing counters, so it adds no cost to commands. Rows are aligned
+ * to multiples of five seconds, so that those of several nodes can be merged.
+ */
+
+import type { Group, GroupReport } from '../../group/group.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { Client } from '../../server/clients/client.js';
+import type { ResponseTimes } from '../../server/metrics/response-times.js';
+import type { ServerStats } from '../../server/metrics/stats.js';
+import type { CommandUse, UsageMeter } from '../../server/metrics/usage.js';
+
+export const rowMs = 5000;
+
+/** Counters are stored as rates per second. */
+export const metricNames = [
+  'reads',
+  'writes',
+  'hits',
+  'misses',
+  'expired',
+  'evicted',
+  /** Keys that were evicted and set again while they were remembered. */
+  'returned',
+  'entries',
+  'answerHalfMs',
+  'answerMostMs',
+  'fsyncMs',
+  'loopLateMs',
+  'memoryBytes',
+  'memoryAllocatedBytes',
+  'memoryMaxBytes',
+  'clients',
+  'keys',
+  'leads',
+] as const;
+export type MetricName = (typeof metricNames)[number];
+
+/** Null if the node was not running, or if there was nothing to measure. */
+export type MetricColumn = readonly (number | null)[];
+export type MetricColumns = Readonly<Record<MetricName, MetricColumn>>;
+
+/** Consecutive rows, oldest first. */
+export interface MetricRows {
+  /** The number of the newest row: the Unix time at which it ended, divided by `rowMs`. */
+  readonly newest: number;
+  readonly columns: MetricColumns;
+}
+
+interface Parts {
+  readonly clock: Clock;
+  readonly report: GroupReport;
+  readonly group: Group;
+  readonly stats: ServerStats;
+  readonly usage: UsageMeter;
+  readonly clients: ReadonlyMap<number, Client>;
+  readonly answerTimes: ResponseTimes;
+}
+
+type CountedName =
+  | ('reads' | 'writes' | 'hits' | 'misses' | 'entries')
+  | ('expired' | 'evicted' | 'returned');
+
+/** Counters since some start. They may have been reset since the previous row. */
+type Totals = Readonly<Record<CountedName, number>> & {
+  readonly atMs: number;
+  readonly fsyncs: number;
+  readonly fsyncUs: number;
+};
+
+const since = (total: number, before: number) => (total < before ? total : total - before);
+
+export class MetricHistory {
+  private readonly values = new Float64Array(limits.metricRowsMax * metricNames.length);
+  /** The number of the row that is stored at each position. */
+  private readonly rows = new Float64Array(limits.metricRowsMax);
+  private newest = 0;
+  private before: Totals | null = null;
+
+  constructor(private readonly parts: Parts) {}
+
+  /** Adds a row when the next one is due. Called at least once a second. */
+  sample(): void {
+    const row = Math.floor(this.parts.clock.wallMs() / rowMs);
+    if (row === this.newest) return;
+    this.newest = row;
+    const { before } = this;
+    // Entries that a node reads from its disk at start are not current activity.
+    this.before = this.parts.report.loadingInfo() === null ? this.totals() : null;
+    if (before !== null && this.before !== null) this.note(row, before, this.before);
+  }
+
+  private totals(): Totals {
+    const { clock, report, usage, group } = this.parts;
+    const { hits, misses, expired, evicted } = report.keyspaceInfo();
+    const logWrites = report.raftTimes?.logWrites;
+    const calls = (use: CommandUse) => {
+      let sum = 0;
+      for (const each of usage.all.values()) if (each.use === use) sum += each.calls;
+      return sum;
+    };
+    return {
+      atMs: clock.monotonicMs(),
+      ...{ hits, misses, expired, evicted },
+      returned: group.keyspace().outlook.returned,
+      reads: calls('read'),
+      writes: calls('write'),
+      entries: Number(report.raftInfo().get('commit_index')),
+      fsyncs: logWrites?.total ?? 0,
+      fsyncUs: logWrites?.totalUs ?? 0,
+    };
+  }
+
+  private note(row: number, before: Totals, now: Totals): void {
+    const { report, group, stats, clients, answerTimes } = this.parts;
+    const seconds = Math.max(now.atMs - before.atMs, 1) / 1000;
+    const rate = (name: Exclude<keyof Totals, 'atMs'>) => since(now[name], before[name]) / seconds;
+    const { usedBytes, allocatedBytes, keys } = report.keyspaceInfo();
+    const { halfMs, mostMs } = answerTimes.take();
+    const metrics: Readonly<Record<MetricName, number>> = {
+      reads: rate('reads'),
+      writes: rate('writes'),
+      hits: rate('hits'),
+      misses: rate('misses'),
+      expired: rate('expired'),
+      evicted: rate('evicted'),
+      returned: rate('returned'),
+      entries: rate('entries'),
+      answerHalfMs: halfMs,
+      answerMostMs: mostMs,
+      // Without any fsync this is 0 / 0, which is stored as a missing value.
+      fsyncMs: rate('fsyncUs') / 1000 / rate('fsyncs'),
+      loopLateMs: stats.loopDelay.takeWorstMs(),
+      memoryBytes: usedBytes,
+      memoryAllocatedBytes: allocatedBytes,
+      memoryMaxBytes: group.keyspace().maxmemory,
+      clients: clients.size,
+      keys,
+      leads: group.isLeader ? 1 : 0,
+    };
+    const place = row % limits.metricRowsMax;
+    this.rows[place] = row;
+    metricNames.forEach((name, at) => {
+      this.values[at * limits.metricRowsMax + place] = metrics[name];
+    });
+  }
+
+  /** Returns the newest `count` rows. */
+  take(count: number): MetricRows {
+    const { newest } = this;
+    const columns = metricNames.map((name, at) => [name, this.column(at, newest - count, newest)]);
+    return { newest, columns: Object.fromEntries(columns) };
+  }
+
+  private column(at: number, after: number, through: number): MetricColumn {
+    const { rows, values } = this;
+    const column: (number | null)[] = [];
+    for (let row = after + 1; row <= through; row++) {
+      const place = row % limits.metricRowsMax;
+      const value = values[at * limits.metricRowsMax + place]!;
+      const isKnown = rows[place] === row && Number.isFinite(value);
+      // More digits would only make the response larger.
+      column.push(isKnown ? Math.round(value * 1000) / 1000 : null);
+    }
+    return column;
+  }
+}
+
+/** Answers the request `last-hour` of another node. */
+export function rowsFor(hour: MetricHistory, details: unknown): MetricRows | undefined {
+  const count = Number(details);
+  const isCount = Number.isInteger(count) && count > 0 && count <= limits.metricRowsMax;
+  return isCount ? hour.take(count) : undefined;
+}

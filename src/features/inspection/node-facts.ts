@@ -1,0 +1,47 @@
+/** The facts that this node reports about itself for the overview of the cluster. */
+
+import type { GroupReport } from '../../group/group.js';
+import type { CertificateFacts, NodeFacts } from '../../group/node-reports.js';
+import type { Clock } from '../../ports.js';
+import type { MachineUsage } from '../../server/metrics/machine-usage.js';
+import { residentBytes } from '../../server/metrics/memory.js';
+import type { ServerStats } from '../../server/metrics/stats.js';
+import type { SettingsAccess } from '../../settings/settings-access.js';
+import { version } from '../../version.js';
+
+interface NodeFactsParts {
+  readonly report: GroupReport;
+  readonly stats: ServerStats;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly settings: SettingsAccess;
+  readonly machineUsage: MachineUsage;
+  readonly certificates: () => readonly CertificateFacts[];
+  readonly ownBackupAgeMs: () => number | null;
+}
+
+export function nodeFacts(parts: NodeFactsParts): NodeFacts {
+  const { report, stats, clock, settings, machineUsage } = parts;
+  const { keys, usedBytes } = report.keyspaceInfo();
+  const readsOld = settings.redisValue('replica-reads') === 'local';
+  const loading = report.loadingInfo();
+  const upMs = clock.wallMs() - stats.startedAtMs;
+  const backupAgeMs = parts.ownBackupAgeMs();
+  return {
+    standing: report.standing(),
+    version,
+    upMs,
+    keys,
+    usedBytes,
+    residentBytes: residentBytes(),
+    cpuShare: machineUsage.cpuShare,
+    disk: machineUsage.disk,
+    storage: parts.settings.redisValue('storage') ?? '',
+    certificates: parts.certificates(),
+    clockAheadMs: Number(report.raftInfo().get('clock_ahead_ms')),
+    // JSON has no infinity, which stands for a node that has not written a backup yet.
+    backupAgeMs: backupAgeMs === Number.POSITIVE_INFINITY ? upMs : backupAgeMs,
+    loaded: loading === null ? null : loading.loadedBytes / Math.max(1, loading.totalBytes),
+    oldReadsMsMax: readsOld ? Number(settings.redisValue('max-staleness-ms')) : null,
+    receivedBytes: report.receivedBytes(),
+  };
+}

@@ -1,0 +1,298 @@
+/**
+ * Measures the queues in the state of this node: the lists, sorted sets and streams that clients
+ * have waited for, and streams with consumer groups. All nodes do that, so a new leader knows the
+ * trends too. Each periodic check does a bounded part of the work, and none is done without queues.
+ */
+
+import type { Group } from '../../../group/group.js';
+import { limits } from '../../../limits.js';
+import type { Clock } from '../../../ports.js';
+import type { Faults } from '../../../server/faults.js';
+import type { KeyListeners } from '../../../server/pushes/key-listeners.js';
+import type { GroupProgress, ValueType } from '../../../statemachine/commands/value-type.js';
+import { typeOfValue } from '../../../statemachine/commands/value-types.js';
+import type { EventClass, KeyListener } from '../../../statemachine/keyspace/key-listener.js';
+import { ABSENT, Kept, type StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import { isKeptIn, isTree } from '../../../statemachine/keyspace/trees/collection.js';
+import { startsWith } from '../../../statemachine/links/homes.js';
+import { Backlog } from './backlog.js';
+
+export interface WatchedGroup {
+  progress: GroupProgress;
+  /** Its entries that are not delivered or not acknowledged. */
+  readonly backlog: Backlog;
+}
+
+export interface WatchedQueue {
+  readonly db: number;
+  /** As latin1. */
+  readonly key: string;
+  /** The name of the type that the key had last; null if it has not existed yet. */
+  type: string | null;
+  readonly backlog: Backlog;
+  hasTtl: boolean;
+  /** True if another cluster writes the key, so that its workers are there. */
+  isCopy: boolean;
+  /**
+   * `source` if waiting clients have taken elements from it, and `destination` if they have only
+   * moved elements to it, as workers do with the jobs that they are working on.
+   */
+  role: 'source' | 'destination' | null;
+  /** Unix time in ms of the oldest entry of a stream, or null. */
+  oldestMs: number | null;
+  /** The number of all consumer groups, and those that are measured. */
+  groupCount: number;
+  groups: Map<string, WatchedGroup> | null;
+  /** Number of elements that have returned to the key. */
+  returned: number;
+  /** Monotonic time at which the queue is forgotten if its key does not exist. */
+  keepUntilMs: number;
+}
+
+interface Parts {
+  readonly group: Pick<Group, 'keyspace' | 'homes'>;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly listeners: KeyListeners;
+  readonly faults: Pick<Faults, 'reportPeriodic'>;
+}
+
+const queueTypes: ReadonlySet<string> = new Set(['list', 'zset', 'stream']);
+/** The events with which workers take jobs, or record that they are done. */
+const removal = /^(lpop|rpop|lrem|ltrim|zpop|zrem)/;
+/** Minimum time between two measurements of a queue. */
+const roundMs = 1000;
+/** Time for which a queue without a key is remembered, and one to which jobs have returned. */
+const emptyMs = 60_000;
+const returnedMs = 3_600_000;
+/** Number of groups that are read together. */
+const groupsPerStep = 10;
+/** Reading this number of consumers takes as long as measuring a queue. */
+const consumersPerItem = 10;
+
+const latin1 = (bytes: Uint8Array, start: number, end: number) =>
+  Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
+
+export class QueueWatch implements KeyListener {
+  /** Number of elements that have returned to any key since the start. */
+  returnedInAll = 0;
+  private readonly queues = new Map<string, WatchedQueue>();
+  private groupCount = 0;
+  /** The next slot in which a queue is looked for. */
+  private slot = 0;
+  /** Measures all queues once, and yields the cost of each step. Null between two rounds. */
+  private round: Generator<number, undefined> | null = null;
+  private nextRoundMs = 0;
+  private isHandingOut = false;
+
+  constructor(private readonly parts: Parts) {
+    parts.listeners.use(this, true);
+  }
+
+  get all(): Iterable<WatchedQueue> {
+    return this.queues.values();
+  }
+
+  /** True if there may be more queues or groups than are measured. */
+  get isFull(): boolean {
+    const { watchedQueuesMax, watchedGroupsMax } = limits;
+    return this.queues.size >= watchedQueuesMax || this.groupCount >= watchedGroupsMax;
+  }
+
+  /** False in a cluster that is only used as a cache. */
+  get mayHaveQueues(): boolean {
+    const { keptKeys, names } = this.parts.group.keyspace();
+    return this.queues.size > 0 || keptKeys > 0 || names.size > 0;
+  }
+
+  /** Measures this key from now on, unless there are too many or its name is too long. */
+  watch(db: number, key: string): void {
+    const isNew = !this.queues.has(`${db} ${key}`);
+    const queue = this.remember(db, key);
+    if (isNew && queue !== undefined) this.measure(queue);
+  }
+
+  /** Reads no value, so it may be called while a command has one open. */
+  private remember(db: number, key: string): WatchedQueue | undefined {
+    const nowMs = this.parts.clock.monotonicMs();
+    let queue = this.queues.get(`${db} ${key}`);
+    if (queue === undefined) {
+      const isRefused =
+        this.queues.size >= limits.watchedQueuesMax || key.length > limits.waitedNameBytesMax;
+      if (isRefused) return undefined;
+      queue = {
+        ...{ db, key, type: null, backlog: new Backlog(nowMs), hasTtl: false, isCopy: false },
+        ...{ role: null, oldestMs: null, groupCount: 0, groups: null, returned: 0, keepUntilMs: 0 },
+      };
+      this.queues.set(`${db} ${key}`, queue);
+    }
+    queue.keepUntilMs = Math.max(queue.keepUntilMs, nowMs + emptyMs);
+    return queue;
+  }
+
+  tick(): void {
+    if (!this.mayHaveQueues) return;
+    this.search();
+    const nowMs = this.parts.clock.monotonicMs();
+    if (this.round === null && nowMs >= this.nextRoundMs) {
+      this.round = this.measureAll();
+      this.nextRoundMs = nowMs + roundMs;
+    }
+    for (let left: number = limits.queueMeasureItems; left > 0 && this.round !== null; ) {
+      const cost = this.round.next().value;
+      if (cost === undefined) this.round = null;
+      else left -= cost;
+    }
+  }
+
+  /** Looks for queues in the next slots. They are among the keys that are never evicted. */
+  private search(): void {
+    const keyspace = this.parts.group.keyspace();
+    if (keyspace.keptKeys === 0) return;
+    if (this.slot >= keyspace.slotLimit) this.slot = 0;
+    const end = Math.min(keyspace.slotLimit, this.slot + limits.queueSearchSlots);
+    for (let left: number = limits.queueMeasureItems; left > 0 && this.slot < end; ) {
+      const slot = this.slot++;
+      if (!isQueue(keyspace, slot)) continue;
+      const start = keyspace.keyStart(slot);
+      const key = latin1(keyspace.keyBuffer(slot), start, start + keyspace.keyLength(slot));
+      this.watch(keyspace.databaseOf(slot), key);
+      left--;
+    }
+  }
+
+  private *measureAll(): Generator<number, undefined> {
+    for (const [name, queue] of this.queues) {
+      let exists = true;
+      try {
+        exists = this.measure(queue);
+        yield 1;
+        yield* this.measureGroups(queue);
+      } catch (error) {
+        this.parts.faults.reportPeriodic('measuring a queue', error);
+        yield 1;
+      }
+      // Keys for single replies come and go, and must leave space for others.
+      const isCrowded = 2 * this.queues.size > limits.watchedQueuesMax;
+      const isOver = isCrowded || this.parts.clock.monotonicMs() >= queue.keepUntilMs;
+      if (!exists && isOver && queue.groups === null) this.queues.delete(name);
+    }
+  }
+
+  /** Returns null if the key does not exist, or cannot be a queue. */
+  private find({ db, key }: WatchedQueue): { slot: number; type: ValueType } | null {
+    const keyspace = this.parts.group.keyspace();
+    const slot = keyspace.find(Buffer.from(key, 'latin1'), 0, key.length, db);
+    if (slot === ABSENT) return null;
+    const type = typeOfValue(keyspace, slot);
+    return queueTypes.has(type.name) ? { slot, type } : null;
+  }
+
+  /** Returns true if the key exists and is a queue. */
+  private measure(queue: WatchedQueue): boolean {
+    const { group, clock } = this.parts;
+    const keyspace = group.keyspace();
+    const nowMs = clock.monotonicMs();
+    const found = this.find(queue);
+    const length = found?.type.openMembers?.(keyspace, found.slot).collection.count ?? 0;
+    const progress = found?.type.progress?.(keyspace, found.slot);
+    queue.backlog.measured(length, nowMs);
+    if (length === 0) queue.backlog.activeMs = nowMs;
+    queue.oldestMs = progress?.oldestMs ?? null;
+    queue.groupCount = progress?.groupCount ?? 0;
+    if (found === null) return false;
+    queue.type = found.type.name;
+    queue.hasTtl = keyspace.dueMs(found.slot) !== 0;
+    const name = Buffer.from(queue.key, 'latin1');
+    const { elsewhere } = group.homes;
+    queue.isCopy = elsewhere.some(({ prefix }) => startsWith(name, 0, name.length, prefix));
+    return isQueue(keyspace, found.slot);
+  }
+
+  /** The stream may change between two steps, so each step finds it again. */
+  private *measureGroups(queue: WatchedQueue): Generator<number, undefined> {
+    if (queue.groupCount === 0 && queue.groups === null) return;
+    queue.groups ??= new Map();
+    const { groups } = queue;
+    const missing = new Set(groups.keys());
+    // At the limit, only as many are read as are known, however many the stream has.
+    let left = groups.size + limits.watchedGroupsMax - this.groupCount;
+    for (let after: string | null = null; left > 0; ) {
+      const found = this.find(queue);
+      const progress = found?.type.progress?.(this.parts.group.keyspace(), found.slot);
+      const most = Math.min(left, groupsPerStep);
+      const some: readonly GroupProgress[] = progress?.groupsAfter(after, most) ?? [];
+      let cost = 0;
+      for (const each of some) {
+        missing.delete(each.name);
+        this.measureGroup(groups, each);
+        cost += 1 + Math.min(each.consumers, limits.watchedConsumersMax) / consumersPerItem;
+      }
+      yield cost;
+      left = some.length < most ? 0 : left - most;
+      after = some.at(-1)?.name ?? null;
+    }
+    for (const name of missing) groups.delete(name);
+    this.groupCount -= missing.size;
+    if (groups.size === 0) queue.groups = null;
+  }
+
+  private measureGroup(groups: Map<string, WatchedGroup>, progress: GroupProgress): void {
+    const nowMs = this.parts.clock.monotonicMs();
+    const { name, lag, pending, lastId, hasUndelivered } = progress;
+    let group = groups.get(name);
+    if (group === undefined) {
+      if (this.groupCount >= limits.watchedGroupsMax) return;
+      this.groupCount++;
+      group = { progress, backlog: new Backlog(nowMs) };
+      groups.set(name, group);
+    }
+    const hasMoved = lastId !== group.progress.lastId || pending !== group.progress.pending;
+    if (hasMoved || (pending === 0 && !hasUndelivered)) group.backlog.activeMs = nowMs;
+    group.progress = progress;
+    group.backlog.measured((lag ?? 0) + pending, nowMs);
+  }
+
+  // KeyListener
+
+  event(kind: EventClass, name: string, bytes: Uint8Array, start: number, end: number, db: number) {
+    if ((kind !== 'l' && kind !== 'z') || end - start > limits.waitedNameBytesMax) return;
+    if (this.queues.size === 0 && !this.isHandingOut) return;
+    const isRemoval = removal.test(name);
+    if (!isRemoval && !this.isHandingOut) return;
+    const key = latin1(bytes, start, end);
+    const queue = this.isHandingOut ? this.remember(db, key) : this.queues.get(`${db} ${key}`);
+    if (queue === undefined) return;
+    const nowMs = this.parts.clock.monotonicMs();
+    queue.backlog.activeMs = nowMs;
+    queue.keepUntilMs = Math.max(queue.keepUntilMs, nowMs + emptyMs);
+    if (this.isHandingOut) queue.role = isRemoval ? 'source' : (queue.role ?? 'destination');
+  }
+
+  handingOut(): void {
+    this.isHandingOut = true;
+  }
+
+  handedOut(): void {
+    this.isHandingOut = false;
+  }
+
+  returned(key: string, database: number, elements: number): void {
+    this.returnedInAll += elements;
+    const queue = this.remember(database, key);
+    if (queue === undefined) return;
+    queue.returned += elements;
+    queue.keepUntilMs = this.parts.clock.monotonicMs() + returnedMs;
+  }
+
+  settled(): void {
+    this.isHandingOut = false;
+  }
+}
+
+function isQueue(keyspace: StreamedView, slot: number): boolean {
+  const kept = keyspace.kept(slot);
+  if (kept === Kept.no || !keyspace.isLive(slot) || !isTree(keyspace.typeOf(slot))) return false;
+  if (keyspace.keyLength(slot) > limits.waitedNameBytesMax) return false;
+  if (kept === Kept.waitedFor) return queueTypes.has(typeOfValue(keyspace, slot).name);
+  return isKeptIn(keyspace.valueBuffer(slot), keyspace.valueStart(slot));
+}

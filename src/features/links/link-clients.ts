@@ -1,0 +1,132 @@
+/**
+ * Runs all links of this cluster while this node is the leader, and sends single commands to the
+ * other clusters at any node.
+ */
+
+import type { LinkStatus } from '../../group/node-reports.js';
+import { readHostPort } from '../../net/host-port.js';
+import type { HomeCheck } from '../../node/operations/home-check.js';
+import type { Reply } from '../../resp/reply.js';
+import { LinkClient, type LinkClientParts } from './link-client.js';
+import { LinkConnection } from './link-connection.js';
+import { type LinkDefinition, linksIn } from './link-settings.js';
+import { type LinkAccess, type LinkClients, NoAnswer } from './link-status.js';
+
+/** Time after which the next node of another cluster is tried in parallel. */
+const nextServerMs = 500;
+
+const paused: Omit<LinkStatus, 'name'> = {
+  ...{ state: 'paused', error: null, server: null, share: 0, behindEntries: null },
+  ...{ behindMs: null, keys: 0, bytes: 0, copies: 0 },
+};
+
+export interface RunningLinksParts extends Omit<LinkClientParts, 'onContact'> {
+  readonly homeCheck: Pick<HomeCheck, 'isActive' | 'end'>;
+}
+
+export class RunningLinks implements LinkClients {
+  private clients: readonly LinkClient[] = [];
+  private isStopped = false;
+  private readonly clientParts: LinkClientParts;
+
+  constructor(private readonly parts: RunningLinksParts) {
+    this.clientParts = { ...parts, onContact: () => this.checkHomes() };
+    parts.group.onChange(() => this.follow());
+    parts.sharedSettings.onSettings(() => {
+      this.follow();
+      for (const client of this.clients) client.check();
+    });
+  }
+
+  get statuses(): readonly LinkStatus[] {
+    const { group, sharedSettings } = this.parts;
+    if (!group.isLeader) return [];
+    return [...linksIn(sharedSettings)].map(
+      ([name]) =>
+        this.clients.find((client) => client.name === name)?.status ?? { name, ...paused },
+    );
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    for (const client of this.clients) client.stop();
+    this.clients = [];
+  }
+
+  /** Starts and stops clients so that they fit the settings and the role of this node. */
+  private follow(): void {
+    const { group } = this.parts;
+    if (this.isStopped || (!group.isLeader && this.clients.length === 0)) return;
+    this.startClients();
+    this.checkHomes();
+  }
+
+  /** Ends the check of homes when all clusters that may know a new one have answered. */
+  private checkHomes(): void {
+    const { group, sharedSettings, homeCheck } = this.parts;
+    if (!homeCheck.isActive || !group.isLeader) return;
+    if (sharedSettings.settingsKnown !== 'current') return;
+    if (this.clients.every(({ hasContact }) => hasContact)) homeCheck.end();
+  }
+
+  private startClients(): void {
+    const { group, sharedSettings } = this.parts;
+    const links = group.isLeader ? [...linksIn(sharedSettings)] : [];
+    const wanted = links.filter(([, { isPaused }]) => !isPaused);
+    const isSame = ({ name, definition }: LinkClient) =>
+      wanted.some(([each, other]) => each === name && areEqual(definition, other));
+    const kept = this.clients.filter(isSame);
+    for (const client of this.clients) if (!kept.includes(client)) client.stop();
+    const fresh = wanted.filter(([name]) => !kept.some((client) => client.name === name));
+    if (fresh.length === 0 && kept.length === this.clients.length) return;
+    this.clients = [
+      ...kept,
+      ...fresh.map(([name, definition]) => new LinkClient(name, definition, this.clientParts)),
+    ];
+  }
+
+  async ask(link: LinkAccess, words: readonly string[], signal?: AbortSignal): Promise<Reply> {
+    const connections: LinkConnection[] = [];
+    let isFound = false;
+    // The first node that answers gets the command. The others may be paused, or are not needed.
+    const connect = async (server: string, nth: number) => {
+      if (nth > 0) await this.pause(nth * nextServerMs);
+      const credentials = link.tls ? await this.parts.loadCredentials() : null;
+      if (isFound) throw new Error('another node has answered');
+      const connection = LinkConnection.open(readHostPort(server)!, credentials, this.parts);
+      connections.push(connection);
+      await connection.login(link);
+      isFound = true;
+      return connection;
+    };
+    const servers = link.servers.split(',');
+    try {
+      const connection = await Promise.any(servers.map(connect));
+      const reply = await (signal === undefined
+        ? connection.ask(...words)
+        : connection.askPatiently(words, signal));
+      const isLost = reply instanceof Error && connection.isClosed;
+      return isLost ? new NoAnswer(reply.message, true) : reply;
+    } catch (error) {
+      return new NoAnswer(reasonsOf(servers, (error as AggregateError).errors), false);
+    } finally {
+      for (const connection of connections) connection.close();
+    }
+  }
+
+  private pause(ms: number): Promise<void> {
+    return new Promise((resolve) => this.parts.clock.after(ms, resolve));
+  }
+}
+
+/** Names each reason once, after the servers that it concerns. */
+function reasonsOf(servers: readonly string[], errors: readonly Error[]): string {
+  const reasons = errors.map(({ message }, nth) => message.replace(`${servers[nth]}: `, ''));
+  return [...new Set(reasons)]
+    .map((reason) => `${servers.filter((_, nth) => reasons[nth] === reason).join(', ')}: ${reason}`)
+    .join('; ');
+}
+
+function areEqual(one: LinkDefinition, other: LinkDefinition): boolean {
+  return JSON.stringify(one) === JSON.stringify(other);
+}

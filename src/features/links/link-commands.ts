@@ -1,0 +1,337 @@
+/**
+ * TGCACHE LINK, with which operators manage links to other clusters; TGCACHE LINK-WAIT for clients;
+ * and TGCACHE LINK-READ, which other clusters send to copy keys from this one.
+ */
+
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Clock } from '../../ports.js';
+import type { Args } from '../../resp/args.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Client } from '../../server/clients/client.js';
+import { whileWaiting } from '../../server/clients/waiting.js';
+import type { CommandTable } from '../../server/command-table.js';
+import { type LocalSpec, local } from '../../server/local-spec.js';
+import { DATABASES_MAX } from '../../statemachine/keyspace/databases.js';
+import { decodePrefix, isPrefixText, startsWith } from '../../statemachine/links/homes.js';
+import { requestIn } from './link-messages.js';
+import type { KeyName, LinkReader } from './link-reader.js';
+import type { LinkReaders } from './link-readers.js';
+import { movedFrom } from './link-settings.js';
+import { comparisonEnded, type Links, type NewLink, prefixText } from './links.js';
+import { denialOf } from './prefix-rights.js';
+
+/** The parts of the server that these commands use. */
+export interface LinkCommandParts {
+  readonly group: Group;
+  readonly report: GroupReport;
+  readonly sharedSettings: SharedSettings;
+  readonly clock: Clock;
+  readonly table: CommandTable;
+  readonly links: Links;
+  readonly linkReaders: LinkReaders;
+}
+
+const level = 4;
+const shared = { group: 'cluster', since: '7.2.4', level } as const;
+const syntaxError = 'ERR syntax error. Try TGCACHE HELP.';
+
+export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
+  return [
+    local(
+      'link',
+      -3,
+      {
+        ...shared,
+        acl: ['admin', 'slow', 'dangerous'],
+        flags: ['admin', 'noscript', 'no_multi'],
+        summary: 'Manages links, which copy keys from other clusters.',
+        syntax:
+          '<LIST | ADD name servers [AS own-name] PREFIX prefix [PREFIX prefix ...] [USER user] ' +
+          '[PASSWORD password] [TLS] [RATE bytes-per-second] [REPLACE] [DROP] | PAUSE name | ' +
+          'RESUME name | COPY name | REMOVE name | HOME prefix name [FORCE] [INCOMPLETE] | ' +
+          'COMPARE name prefix>',
+      },
+      (client, args) => link(parts, client, args.clone()),
+    ),
+    local(
+      'link-wait',
+      4,
+      {
+        ...shared,
+        acl: ['slow', 'connection', 'blocking'],
+        flags: ['noscript', 'blocking', 'no_multi'],
+        summary: 'Waits until another cluster has copied everything that was written so far.',
+        syntax: 'name milliseconds',
+      },
+      (client, args) => waitForLink(parts, client, args.text(2), args.text(3)),
+    ),
+    local(
+      'link-read',
+      -3,
+      {
+        ...shared,
+        // It is not in the category `read`, as users that may read keys need not be links.
+        acl: ['slow', 'blocking', 'dangerous'],
+        flags: ['noscript', 'blocking', 'no_multi'],
+        summary: 'Sends keys and their changes to another cluster.',
+        syntax:
+          '<OPEN request | NEXT position [EVICTED count] [database key ...] | ' +
+          'HOME prefix name [INCOMPLETE] | HOMES prefix [prefix ...] | DIGEST prefix | CLOSE name>',
+      },
+      (client, args) => read(parts, client, args.clone()),
+    ),
+  ];
+}
+
+/** Replies with an error text, or OK. */
+async function answer(client: Client, change: Promise<string | null>): Promise<void> {
+  const error = await change;
+  if (error === null) client.reply.ok();
+  else client.reply.error(error);
+}
+
+async function link(parts: LinkCommandParts, client: Client, args: Args): Promise<void> {
+  const { links, clock } = parts;
+  const what = args.text(2).toLowerCase();
+  const name = args.count > 3 ? args.text(3) : '';
+  const isForced = args.count > 5 && args.is(5, 'FORCE');
+  const isIncomplete = args.count > 5 && args.is(args.count - 1, 'INCOMPLETE');
+  if (what === 'list' && args.count === 3) {
+    return client.reply.text(latin1(JSON.stringify(await links.report())));
+  }
+  if (what === 'add' && args.count > 4) {
+    const added = newLinkIn(args);
+    if (typeof added === 'string') return client.reply.error(added);
+    return changeLink(parts, client, name, added.prefixes, () => links.add(added));
+  }
+  if (what === 'home' && args.count === 5 + Number(isForced) + Number(isIncomplete)) {
+    const prefix = prefixText(args.view(3));
+    const to = args.text(4);
+    const error = denial(parts, client, 'write', [prefix]);
+    if (error !== null) return client.reply.error(error);
+    if (isForced) return answer(client, links.takeHome(prefix, to, isIncomplete));
+    return answer(client, links.moveHome(prefix, to, isIncomplete));
+  }
+  if (what === 'compare' && args.count === 5) {
+    const prefix = prefixText(args.view(4));
+    const error = denial(parts, client, 'read', [prefix]);
+    if (error !== null) return client.reply.error(error);
+    return whileWaiting(client, { clock, ms: 0 }, async (wait) =>
+      replyJson(client.reply, await links.compare(name, prefix, wait.signal())),
+    );
+  }
+  if (args.count !== 4) return client.reply.error(syntaxError);
+  const change = changes.get(what);
+  if (change === undefined) return client.reply.error(syntaxError);
+  return changeLink(parts, client, name, [], () => change(links, name));
+}
+
+/** The changes that need only the name of the link. */
+const changes = new Map<string, (links: Links, name: string) => Promise<string | null>>([
+  ['pause', (links, name) => links.pause(name, true)],
+  ['resume', (links, name) => links.pause(name, false)],
+  ['copy', (links, name) => links.copyAgain(name)],
+  ['remove', (links, name) => links.remove(name)],
+]);
+
+/**
+ * Changes a link if the user may write all its keys, as the link replaces and deletes them.
+ * `prefixes` are those that the change adds.
+ */
+async function changeLink(
+  parts: LinkCommandParts,
+  client: Client,
+  name: string,
+  prefixes: readonly string[],
+  change: () => Promise<string | null>,
+): Promise<void> {
+  const known = await parts.links.linkedPrefixes(name);
+  if (typeof known === 'string') return client.reply.error(known);
+  const error = denial(parts, client, 'write', [...known, ...prefixes]);
+  return error === null ? answer(client, change()) : client.reply.error(error);
+}
+
+/** Returns the error if the user of TGCACHE LINK may not read, or write, all these keys. */
+function denial(
+  { table }: LinkCommandParts,
+  { user }: Client,
+  use: 'read' | 'write',
+  prefixes: readonly string[],
+): string | null {
+  return denialOf(user, table.named('tgcache|link')!, use, prefixes);
+}
+
+const latin1 = (text: string) => Buffer.from(text).toString('latin1');
+const utf8 = (args: Args, at: number) => Buffer.from(args.view(at)).toString();
+
+function replyJson(reply: ReplySink, text: string): void {
+  if (text.startsWith('{')) reply.text(latin1(text));
+  else reply.error(text);
+}
+
+/** The words of ADD without a value, and what they set. */
+const flags = [
+  ['TLS', 'tls'],
+  ['REPLACE', 'replaces'],
+  ['DROP', 'drops'],
+] as const;
+
+function newLinkIn(args: Args): NewLink | string {
+  const found = {
+    ...{ name: args.text(3), ownName: null as string | null, servers: args.text(4) },
+    ...{
+      user: '',
+      password: '',
+      tls: false,
+      prefixes: [] as string[],
+      bytesPerSecond: 0,
+      replaces: false,
+      drops: false,
+    },
+  };
+  for (let at = 5; at < args.count; at += 2) {
+    const flag = flags.find(([word]) => args.is(at, word));
+    if (flag !== undefined) {
+      found[flag[1]] = true;
+      at--;
+      continue;
+    }
+    if (at + 1 >= args.count) return syntaxError;
+    if (args.is(at, 'AS')) found.ownName = args.text(at + 1);
+    else if (args.is(at, 'PREFIX')) found.prefixes.push(prefixText(args.view(at + 1)));
+    else if (args.is(at, 'USER')) found.user = utf8(args, at + 1);
+    else if (args.is(at, 'PASSWORD')) found.password = utf8(args, at + 1);
+    else if (args.is(at, 'RATE')) {
+      if (!/^\d{1,12}$/.test(args.text(at + 1))) return 'ERR RATE is a number of bytes per second';
+      found.bytesPerSecond = Number(args.text(at + 1));
+    } else return syntaxError;
+  }
+  return found;
+}
+
+function waitForLink(
+  { report, linkReaders, clock }: LinkCommandParts,
+  client: Client,
+  name: string,
+  timeout: string,
+): Promise<void> {
+  if (!isCount(timeout)) {
+    client.reply.error('ERR timeout is not an integer or out of range');
+    return Promise.resolve();
+  }
+  // All earlier writes of the client are answered, so they are committed.
+  const committed = Number(report.raftInfo().get('commit_index') ?? 0);
+  const ms = Number(timeout);
+  const untilMs = ms === 0 ? Infinity : clock.monotonicMs() + ms;
+  return whileWaiting(client, { clock, ms }, async (wait) => {
+    const outcome = await linkReaders.wait(name, committed, untilMs, () => wait.isOver);
+    if (wait.hasFailed(client.reply)) return;
+    if (typeof outcome === 'string') client.reply.error(outcome);
+    else client.reply.integer(outcome === null ? 0 : 1);
+  });
+}
+
+async function read(parts: LinkCommandParts, client: Client, args: Args): Promise<void> {
+  const { links, clock } = parts;
+  const what = args.text(2).toLowerCase();
+  if (what === 'next' && args.count % 2 === 0) return next(parts, client, args);
+  if (what === 'open' && args.count === 4) return open(parts, client, utf8(args, 3));
+  if (what === 'homes' && args.count > 3) return answerHomes(parts, client, args);
+  const isIncomplete = args.count === 6 && args.is(5, 'INCOMPLETE');
+  const isHome = what === 'home' && (args.count === 5 || isIncomplete);
+  const isDigest = what === 'digest' && args.count === 4;
+  const isClose = what === 'close' && args.count === 4;
+  if (!isHome && !isDigest && !isClose) return client.reply.error(syntaxError);
+  const about = args.text(3);
+  if (!isClose && !isPrefixText(about)) {
+    return client.reply.error(`ERR '${about}' is not an encoded prefix`);
+  }
+  const error = unreadable(parts, client, isClose ? links.copiedBy(about) : [about]);
+  if (error !== null) return client.reply.error(error);
+  if (isHome) return answer(client, links.giveHome(about, args.text(4), isIncomplete));
+  if (isClose) return answer(client, links.forgetReader(about));
+  return whileWaiting(client, { clock, ms: 0 }, async (wait) => {
+    const digest = await links.digest(about, wait.signal());
+    if (digest === null) client.reply.error(comparisonEnded);
+    else client.reply.text(JSON.stringify(digest));
+  });
+}
+
+/** Answers a cluster that is about to link to this one. Both may have copies from the same home. */
+async function answerHomes(parts: LinkCommandParts, client: Client, args: Args): Promise<void> {
+  const prefixes = args.texts(3);
+  const error = unreadable(parts, client, prefixes);
+  const answer = error ?? (await parts.links.homesOf(prefixes));
+  if (typeof answer === 'string') client.reply.error(answer);
+  else client.reply.text(JSON.stringify(answer));
+}
+
+async function open(parts: LinkCommandParts, client: Client, text: string): Promise<void> {
+  const asked = requestIn(text);
+  if (typeof asked === 'string') {
+    return client.reply.error(`ERR the request of the link is wrong: ${asked}`);
+  }
+  const error = unreadable(parts, client, asked.linked);
+  if (error !== null) return client.reply.error(error);
+  const reader = await parts.linkReaders.open(client, asked);
+  if (typeof reader === 'string') return client.reply.error(reader);
+  const { served } = reader;
+  const { sharedSettings, group, report } = parts;
+  const moved = movedFrom(sharedSettings, asked);
+  const opened = { cluster: report.clusterId, isLeader: group.isLeader, served, moved };
+  client.reply.text(JSON.stringify({ ...opened, takesEvicted: true }));
+}
+
+/** Returns the error if the user of a link may not read all these keys. */
+function unreadable(
+  { table }: LinkCommandParts,
+  { user }: Client,
+  prefixes: readonly string[],
+): string | null {
+  return denialOf(user, table.named('tgcache|link-read')!, 'read', prefixes);
+}
+
+function next(parts: LinkCommandParts, client: Client, args: Args): Promise<void> {
+  const { linkReaders, clock } = parts;
+  const reader = linkReaders.find(client);
+  if (reader === null) {
+    client.reply.error('ERR send TGCACHE LINK-READ OPEN first');
+    return Promise.resolve();
+  }
+  const hasEvicted = args.count > 5 && args.is(4, 'EVICTED') && isCount(args.text(5));
+  const missing = missingIn(reader, args, hasEvicted ? 6 : 4);
+  if (missing === null) {
+    client.reply.error('ERR NEXT needs a position, and keys under the prefixes that are sent here');
+    return Promise.resolve();
+  }
+  reader.acknowledged = Math.max(reader.acknowledged, Number(args.text(3)));
+  if (hasEvicted) reader.evicted = Number(args.text(5));
+  return whileWaiting(client, { clock, ms: 0 }, async (wait) => {
+    wait.onEnd(() => reader.end());
+    const batch = await reader.next(missing);
+    if (typeof batch === 'string') return client.reply.error(batch);
+    // The user may have lost the permission since the link was opened.
+    const error = unreadable(parts, client, reader.asked.linked);
+    if (error === null) return batch.keys.writeTo(client.reply, JSON.stringify(batch.head));
+    batch.keys.drop();
+    linkReaders.forget(client);
+    client.reply.error(error);
+  });
+}
+
+const isCount = (text: string) => /^\d{1,15}$/.test(text);
+
+/** Returns the keys that are asked for as a whole, or null if the arguments are wrong. */
+function missingIn({ served }: LinkReader, args: Args, first: number): readonly KeyName[] | null {
+  if (!isCount(args.text(3))) return null;
+  const prefixes = served.map(decodePrefix);
+  const missing: KeyName[] = [];
+  for (let at = first; at + 1 < args.count; at += 2) {
+    const bytes = Buffer.from(args.view(at + 1));
+    const isServed = prefixes.some((prefix) => startsWith(bytes, 0, bytes.length, prefix));
+    const database = /^\d{1,2}$/.test(args.text(at)) ? Number(args.text(at)) : DATABASES_MAX;
+    if (!isServed || database >= DATABASES_MAX) return null;
+    missing.push({ database, bytes });
+  }
+  return missing;
+}

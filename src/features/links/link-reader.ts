@@ -1,0 +1,473 @@
+/**
+ * Sends the keys under some prefixes, and then their changes, to another cluster. One reader
+ * belongs to one connection. It answers each request with one batch: keys in their present state,
+ * and the position that they bring the other cluster to. When it has sent all changes, the other
+ * cluster has the keys as they were here at one moment.
+ *
+ * A key may have changed again since the change that is being read. Then its newest state is sent,
+ * perhaps twice, and after a break some changes arrive again. That does no harm, as only states are
+ * sent.
+ */
+
+import type { Group, SharedSettings } from '../../group/group.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
+import { decodePrefix, type Home, startsWith } from '../../statemachine/links/homes.js';
+import { keptUnder } from '../../statemachine/links/kept-at-home.js';
+import { isAfter, type Position, positionIn, positionText } from '../changes/change.js';
+import type { ChangeRecorder } from './change-recorder.js';
+import { KeyBatch, nameOf } from './key-batch.js';
+import { endOf, type KeyLog, type KeyLogCursor } from './key-log.js';
+import { type KeyRecord, RecordKind } from './key-record.js';
+import type { BatchHead, LinkRequest, SentHome } from './link-messages.js';
+import { homesFor, homesIn, isWhole, readersIn } from './link-settings.js';
+
+export interface LinkReaderParts {
+  readonly group: Group;
+  readonly sharedSettings: SharedSettings;
+  readonly clock: Clock;
+  readonly keyLog: KeyLog;
+  readonly changeRecorder: ChangeRecorder;
+}
+
+export const tooOld =
+  'TOOOLD the changes after this position are not on this node any more: ask another one, or ' +
+  'copy all keys';
+export const reopen = 'REOPEN the homes of the prefixes have changed';
+
+/** A value that was sent as a whole and is large. */
+interface LargeValue {
+  readonly intervalMs: number;
+  /** When it may be sent again. */
+  dueMs: number;
+  /** The key, and the position before its first change since; null if it has not changed. */
+  held: { readonly key: KeyName; readonly since: Position } | null;
+}
+
+export interface KeyName {
+  readonly database: number;
+  readonly bytes: Buffer;
+}
+
+export class LinkReader {
+  /** The log index up to which the other cluster has everything. */
+  acknowledged = 0;
+  /** Number of linked keys that the other cluster has ever evicted; 0 if it does not say. */
+  evicted = 0;
+  readonly openedMs: number;
+  private readonly wanted: readonly Uint8Array[];
+  private copying: readonly string[] = [];
+  private copied: readonly Uint8Array[] = [];
+  /** The next slot to send; null if no copy is in progress. */
+  private slot: number | null = null;
+  private isFirst = false;
+  /** True until the other cluster knows that the copy is complete. */
+  private hasCopied = false;
+  private readonly large = new Map<string, LargeValue>();
+  private readonly sentHomes = new Map<string, string>();
+  /** The homes that the other cluster does not know; null if they have to be looked up again. */
+  private unsentHomes: readonly UnsentHome[] | null = null;
+  private nextMs = 0;
+  /** Before this time no keys are sent, so that the limit of the link is kept. */
+  private allowedMs = 0;
+  /** True if the last batch said that the other cluster has everything. */
+  private hasSaidAll = false;
+  private isEnded = false;
+  /** Somebody waits for the changes up to this log index, so no value is held for longer. */
+  private urgentIndex = 0;
+  /** Ends the current wait. */
+  private wake: () => void = () => {};
+
+  private constructor(
+    readonly asked: LinkRequest,
+    /** The prefixes that are sent. The others do not come from here now. */
+    readonly served: readonly string[],
+    private readonly cursor: KeyLogCursor,
+    private readonly parts: LinkReaderParts,
+    /** Since which log index the changes under each prefix are recorded for the other cluster. */
+    private readonly recorded: Readonly<Record<string, number>>,
+  ) {
+    this.openedMs = parts.clock.monotonicMs();
+    this.wanted = served.map(decodePrefix);
+    for (const [prefix, home] of Object.entries(asked.homes))
+      this.sentHomes.set(prefix, idOf(home));
+  }
+
+  /**
+   * Begins at the position of the other cluster, or with all keys. Returns an error text if that is
+   * not possible here. The other cluster must be registered.
+   */
+  static open(asked: LinkRequest, cluster: string, parts: LinkReaderParts): LinkReader | string {
+    const { sharedSettings, keyLog, group } = parts;
+    const served = servedTo(sharedSettings, asked);
+    const [at, slot] = placeIn(asked.from?.cluster === cluster ? asked.from.at : '');
+    const recorded = recordedFor(sharedSettings, asked);
+    const isRecorded = (prefix: string) => (recorded[prefix] ?? Infinity) <= (at?.index ?? -1);
+    // A copy continues at its slot. Without one it begins again.
+    const isBegun = (prefix: string) => slot !== null && asked.copies.includes(prefix);
+    const known = served.filter(
+      (prefix) => (asked.has.includes(prefix) || isBegun(prefix)) && isRecorded(prefix),
+    );
+    const others = served.filter((prefix) => !known.includes(prefix));
+    const returned = returnedTo(sharedSettings, asked, others, recorded);
+    const continues = [...known, ...returned.keys()];
+    const places = [...returned.values()].map(endOf);
+    if (known.length > 0 && at !== null) places.push(at);
+    const first = places.reduce((one, other) => (isAfter(one, other) ? other : one), places[0]!);
+    const mayContinue = places.length > 0 && (at?.index ?? 0) <= group.appliedIndex;
+    const cursor = mayContinue ? keyLog.after(first) : null;
+    if (cursor === null && continues.length > 0 && !asked.copiesAgain) return tooOld;
+    const now = keyLog.after(endOf(group.appliedIndex))!;
+    const reader = new LinkReader(asked, served, cursor ?? now, parts, recorded);
+    const kept = cursor === null ? [] : continues;
+    reader.copy(
+      served.filter((prefix) => !kept.includes(prefix)),
+      kept.filter((prefix) => asked.copies.includes(prefix)),
+      slot,
+    );
+    return reader;
+  }
+
+  /** Copies the keys under some prefixes, and those of a copy that had come to this slot. */
+  private copy(fresh: readonly string[], begun: readonly string[], slot: number | null): void {
+    if (fresh.length === 0 && (begun.length === 0 || slot === null)) return;
+    this.copying = [...begun, ...fresh];
+    this.copied = this.copying.map(decodePrefix);
+    this.isFirst = fresh.length > 0;
+    this.slot = this.isFirst ? 0 : slot;
+  }
+
+  /** Ends the reader, so that the other cluster connects again. */
+  end(): void {
+    this.isEnded = true;
+    this.wake();
+  }
+
+  /**
+   * Answers the next request as soon as possible, even if there are no changes, and sends all
+   * changes up to this log index.
+   */
+  hurry(upTo: number): void {
+    this.urgentIndex = Math.max(this.urgentIndex, upTo);
+    this.wake();
+  }
+
+  /** Called when shared settings have changed. */
+  check(): void {
+    const { sharedSettings } = this.parts;
+    this.unsentHomes = null;
+    const served = servedTo(sharedSettings, this.asked);
+    const recorded = recordedFor(sharedSettings, this.asked);
+    // If the other cluster was removed here, its changes were not recorded for some time.
+    const isRecorded = served.every((prefix) => recorded[prefix] === this.recorded[prefix]);
+    if (served.join() !== this.served.join() || !isRecorded) this.end();
+    else this.wake();
+  }
+
+  /**
+   * Returns the next batch when there are changes, or after a while without any. `missing` are keys
+   * that the other cluster needs as a whole.
+   */
+  async next(missing: readonly KeyName[]): Promise<{ head: BatchHead; keys: KeyBatch } | string> {
+    const { clock } = this.parts;
+    const waitMs = this.nextMs - clock.monotonicMs();
+    if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve));
+    await this.waitForLimit();
+    if (this.cursor.needsLoad) await this.cursor.load();
+    if (!this.hasMore && missing.length === 0) await this.news(limits.linkSilenceMs);
+    // The next changes may be in another segment, which is only on the disk.
+    while (this.cursor.needsLoad && !this.cursor.isLost) await this.cursor.load();
+    if (this.isEnded) return reopen;
+    if (this.cursor.isLost) return tooOld;
+    return this.collect(missing);
+  }
+
+  private get isLimited(): boolean {
+    return this.parts.clock.monotonicMs() < this.allowedMs;
+  }
+
+  /**
+   * Waits until the limit of the link allows more keys, or until a batch without keys is needed: it
+   * shows that the link works, and how far it is behind.
+   */
+  private async waitForLimit(): Promise<void> {
+    const { clock } = this.parts;
+    const untilMs = Math.min(this.allowedMs, clock.monotonicMs() + limits.linkSilenceMs);
+    while (!this.isEnded && !(this.hasSaidAll && (this.hasChanges || this.isAwaited))) {
+      const leftMs = untilMs - clock.monotonicMs();
+      if (leftMs <= 0) return;
+      await this.news(leftMs);
+    }
+  }
+
+  /** True if there are changes that were not read yet. */
+  private get hasChanges(): boolean {
+    return isAfter(this.parts.keyLog.newestPosition, this.cursor.position);
+  }
+
+  private get hasMore(): boolean {
+    if (
+      this.isLimited ||
+      this.isEnded ||
+      this.copying.length > 0 ||
+      this.hasCopied ||
+      this.cursor.isLost
+    )
+      return true;
+    if (this.isAwaited || this.homesToSend.length > 0) return true;
+    if ([...this.large.values()].some(({ held }) => held !== null && this.isUrgent(held.since)))
+      return true;
+    return this.hasChanges;
+  }
+
+  /**
+   * True while somebody waits for an acknowledgement. It comes after all requests that the other
+   * cluster has already sent, so these are answered at once.
+   */
+  private get isAwaited(): boolean {
+    return this.acknowledged < Math.min(this.urgentIndex, this.parts.group.appliedIndex);
+  }
+
+  /** Waits for changes, but not longer than this time. */
+  private news(ms: number): Promise<void> {
+    const { clock, changeRecorder } = this.parts;
+    return new Promise((resolve) => {
+      const done = () => {
+        cancelNews();
+        cancelTimer();
+        this.wake = () => {};
+        resolve();
+      };
+      const cancelNews = changeRecorder.onNews(done);
+      const cancelTimer = clock.after(ms, done);
+      this.wake = done;
+    });
+  }
+
+  private collect(missing: readonly KeyName[]): { head: BatchHead; keys: KeyBatch } {
+    const { group, clock } = this.parts;
+    const keyspace = group.keyspace();
+    const keys = new KeyBatch(keyspace, this.batchBytesMax);
+    const { isLimited } = this;
+    const beganMs = clock.monotonicMs();
+    let checks = 0;
+    const isOver = () => {
+      if (keys.isFull || isLimited) return true;
+      // Reading the clock takes as long as a short key.
+      const isDue = ++checks % limits.keyScanSlotsBetweenChecks === 0;
+      return isDue && clock.monotonicMs() - beganMs > limits.linkBatchMsMax;
+    };
+    const homes = this.homesToSend;
+    // The other cluster learns of a moved home only after all changes.
+    if (homes.some(({ isLater }) => isLater)) this.urgentIndex = group.appliedIndex;
+    for (const { database, bytes } of missing) keys.add(database, bytes, 0, bytes.length);
+    if (!isLimited) this.addHeld(keys, beganMs);
+    while (!isOver() && this.cursor.next()) this.addChange(keys, keyspace, this.cursor.record);
+    const isAtEnd = !this.hasChanges;
+    const { isFirst, copying } = this;
+    this.hasCopied = false;
+    if (isAtEnd && this.slot !== null) this.addSlots(keys, keyspace, isOver);
+    this.isFirst = false;
+    const position = isAtEnd ? endOf(group.appliedIndex) : this.cursor.position;
+    if (isAtEnd) this.cursor.position = position;
+    const sent = this.safePosition(position);
+    const isComplete = isAtEnd && copying.length === 0 && sent === position;
+    const { slot } = this;
+    const head: BatchHead = {
+      at: positionText(sent) + (slot === null ? '' : `/${slot}`),
+      copying,
+      isFirst,
+      share: slot === null ? 1 : slot / Math.max(1, keyspace.slotLimit),
+      behind: group.appliedIndex - completeIndex(sent),
+      homes: this.takeHomes(homes, isComplete),
+    };
+    this.hasSaidAll = isComplete;
+    this.pace(keys.byteLength, isAtEnd);
+    return { head, keys };
+  }
+
+  private addChange(keys: KeyBatch, keyspace: StreamedView, record: KeyRecord): void {
+    const { database, bytes, keyStart, keyEnd, kind } = record;
+    if (!this.wanted.some((prefix) => startsWith(bytes, keyStart, keyEnd, prefix))) return;
+    if (kind === RecordKind.members) {
+      return keys.addMembers(database, bytes, keyStart, keyEnd, record.members());
+    }
+    if (!this.holds(keyspace, record)) keys.add(database, bytes, keyStart, keyEnd);
+  }
+
+  private addSlots(keys: KeyBatch, keyspace: StreamedView, isOver: () => boolean): void {
+    while (this.slot !== null && !isOver()) {
+      const slot = this.slot++;
+      if (slot >= keyspace.slotLimit) {
+        this.slot = null;
+        this.copying = [];
+        this.hasCopied = true;
+      } else if (keyspace.isLive(slot)) {
+        const [bytes, start] = [keyspace.keyBuffer(slot), keyspace.keyStart(slot)];
+        const end = start + keyspace.keyLength(slot);
+        if (!this.copied.some((prefix) => startsWith(bytes, start, end, prefix))) continue;
+        keys.add(keyspace.databaseOf(slot), bytes, start, end);
+      }
+    }
+  }
+
+  // Large values without named members, such as lists and long strings
+
+  /** Returns whether the change of a large value is sent later, because it was sent just before. */
+  private holds(keyspace: StreamedView, record: KeyRecord): boolean {
+    const { database, bytes, keyStart, keyEnd } = record;
+    const slot = keyspace.find(bytes, keyStart, keyEnd, database);
+    const size = slot < 0 ? 0 : keyspace.valueSize(slot);
+    if (size <= limits.linkBatchBytesMax / 16) return false;
+    const name = nameOf(database, bytes, keyStart, keyEnd);
+    const known = this.large.get(name);
+    const nowMs = this.parts.clock.monotonicMs();
+    if (known !== undefined && nowMs < known.dueMs && !this.isUrgent(record.position)) {
+      const { index, place } = record.position;
+      const key = { database, bytes: Buffer.from(bytes.subarray(keyStart, keyEnd)) };
+      known.held ??= { key, since: { index, place: place - 1 } };
+      return true;
+    }
+    const intervalMs = size / limits.linkWholeBytesPerMs;
+    if (this.large.size < limits.linkWholeValuesMax) {
+      this.large.set(name, { intervalMs, dueMs: nowMs + intervalMs, held: null });
+    }
+    return false;
+  }
+
+  private isUrgent({ index }: Position): boolean {
+    return index <= this.urgentIndex;
+  }
+
+  /** Adds the held values that are due, and forgets those that have not changed since. */
+  private addHeld(keys: KeyBatch, nowMs: number): void {
+    for (const [name, value] of this.large) {
+      if (keys.isFull) return;
+      const { dueMs, intervalMs, held } = value;
+      if (nowMs < dueMs && !(held !== null && this.isUrgent(held.since))) continue;
+      if (held === null) this.large.delete(name);
+      else {
+        keys.add(held.key.database, held.key.bytes, 0, held.key.bytes.length);
+        value.dueMs = nowMs + intervalMs;
+        value.held = null;
+      }
+    }
+  }
+
+  /** Returns the position before the first change that is held, which comes again after a break. */
+  private safePosition(position: Position): Position {
+    let first = position;
+    for (const { held } of this.large.values()) {
+      if (held !== null && isAfter(first, held.since)) first = held.since;
+    }
+    return first;
+  }
+
+  // Homes
+
+  /**
+   * The homes that the other cluster does not know and may learn now. A home that has moved is sent
+   * later, after all changes before that, as the other cluster may be the new one.
+   */
+  private get homesToSend(): readonly UnsentHome[] {
+    this.unsentHomes ??= this.findUnsentHomes();
+    return this.unsentHomes.filter(
+      ({ prefix, isLater }) => !isLater || isWhole(this.parts.sharedSettings, prefix),
+    );
+  }
+
+  private findUnsentHomes(): readonly UnsentHome[] {
+    const { reader, linked } = this.asked;
+    const homes = homesFor(this.parts.sharedSettings, reader);
+    return linked.flatMap((prefix) => {
+      const home = homes.get(prefix);
+      const known = this.sentHomes.get(prefix);
+      if (home === undefined || known === idOf(home)) return [];
+      return [{ prefix, home, isLater: known !== undefined || home.home === reader }];
+    });
+  }
+
+  private takeHomes(
+    unsent: readonly UnsentHome[],
+    isComplete: boolean,
+  ): Readonly<Record<string, SentHome>> {
+    const homes = unsent.filter(({ isLater }) => isComplete || !isLater);
+    for (const { prefix, home } of homes) this.sentHomes.set(prefix, idOf(home));
+    if (homes.length > 0) this.unsentHomes = null;
+    const { names } = this.parts.group.keyspace();
+    return Object.fromEntries(
+      homes.map(({ prefix, home }) => [
+        prefix,
+        home.home === this.asked.reader ? { ...home, kept: keptUnder(prefix, names) } : home,
+      ]),
+    );
+  }
+
+  /** With a limit, a batch has what may be sent in a second. A longer value is sent alone. */
+  private get batchBytesMax(): number {
+    const { linkBatchBytesMax } = limits;
+    return Math.min(this.asked.bytesPerSecond || linkBatchBytesMax, linkBatchBytesMax);
+  }
+
+  /** Leaves time for more changes, and for the limit of the link. */
+  private pace(bytes: number, isAtEnd: boolean): void {
+    const { bytesPerSecond } = this.asked;
+    const nowMs = this.parts.clock.monotonicMs();
+    const limitMs = bytesPerSecond === 0 ? 0 : (bytes * 1000) / bytesPerSecond;
+    this.allowedMs = Math.max(this.allowedMs, nowMs) + limitMs;
+    const pauseMs = isAtEnd && this.slot === null && !this.isAwaited ? limits.linkPauseMs : 0;
+    this.nextMs = nowMs + pauseMs;
+  }
+}
+
+interface UnsentHome {
+  readonly prefix: string;
+  readonly home: Home;
+  readonly isLater: boolean;
+}
+
+/** Returns the last log index whose changes are all sent. */
+const completeIndex = ({ index, place }: Position) => (Number.isFinite(place) ? index - 1 : index);
+
+const idOf = ({ home, epoch, via }: Home) => `${epoch} ${home} ${via.join()}`;
+
+function recordedFor(
+  settings: SharedSettings,
+  { reader }: LinkRequest,
+): Readonly<Record<string, number>> {
+  return readersIn(settings).find(({ name }) => name === reader)?.prefixes ?? {};
+}
+
+function servedTo(settings: SharedSettings, { prefixes, reader }: LinkRequest): readonly string[] {
+  const homes = homesFor(settings, reader);
+  return prefixes.filter((prefix) => (homes.get(prefix)?.via.length ?? 0) > 0);
+}
+
+/**
+ * Returns the prefixes whose last home was the other cluster, with the log index after which it
+ * needs the changes.
+ */
+function returnedTo(
+  settings: SharedSettings,
+  { homes, lastHomeOf = [] }: LinkRequest,
+  prefixes: readonly string[],
+  recorded: Readonly<Record<string, number>>,
+): ReadonlyMap<string, number> {
+  const found = new Map<string, number>();
+  for (const [prefix, { epoch, since }] of homesIn(settings)) {
+    const there = homes[prefix];
+    const isLast = there?.epoch === epoch && (lastHomeOf.includes(prefix) || there.isLast === true);
+    if (!prefixes.includes(prefix) || !isLast || since === undefined) continue;
+    // The entry that moved the home may also contain the first writes of clients.
+    const before = since - 1;
+    if ((recorded[prefix] ?? Number.POSITIVE_INFINITY) <= before) found.set(prefix, before);
+  }
+  return found;
+}
+
+/** Parses a position in a batch: that of the changes, and the next slot of a copy. */
+function placeIn(text: string): readonly [at: Position | null, slot: number | null] {
+  const [at = '', slot] = text.split('/');
+  return [positionIn(at), slot === undefined ? null : Number(slot)];
+}

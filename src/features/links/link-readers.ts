@@ -1,0 +1,166 @@
+/**
+ * The clusters that copy keys from this one, at this node. A cluster registers with its first
+ * request: from then on all nodes record the changes that it needs.
+ */
+
+import type { GroupReport } from '../../group/group.js';
+import type { OtherNodes } from '../../group/membership.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { Client } from '../../server/clients/client.js';
+import {
+  type Home,
+  homePrefix,
+  homeText,
+  isNewer,
+  ownNameSetting,
+} from '../../statemachine/links/homes.js';
+import { jsonText } from '../../statemachine/links/stored-texts.js';
+import type { LinkChanges, SettingChange } from './link-changes.js';
+import type { LinkRequest } from './link-messages.js';
+import { LinkReader, type LinkReaderParts } from './link-reader.js';
+import { homesIn, ownName, readerPrefix, readersIn } from './link-settings.js';
+
+/** The request to other nodes for the readers that are connected there. */
+export const linkReaders = 'link-readers';
+
+/** What a node reports about a cluster that copies keys from it. */
+export interface ReaderReport {
+  readonly name: string;
+  /** The log index up to which that cluster has everything. */
+  readonly acknowledged: number;
+  /** Number of linked keys that it has ever evicted. Nodes of 0.4.0 leave this out. */
+  readonly evicted?: number;
+}
+
+export interface LinkReadersParts extends LinkReaderParts {
+  readonly report: Pick<GroupReport, 'clusterId'>;
+  readonly linkChanges: LinkChanges;
+  readonly others: OtherNodes;
+}
+
+/** Interval in which other nodes are asked how far a cluster has come, and their minimum time. */
+const askOthersMs = 50;
+
+export class LinkReaders {
+  private readonly byClient = new Map<Client, LinkReader>();
+
+  constructor(private readonly parts: LinkReadersParts) {
+    parts.sharedSettings.onSettings(() => {
+      for (const reader of this.byClient.values()) reader.check();
+    });
+  }
+
+  find(client: Client): LinkReader | null {
+    return this.byClient.get(client) ?? null;
+  }
+
+  forget(client: Client): void {
+    this.byClient.get(client)?.end();
+    this.byClient.delete(client);
+  }
+
+  get reports(): readonly ReaderReport[] {
+    return [...this.byClient.values()].map(({ asked, acknowledged, evicted }) => ({
+      name: asked.reader,
+      acknowledged,
+      evicted,
+    }));
+  }
+
+  /** Called by other nodes, which wait until a cluster has everything up to this log index. */
+  answer(upTo: unknown): readonly ReaderReport[] {
+    if (typeof upTo === 'number') {
+      for (const reader of this.byClient.values()) reader.hurry(upTo);
+    }
+    return this.reports;
+  }
+
+  /** Begins to send keys on this connection. Returns an error text if that is not possible. */
+  async open(client: Client, asked: LinkRequest): Promise<LinkReader | string> {
+    const { group, report, linkChanges } = this.parts;
+    this.forget(client);
+    const error = await linkChanges.change(() => this.registration(asked));
+    if (error !== null) return error;
+    await group.catchUp();
+    const reader = LinkReader.open(asked, report.clusterId ?? '', this.parts);
+    if (typeof reader !== 'string' && !client.closed) this.byClient.set(client, reader);
+    return reader;
+  }
+
+  /** Returns the settings that the first request of a cluster changes, or an error text. */
+  private registration(asked: LinkRequest): readonly SettingChange[] | string {
+    const { sharedSettings, group } = this.parts;
+    const own = ownName(sharedSettings);
+    if (own !== null && own !== asked.source) {
+      return `ERR this cluster is called '${own}', not '${asked.source}'`;
+    }
+    if (asked.reader === asked.source) return `ERR both clusters are called '${asked.source}'`;
+    const readers = readersIn(sharedSettings);
+    const known = readers.find(({ name }) => name === asked.reader);
+    if (known === undefined && readers.length >= limits.linkReadersMax) {
+      return 'ERR too many clusters copy keys from here: remove one with TGCACHE LINK REMOVE';
+    }
+    const since = group.appliedIndex;
+    // A move may have set an index that no position reaches, so that all keys are copied again.
+    const prefixes = Object.fromEntries(
+      asked.linked.map((prefix) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]),
+    );
+    const homes = homesIn(sharedSettings);
+    return [
+      [ownNameSetting, asked.source],
+      [readerPrefix + asked.reader, jsonText(prefixes)],
+      ...asked.linked.flatMap((prefix): SettingChange[] => {
+        const next = homeAfter(homes.get(prefix) ?? null, asked.homes[prefix], asked.source);
+        return next === null ? [] : [[homePrefix + prefix, homeText(next)]];
+      }),
+    ];
+  }
+
+  /**
+   * Waits until another cluster has everything that is committed here now. Returns the report that
+   * shows it, null if the time is over, or an error text.
+   */
+  async wait(
+    name: string,
+    index: number,
+    untilMs: number,
+    isOver: () => boolean,
+  ): Promise<ReaderReport | string | null> {
+    const { sharedSettings, clock, others } = this.parts;
+    if (!readersIn(sharedSettings).some((reader) => reader.name === name)) {
+      return `ERR no cluster '${name}' copies keys from here`;
+    }
+    const hasAll = (reader: ReaderReport) => reader.name === name && reader.acknowledged >= index;
+    for (;;) {
+      const here = this.answer(index).find(hasAll);
+      if (here !== undefined) return here;
+      const leftMs = Math.max(askOthersMs, untilMs - clock.monotonicMs());
+      const answerMs = Math.min(limits.questionMsMax, leftMs);
+      const answers = await others.askAll(linkReaders, index, answerMs);
+      const there = [...answers.values()].filter(Array.isArray).flat().find(hasAll);
+      if (there !== undefined) return there;
+      if (isOver() || clock.monotonicMs() >= untilMs) return null;
+      await sleep(clock, Math.min(askOthersMs, untilMs - clock.monotonicMs()));
+    }
+  }
+}
+
+function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
+  return new Promise((resolve) => clock.after(ms, resolve));
+}
+
+/**
+ * Returns the home to store, or null if it stays as it is. Without any, this cluster becomes the
+ * home. A former home learns from the other cluster that another one has taken its place. A home
+ * that has forgotten its epoch, as its last link was removed, learns that too: its next move would
+ * otherwise look older than what others know.
+ */
+function homeAfter(known: Home | null, received: Home | undefined, own: string): Home | null {
+  // A cluster becomes a home only with all changes of the last one, which it does not get here.
+  const mayBe = received?.home !== own || known === null || known.home === own;
+  if (received !== undefined && mayBe && isNewer(received, known)) {
+    return { home: received.home, epoch: received.epoch, via: [] };
+  }
+  return known === null ? { home: own, epoch: 1, via: [] } : null;
+}

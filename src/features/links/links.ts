@@ -1,0 +1,554 @@
+/**
+ * What operators do with the links of this cluster. All of it is stored in the shared settings of
+ * links, so any node accepts it, and the leader then runs the links (src/features/links).
+ */
+
+import type { Group, SharedSettings } from '../../group/group.js';
+import type { OtherNodes } from '../../group/membership.js';
+import type { LinkStatus, LinksReport } from '../../group/node-reports.js';
+import { limits } from '../../limits.js';
+import { readHostPort } from '../../net/host-port.js';
+import { keptCopiesLevel } from '../../statemachine/links/copied-keys.js';
+import {
+  decodePrefix,
+  encodePrefix,
+  type Home,
+  homePrefix,
+  homeText,
+  linkPrefix,
+  ownNameSetting,
+} from '../../statemachine/links/homes.js';
+import { positionPrefix } from '../../statemachine/links/link-state.js';
+import { isName, jsonText } from '../../statemachine/links/stored-texts.js';
+import type { LinkChanges, SettingChange } from './link-changes.js';
+import { digestIn, type KnownHomes, knownHomesIn } from './link-messages.js';
+import type { LinkReaders } from './link-readers.js';
+import {
+  definitionText,
+  homesIn,
+  isWhole,
+  type LinkDefinition,
+  type LinkedReader,
+  linksIn,
+  movePrefix,
+  movesIn,
+  ownName,
+  prefixesOf,
+  readerPrefix,
+  readersIn,
+} from './link-settings.js';
+import { type LinkClients, linkStatuses, NoAnswer } from './link-status.js';
+import { digestOf, type PrefixDigest } from './prefix-digest.js';
+import { type PrefixScanParts, visitPrefixes } from './prefix-scan.js';
+
+export interface LinksParts extends PrefixScanParts {
+  readonly nodeId: string;
+  readonly group: Group;
+  readonly sharedSettings: SharedSettings;
+  readonly others: OtherNodes;
+  readonly linkChanges: LinkChanges;
+  readonly linkClients: LinkClients;
+  readonly linkReaders: Pick<LinkReaders, 'wait'>;
+}
+
+/** A new link as an operator describes it. */
+export interface NewLink {
+  readonly name: string;
+  /** The name of this cluster; null if it has one. */
+  readonly ownName: string | null;
+  readonly servers: string;
+  readonly user: string;
+  readonly password: string;
+  readonly tls: boolean;
+  readonly prefixes: readonly string[];
+  readonly bytesPerSecond: number;
+  /** Whether keys that exist under the prefixes may be replaced. */
+  readonly replaces: boolean;
+  /** Whether prefixes that the link has and that are not named here are dropped. */
+  readonly drops: boolean;
+}
+
+/** Maximum time that another cluster may need for the last changes before it becomes the home. */
+const copiedWithinMs = 4000;
+const noPrefix = (prefix: string) => `ERR no link has the prefix '${prefix}'`;
+const notAName = (name: string) =>
+  `ERR '${name}' is not a name: use up to 64 letters, digits, and the signs . _ -`;
+
+export class Links {
+  constructor(private readonly parts: LinksParts) {}
+
+  /** Each method returns an error text, or null when the change is made. */
+  async add(link: NewLink): Promise<string | null> {
+    const fault = faultOf(link);
+    if (fault !== null) return fault;
+    const outdated = await this.parts.linkChanges.catchUp();
+    if (outdated !== null) return outdated;
+    const { sharedSettings } = this.parts;
+    const known = linksIn(sharedSettings).get(link.name)?.prefixes ?? [];
+    const homes = homesIn(sharedSettings);
+    const own = ownName(sharedSettings);
+    const reader = readersIn(sharedSettings).find(({ name }) => name === link.name);
+    // A link back to a cluster that copies from here replaces no keys whose home is here.
+    const isFromHere = (prefix: string) =>
+      homes.get(prefix)?.home === own && reader !== undefined && prefix in reader.prefixes;
+    const added = link.prefixes.filter((prefix) => !known.includes(prefix) && !isFromHere(prefix));
+    if (!link.replaces && (await this.replacesKeys(link, added))) {
+      return (
+        'ERR there are keys under these prefixes, which the link would replace or delete: add ' +
+        'REPLACE to allow that'
+      );
+    }
+    return this.parts.linkChanges.change(() => this.added(link));
+  }
+
+  private async replacesKeys(link: NewLink, prefixes: readonly string[]): Promise<boolean> {
+    if (!(await this.hasKeys(prefixes))) return false;
+    const known = homesIn(this.parts.sharedSettings);
+    const shared = prefixes.filter((prefix) => known.has(prefix));
+    if (shared.length === 0) return true;
+    const reply = await this.parts.linkClients.ask(link, [
+      ...['TGCACHE', 'LINK-READ', 'HOMES', ...shared],
+    ]);
+    const answer = reply instanceof Error ? reply.message : knownHomesIn(String(reply));
+    if (typeof answer === 'string') return true;
+    // Two copies from the same home are equal. A cluster without a home for the prefix sends none.
+    const isCopy = (prefix: string) =>
+      shared.includes(prefix) &&
+      (answer.homes[prefix] ?? known.get(prefix))!.home === known.get(prefix)!.home;
+    return this.hasKeys(prefixes.filter((prefix) => !isCopy(prefix)));
+  }
+
+  /** Returns the homes that this cluster knows for these prefixes, or an error text. */
+  async homesOf(prefixes: readonly string[]): Promise<KnownHomes | string> {
+    const outdated = await this.parts.linkChanges.catchUp();
+    if (outdated !== null) return outdated;
+    const known = [...homesIn(this.parts.sharedSettings)];
+    return { homes: Object.fromEntries(known.filter(([prefix]) => prefixes.includes(prefix))) };
+  }
+
+  private async hasKeys(prefixes: readonly string[]): Promise<boolean> {
+    let found = false;
+    await visitPrefixes(this.parts, prefixes.map(decodePrefix), () => {
+      found = true;
+      return false;
+    });
+    return found;
+  }
+
+  private added(link: NewLink): readonly SettingChange[] | string {
+    const { sharedSettings } = this.parts;
+    const { name, servers, user, password, tls, prefixes, bytesPerSecond } = link;
+    const own = ownName(sharedSettings) ?? link.ownName;
+    if (own === null) return 'ERR this cluster has no name yet: add AS and a name for it';
+    if (link.ownName !== null && link.ownName !== own) return `ERR this cluster is called '${own}'`;
+    if (name === own) return `ERR this cluster is called '${own}' itself`;
+    const present = linksIn(sharedSettings).get(name);
+    const dropped = (present?.prefixes ?? []).filter((prefix) => !prefixes.includes(prefix));
+    if (dropped.length > 0 && !link.drops) {
+      return (
+        `ERR the link '${name}' also has '${dropped.join("', '")}': name all its prefixes, or ` +
+        'add DROP to end the copying of the others'
+      );
+    }
+    const others = [...linksIn(sharedSettings)].filter(([each]) => each !== name);
+    const known = others.flatMap(([, each]) => each.prefixes);
+    const overlap = overlapIn([...new Set([...known, ...prefixes])]);
+    if (overlap !== null) return overlap;
+    const definition: LinkDefinition = {
+      ...{ servers, user, password, tls, prefixes, bytesPerSecond },
+      // Someone may have paused it to keep keys that the other cluster does not have any more.
+      isPaused: present?.isPaused ?? false,
+    };
+    const links = [...others.map(([, each]) => each), definition];
+    const homes = this.homesWith(links, readersIn(sharedSettings));
+    if (typeof homes === 'string') return homes;
+    return [[ownNameSetting, own], [linkPrefix + name, definitionText(definition)], ...homes];
+  }
+
+  pause(name: string, isPaused: boolean): Promise<string | null> {
+    return this.parts.linkChanges.change(() => {
+      const link = linksIn(this.parts.sharedSettings).get(name);
+      if (link === undefined) return noLink(name);
+      return [[linkPrefix + name, definitionText({ ...link, isPaused })]];
+    });
+  }
+
+  /** Has all keys of a link copied again. */
+  copyAgain(name: string): Promise<string | null> {
+    return this.parts.linkChanges.change(() => {
+      if (!linksIn(this.parts.sharedSettings).has(name)) return noLink(name);
+      return [[positionPrefix + name, '']];
+    });
+  }
+
+  /**
+   * Removes the link from a cluster, and forgets that it copies keys from here. The keys stay.
+   * Without a link, a prefix whose home is there may be written here.
+   */
+  async remove(name: string): Promise<string | null> {
+    const { sharedSettings, linkClients, linkChanges } = this.parts;
+    const outdated = await linkChanges.catchUp();
+    if (outdated !== null) return outdated;
+    const known = linksIn(sharedSettings).get(name);
+    const own = ownName(sharedSettings);
+    const error = await this.forget(name);
+    if (error !== null || known === undefined || own === null) return error;
+    const reply = await linkClients.ask(known, ['TGCACHE', 'LINK-READ', 'CLOSE', own]);
+    if (!(reply instanceof Error)) return null;
+    return (
+      `ERR the link is removed, but the cluster '${name}' still records changes for it: remove ` +
+      `'${own}' there too (${reply.message})`
+    );
+  }
+
+  private forget(name: string): Promise<string | null> {
+    const { sharedSettings } = this.parts;
+    return this.parts.linkChanges.change(() => {
+      const link = linksIn(sharedSettings).get(name);
+      const reader = readersIn(sharedSettings).find((each) => each.name === name);
+      if (link === undefined && reader === undefined) return noLink(name);
+      const left = [...linksIn(sharedSettings)].filter(([each]) => each !== name);
+      const homes = this.homesWith(
+        left.map(([, each]) => each),
+        readersIn(sharedSettings).filter((each) => each.name !== name),
+      );
+      if (typeof homes === 'string') return homes;
+      return [
+        [linkPrefix + name, ''],
+        [positionPrefix + name, ''],
+        [readerPrefix + name, ''],
+        ...homes,
+      ];
+    });
+  }
+
+  /**
+   * Returns the homes that change when there are only these links and readers, or an error text. A
+   * prefix without any can be written here. If others copy it from here, this cluster cannot just
+   * become its home, as they would then know two.
+   */
+  private homesWith(
+    links: readonly LinkDefinition[],
+    readers: readonly LinkedReader[],
+  ): readonly SettingChange[] | string {
+    const { sharedSettings } = this.parts;
+    const own = ownName(sharedSettings);
+    const before = [...linksIn(sharedSettings).values()];
+    const unused: SettingChange[] = [...movesIn(sharedSettings)]
+      .filter(
+        ([prefix, { to }]) => !readers.some((each) => each.name === to && prefix in each.prefixes),
+      )
+      .map(([prefix]) => [movePrefix + prefix, '']);
+    for (const [prefix, { home }] of homesIn(sharedSettings)) {
+      const isIn = ({ prefixes }: LinkDefinition) => prefixes.includes(prefix);
+      if (links.some(isIn)) continue;
+      const reader = readers.find(({ prefixes }) => prefix in prefixes);
+      if (reader === undefined) unused.push([homePrefix + prefix, '']);
+      else if (home !== own && before.some(isIn)) {
+        return (
+          `ERR the cluster '${reader.name}' copies '${prefix}' from here, and no other link ` +
+          `would bring these keys: remove the link in '${reader.name}' first, or move the home here`
+        );
+      }
+    }
+    return unused;
+  }
+
+  /** Returns the prefixes of a link, or an error text. They are empty if there is no such link. */
+  async linkedPrefixes(name: string): Promise<readonly string[] | string> {
+    const { sharedSettings, linkChanges } = this.parts;
+    const outdated = await linkChanges.catchUp();
+    return outdated ?? linksIn(sharedSettings).get(name)?.prefixes ?? [];
+  }
+
+  /** The prefixes that another cluster copies from here. */
+  copiedBy(name: string): readonly string[] {
+    const reader = readersIn(this.parts.sharedSettings).find((each) => each.name === name);
+    return Object.keys(reader?.prefixes ?? {});
+  }
+
+  /** Called by another cluster that does not copy keys from here any more. */
+  async forgetReader(name: string): Promise<string | null> {
+    const { sharedSettings, linkChanges } = this.parts;
+    return linkChanges.change(() => {
+      const readers = readersIn(sharedSettings);
+      const left = readers.filter((each) => each.name !== name);
+      if (left.length === readers.length) return [];
+      const homes = this.homesWith([...linksIn(sharedSettings).values()], left);
+      return typeof homes === 'string' ? homes : [[readerPrefix + name, ''], ...homes];
+    });
+  }
+
+  /**
+   * Moves the home of a prefix. The present home is asked for it. With `isIncomplete` it also moves
+   * if evictions have made the keys of the two clusters differ.
+   */
+  async moveHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
+    const { sharedSettings, linkClients, linkChanges } = this.parts;
+    const outdated = await linkChanges.catchUp();
+    if (outdated !== null) return outdated;
+    const home = homesIn(sharedSettings).get(prefix)?.home;
+    if (home === undefined) return noPrefix(prefix);
+    if (home === to) return null;
+    if (home === ownName(sharedSettings)) return this.giveHome(prefix, to, isIncomplete);
+    const link = linksIn(sharedSettings).get(home);
+    if (link === undefined) return `ERR the home is the cluster '${home}': send this there`;
+    if (link.isPaused) return `ERR the link from '${home}' is paused: resume it first`;
+    const words = ['HOME', prefix, to, ...(isIncomplete ? ['INCOMPLETE'] : [])];
+    const reply = await linkClients.ask(link, ['TGCACHE', 'LINK-READ', ...words]);
+    if (!(reply instanceof NoAnswer)) return reply instanceof Error ? errorFrom(home, reply) : null;
+    if (reply.wasSent) {
+      return (
+        `UNCERTAIN the cluster '${home}' has not answered, so the home may have moved, or may ` +
+        `still move: LINK LIST shows where it is (${reply.message})`
+      );
+    }
+    return (
+      `ERR the home stays in the cluster '${home}', as the link does not reach it: ` +
+      `${reply.message}. Only if that cluster is lost, take over with FORCE`
+    );
+  }
+
+  /**
+   * Makes another cluster the home, in the present one. From then on no cluster accepts writes
+   * until the other one has the last changes. So it must have almost all of them before.
+   */
+  async giveHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
+    const { group, clock, linkChanges } = this.parts;
+    const outdated = await linkChanges.catchUp();
+    if (outdated !== null) return outdated;
+    const changes = this.givenHome(prefix, to);
+    if (typeof changes === 'string') return changes;
+    if (changes.length === 0) return null;
+    const untilMs = clock.monotonicMs() + copiedWithinMs;
+    const evicted = await this.waitForChanges(to, untilMs);
+    if (typeof evicted === 'string') return evicted;
+    const mayDiffer = isIncomplete || group.keyspace().level < keptCopiesLevel;
+    const error = mayDiffer ? null : await this.makeEqual(prefix, to, evicted, untilMs);
+    return error ?? linkChanges.change(() => this.givenHome(prefix, to));
+  }
+
+  /**
+   * Waits until another cluster has all changes so far. Returns the number of linked keys that it
+   * has ever evicted, or an error text.
+   */
+  private async waitForChanges(name: string, untilMs: number): Promise<number | string> {
+    const { group, linkReaders, linkChanges } = this.parts;
+    // The number comes with each acknowledgement, and only that of a new entry is certainly recent.
+    const error = await linkChanges.advance();
+    if (error !== null) return error;
+    const report = await linkReaders.wait(name, group.appliedIndex, untilMs, () => false);
+    if (typeof report === 'string') return report;
+    if (report !== null) return report.evicted ?? 0;
+    return (
+      `ERR the cluster '${name}' does not have all changes: send this again when LINK LIST there ` +
+      'shows that its link follows'
+    );
+  }
+
+  /**
+   * Evictions are not copied. So if one of the two clusters has evicted linked keys, the new home
+   * copies all keys again while clients still write here. A copy that takes longer than this
+   * command continues, and serves the next one. Returns null if both have the same keys now.
+   */
+  private async makeEqual(
+    prefix: string,
+    to: string,
+    evicted: number,
+    untilMs: number,
+  ): Promise<string | null> {
+    const { group, sharedSettings, linkChanges } = this.parts;
+    const prepared = movesIn(sharedSettings).get(prefix);
+    if (prepared?.to === to) return this.checkEvictions(prefix, to, evicted - prepared.evicted);
+    if (evicted === 0 && group.keyspace().evictedLinked === 0) return null;
+    const error = await linkChanges.change(() => {
+      const changes = this.givenHome(prefix, to);
+      if (typeof changes === 'string' || changes.length === 0) return changes;
+      const { prefixes } = readersIn(sharedSettings).find(({ name }) => name === to)!;
+      const { epoch } = homesIn(sharedSettings).get(prefix)!;
+      return [
+        [movePrefix + prefix, jsonText({ to, epoch, evicted })],
+        [readerPrefix + to, jsonText({ ...prefixes, [prefix]: Number.MAX_SAFE_INTEGER })],
+      ];
+    });
+    const now = error ?? (await this.waitForChanges(to, untilMs));
+    return typeof now === 'string' ? now : this.checkEvictions(prefix, to, now - evicted);
+  }
+
+  /** Gives up a prepared move if the new home has evicted keys since its copy began. */
+  private async checkEvictions(prefix: string, to: string, count: number): Promise<string | null> {
+    if (count === 0) return null;
+    const error = await this.parts.linkChanges.change(() => [[movePrefix + prefix, '']]);
+    return (
+      error ??
+      `ERR the cluster '${to}' evicts linked keys, so it may lack some under '${prefix}': raise ` +
+        'its limits and send this again, or add INCOMPLETE to move the home without these keys'
+    );
+  }
+
+  private givenHome(prefix: string, to: string): readonly SettingChange[] | string {
+    const { sharedSettings } = this.parts;
+    const own = ownName(sharedSettings);
+    const known = homesIn(sharedSettings).get(prefix);
+    if (known === undefined) return noPrefix(prefix);
+    const { home, epoch, isLast } = known;
+    if (home === to && (to === own || isLast)) return [];
+    if (home === to) {
+      return (
+        `ERR the cluster '${own}' has not become the home yet: send this again, or take over ` +
+        'with FORCE'
+      );
+    }
+    if (home !== own) {
+      return `ERR the home has just moved to the cluster '${home}': send this again`;
+    }
+    const copies = readersIn(sharedSettings).some(
+      ({ name, prefixes }) => name === to && prefix in prefixes,
+    );
+    if (!copies) {
+      return `ERR the cluster '${to}' has no link for '${prefix}' from the home '${own}'`;
+    }
+    const links = [...linksIn(sharedSettings).values()];
+    if (!links.some(({ prefixes, isPaused }) => !isPaused && prefixes.includes(prefix))) {
+      return (
+        `ERR the cluster '${own}' has no active link for '${prefix}', and would not follow the ` +
+        'new home: first add or resume one there'
+      );
+    }
+    const moved: Home = { home: to, epoch: epoch + 1, via: [], isLast: true };
+    return [
+      [homePrefix + prefix, homeText(moved)],
+      [movePrefix + prefix, ''],
+    ];
+  }
+
+  /**
+   * Makes this cluster the home at once, because the present one is lost. With `isIncomplete` also
+   * if only a part of its keys was copied.
+   */
+  async takeHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
+    const { sharedSettings, linkChanges } = this.parts;
+    const outdated = await linkChanges.catchUp();
+    if (outdated !== null) return outdated;
+    if (to !== ownName(sharedSettings)) {
+      return `ERR only the new home itself can be forced: send this to the cluster '${to}'`;
+    }
+    if (!isIncomplete && homesIn(sharedSettings).has(prefix) && !isWhole(sharedSettings, prefix)) {
+      const share = await this.copiedShare(prefix);
+      return (
+        `ERR ${share} the keys under '${prefix}' were copied, and the others would be lost: add ` +
+        'INCOMPLETE to allow that'
+      );
+    }
+    return linkChanges.change(() => {
+      const known = homesIn(sharedSettings).get(prefix);
+      if (known === undefined) return noPrefix(prefix);
+      if (known.home === to) return [];
+      return [[homePrefix + prefix, homeText({ home: to, epoch: known.epoch + 1, via: [] })]];
+    });
+  }
+
+  private async copiedShare(prefix: string): Promise<string> {
+    const { sharedSettings } = this.parts;
+    const statuses = await this.statuses();
+    const link = statuses.find(({ name }) => prefixesOf(sharedSettings, name).includes(prefix));
+    const share = link?.share ?? 0;
+    // A new leader does not know the share before the link works.
+    return share > 0 && share < 1 ? `only ${Math.floor(share * 100)} % of` : 'not all of';
+  }
+
+  async report(): Promise<LinksReport> {
+    const { sharedSettings } = this.parts;
+    const statuses = new Map((await this.statuses()).map((status) => [status.name, status]));
+    const homes = [...homesIn(sharedSettings)].map(([prefix, { home }]) => [prefix, home]);
+    return {
+      name: ownName(sharedSettings),
+      links: [...linksIn(sharedSettings)].map(([name, { servers, prefixes }]) => ({
+        ...(statuses.get(name) ?? unknownStatus(name)),
+        servers,
+        prefixes,
+      })),
+      homes: Object.fromEntries(homes),
+      readers: readersIn(sharedSettings).map(({ name }) => name),
+    };
+  }
+
+  /** Returns what the leader knows. */
+  private async statuses(): Promise<readonly LinkStatus[]> {
+    const { group, linkClients, others, nodeId } = this.parts;
+    const leader = group.leader();
+    if (leader === null || leader.id === nodeId) return linkClients.statuses;
+    const answer = await others.ask(leader.id, linkStatuses);
+    return Array.isArray(answer) ? (answer as LinkStatus[]) : [];
+  }
+
+  /** Returns null if `signal` has ended it. */
+  digest(prefix: string, signal: AbortSignal): Promise<PrefixDigest | null> {
+    return digestOf(this.parts, decodePrefix(prefix), signal);
+  }
+
+  /**
+   * Compares the keys under a prefix with those of another cluster. Returns JSON, or an error text.
+   */
+  async compare(name: string, prefix: string, signal: AbortSignal): Promise<string> {
+    const { sharedSettings, linkClients } = this.parts;
+    const link = linksIn(sharedSettings).get(name);
+    if (link === undefined) return noLink(name);
+    const [here, there] = await Promise.all([
+      this.digest(prefix, signal),
+      linkClients.ask(link, ['TGCACHE', 'LINK-READ', 'DIGEST', prefix], signal),
+    ]);
+    if (here === null) return comparisonEnded;
+    if (there instanceof NoAnswer) {
+      return `ERR the link cannot reach the cluster '${name}': ${there.message}`;
+    }
+    if (there instanceof Error) return errorFrom(name, there);
+    const digest = digestIn(String(there));
+    if (typeof digest === 'string')
+      return `ERR the cluster '${name}' sent a wrong answer: ${digest}`;
+    return JSON.stringify({ here, there: digest });
+  }
+}
+
+export const comparisonEnded = 'ERR the comparison was ended';
+
+/** Returns an error of another cluster. Those with the code ERR name the clusters themselves. */
+function errorFrom(name: string, { message }: Error): string {
+  return message.replace(/^(?!ERR )([A-Z]+) /, `$1 the cluster '${name}' answered: `);
+}
+
+const noLink = (name: string) => `ERR there is no link '${name}'`;
+
+function unknownStatus(name: string): LinkStatus {
+  return {
+    ...{ name, state: 'waits', error: 'the leader did not answer', server: null, share: 0 },
+    ...{ behindEntries: null, behindMs: null, keys: 0, bytes: 0, copies: 0 },
+  };
+}
+
+function faultOf({ name, ownName: own, servers, prefixes }: NewLink): string | null {
+  if (!isName(name)) return notAName(name);
+  if (own !== null && !isName(own)) return notAName(own);
+  const wrong = servers.split(',').find((server) => readHostPort(server) === null);
+  if (wrong !== undefined) return `ERR '${wrong}' is no address: use HOST:PORT,...`;
+  const pattern = prefixes.find((prefix) => prefix.endsWith('*'));
+  if (pattern !== undefined) {
+    return `ERR '${pattern}' is a pattern: name only the text that the keys begin with`;
+  }
+  if (prefixes.length > limits.linkPrefixesMax) {
+    return `ERR a link has at most ${limits.linkPrefixesMax} prefixes`;
+  }
+  return prefixes.length === 0 ? 'ERR name at least one PREFIX' : overlapIn(prefixes);
+}
+
+/** Each key must belong to one prefix. */
+function overlapIn(prefixes: readonly string[]): string | null {
+  for (const [nth, one] of prefixes.entries()) {
+    const other = prefixes.find((each, at) => at !== nth && each.startsWith(one));
+    if (other !== undefined) return `ERR the prefix '${other}' is a part of '${one}'`;
+  }
+  return null;
+}
+
+/** Returns the prefix of a command's argument as settings contain it. */
+export const prefixText = (argument: Uint8Array) => encodePrefix(argument);

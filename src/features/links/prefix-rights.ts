@@ -1,0 +1,30 @@
+/** Checks the permissions of users for all keys under the prefixes of links. */
+import { Args } from '../../resp/args.js';
+import type { CheckedSpec } from '../../server/acl/selector.js';
+import type { User } from '../../server/acl/user.js';
+import { decodePrefix } from '../../statemachine/links/homes.js';
+
+/** A key under any prefix: a user with permission for this one has it for all of them. */
+const anyKey = Buffer.from('\x01any key\x02');
+
+/** Returns the error if the user may not use all these keys with this command, or null. */
+export function denialOf(
+  user: User,
+  spec: CheckedSpec,
+  use: 'read' | 'write',
+  prefixes: readonly string[],
+): string | null {
+  if (user.unrestricted) return null;
+  const args = new Args();
+  const denied = prefixes.find((prefix) => {
+    const key = Buffer.concat([decodePrefix(prefix), anyKey]);
+    args.reset(key);
+    args.push(0, key.length);
+    return !(use === 'read' ? user.mayRead(spec, args) : user.mayWrite(spec, args));
+  });
+  if (denied === undefined) return null;
+  return (
+    `NOPERM the user '${user.name}' may not ${use} all keys that begin with '${denied}': an ` +
+    `administrator of its cluster can allow it with ACL SETUSER ${user.name} ~${denied}*`
+  );
+}

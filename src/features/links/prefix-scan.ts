@@ -1,0 +1,46 @@
+/**
+ * Visits all keys under some prefixes, in all databases, for about a ms per event loop iteration.
+ */
+
+import type { Group } from '../../group/group.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
+import { startsWith } from '../../statemachine/links/homes.js';
+
+export interface PrefixScanParts {
+  readonly group: Pick<Group, 'keyspace'>;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration'>;
+}
+
+/**
+ * `visit` returns false to end the scan. If it returns a promise, the scan waits for it. A key that
+ * exists throughout is visited once.
+ */
+export type VisitSlot = (keyspace: StreamedView, slot: number) => boolean | Promise<boolean>;
+
+export async function visitPrefixes(
+  { group, clock }: PrefixScanParts,
+  prefixes: readonly Uint8Array[],
+  visit: VisitSlot,
+): Promise<void> {
+  let untilMs = clock.monotonicMs() + limits.keyScanStepMs;
+  for (let slot = 0; slot < group.keyspace().slotLimit; slot++) {
+    if (slot % limits.keyScanSlotsBetweenChecks === 0 && clock.monotonicMs() > untilMs) {
+      await nextIteration(clock);
+      untilMs = clock.monotonicMs() + limits.keyScanStepMs;
+    }
+    const keyspace = group.keyspace();
+    if (!keyspace.isLive(slot)) continue;
+    const start = keyspace.keyStart(slot);
+    const end = start + keyspace.keyLength(slot);
+    const bytes = keyspace.keyBuffer(slot);
+    if (!prefixes.some((prefix) => startsWith(bytes, start, end, prefix))) continue;
+    const goesOn = visit(keyspace, slot);
+    if (!(typeof goesOn === 'boolean' ? goesOn : await goesOn)) return;
+  }
+}
+
+export function nextIteration(clock: Pick<Clock, 'nextIteration'>): Promise<void> {
+  return new Promise((resolve) => clock.nextIteration(resolve));
+}

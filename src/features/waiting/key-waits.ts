@@ -1,0 +1,146 @@
+/**
+ * Wakes clients that wait for entries of streams (XREAD with BLOCK). They wait at their own node,
+ * which applies all changes, so the log and other nodes need not know them.
+ */
+
+import type { Group } from '../../group/group.js';
+import type { Clock } from '../../ports.js';
+import type { KeyListeners } from '../../server/pushes/key-listeners.js';
+import { typeOfCode } from '../../statemachine/commands/value-types.js';
+import type { EventClass, KeyListener } from '../../statemachine/keyspace/key-listener.js';
+import { ABSENT, type StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
+import type { StreamId } from '../../statemachine/keyspace/trees/stream-ids.js';
+import { StreamItems } from '../../statemachine/keyspace/trees/stream-items.js';
+
+/** The parts of the server that these waits use. */
+export interface KeyWaitsParts {
+  readonly listeners: KeyListeners;
+  readonly clock: Pick<Clock, 'endOfIteration'>;
+  readonly group: Pick<Group, 'keyspace'>;
+}
+
+/** The clients that wait for entries of one stream. */
+interface WaitedStream {
+  readonly database: number;
+  readonly key: Uint8Array;
+  /** What to call for each client, and the ID after which it wants entries. */
+  readonly readers: Map<() => void, StreamId>;
+  /** No client wants entries up to this ID, so that most changes need no look at the clients. */
+  lowestId: StreamId;
+}
+
+/** The events, besides those of streams, after which another value is under a key. */
+const replacing: ReadonlySet<string> = new Set(['restore', 'rename_to', 'copy_to', 'move_to']);
+
+export class KeyWaits implements KeyListener {
+  /** By database and key. */
+  private readonly streams = new Map<string, WaitedStream>();
+  private readonly written = new Set<WaitedStream>();
+
+  constructor(private readonly parts: KeyWaitsParts) {}
+
+  /**
+   * Calls `check` soon after each change that leaves a key with entries after the ID that belongs
+   * to it, until the returned function is called.
+   */
+  add(
+    database: number,
+    keys: readonly Uint8Array[],
+    ids: readonly StreamId[],
+    check: () => void,
+  ): () => void {
+    const { streams, parts } = this;
+    const names = keys.map((key) => nameOf(database, key, 0, key.length));
+    for (const [at, name] of names.entries()) {
+      const id = ids[at]!;
+      const known = streams.get(name);
+      const stream = known ?? { database, key: keys[at]!, readers: new Map(), lowestId: id };
+      if (known === undefined) streams.set(name, stream);
+      // The same key may be there several times.
+      const lowest = lower(id, stream.readers.get(check) ?? id);
+      stream.readers.set(check, lowest);
+      stream.lowestId = lower(lowest, stream.lowestId);
+    }
+    parts.listeners.use(this, true);
+    return () => {
+      for (const name of names) {
+        const stream = streams.get(name);
+        stream?.readers.delete(check);
+        if (stream?.readers.size === 0) streams.delete(name);
+      }
+      if (streams.size === 0) parts.listeners.use(this, false);
+    };
+  }
+
+  /** The keys for which clients of this node wait, each with its database. */
+  get names(): Iterable<string> {
+    return this.streams.keys();
+  }
+
+  event(
+    kind: EventClass,
+    name: string,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    database: number,
+  ): void {
+    if (kind !== 't' && !replacing.has(name)) return;
+    const stream = this.streams.get(nameOf(database, bytes, start, end));
+    if (stream !== undefined) this.checkSoon([stream]);
+  }
+
+  /** Databases were swapped. */
+  databases(): void {
+    this.checkSoon(this.streams.values());
+  }
+
+  replaced(): void {
+    this.checkSoon(this.streams.values());
+  }
+
+  settled(): void {}
+
+  private checkSoon(streams: Iterable<WaitedStream>): void {
+    const { written } = this;
+    const wasEmpty = written.size === 0;
+    for (const stream of streams) written.add(stream);
+    if (!wasEmpty || written.size === 0) return;
+    this.parts.clock.endOfIteration(() => {
+      const served = new Set([...written].flatMap((stream) => this.servedBy(stream)));
+      written.clear();
+      for (const check of served) check();
+    }, 'clients');
+  }
+
+  /** Returns what to call for the clients that find new entries in this stream. */
+  private servedBy(stream: WaitedStream): (() => void)[] {
+    const { database, key, readers } = stream;
+    const keyspace = this.parts.group.keyspace();
+    const newest = newestIdAt(keyspace, keyspace.find(key, 0, key.length, database));
+    if (newest <= stream.lowestId) return [];
+    const served: (() => void)[] = [];
+    let lowest: StreamId | null = null;
+    for (const [check, id] of readers) {
+      if (id < newest) served.push(check);
+      lowest = lower(id, lowest ?? id);
+    }
+    stream.lowestId = lowest ?? stream.lowestId;
+    return served;
+  }
+}
+
+/** Returns the ID of the newest entry of the stream in this slot, or 0 if there is none. */
+function newestIdAt(keyspace: StreamedView, slot: number): StreamId {
+  if (slot === ABSENT) return 0n;
+  const stream = typeOfCode(keyspace.typeOf(slot)).openMembers?.(keyspace, slot).collection;
+  return stream instanceof StreamItems ? stream.newestId : 0n;
+}
+
+function lower(one: StreamId, other: StreamId): StreamId {
+  return one < other ? one : other;
+}
+
+function nameOf(database: number, bytes: Uint8Array, start: number, end: number): string {
+  return `${database} ${Buffer.from(bytes.subarray(start, end)).toString('latin1')}`;
+}

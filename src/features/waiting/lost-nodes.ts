@@ -1,0 +1,112 @@
+/**
+ * What the leader does about nodes to which it has no connection. It skips their waiting clients,
+ * and after a while gives up their processes: their elements return, and their clients leave the
+ * queue.
+ */
+
+import type { Group } from '../../group/group.js';
+import type { Clock } from '../../ports.js';
+import type { SettingsAccess } from '../../settings/settings-access.js';
+import { nodeOfProcess } from '../../statemachine/handed-out/handed-out.js';
+import { settleSpec } from '../../statemachine/keyspace-commands.js';
+import { LogSender } from './log-sender.js';
+import { lostOutcome } from './settlement.js';
+
+export interface LostNodesParts {
+  readonly nodeId: string;
+  readonly group: Group;
+  readonly clock: Clock;
+  readonly settings: SettingsAccess;
+}
+
+/**
+ * Number of election timeouts after which the leader takes back the elements of a lost node. That
+ * node stops answering after half of one (Group.isCurrent).
+ */
+const lostElections = 1.5;
+
+/** An instance serves for one term of leadership. */
+export class LostNodes {
+  /** True when this leader has applied all entries of earlier leaders. */
+  isReady = false;
+  private readying: Promise<boolean> | null = null;
+  private readonly sender: LogSender;
+  /** The ids of the nodes without a connection. */
+  private absent: readonly string[] = [];
+  /** Monotonic time at which the node of a process was first found to be absent. */
+  private readonly absentSince = new Map<string, number>();
+  /** The processes for which the entry that gives them up is in the log. */
+  private readonly givingUp = new Set<string>();
+  /** No process was given up after this index. */
+  private givenUpIndex = 0;
+
+  constructor(private readonly parts: LostNodesParts) {
+    this.sender = new LogSender(parts.group);
+  }
+
+  /** Resolves to `isReady`. The callers continue in the order of their calls. */
+  ready(): Promise<boolean> {
+    const { group } = this.parts;
+    this.readying ??= group.catchUp().then((isSure) => {
+      if (isSure) this.givenUpIndex = Math.max(this.givenUpIndex, group.appliedIndex);
+      else this.readying = null;
+      return isSure;
+    });
+    return this.readying.then((isSure) => {
+      this.isReady = isSure;
+      return isSure;
+    });
+  }
+
+  /**
+   * Returns true if a node that has applied this index knows all that its clients were given before
+   * the process was given up. The state has no trace of that, so the leader would serve them again.
+   */
+  isInformed(owner: string, appliedIndex: number): boolean {
+    return appliedIndex >= this.givenUpIndex && !this.givingUp.has(owner);
+  }
+
+  /** Returns true if the clients of this process must not be served now. */
+  isAbsent(owner: string): boolean {
+    if (this.givingUp.has(owner)) return true;
+    return this.absent.length > 0 && this.absent.includes(nodeOfProcess(owner));
+  }
+
+  /**
+   * Call it regularly with the processes that have waiting clients. Returns true if a node that was
+   * absent is connected again.
+   */
+  tick(waiting: Iterable<string>): boolean {
+    const { nodeId, group, clock, settings } = this.parts;
+    const owners = new Set(waiting);
+    for (const { owner } of group.handedOut.all) owners.add(owner);
+    const { absent, absentSince } = this;
+    for (const owner of absentSince.keys()) if (!owners.has(owner)) absentSince.delete(owner);
+    if (owners.size === 0 && absent.length === 0) return false;
+    const nodes = group.nodes();
+    this.absent = nodes.filter(({ connected }) => !connected).map(({ id }) => id);
+    const nowMs = clock.monotonicMs();
+    const lostMs = lostElections * Number(settings.redisValue('election-timeout-ms'));
+    for (const owner of owners) {
+      const id = nodeOfProcess(owner);
+      if (id === nodeId || nodes.some((node) => node.id === id && node.connected)) {
+        absentSince.delete(owner);
+      } else if (!absentSince.has(owner)) absentSince.set(owner, nowMs);
+      else if (nowMs - absentSince.get(owner)! > lostMs) this.giveUp(owner);
+    }
+    return absent.some((id) => !this.absent.includes(id));
+  }
+
+  /** If the log does not take the command, the next tick tries again. */
+  private giveUp(owner: string): void {
+    const { group, settings } = this.parts;
+    if (this.givingUp.has(owner)) return;
+    this.givingUp.add(owner);
+    const done = () => {
+      this.givingUp.delete(owner);
+      this.givenUpIndex = group.appliedIndex;
+    };
+    const words = [lostOutcome(settings), owner];
+    if (!this.sender.send(settleSpec, words, 0, done)) this.givingUp.delete(owner);
+  }
+}

@@ -1,0 +1,253 @@
+/**
+ * The elements that clients of this node were given. They stay in a table of the state until this
+ * node has logged that their replies have left, or that they return to their keys (SETTLE).
+ */
+
+import type { Group } from '../../group/group.js';
+import { LogWriter } from '../../group/log-writer.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { Word } from '../../resp/words.js';
+import type { Client } from '../../server/clients/client.js';
+import type { SettingsAccess } from '../../settings/settings-access.js';
+import { type Handed, nodeOfProcess } from '../../statemachine/handed-out/handed-out.js';
+import type { DatabaseEvent, KeyListener } from '../../statemachine/keyspace/key-listener.js';
+import { settleSpec } from '../../statemachine/keyspace-commands.js';
+
+export interface SettlementParts {
+  readonly group: Group;
+  readonly clock: Clock;
+  readonly settings: SettingsAccess;
+}
+
+/** Interval at which a node checks whether a reply has left. */
+const sentPauseMs = 5;
+
+/** Returns what SETTLE does with elements that their clients did not get. */
+export function lostOutcome(settings: SettingsAccess): 'done' | 'return' {
+  return settings.redisValue('lost-pops') === 'drop' ? 'done' : 'return';
+}
+
+export class Settlement implements KeyListener {
+  private readonly writer: LogWriter;
+  /**
+   * What becomes of each element that this process was given, until that is in the log. `reply`
+   * means that it is being sent, and `logging` that the log is learning the outcome.
+   */
+  private readonly unsettled = new Map<number, 'reply' | 'done' | 'return' | 'logging'>();
+  /** Elements that return although their replies were sent. */
+  private readonly restored: Handed[] = [];
+  private isLogging = false;
+  /** Elements whose clients have sent nothing since, and may not have read the reply. */
+  private readonly unread = new Map<Client, Handed & { readonly commands: number }>();
+  private unreadBytes = 0;
+  /** What happened to whole databases in the current command, whose scripts may be undone. */
+  private readonly moved: (readonly [DatabaseEvent, number, number])[] = [];
+  /** Number of these events before the running script. */
+  private undoableFrom = 0;
+  /** Earlier processes of this node whose elements are being returned. */
+  private readonly takenBack = new Set<string>();
+
+  /** `owner` is the name of this process in the state. */
+  constructor(
+    private readonly parts: SettlementParts,
+    private readonly owner: string,
+  ) {
+    this.writer = new LogWriter(parts.group, parts.clock);
+  }
+
+  /** Returns true if this wait was given elements whose outcome is not in the log yet. */
+  has(wait: number): boolean {
+    return this.unsettled.has(wait);
+  }
+
+  /** True if the log lacks the outcome of some elements. */
+  get isOpen(): boolean {
+    return this.isLogging || this.unsettled.size > 0 || this.restored.length > 0;
+  }
+
+  /** The wait was given elements, and its client is about to get the reply. */
+  open(wait: number): void {
+    this.unsettled.set(wait, 'reply');
+  }
+
+  /** The leader has taken the elements of this wait back. */
+  drop(wait: number): void {
+    this.unsettled.delete(wait);
+  }
+
+  /** The reply with these elements is in the output of the client. */
+  replied(client: Client, wait: number): void {
+    const { clock, group } = this.parts;
+    const handed = group.handedOut.find(this.owner, wait);
+    if (handed !== null) this.keep(client, handed);
+    const { commands } = client;
+    const settle = (isSent: boolean) => {
+      this.settle(isSent && !this.isLost(client, commands) ? 'done' : 'return', wait);
+      const hasLeft = client.unreadBytes === 0 && this.unread.get(client)?.wait === wait;
+      if (hasLeft && !this.returnsOnReset) this.release(client);
+    };
+    const check = () => {
+      const isSending = !client.closed && client.waitingBytes > 0;
+      // The client may take long to read earlier replies.
+      if (isSending) clock.after(sentPauseMs, check);
+      else client.whenSent(settle);
+    };
+    // The first check follows the write directly, before a later reply can be lost.
+    clock.endOfIteration(() => clock.nextIteration(check), 'clients');
+  }
+
+  settle(how: 'done' | 'return', wait: number): void {
+    this.unsettled.set(wait, how);
+    this.logSoon();
+  }
+
+  /** Called when the client is closed. */
+  forget(client: Client): void {
+    const kept = this.release(client);
+    if (kept === null || client.commands !== kept.commands) return;
+    if (!this.isLost(client, kept.commands)) return;
+    const how = this.unsettled.get(kept.wait);
+    if (how === 'done') this.settle('return', kept.wait);
+    else if (how === undefined || how === 'logging') {
+      this.restored.push(kept);
+      this.logSoon();
+    }
+  }
+
+  /** Call it regularly. */
+  tick(): void {
+    if (this.hasUnlogged) this.logSoon();
+    const node = nodeOfProcess(this.owner);
+    for (const { owner } of this.parts.group.handedOut.all) {
+      if (owner !== this.owner && nodeOfProcess(owner) === node) void this.takeBack(owner);
+    }
+  }
+
+  /**
+   * The system resets the connection of a process that is killed before it has read everything. But
+   * some clients and proxies end every connection with a reset. `commands` is the number of
+   * commands up to the reply; a further one shows that it has read the reply.
+   */
+  private isLost(client: Client, commands: number): boolean {
+    if (client.hasLostReplies) return true;
+    return client.hasFailed && this.returnsOnReset && client.commands === commands;
+  }
+
+  private get returnsOnReset(): boolean {
+    return this.parts.settings.redisValue('lost-pops') === 'return-on-reset';
+  }
+
+  // Log
+
+  private logSoon(): void {
+    if (this.isLogging) return;
+    this.isLogging = true;
+    this.parts.clock.endOfIteration(() => {
+      void this.logSettled().then((isDone) => {
+        this.isLogging = false;
+        // After a failure, the next tick tries again.
+        if (isDone && this.hasUnlogged) this.logSoon();
+      });
+    });
+  }
+
+  private get hasUnlogged(): boolean {
+    const isUnlogged = (how: string) => how === 'done' || how === 'return';
+    return this.restored.length > 0 || [...this.unsettled.values()].some(isUnlogged);
+  }
+
+  /** Returns false if the log has not taken everything. */
+  private async logSettled(): Promise<boolean> {
+    let isDone = true;
+    for (const how of ['done', 'return'] as const) {
+      const waits = [...this.unsettled].filter((each) => each[1] === how).map(([wait]) => wait);
+      if (waits.length === 0) continue;
+      for (const wait of waits) this.unsettled.set(wait, 'logging');
+      const isLogged = await this.log(how, this.owner, ...waits.map(String));
+      isDone &&= isLogged;
+      for (const wait of waits) {
+        if (isLogged) this.unsettled.delete(wait);
+        else this.unsettled.set(wait, how);
+      }
+    }
+    for (const handed of this.restored.splice(0)) {
+      if (lostOutcome(this.parts.settings) === 'done') continue;
+      const { owner, wait, database, undo, due, answer } = handed;
+      const words = [owner, String(wait), String(database), undo!, String(due)];
+      const isLogged = await this.log('restore', ...words, Buffer.from(answer, 'latin1'));
+      if (isLogged) this.unsettled.set(wait, 'return');
+      else {
+        this.restored.push(handed);
+        isDone = false;
+      }
+    }
+    return isDone;
+  }
+
+  private async takeBack(owner: string): Promise<void> {
+    if (this.takenBack.has(owner)) return;
+    this.takenBack.add(owner);
+    await this.log('return', owner);
+    this.takenBack.delete(owner);
+  }
+
+  private async log(how: 'done' | 'return' | 'restore', ...words: Word[]): Promise<boolean> {
+    const logged = how === 'return' ? lostOutcome(this.parts.settings) : how;
+    const outcome = await this.writer.write(settleSpec, [logged, ...words]);
+    return 'reply' in outcome && !(outcome.reply instanceof Error);
+  }
+
+  // Elements that may return after they were settled
+
+  /** Keeps an element as long as its reply may still turn out to be lost. */
+  private keep(client: Client, handed: Handed): void {
+    this.release(client);
+    const room = limits.unreadElementsBytesMax - handed.answer.length;
+    if (handed.undo === null || room < 0) return;
+    // The oldest replies are the most likely ones to have been read.
+    for (const other of this.unread.keys()) {
+      if (this.unreadBytes <= room) break;
+      this.release(other);
+    }
+    this.unreadBytes += handed.answer.length;
+    this.unread.set(client, { ...handed, commands: client.commands });
+  }
+
+  private release(client: Client) {
+    const kept = this.unread.get(client);
+    if (kept === undefined) return null;
+    this.unread.delete(client);
+    this.unreadBytes -= kept.answer.length;
+    return kept;
+  }
+
+  // KeyListener
+
+  databases(...moved: readonly [DatabaseEvent, number, number]): void {
+    this.moved.push(moved);
+  }
+
+  undoable(): void {
+    this.undoableFrom = this.moved.length;
+  }
+
+  undone(): void {
+    this.moved.length = this.undoableFrom;
+  }
+
+  settled(): void {
+    for (const moved of this.moved.splice(0)) this.follow(...moved);
+  }
+
+  /** Elements that may return later follow their keys, or are removed with them. */
+  private follow(event: DatabaseEvent, one: number, other: number): void {
+    for (const [client, kept] of this.unread) {
+      const { database } = kept;
+      if (event === 'flushall' || (event === 'flushdb' && database === one)) this.release(client);
+      else if (event === 'swapdb' && (database === one || database === other)) {
+        this.unread.set(client, { ...kept, database: database === one ? other : one });
+      }
+    }
+  }
+}

@@ -1,0 +1,564 @@
+/**
+ * The clients of all nodes that wait for elements, at the leader and in its memory only. They are
+ * served in the order in which they began to wait. For this, the leader logs the whole command of a
+ * client (HAND-OUT), for as many clients as there are elements: directly after a push, in the same
+ * entry, or when an applied change has made elements available. A new leader gets all waits again
+ * from the nodes.
+ */
+import { limits } from '../../limits.js';
+import type { Args } from '../../resp/args.js';
+import { commandOfAll } from '../../resp/words.js';
+import type { KeyListeners } from '../../server/pushes/key-listeners.js';
+import type { SpecBase, WaitingRead, WriteSpec } from '../../statemachine/command-spec.js';
+import { waitedPositions, wholeCommandLevel } from '../../statemachine/commands/blocking.js';
+import { typeOfCode } from '../../statemachine/commands/value-types.js';
+import { Wait } from '../../statemachine/handed-out/hand-out-commands.js';
+import { nodeOfProcess } from '../../statemachine/handed-out/handed-out.js';
+import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
+import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
+import { handOutSpec, specByName } from '../../statemachine/keyspace-commands.js';
+import { homeRefusal } from '../../statemachine/links/home-rules.js';
+import { LogSender } from './log-sender.js';
+import { LostNodes, type LostNodesParts } from './lost-nodes.js';
+import type { BegunWait, WaitAnswer, WaitChanges } from './messages.js';
+
+export interface WaitQueueParts extends LostNodesParts {
+  readonly listeners: KeyListeners;
+}
+
+/** The clients that wait for the same elements of a key. */
+interface WaitedKey {
+  /** The name of the key, as latin1. */
+  readonly name: string;
+  /** Distinguishes this from other waits for that name: by database, type and consumer group. */
+  readonly variant: string;
+  readonly bytes: Buffer;
+  readonly database: number;
+  /** The code of the type of values that end the wait. */
+  readonly type: number;
+  /** The consumer group of a stream whose entries the clients share, or null. */
+  readonly group: { readonly name: Buffer; readonly reads: WaitingRead } | null;
+  /** In the order in which they are served, unless `isSorted` is false. */
+  waits: Set<QueuedWait>;
+  isSorted: boolean;
+  /** The time at which the newest of these clients began to wait. */
+  newestMs: number;
+  /** Number of elements that commands in the log are expected to take, less those they bring. */
+  claimed: number;
+}
+
+/** The elements that a command is expected to take. It takes what it finds when it is applied. */
+interface Claim {
+  readonly key: WaitedKey;
+  readonly count: number;
+  /** The key to which it moves an element, if clients wait for that. */
+  readonly target?: WaitedKey | undefined;
+}
+
+interface QueuedWait {
+  readonly name: string;
+  readonly owner: string;
+  readonly wait: number;
+  readonly spec: WriteSpec;
+  readonly args: Args;
+  readonly attempt: readonly [string, string];
+  /** Monotonic time of this node at which the client began to wait. */
+  readonly sinceMs: number;
+  /** The client is served only while its rights were checked with the current users. */
+  usersMark: number;
+  /** In the order of the command. */
+  readonly keys: readonly WaitedKey[];
+  /** Set while the command is in the log. */
+  claim: Claim | null;
+  /** True if the command has run, and found nothing. */
+  hasFoundNothing: boolean;
+  /** True if the wait leaves the queue as soon as its command is no longer in the log. */
+  isWithdrawn: boolean;
+}
+
+/** After this time the leader tries again to log a command that was refused. */
+const retryMs = 20;
+/**
+ * A consumer that begins to wait counts as seen (`idle` of XINFO CONSUMERS). That needs the log, so
+ * it is recorded at most once in this time.
+ */
+const seenIntervalMs = 1000;
+
+interface Addition {
+  /** Position of the key. */
+  readonly key: number;
+  /** Returns the number of elements that the command adds. */
+  readonly count: (args: Args) => number;
+}
+
+/**
+ * The commands after which elements are handed out in the same entry. After other commands, such as
+ * scripts, that takes another entry.
+ */
+const additions: ReadonlyMap<string, Addition> = new Map<string, Addition>([
+  ...['lpush', 'rpush', 'lpushx', 'rpushx'].map((name): [string, Addition] => [
+    name,
+    { key: 1, count: (args) => args.count - 2 },
+  ]),
+  ['zadd', { key: 1, count: (args) => Math.floor((args.count - 2) / 2) }],
+  ...['zincrby', 'xadd'].map((name): [string, Addition] => [name, { key: 1, count: () => 1 }]),
+  ...['lmove', 'rpoplpush'].map((name): [string, Addition] => [name, { key: 2, count: () => 1 }]),
+]);
+
+const nameOf = (owner: string, wait: number) => `${wait} ${owner}`;
+const latin1 = (bytes: Uint8Array, start: number, end: number) =>
+  Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
+
+/** Adds a claim to the counts of its keys, or removes it. */
+function countClaim({ key, count, target }: Claim, sign: 1 | -1): void {
+  key.claimed += sign * count;
+  if (target !== undefined) target.claimed -= sign;
+}
+
+export class WaitQueue implements KeyListener {
+  private readonly waits = new Map<string, QueuedWait>();
+  /** The same waits by the process of their node. */
+  private readonly processes = new Map<string, Set<QueuedWait>>();
+  /** By name and variant. */
+  private readonly keys = new Map<string, Map<string, WaitedKey>>();
+  /** The names of the keys that have changed since clients were last served. */
+  private readonly changedNames = new Set<string>();
+  /** Further keys that may have elements for their clients. */
+  private readonly ready = new Set<WaitedKey>();
+  /** The waits whose commands must run, whatever their keys hold. */
+  private readonly due = new Set<QueuedWait>();
+  private readonly sender: LogSender;
+  private lostNodes: LostNodes;
+  private willServe = false;
+  private willRetry = false;
+  private willReplicate = false;
+  private keyCount = 0;
+  private term: unknown = null;
+  /** The prefixes written in other clusters with which all waits were last compared. */
+  private elsewhere: unknown = null;
+
+  constructor(private readonly parts: WaitQueueParts) {
+    this.sender = new LogSender(parts.group);
+    this.lostNodes = new LostNodes(parts);
+  }
+
+  /** Forgets all waits when the leadership is lost. `term` changes with every leadership. */
+  leads(term: unknown): void {
+    if (this.term === term) return;
+    this.term = term;
+    const { waits, processes, keys, changedNames, ready, due } = this;
+    for (const each of [waits, processes, keys, changedNames, ready, due]) each.clear();
+    this.keyCount = 0;
+    this.lostNodes = new LostNodes(this.parts);
+    this.listen();
+  }
+
+  /** The processes of nodes whose clients wait. */
+  get owners(): Iterable<string> {
+    return this.processes.keys();
+  }
+
+  /** Call it regularly. */
+  tick(): void {
+    const { group } = this.parts;
+    if (!group.isLeader) return;
+    if (this.lostNodes.tick(this.owners)) this.databases();
+    if (group.homes.elsewhere !== this.elsewhere) {
+      this.elsewhere = group.homes.elsewhere;
+      for (const queued of this.waits.values()) if (this.isElsewhere(queued)) this.due.add(queued);
+    }
+    this.settled();
+  }
+
+  // Messages of the nodes
+
+  /**
+   * Receives the changes of a node. Resolves to undefined if the node must send them again, for
+   * example because this node is not the leader.
+   */
+  async change(details: unknown): Promise<WaitAnswer | undefined> {
+    const { owner, begun, ended, ...changes } = details as WaitChanges;
+    const { withdrawn = this.unchecked(owner, ended), appliedIndex = Number.POSITIVE_INFINITY } =
+      changes;
+    const { group } = this.parts;
+    const { lostNodes } = this;
+    if (!group.isLeader || !(lostNodes.isReady || (await lostNodes.ready()))) return undefined;
+    const isValid = () => this.lostNodes === lostNodes && lostNodes.isInformed(owner, appliedIndex);
+    // The clients of an earlier process of the node have left.
+    for (const other of [...this.owners]) {
+      if (other !== owner && nodeOfProcess(other) === nodeOfProcess(owner)) this.processLost(other);
+    }
+    for (const wait of withdrawn) this.withdraw(this.waits.get(nameOf(owner, wait)));
+    if (!isValid()) {
+      this.replicateSoon();
+      return undefined;
+    }
+    const refused = begun.filter((each) => !this.begin(owner, each)).map(({ wait }) => wait);
+    this.serveReady();
+    if (ended.length === 0) return { ended: [], refused };
+    // Another node may lead by now and have elements that this one does not know.
+    if (!(await group.catchUp()) || !isValid()) return undefined;
+    const isWithdrawn = new Set(withdrawn);
+    const hasEnded = (wait: number) => {
+      const queued = this.waits.get(nameOf(owner, wait));
+      if (queued !== undefined) return this.timeOut(queued);
+      return isWithdrawn.has(wait) && group.handedOut.find(owner, wait) === null;
+    };
+    return { ended: ended.filter(hasEnded), refused };
+  }
+
+  /**
+   * Returns the waits whose rights were checked with earlier users. A node of 0.4.0 ends those of
+   * clients that have lost their rights as if their time was over.
+   */
+  private unchecked(owner: string, waits: readonly number[]): number[] {
+    const { usersMark } = this.parts.group;
+    return waits.filter((wait) => {
+      const queued = this.waits.get(nameOf(owner, wait));
+      return queued !== undefined && queued.usersMark !== usersMark;
+    });
+  }
+
+  /** Returns false if there is no space. */
+  private begin(owner: string, begun: BegunWait): boolean {
+    const { group, clock } = this.parts;
+    const { wait, words, attempt, database, waitedMs, usersMark, isNew } = begun;
+    const name = nameOf(owner, wait);
+    const known = this.waits.get(name);
+    if (known !== undefined) Object.assign(known, { usersMark, isWithdrawn: false });
+    if (known !== undefined || group.handedOut.find(owner, wait) !== null) return true;
+    const args = commandOfAll(words.map((word) => Buffer.from(word, 'latin1')));
+    const spec = specByName(words[0]!) as WriteSpec;
+    const positions = waitedPositions(spec, args);
+    if (this.keyCount + positions.length > limits.waitedKeysMax) return false;
+    const keys = [...new Set(positions.map((at) => this.keyOf(spec, args, at, database)))];
+    const sinceMs = clock.monotonicMs() - waitedMs;
+    const queued: QueuedWait = {
+      name,
+      owner,
+      wait,
+      spec,
+      args,
+      attempt,
+      sinceMs,
+      usersMark,
+      keys,
+      claim: null,
+      hasFoundNothing: false,
+      isWithdrawn: false,
+    };
+    this.waits.set(name, queued);
+    const ofProcess = this.processes.get(owner) ?? new Set();
+    this.processes.set(owner, ofProcess.add(queued));
+    for (const key of keys) this.enqueue(key, queued);
+    this.listen();
+    const isDue = this.isElsewhere(queued) || this.hasAnswer(queued);
+    if (isDue || this.actsAtOnce(queued, isNew)) this.due.add(queued);
+    return true;
+  }
+
+  /**
+   * Returns true if the session of the client has the answer. A node may report a wait again before
+   * it applies that answer, and then never ends it.
+   */
+  private hasAnswer({ attempt }: QueuedWait): boolean {
+    return attempt[0] !== '' && !this.parts.group.sessions.isOpen(commandOfAll(attempt));
+  }
+
+  /** Returns true if the command returns the error NOTHOME. */
+  private isElsewhere({ spec, args }: QueuedWait): boolean {
+    const { homes, level } = this.parts.group;
+    return homeRefusal(homes, spec, args, level) !== null;
+  }
+
+  /** Returns true if the command has an effect or an error although it finds no elements. */
+  private actsAtOnce({ spec, args, keys }: QueuedWait, isNew: boolean): boolean {
+    const { group } = this.parts;
+    const keyspace = group.keyspace();
+    const { reads } = spec.waiting!;
+    if (reads !== undefined) {
+      const seenMs = isNew ? group.clockMs - seenIntervalMs : 0;
+      return reads.actsAtOnce(keyspace, args, keys[0]!.database, seenMs);
+    }
+    const hasOtherType = (key: WaitedKey) => {
+      const slot = this.slotOf(key);
+      return slot !== ABSENT && keyspace.typeOf(slot) !== key.type;
+    };
+    return isNew && keys.some(hasOtherType);
+  }
+
+  /**
+   * Removes a wait whose time is over, and returns true, if it is certain that its command has
+   * taken nothing and that there was a moment without elements. The applied state must be current.
+   */
+  private timeOut(queued: QueuedWait): boolean {
+    if (queued.claim !== null || this.due.has(queued)) return false;
+    if (!queued.hasFoundNothing && queued.keys.some((key) => this.count(key) > 0)) {
+      this.due.add(queued);
+      this.serveSoon();
+      return false;
+    }
+    this.remove(queued);
+    return true;
+  }
+
+  private withdraw(queued: QueuedWait | undefined): void {
+    if (queued === undefined) return;
+    if (queued.claim === null) this.remove(queued);
+    else queued.isWithdrawn = true;
+  }
+
+  // The queues of the keys
+
+  private keyOf(spec: WriteSpec, args: Args, at: number, database: number): WaitedKey {
+    const { type, reads } = spec.waiting!;
+    const group = reads?.groupIn(args) ?? '';
+    const [name, variant] = [args.text(at), `${database} ${type} ${group}`];
+    const variants = this.keys.get(name) ?? new Map<string, WaitedKey>();
+    const key = variants.get(variant) ?? {
+      name,
+      variant,
+      bytes: Buffer.from(args.view(at)),
+      database,
+      type,
+      group: reads === undefined ? null : { name: Buffer.from(group, 'latin1'), reads },
+      waits: new Set(),
+      isSorted: true,
+      newestMs: 0,
+      claimed: 0,
+    };
+    this.keys.set(name, variants.set(variant, key));
+    return key;
+  }
+
+  private enqueue(key: WaitedKey, queued: QueuedWait): void {
+    this.keyCount++;
+    key.waits.add(queued);
+    // After a change of the leader, the nodes send their waits in any order.
+    if (queued.sinceMs < key.newestMs) key.isSorted = false;
+    else key.newestMs = queued.sinceMs;
+    this.ready.add(key);
+  }
+
+  private remove(queued: QueuedWait): void {
+    this.waits.delete(queued.name);
+    this.due.delete(queued);
+    const ofProcess = this.processes.get(queued.owner)!;
+    ofProcess.delete(queued);
+    if (ofProcess.size === 0) this.processes.delete(queued.owner);
+    for (const key of queued.keys) {
+      key.waits.delete(queued);
+      this.keyCount--;
+      if (key.waits.size > 0) continue;
+      const variants = this.keys.get(key.name)!;
+      variants.delete(key.variant);
+      if (variants.size === 0) this.keys.delete(key.name);
+    }
+    this.listen();
+  }
+
+  private listen(): void {
+    const { group, listeners } = this.parts;
+    const isUsed = this.waits.size > 0;
+    listeners.use(this, isUsed);
+    group.onLogging = isUsed ? (...write) => this.logging(...write) : null;
+  }
+
+  private slotOf({ bytes, database }: WaitedKey): number {
+    return this.parts.group.keyspace().find(bytes, 0, bytes.length, database);
+  }
+
+  /**
+   * Returns the number of elements in the applied state. For a consumer group it counts at most one
+   * for each client, and that many if the group is removed, because all of them get an error.
+   */
+  private count(key: WaitedKey): number {
+    const keyspace = this.parts.group.keyspace();
+    const { type, group, waits } = key;
+    const slot = this.slotOf(key);
+    if (slot === ABSENT || keyspace.typeOf(slot) !== type) return group === null ? 0 : waits.size;
+    if (group === null) return typeOfCode(type).openMembers!(keyspace, slot).collection.count;
+    return group.reads.unread(keyspace, slot, group.name, waits.size) ?? waits.size;
+  }
+
+  private unclaimed(key: WaitedKey): number {
+    return this.count(key) - key.claimed;
+  }
+
+  // Serving
+
+  /** Serves clients directly after a write that adds elements. */
+  private logging(spec: SpecBase, args: Args, database: number): void {
+    const addition = spec.container === undefined ? additions.get(spec.name) : undefined;
+    if (addition === undefined) return;
+    const variants = this.keys.get(args.text(addition.key));
+    if (variants === undefined) return;
+    const targets = new Set<WaitedKey>();
+    for (const key of variants.values()) {
+      if (key.database === database) this.serveKey(key, addition.count(args), targets);
+    }
+    this.serveKeys(targets);
+  }
+
+  private serveSoon(): void {
+    if (this.willServe) return;
+    this.willServe = true;
+    this.parts.clock.endOfIteration(() => {
+      this.willServe = false;
+      this.serveReady();
+    });
+  }
+
+  private serveReady(): void {
+    const changed = [...this.changedNames].flatMap((name) => [
+      ...(this.keys.get(name)?.values() ?? []),
+    ]);
+    const keys = new Set([...changed, ...this.ready]);
+    this.changedNames.clear();
+    this.ready.clear();
+    this.serveKeys(keys);
+    for (const queued of this.due) {
+      if (this.isServable(queued)) this.serve(queued, { key: queued.keys[0]!, count: 0 });
+    }
+  }
+
+  /** As in Redis, the keys to which served clients move elements follow after the others. */
+  private serveKeys(keys: Set<WaitedKey>): void {
+    for (const key of keys) {
+      keys.delete(key);
+      if (key.waits.size > 0) this.serveKey(key, this.unclaimed(key), keys);
+    }
+  }
+
+  /**
+   * Serves the clients of a key in their order, until this number of its elements is claimed. Adds
+   * the keys to which they move elements to `targets`.
+   */
+  private serveKey(key: WaitedKey, elements: number, targets: Set<WaitedKey>): void {
+    if (elements <= 0) return;
+    if (!key.isSorted) {
+      key.waits = new Set([...key.waits].sort((one, other) => one.sinceMs - other.sinceMs));
+      key.isSorted = true;
+    }
+    let left = elements;
+    for (const queued of key.waits) {
+      if (!this.isServable(queued)) continue;
+      const claim = this.claimOf(queued, key, left);
+      if (!this.serve(queued, claim)) return void this.ready.add(key);
+      if (claim.key === key) left -= claim.count;
+      if (claim.target === key) left++;
+      else if (claim.target !== undefined) targets.add(claim.target);
+      if (left === 0) return;
+    }
+  }
+
+  /** A pop takes from the first of its keys that has elements, which may be one before `key`. */
+  private claimOf({ spec, args, keys }: QueuedWait, key: WaitedKey, left: number): Claim {
+    const { countIn, targetAt } = spec.waiting!;
+    if (targetAt !== undefined) {
+      return { key, count: 1, target: this.keys.get(args.text(targetAt))?.get(key.variant) };
+    }
+    const most = countIn?.(args) ?? 1;
+    for (const earlier of key.group === null ? keys : []) {
+      if (earlier === key) break;
+      const count = Math.min(most, this.unclaimed(earlier));
+      if (count > 0) return { key: earlier, count };
+    }
+    return { key, count: Math.min(most, left) };
+  }
+
+  private isServable({ claim, owner }: QueuedWait): boolean {
+    return claim === null && !this.lostNodes.isAbsent(owner);
+  }
+
+  /** Logs the command of a client. Returns false if it must wait. */
+  private serve(queued: QueuedWait, claim: Claim): boolean {
+    const { group } = this.parts;
+    const { owner, wait, spec, args, attempt, keys } = queued;
+    const mayWait = keys.length === 1 || group.level >= wholeCommandLevel;
+    const isNew = this.due.has(queued) || claim.key.group !== null || !mayWait;
+    const head = [owner, String(wait), isNew ? Wait.new : Wait.waits, ...attempt, spec.name];
+    const rest = Array.from({ length: args.count - 1 }, (_, at) => args.view(at + 1));
+    const done = (isApplied: boolean) => {
+      if (isApplied || queued.claim !== claim || this.waits.get(queued.name) !== queued) return;
+      this.release(queued);
+      this.retrySoon();
+    };
+    const isSent =
+      queued.usersMark === group.usersMark &&
+      !group.handedOut.isFull &&
+      this.sender.send(handOutSpec, [...head, ...rest], claim.key.database, done);
+    if (!isSent) {
+      this.retrySoon();
+      return false;
+    }
+    queued.claim = claim;
+    countClaim(claim, 1);
+    return true;
+  }
+
+  /** The command of this client is no longer in the log. */
+  private release(queued: QueuedWait, isAnswered = false): void {
+    const { claim, keys } = queued;
+    queued.claim = null;
+    if (claim !== null) countClaim(claim, -1);
+    if (isAnswered || queued.isWithdrawn) this.remove(queued);
+    // It may have left what it had claimed, and its other keys may have received elements.
+    for (const key of keys) if (key.waits.size > 0) this.ready.add(key);
+  }
+
+  private retrySoon(): void {
+    if (this.willRetry) return;
+    this.willRetry = true;
+    this.parts.clock.after(retryMs, () => {
+      this.willRetry = false;
+      this.settled();
+    });
+  }
+
+  // KeyListener
+
+  /** Reading and acknowledging entries changes a stream without an event, so it wakes no group. */
+  event(_kind: unknown, event: string, bytes: Uint8Array, start: number, end: number): void {
+    const name = latin1(bytes, start, end);
+    if (this.keys.has(name) && event !== 'xgroup-createconsumer') this.changedNames.add(name);
+  }
+
+  databases(): void {
+    for (const name of this.keys.keys()) this.changedNames.add(name);
+  }
+
+  replaced(): void {
+    this.databases();
+  }
+
+  settled(): void {
+    if (this.changedNames.size + this.ready.size + this.due.size > 0) this.serveSoon();
+  }
+
+  handedOut(owner: string, wait: number, answer: string | null): void {
+    const queued = this.waits.get(nameOf(owner, wait));
+    if (queued === undefined) return;
+    this.replicateSoon();
+    // While the table is full, commands do not run.
+    if (answer === null && !this.parts.group.handedOut.isFull) {
+      queued.hasFoundNothing = true;
+      if (!this.isElsewhere(queued)) this.due.delete(queued);
+    }
+    this.release(queued, answer !== null);
+  }
+
+  processLost(owner: string): void {
+    for (const queued of [...(this.processes.get(owner) ?? [])]) this.withdraw(queued);
+  }
+
+  /** Otherwise the node of the client would learn of the commit only with the next heartbeat. */
+  private replicateSoon(): void {
+    if (this.willReplicate) return;
+    this.willReplicate = true;
+    this.parts.clock.endOfIteration(() => {
+      this.willReplicate = false;
+      this.parts.group.replicateNow();
+    });
+  }
+}

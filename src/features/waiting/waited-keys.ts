@@ -1,0 +1,168 @@
+/**
+ * The keys for which clients of this node wait. It reports which clients do, and has the log
+ * remember the keys, so that they are never evicted (statemachine/eviction/kept-names.ts). A key is
+ * logged once, when the first wait for it ends; commands that serve waiting clients name their keys
+ * themselves.
+ */
+
+import type { Group, Refusal } from '../../group/group.js';
+import { LogWriter } from '../../group/log-writer.js';
+import type { ClientWait } from '../../group/node-reports.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { Args } from '../../resp/args.js';
+import type { Client } from '../../server/clients/client.js';
+import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
+import { waitedPositions } from '../../statemachine/commands/blocking.js';
+import { keyPositions } from '../../statemachine/key-arguments.js';
+import { keepSpec } from '../../statemachine/keyspace-commands.js';
+
+/** The request to other nodes for the keys for which their clients wait. */
+export const waitedKeys = 'waited-keys';
+/** The request for the number of clients that wait for a key. */
+export const waitsForKey = 'waits-for-key';
+
+/** Plain data, because it is sent between nodes. */
+export interface WaitedKey {
+  readonly db: number;
+  /** As latin1. */
+  readonly key: string;
+  readonly clients: number;
+  /**
+   * The consumer groups in which clients wait, as latin1, with their numbers. Missing if there are
+   * too many, and from nodes before 0.5.
+   */
+  readonly groups?: readonly (readonly [name: string, clients: number])[];
+}
+
+export interface WaitedKeyReport {
+  /** The keys for which most clients wait. */
+  readonly keys: readonly WaitedKey[];
+  /** The number of all keys for which clients of the node wait. */
+  readonly total: number;
+}
+
+/** Parses the answer of a node. Returns null if it is no report. */
+export function parseWaitedKeys(answer: unknown): WaitedKeyReport | null {
+  const report = answer as WaitedKeyReport | undefined;
+  return Array.isArray(report?.keys) ? report : null;
+}
+
+export interface WaitedKeysParts {
+  readonly group: Group;
+  readonly clock: Clock;
+}
+
+interface Waiters {
+  clients: number;
+  /** Number of these clients by consumer group; null if none has had one. */
+  groups: Map<string, number> | null;
+}
+
+type BegunWait = Omit<ClientWait, 'moreKeys'>;
+
+const isShort = (name: string) => name.length <= limits.waitedNameBytesMax;
+
+/** Number of keys whose clients are compared for a report. */
+const keysComparedMax = 10_000;
+
+export class WaitedKeys {
+  private readonly writer: LogWriter;
+  /** The names that are not logged yet, as latin1. */
+  private readonly unsent = new Set<string>();
+  /** The waiting clients by database and key. */
+  private readonly clients = new Map<string, Waiters>();
+  private readonly waits = new Map<Client, BegunWait>();
+
+  constructor(private readonly parts: WaitedKeysParts) {
+    this.writer = new LogWriter(parts.group, parts.clock);
+  }
+
+  /**
+   * Call when a client begins to wait for the keys of this command, and the result when it no
+   * longer does. `args` must stay valid until then.
+   */
+  begin(client: Client, spec: KeyspaceSpec, args: Args): () => void {
+    const waiting = spec.kind === 'write' ? spec.waiting : undefined;
+    const positions =
+      spec.kind === 'write' ? waitedPositions(spec, args) : keyPositions(spec, args);
+    const keys = [...new Set(positions.map((key) => args.text(key)))];
+    const group = waiting?.reads?.groupIn(args) ?? null;
+    const names = keys.map((key) => `${client.database} ${key}`);
+    for (const name of names) this.count(name, group, 1);
+    this.waits.set(client, { command: spec.name, keys, group, since: this.parts.clock.wallMs() });
+    // The first wait in a cluster may last for ever, and the warning of evicted jobs depends on it.
+    if (!this.parts.group.keyspace().names.hasWaitedFor) this.remember(spec, args);
+    return () => {
+      for (const name of names) this.count(name, group, -1);
+      this.waits.delete(client);
+      this.remember(spec, args);
+    };
+  }
+
+  private count(name: string, group: string | null, more: number): void {
+    const waiters = this.clients.get(name) ?? { clients: 0, groups: null };
+    waiters.clients += more;
+    if (waiters.clients === 0) this.clients.delete(name);
+    else this.clients.set(name, waiters);
+    if (group === null) return;
+    waiters.groups ??= new Map();
+    const consumers = (waiters.groups.get(group) ?? 0) + more;
+    if (consumers === 0) waiters.groups.delete(group);
+    else waiters.groups.set(group, consumers);
+  }
+
+  /** Returns what the client waits for, or null. The names are latin1. */
+  waitOf(client: Client): ClientWait | null {
+    const wait = this.waits.get(client);
+    if (wait === undefined) return null;
+    const keys = wait.keys.slice(0, limits.clientWaitKeysMax).filter(isShort);
+    const group = wait.group !== null && isShort(wait.group) ? wait.group : null;
+    return { ...wait, keys, group, moreKeys: wait.keys.length - keys.length };
+  }
+
+  countFor(details: unknown): number {
+    const { db, key } = details as Pick<WaitedKey, 'db' | 'key'>;
+    return this.clients.get(`${db} ${key}`)?.clients ?? 0;
+  }
+
+  get report(): WaitedKeyReport {
+    const found: [name: string, waiters: Waiters][] = [];
+    for (const each of this.clients) if (found.push(each) === keysComparedMax) break;
+    found.sort(([, one], [, other]) => other.clients - one.clients);
+    let groupsLeft: number = limits.waitedGroupsShownMax;
+    const keys = found.slice(0, limits.waitedKeysShownMax).map(([name, waiters]): WaitedKey => {
+      const space = name.indexOf(' ');
+      const { clients } = waiters;
+      const waited = { db: Number(name.slice(0, space)), key: name.slice(space + 1), clients };
+      if ((waiters.groups?.size ?? 0) > groupsLeft) return waited;
+      const groups = [...(waiters.groups ?? [])].filter(([group]) => isShort(group));
+      groupsLeft -= groups.length;
+      return { ...waited, groups };
+    });
+    return { keys, total: this.clients.size };
+  }
+
+  private remember(spec: Pick<SpecBase, 'keys'>, args: Args): void {
+    const { names } = this.parts.group.keyspace();
+    const { unsent } = this;
+    const wasEmpty = unsent.size === 0;
+    for (const key of keyPositions(spec, args)) {
+      const isKnown = names.isWaitedFor(args.bytes, args.start(key), args.end(key));
+      if (!isKnown) unsent.add(args.text(key));
+    }
+    if (!wasEmpty || unsent.size === 0) return;
+    this.parts.clock.endOfIteration(() => {
+      const keys = [...unsent].map((name) => Buffer.from(name, 'latin1'));
+      unsent.clear();
+      // If the log does not take them, the next wait tries again.
+      void this.writer.write(keepSpec, keys);
+    });
+  }
+
+  /** Returns why the cluster cannot keep keys yet: a member runs an older version. */
+  async refusal(): Promise<Refusal | null> {
+    const outcome = await this.writer.write(keepSpec, []);
+    return 'refusal' in outcome ? outcome.refusal : null;
+  }
+}

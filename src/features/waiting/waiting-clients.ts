@@ -1,0 +1,665 @@
+/**
+ * The clients of this node that wait for elements (BLPOP). The leader has them in its queue (wait-
+ * queue.ts), and logs the command for a client when there is an element. This node replies when it
+ * applies that command. The element returns to its key if the reply does not leave (settlement.ts).
+ */
+
+import type { Group, GroupReport } from '../../group/group.js';
+import { LogWriter } from '../../group/log-writer.js';
+import type { OtherNodes } from '../../group/membership.js';
+import { limits } from '../../limits.js';
+import type { Chance, Clock } from '../../ports.js';
+import type { Args } from '../../resp/args.js';
+import { commandOfAll } from '../../resp/words.js';
+import type { Client } from '../../server/clients/client.js';
+import { noLeaderInTime, replyNothing, whileWaiting } from '../../server/clients/waiting.js';
+import type { LocalSpec } from '../../server/local-spec.js';
+import type { UsageMeter } from '../../server/metrics/usage.js';
+import type { KeyListeners } from '../../server/pushes/key-listeners.js';
+import type { SettingsAccess } from '../../settings/settings-access.js';
+import type { SpecBase, WriteSpec } from '../../statemachine/command-spec.js';
+import { blockingLevel, timeoutIn, waitedPositions } from '../../statemachine/commands/blocking.js';
+import {
+  attemptName,
+  isError,
+  nilAnswer,
+  noAttempt,
+  Wait,
+} from '../../statemachine/handed-out/hand-out-commands.js';
+import { processName } from '../../statemachine/handed-out/handed-out.js';
+import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
+import { handOutSpec } from '../../statemachine/keyspace-commands.js';
+import { replayAnswer } from '../../statemachine/once/answers.js';
+import { type WaitAnswer, type WaitChanges, waitingClients } from './messages.js';
+import { Settlement } from './settlement.js';
+import { WaitQueue } from './wait-queue.js';
+import type { WaitedKeys } from './waited-keys.js';
+
+export interface WaitingClientsParts {
+  readonly nodeId: string;
+  readonly group: Group;
+  readonly report: Pick<GroupReport, 'raftInfo'>;
+  readonly clock: Clock;
+  readonly chance: Chance;
+  readonly settings: SettingsAccess;
+  readonly listeners: KeyListeners;
+  readonly others: OtherNodes;
+  readonly waitedKeys: WaitedKeys;
+  readonly usage: Pick<UsageMeter, 'served'>;
+}
+
+/** A client that waits, until its reply is settled. */
+interface WaitingClient {
+  readonly wait: number;
+  readonly client: Client;
+  readonly database: number;
+  readonly spec: WriteSpec;
+  readonly args: Args;
+  /** Session and number of TGCACHE ONCE, or `noAttempt`. */
+  readonly attempt: readonly [string, string];
+  readonly sinceMs: number;
+  /** False until a leader has confirmed that the client is in its queue. */
+  isQueued: boolean;
+  isNew: boolean;
+  /** Number of messages about the wait that were sent to a leader. */
+  messages: number;
+  /** Identifies the users with which the rights of the client were checked. */
+  usersMark: number;
+  /** True if the command must take nothing any more, even if there are elements. */
+  isWithdrawn: boolean;
+  /** The error that the client of a withdrawn wait gets, or null. */
+  refusal: string | null;
+  /** True if the client has its reply, or needs none. */
+  isAnswered: boolean;
+  /** Monotonic time at which the client was to stop waiting; null before that. */
+  endedMs: number | null;
+  /** True if the log decides how the wait ends, and stores that in the session of the client. */
+  endsInLog: boolean;
+  /** Time in ms that the command took when it found the elements. */
+  servedMs: number;
+  /** Gives the client a stored reply, or null if it is certain that the command took nothing. */
+  readonly resolve: (answer: string | null) => void;
+}
+
+/**
+ * Time-outs may be late by this share of them, and at most by `latenessMsMax`, so that the leader
+ * learns of many together. The same holds for clients that wait again after a time-out.
+ */
+const latenessShare = 0.02;
+const latenessMsMax = 100;
+/** After this time the leader is asked again. */
+const retryMs = 50;
+/** Interval at which a node checks whether waits have ended, and all elements are settled. */
+const checkPauseMs = 5;
+/**
+ * A node that stops serves other connections so long after it has given an element to a worker.
+ * Celery, for example, records the job over a second connection, and drops it if that fails.
+ */
+const afterElementMs = 500;
+const unanswered =
+  'UNCERTAIN this node cannot wait for the answer: send the command again with the same number';
+const unconfirmed =
+  'UNCERTAIN this node does not know whether the command has taken an element, because it had no ' +
+  'contact with a leader';
+const noSpace = 'TRYAGAIN too many clients wait for elements; the command was not executed';
+
+function isNumbered({ attempt }: WaitingClient): boolean {
+  return attempt !== noAttempt;
+}
+
+/** Returns true if a leader may have run a command for this client that cannot be undone. */
+function mayHaveMoved(waiting: WaitingClient): boolean {
+  const { spec, args, messages } = waiting;
+  return messages > 0 && !isNumbered(waiting) && spec.waiting!.undoneBy(args) === null;
+}
+
+export class WaitingClients implements KeyListener {
+  readonly queue: WaitQueue;
+  /** The name of this process in the state. */
+  private readonly owner: string;
+  private readonly waits = new Map<number, WaitingClient>();
+  /** The newest wait of each client. */
+  private readonly byClient = new Map<Client, WaitingClient>();
+  /** Those of TGCACHE ONCE, by the name of the attempt. */
+  private readonly attempts = new Map<string, WaitingClient>();
+  /** The waits about which the leader must learn something. */
+  private readonly unsent = new Set<WaitingClient>();
+  private last = 0;
+  private willSend = false;
+  /** Monotonic time at which changes that are not urgent are sent together. */
+  private sendAtMs = Number.POSITIVE_INFINITY;
+  private cancelSend = () => {};
+  /** Waits that are over, but for which an element may be on its way. */
+  private readonly ending = new Set<WaitingClient>();
+  /** Withdrawn waits that are over here, but that the leader may still have in its queue. */
+  private readonly abandoned = new Set<number>();
+  /** Clients whose last wait ended without an element. */
+  private readonly idle = new WeakSet<Client>();
+  /** Changes with every leader and term. */
+  private era = '';
+  /** False until the leader knows this process, and forgets the clients of the one before. */
+  private isKnown = false;
+  private readonly writer: LogWriter;
+  private readonly settlement: Settlement;
+  private readonly specs = new Map<SpecBase, LocalSpec>();
+  /** Monotonic time at which a command for a client of this node began to run, or null. */
+  private servingSinceMs: number | null = null;
+  /** Identifies the users with which the rights of all clients were last checked. */
+  private usersMark = 0;
+  /** Monotonic time at which a client was last given an element that left its key. */
+  private lastElementMs = Number.NEGATIVE_INFINITY;
+  /** Called for each client that begins to wait. It is set when the node stops. */
+  private dismiss: ((client: Client) => void) | null = null;
+
+  constructor(private readonly parts: WaitingClientsParts) {
+    const { nodeId, group, clock } = parts;
+    this.owner = processName(nodeId, parts.chance.bytes(6).toString('hex'));
+    this.queue = new WaitQueue(parts);
+    this.writer = new LogWriter(group, clock);
+    this.settlement = new Settlement(parts, this.owner);
+    group.onChange(() => this.leaderMayHaveChanged());
+  }
+
+  /** Returns the command as clients run it outside of transactions. */
+  blocking(spec: WriteSpec): LocalSpec {
+    const known = this.specs.get(spec);
+    if (known !== undefined) return known;
+    const { kind: _kind, opcode: _opcode, check: _check, apply: _apply, ...described } = spec;
+    const run: LocalSpec['run'] = (client, args) => this.wait(client, spec, args);
+    // The slow log gets the command when it has found something.
+    const flags = [...spec.flags, 'skip_slowlog'] as const;
+    const local: LocalSpec = { ...described, flags, kind: 'local', takesAttempt: true, run };
+    this.specs.set(spec, local);
+    return local;
+  }
+
+  /**
+   * The keys for which clients of this node wait, each with its database. With `onlyReads`, only
+   * those whose removal ends the wait with an error.
+   */
+  keyNames(onlyReads = false): Set<string> {
+    const names = new Set<string>();
+    for (const { spec, args, database, isAnswered } of this.waits.values()) {
+      if (isAnswered || (onlyReads && spec.waiting!.reads === undefined)) continue;
+      for (const key of waitedPositions(spec, args)) names.add(`${database} ${args.text(key)}`);
+    }
+    return names;
+  }
+
+  /** Returns the number of the client (clients/senders.ts), or 0 if it is not at this node. */
+  senderOf(owner: string, wait: number): number {
+    return owner === this.owner ? (this.waits.get(wait)?.client.sender ?? 0) : 0;
+  }
+
+  private wait(client: Client, spec: WriteSpec, args: Args): Promise<void> {
+    const { clock } = this.parts;
+    const { timeoutAt, reads } = spec.waiting!;
+    const at = timeoutAt < 0 ? args.count + timeoutAt : timeoutAt;
+    const ms = reads?.timeoutMs(args) ?? (timeoutIn(args, at) as number);
+    const kept = args.clone();
+    this.dismiss?.(client);
+    return whileWaiting(client, { clock, ms }, async (wait) => {
+      const delayMs = Math.min(ms * latenessShare, latenessMsMax);
+      const endWait = this.parts.waitedKeys.begin(client, spec, kept);
+      const { waiting, answer } = this.begin(client, spec, kept, delayMs);
+      wait.onEnd(() => {
+        // Only a client with a time-out may get nil early. A session would store it for ever.
+        const mayBeNil = !wait.isCutShort || (wait.isLimited && !isNumbered(waiting));
+        if (client.isGone || !mayBeNil) this.withdraw(waiting);
+        else this.timeOut(waiting, delayMs);
+      });
+      const found = await answer;
+      endWait();
+      const isEmpty = found === null || found === nilAnswer;
+      if (isEmpty) this.idle.add(client);
+      if (isEmpty && wait.hasFailed(client.reply)) return;
+      if (found === null) {
+        if (waiting.refusal !== null) client.reply.error(waiting.refusal);
+        else if (isNumbered(waiting)) client.reply.error(unanswered);
+        else replyNothing(client, wait);
+      } else {
+        this.parts.usage.served(client, spec, kept, waiting.servedMs);
+        this.reply(waiting, found);
+      }
+    });
+  }
+
+  private begin(client: Client, spec: WriteSpec, args: Args, delayMs: number) {
+    const wait = ++this.last;
+    let resolve!: WaitingClient['resolve'];
+    const answer = new Promise<string | null>((done) => {
+      resolve = done;
+    });
+    const { attempt } = args;
+    const { clock, group, listeners } = this.parts;
+    const waiting: WaitingClient = {
+      wait,
+      client,
+      database: client.database,
+      spec,
+      args,
+      attempt: attempt === null ? noAttempt : [attempt.text(0), attempt.text(1)],
+      sinceMs: clock.monotonicMs(),
+      isQueued: false,
+      isNew: true,
+      messages: 0,
+      usersMark: group.usersMark,
+      isWithdrawn: false,
+      refusal: null,
+      isAnswered: false,
+      endedMs: null,
+      endsInLog: false,
+      servedMs: 0,
+      resolve,
+    };
+    this.waits.set(wait, waiting);
+    this.byClient.set(client, waiting);
+    listeners.use(this, true);
+    listeners.use(this.settlement, true);
+    if (attempt !== null) {
+      this.attempts.set(attemptName(...waiting.attempt), waiting);
+      this.findAnswer(waiting);
+    }
+    this.unsent.add(waiting);
+    this.sendWithin(this.idle.delete(client) ? delayMs : 0);
+    return { waiting, answer };
+  }
+
+  private reply(waiting: WaitingClient, answer: string): void {
+    const { client, wait, spec, args } = waiting;
+    // The answer to a numbered command stays in its session, where the client finds it again.
+    if (isError(answer) || isNumbered(waiting)) return replayAnswer(answer, client.reply);
+    // Elements that are in another key already were moved while the client had the right.
+    const mayReturn = !this.isFinal(wait);
+    // A client that sends nothing more has probably given up, and waits again elsewhere.
+    const isGone = client.isGone && mayReturn;
+    const refusal = isGone || !mayReturn ? null : client.denied(spec, args);
+    if (isGone || refusal !== null) {
+      this.settlement.settle('return', wait);
+      if (refusal === null) client.finish();
+      else client.reply.error(refusal);
+      return;
+    }
+    replayAnswer(answer, client.reply);
+    if (mayReturn) this.lastElementMs = this.parts.clock.monotonicMs();
+    this.settlement.replied(client, wait);
+  }
+
+  // The end of a wait
+
+  /**
+   * Ends the wait when the leader confirms that there is no element. It is asked within `delayMs`,
+   * so that it gets many time-outs together.
+   */
+  private timeOut(waiting: WaitingClient, delayMs: number): void {
+    if (!this.waits.has(waiting.wait) || waiting.isWithdrawn) return;
+    waiting.endedMs = this.parts.clock.monotonicMs();
+    waiting.endsInLog = isNumbered(waiting);
+    this.ending.add(waiting);
+    this.unsent.add(waiting);
+    this.sendWithin(delayMs);
+  }
+
+  /** Ends the wait when the leader confirms that it has taken nothing, and will take nothing. */
+  private withdraw(waiting: WaitingClient, refusal: string | null = null): void {
+    if (!this.waits.has(waiting.wait)) return;
+    // Nobody reads the reply. The leader still has to remove the client from its queue.
+    if (waiting.client.closed) this.answer(waiting, null);
+    if (waiting.isWithdrawn) return;
+    Object.assign(waiting, { isWithdrawn: true, refusal, endsInLog: false });
+    if (waiting.messages === 0 && !isNumbered(waiting)) return this.stop(waiting, null);
+    waiting.endedMs = this.parts.clock.monotonicMs();
+    this.ending.add(waiting);
+    this.send(waiting);
+  }
+
+  /** No leader has confirmed the end of this wait in time. */
+  private giveUp(waiting: WaitingClient): void {
+    const error = waiting.messages === 0 ? noLeaderInTime : unconfirmed;
+    this.answer(waiting, `-${isNumbered(waiting) ? unanswered : error}\r\n`);
+    if (!waiting.isWithdrawn) return this.withdraw(waiting);
+    if (waiting.messages > 0) this.abandoned.add(waiting.wait);
+    this.stop(waiting, null);
+  }
+
+  /** Only the first answer counts. */
+  private answer(waiting: WaitingClient, answer: string | null): void {
+    waiting.isAnswered = true;
+    waiting.resolve(answer);
+  }
+
+  private stop(waiting: WaitingClient, answer: string | null): void {
+    const { wait, client, attempt, isAnswered } = waiting;
+    this.waits.delete(wait);
+    this.unsent.delete(waiting);
+    this.ending.delete(waiting);
+    if (this.byClient.get(client) === waiting) this.byClient.delete(client);
+    const name = attemptName(...attempt);
+    if (this.attempts.get(name) === waiting) this.attempts.delete(name);
+    const isUnread = isAnswered || answer === null || isError(answer);
+    if (isUnread && this.settlement.has(wait)) this.settlement.settle('return', wait);
+    this.answer(waiting, answer);
+  }
+
+  /** Called when the client is closed, perhaps after its time-out. */
+  forget(client: Client): void {
+    const waiting = this.byClient.get(client);
+    if (waiting !== undefined) this.withdraw(waiting);
+    this.settlement.forget(client);
+  }
+
+  // TGCACHE ONCE
+
+  /** The client may have waited at another node before, and its command may have an answer. */
+  private findAnswer(waiting: WaitingClient): void {
+    const isOpen = this.parts.group.sessions.isOpen(commandOfAll(waiting.attempt));
+    // This node may lack recent entries, so the log must say it.
+    if (!isOpen) void this.logCommand(waiting, Wait.new);
+  }
+
+  /** Logs the command of the client until it is applied. It finds the answer of its session. */
+  private async logCommand(waiting: WaitingClient, how: string): Promise<void> {
+    const { wait, attempt, spec, args, database } = waiting;
+    const command = Array.from({ length: args.count - 1 }, (_, at) => args.view(at + 1));
+    const logged = [this.owner, String(wait), how, ...attempt, spec.name, ...command];
+    const outcome = await this.writer.write(handOutSpec, logged, limits.waitMsMax, database);
+    if ('reply' in outcome && !(outcome.reply instanceof Error)) return;
+    this.parts.clock.after(retryMs, () => {
+      if (this.waits.has(wait)) void this.logCommand(waiting, how);
+    });
+  }
+
+  // Leader
+
+  private leaderMayHaveChanged(): void {
+    const { group, report } = this.parts;
+    const term = report.raftInfo().get('term');
+    this.queue.leads(group.isLeader ? term : null);
+    const era = `${group.leader()?.id} ${term}`;
+    if (era !== this.era) {
+      this.era = era;
+      this.isKnown = false;
+      this.sendEach();
+    }
+    // After a start, this node may learn the level of the cluster later than its leader.
+    this.introduce();
+  }
+
+  /** True if the leader needs a message even if no wait has changed. */
+  private get hasNews(): boolean {
+    return !this.isKnown || this.abandoned.size > 0;
+  }
+
+  private introduce(): void {
+    if (this.hasNews && this.parts.group.level >= blockingLevel) this.sendSoon();
+  }
+
+  /** Tells the leader again about all clients. */
+  private sendEach(): void {
+    for (const waiting of this.waits.values()) {
+      waiting.isQueued = false;
+      this.send(waiting);
+    }
+  }
+
+  private send(waiting: WaitingClient): void {
+    this.unsent.add(waiting);
+    this.sendSoon();
+  }
+
+  private sendWithin(ms: number): void {
+    if (ms === 0) return this.sendSoon();
+    const { clock } = this.parts;
+    const atMs = clock.monotonicMs() + ms;
+    if (atMs >= this.sendAtMs) return;
+    this.cancelSend();
+    this.sendAtMs = atMs;
+    this.cancelSend = clock.after(ms, () => this.sendSoon());
+  }
+
+  private sendSoon(): void {
+    if (this.willSend) return;
+    this.willSend = true;
+    this.parts.clock.endOfIteration(() => {
+      this.willSend = false;
+      void this.sendAll();
+    });
+  }
+
+  private async sendAll(): Promise<void> {
+    const { group, clock, nodeId, others } = this.parts;
+    this.cancelSend();
+    this.sendAtMs = Number.POSITIVE_INFINITY;
+    const leader = group.leader()?.id;
+    if (leader === undefined) return;
+    // Nothing reports that a client closes its side when its wait is over already.
+    for (const waiting of this.unsent) if (waiting.client.isGone) this.withdraw(waiting);
+    const { era } = this;
+    const unsent = [...this.unsent];
+    this.unsent.clear();
+    const sent = unsent.filter(({ endsInLog }) => !endsInLog);
+    for (const waiting of unsent) if (waiting.endsInLog) void this.logCommand(waiting, Wait.ends);
+    if (sent.length === 0 && !this.hasNews) return;
+    const changes = this.changesOf(sent);
+    const messages = sent.map((waiting) => ++waiting.messages);
+    const answer = (await (leader === nodeId
+      ? this.queue.change(changes)
+      : others.ask(leader, waitingClients, changes))) as WaitAnswer | undefined;
+    if (answer !== undefined) for (const wait of changes.withdrawn) this.abandoned.delete(wait);
+    if (this.era !== era) return;
+    this.isKnown ||= answer !== undefined;
+    // A later message may have put a wait into the queue again, so only its answer counts.
+    const open = sent.filter((waiting, at) => waiting.messages === messages[at]);
+    const again = answer === undefined ? open : this.take(open, answer);
+    if (again.length === 0) return;
+    clock.after(retryMs, () => {
+      for (const waiting of again) if (this.waits.has(waiting.wait)) this.send(waiting);
+    });
+  }
+
+  private changesOf(sent: readonly WaitingClient[]): Required<WaitChanges> {
+    const { clock, group } = this.parts;
+    const nowMs = clock.monotonicMs();
+    const numbersOf = (isWanted: (waiting: WaitingClient) => boolean) => [
+      ...sent.filter(isWanted).map(({ wait }) => wait),
+      ...this.abandoned,
+    ];
+    return {
+      owner: this.owner,
+      begun: sent
+        .filter(({ isQueued, isWithdrawn }) => !isQueued && !isWithdrawn)
+        .map(({ wait, database, spec, args, attempt, sinceMs, usersMark, isNew }) => {
+          const waitedMs = nowMs - sinceMs;
+          const words = [spec.name, ...args.texts(1)];
+          return { wait, database, words, attempt, waitedMs, usersMark, isNew };
+        }),
+      ended: numbersOf(({ endedMs }) => endedMs !== null),
+      withdrawn: numbersOf(({ isWithdrawn }) => isWithdrawn),
+      appliedIndex: group.appliedIndex,
+    };
+  }
+
+  /** Returns the waits that must be sent again. */
+  private take(sent: readonly WaitingClient[], { ended, refused }: WaitAnswer): WaitingClient[] {
+    const [isEnded, isRefused] = [new Set(ended), new Set(refused)];
+    return sent.filter((waiting) => {
+      const { wait, endedMs } = waiting;
+      if (!this.waits.has(wait)) return false;
+      waiting.isNew = false;
+      // It may have to be sent again since.
+      waiting.isQueued = !this.unsent.has(waiting);
+      if (isRefused.has(wait)) this.stop(waiting, `-${noSpace}\r\n`);
+      else if (isEnded.has(wait)) this.stop(waiting, null);
+      else if (endedMs !== null) {
+        // An element may be on its way. The leader may also have lost the client.
+        waiting.isQueued = false;
+        return true;
+      }
+      return false;
+    });
+  }
+
+  // KeyListener
+
+  handingOut(owner: string): void {
+    if (owner === this.owner) this.servingSinceMs = this.parts.clock.monotonicMs();
+  }
+
+  handedOut(owner: string, wait: number, answer: string | null, attempt?: string): void {
+    const served = owner === this.owner ? this.waits.get(wait) : undefined;
+    if (served !== undefined && this.servingSinceMs !== null) {
+      served.servedMs = this.parts.clock.monotonicMs() - this.servingSinceMs;
+    }
+    this.servingSinceMs = null;
+    if (attempt !== undefined) return this.answeredOnce(owner, wait, answer, attempt);
+    if (owner !== this.owner || answer === null || this.settlement.has(wait)) return;
+    if (isError(answer)) return this.failed(served, answer);
+    this.settlement.open(wait);
+    if (served === undefined) this.settlement.settle('return', wait);
+    else if (this.parts.group.isCurrent || this.isFinal(wait)) this.stop(served, answer);
+    else void this.verify(served);
+  }
+
+  /** The state does not record errors, so a repeated message could queue the client again. */
+  private failed(waiting: WaitingClient | undefined, error: string): void {
+    if (waiting === undefined) return;
+    if (waiting.messages <= 1) return this.stop(waiting, error);
+    this.answer(waiting, error);
+    this.withdraw(waiting);
+  }
+
+  /**
+   * Returns true if nobody can take back what this client was given, such as an element that is in
+   * another list now, or an entry of a stream. Without the reply, nobody would work on it.
+   */
+  private isFinal(wait: number): boolean {
+    return this.parts.group.handedOut.find(this.owner, wait)?.undo === null;
+  }
+
+  private answeredOnce(owner: string, wait: number, answer: string | null, attempt: string): void {
+    const waiting = this.attempts.get(attempt);
+    if (waiting === undefined || answer === null) return;
+    if (owner === this.owner && wait === waiting.wait) this.stop(waiting, answer);
+    // The client has waited elsewhere before. The leader still has it in its queue here.
+    else void this.logCommand(waiting, Wait.new);
+  }
+
+  /**
+   * Replies only if the element was not taken back. This node was cut off or paused, so the leader
+   * may have given it to another client, and another element to this one.
+   */
+  private async verify(waiting: WaitingClient): Promise<void> {
+    const { group, clock } = this.parts;
+    const isSure = await group.catchUp();
+    if (!this.waits.has(waiting.wait)) return;
+    const handed = group.handedOut.find(this.owner, waiting.wait);
+    if (!isSure) clock.after(retryMs, () => void this.verify(waiting));
+    else if (handed !== null) this.stop(waiting, handed.answer);
+    else {
+      this.settlement.drop(waiting.wait);
+      waiting.isQueued = false;
+      this.send(waiting);
+    }
+  }
+
+  /** The elements of this process may have changed without a call of handedOut(). */
+  replaced(): void {
+    const { handedOut } = this.parts.group;
+    for (const waiting of this.waits.values()) {
+      waiting.isQueued = false;
+      if (handedOut.find(this.owner, waiting.wait) !== null) continue;
+      // The skipped entries may have served the client, and then given up this process.
+      if (mayHaveMoved(waiting)) {
+        this.answer(waiting, `-${unconfirmed}\r\n`);
+        this.withdraw(waiting);
+      } else this.send(waiting);
+    }
+    for (const waiting of this.attempts.values()) this.findAnswer(waiting);
+    for (const { owner, wait, answer } of handedOut.all) {
+      if (owner !== this.owner || this.settlement.has(wait)) continue;
+      this.settlement.open(wait);
+      const waiting = this.waits.get(wait);
+      if (waiting === undefined) this.settlement.settle('return', wait);
+      else if (this.isFinal(wait)) this.stop(waiting, answer);
+      else void this.verify(waiting);
+    }
+  }
+
+  /** The leader had no connection to this node, and has removed its clients from the queue. */
+  processLost(owner: string): void {
+    if (owner === this.owner) this.sendEach();
+  }
+
+  settled(): void {}
+
+  // Stops
+
+  /**
+   * Resolves when the log has everything about the elements of this process, at the latest after
+   * `msMax`. Otherwise they would return although their clients have them.
+   */
+  settleAll(msMax: number): Promise<void> {
+    return this.waitWhile(() => this.settlement.isOpen, msMax);
+  }
+
+  /**
+   * Calls `dismiss` for each client that waits, now or later. Resolves when the workers have had
+   * the time to record their last jobs, at the latest after `msMax`.
+   */
+  dismissAll(dismiss: (client: Client) => void, msMax: number): Promise<void> {
+    this.dismiss = dismiss;
+    for (const { client, isAnswered } of [...this.waits.values()]) if (!isAnswered) dismiss(client);
+    const isRecent = () => this.parts.clock.monotonicMs() - this.lastElementMs < afterElementMs;
+    return this.waitWhile(() => this.ending.size > 0 || isRecent(), msMax);
+  }
+
+  /**
+   * Resolves when the leader has removed the ended waits of these clients from its queue, at the
+   * latest after `limits.waitMsMax`. Returns null if there are none.
+   */
+  whenDequeued(clients: readonly Client[]): Promise<void> | null {
+    const chosen = new Set(clients);
+    const ended = [...this.ending].filter(({ client }) => chosen.has(client));
+    if (ended.length === 0) return null;
+    return this.waitWhile(() => ended.some((each) => this.ending.has(each)), limits.waitMsMax);
+  }
+
+  private async waitWhile(holds: () => boolean, msMax: number): Promise<void> {
+    const { clock } = this.parts;
+    const untilMs = clock.monotonicMs() + msMax;
+    while (holds() && clock.monotonicMs() < untilMs) {
+      await new Promise<void>((resolve) => clock.after(checkPauseMs, resolve));
+    }
+  }
+
+  // Periodic checks
+
+  tick(): void {
+    const { clock, group } = this.parts;
+    const nowMs = clock.monotonicMs();
+    if (group.usersMark !== this.usersMark) this.checkRights();
+    for (const waiting of this.ending) {
+      // A numbered command can be sent again to a node that has a leader.
+      const msMax = isNumbered(waiting) ? limits.waitMsMax : limits.endedWaitMsMax;
+      if (nowMs - waiting.endedMs! > msMax) this.giveUp(waiting);
+    }
+    this.settlement.tick();
+    this.introduce();
+    this.queue.tick();
+  }
+
+  /** The leader serves no client before its node has checked its rights with the newest users. */
+  private checkRights(): void {
+    this.usersMark = this.parts.group.usersMark;
+    for (const waiting of this.waits.values()) {
+      if (waiting.isWithdrawn || waiting.endsInLog) continue;
+      const refusal = waiting.client.denied(waiting.spec, waiting.args);
+      waiting.usersMark = this.usersMark;
+      if (refusal !== null) this.withdraw(waiting, refusal);
+      else {
+        waiting.isQueued = false;
+        this.send(waiting);
+      }
+    }
+  }
+}

@@ -1,0 +1,117 @@
+/** The errors that clients receive when the node or the cluster cannot accept a command. */
+import type { Args } from '../resp/args.js';
+import type { AclOutcome } from '../server/acl/acl-changes.js';
+import { fullText, largerThanMemory } from '../statemachine/apply-write.js';
+import { neededLevel, type SpecBase } from '../statemachine/command-spec.js';
+import { noKeys } from '../statemachine/commands/spec-helpers.js';
+import { fullMemory } from '../statemachine/growth.js';
+import { capacityLevel } from '../statemachine/keyspace/capacity.js';
+import type { StreamedView } from '../statemachine/keyspace/keyspace-view.js';
+import { slotOf } from './crc16.js';
+import type { Refusal } from './group.js';
+import type { GroupView } from './nodes.js';
+
+export const noAuth = 'NOAUTH Authentication required.';
+/** The error for commands that were checked with other users than those that the leader knows. */
+export const usersChanging = 'TRYAGAIN users are being changed; the command was not executed';
+
+/**
+ * Returns the error for a refusal. Each of these errors guarantees that the command did not and
+ * will not happen.
+ */
+export function refusalText(
+  refusal: Refusal,
+  group: GroupView,
+  spec: Pick<SpecBase, 'keys'> & Partial<SpecBase>,
+  args: Args,
+): string {
+  switch (refusal) {
+    case 'not-leader':
+      return moved(group, slotOfCommand(spec, args));
+    case 'no-leader':
+      return noLeader(group);
+    case 'overloaded':
+      return 'TRYAGAIN the node is overloaded or lags behind; the command was not executed';
+    case 'loading':
+      return 'LOADING tgcache is loading the dataset in memory';
+    case 'older-member':
+      return olderMembers(group, spec, args);
+    case 'unknown-member':
+      return unknownMembers(group);
+    case 'out-of-memory':
+      return fullMemory(spec, outOfMemory(group.keyspace()));
+    case 'too-large':
+      return fullMemory(spec, largerThanMemory);
+  }
+}
+
+function outOfMemory(keyspace: StreamedView): string {
+  const early = keyspace.level < capacityLevel ? keyspace.capacity.earlyRefusal : null;
+  return early ?? fullText(keyspace);
+}
+
+const uncertainText =
+  'UNCERTAIN leadership was lost after the change was logged; it may or may not take effect';
+
+/**
+ * Returns the error for a change of shared settings that was not made, or whose outcome is unknown.
+ */
+export function changeRefusal(
+  outcome: Exclude<AclOutcome, null>,
+  group: GroupView,
+  args: Args,
+): string {
+  if (typeof outcome === 'object') return outcome.error;
+  if (outcome === 'unknown') return uncertainText;
+  return refusalText(
+    outcome === 'outdated' ? 'overloaded' : outcome,
+    group,
+    { keys: noKeys },
+    args,
+  );
+}
+
+function moved(group: GroupView, slot: number): string {
+  const leader = group.leader();
+  return leader === null ? noLeader(group) : `MOVED ${slot} ${leader.host}:${leader.port}`;
+}
+
+const onceName = { container: 'tgcache', name: 'once' };
+
+/** Returns the ids of the nodes whose version does not know the command. */
+export function olderNodes(group: GroupView, spec: Partial<SpecBase>, args: Args): string[] {
+  const needed = neededLevel(spec, args);
+  const isOlder = (level: number | null) => level !== null && level < needed;
+  return group.nodes().flatMap(({ id, level }) => (isOlder(level) ? [id] : []));
+}
+
+function olderMembers(group: GroupView, spec: Partial<SpecBase>, args: Args): string {
+  const { container, name } = args.attempt === null ? spec : onceName;
+  const older = olderNodes(group, spec, args).map((id) => `${id} runs an older version`);
+  const full = container === undefined ? name : `${container}|${name}`;
+  return `ERR '${full}' is for clusters whose nodes all know it: ${older.join(', ')}`;
+}
+
+function unknownMembers(group: GroupView): string {
+  const unknown = group.nodes().flatMap(({ id, level }) => (level === null ? [id] : []));
+  return (
+    'TRYAGAIN not all nodes have reported their version since this one leads; the command was ' +
+    `not executed. Missing: ${unknown.join(', ')}`
+  );
+}
+
+export function noLeader(group: GroupView): string {
+  const isAlone = group.nodes().some(({ hasNoCluster }) => hasNoCluster === true);
+  const why = isAlone ? 'this node belongs to no cluster yet, see its log' : 'no leader is known';
+  return `CLUSTERDOWN Hash slot not served: ${why}`;
+}
+
+/** Only the empty key and about one key in 16,000 have this slot. */
+const slotOfNoKey = 0;
+
+/** Returns the slot of the first key. */
+function slotOfCommand(spec: Pick<SpecBase, 'keys'>, args: Args): number {
+  const { first } = spec.keys;
+  if (first === 0 || first >= args.count) return slotOfNoKey;
+  return slotOf(args.bytes, args.start(first), args.end(first));
+}

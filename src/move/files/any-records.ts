@@ -1,0 +1,86 @@
+/** Finds out whether an imported file contains JSON or a table, and reads its records. */
+
+import { HttpError } from '../../features/http/http-error.js';
+import { limits } from '../../limits.js';
+import type { Base64Value } from './base64-value.js';
+import { CsvRecords } from './csv-records.js';
+import {
+  carriageReturn,
+  type FileRecord,
+  lineFeed,
+  marked,
+  type RecordReader,
+  skipTo,
+} from './file-records.js';
+import { JsonRecords } from './json-records.js';
+
+const lineEnds = marked(lineFeed, carriageReturn);
+const notBlank = marked(...Array(256).keys());
+for (const byte of [9, lineFeed, carriageReturn, 32]) notBlank[byte] = 0;
+
+export class AnyRecords implements RecordReader {
+  private readonly json: JsonRecords;
+  private readonly csv = new CsvRecords();
+  /** Null until the first object or the header of a table is found. Both readers look for them. */
+  private reader: RecordReader | null = null;
+  private isEmpty = true;
+  /** Lines above the first object. */
+  private readonly above: FileRecord[] = [];
+
+  constructor(base64: Base64Value) {
+    this.json = new JsonRecords(base64);
+  }
+
+  *read(piece: Buffer): Generator<FileRecord> {
+    let rest = piece;
+    while (this.reader === null && rest.length > 0) {
+      // Both get one line at a time, so that the first one decides, however the file is cut.
+      const end = skipTo(lineEnds, rest, skipTo(notBlank, rest, 0)) + 1;
+      yield* this.readLine(rest.subarray(0, end));
+      rest = rest.subarray(end);
+    }
+    if (this.reader !== null) yield* this.reader.read(rest);
+  }
+
+  *end(): Generator<FileRecord> {
+    if (this.isEmpty) throw new HttpError(400, 'the file is empty');
+    yield* this.records((reader) => reader.end());
+    // An empty array has no lines that cannot be read.
+    if (this.reader === null && this.above.length > 0) throw this.csv.noHeader();
+  }
+
+  /** Reads a line or a part of it. Throws HttpError 400 if the file is neither JSON nor a table. */
+  private *readLine(line: Buffer): Generator<FileRecord> {
+    if (this.isEmpty) {
+      const text = line.toString('latin1').trim();
+      this.isEmpty = text === '';
+      // Even if its first objects are broken, this is JSON.
+      if (text.startsWith('{')) this.reader = this.json;
+    }
+    yield* this.records((reader) => reader.read(line));
+    const canBegin = this.csv.canHaveHeader || this.json.isInObject;
+    if (this.reader === null && !canBegin) throw this.csv.noHeader();
+  }
+
+  private *records(
+    recordsOf: (reader: RecordReader) => Iterable<FileRecord>,
+  ): Generator<FileRecord> {
+    if (this.reader !== null) return yield* recordsOf(this.reader);
+    if (this.above.length < limits.importHeaderRowsMax) yield* this.objects(recordsOf(this.json));
+    if (this.reader !== null) return;
+    yield* recordsOf(this.csv);
+    if (this.csv.hasHeader) this.reader = this.csv;
+  }
+
+  /** Yields the records from the first object on, after the lines above it. */
+  private *objects(records: Iterable<FileRecord>): Generator<FileRecord> {
+    for (const record of records) {
+      if (this.reader === null && typeof record.fields === 'string') this.above.push(record);
+      else {
+        if (this.reader === null) yield* this.above;
+        this.reader = this.json;
+        yield record;
+      }
+    }
+  }
+}

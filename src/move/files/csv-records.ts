@@ -1,0 +1,159 @@
+/**
+ * Reads the records of a table: CSV with any usual separator. Its header names the columns and may
+ * stand below a title. Each separator is tried until one of them gives a header.
+ */
+
+import { HttpError } from '../../features/http/http-error.js';
+import { limits } from '../../limits.js';
+import { CsvRows, type Row } from './csv-rows.js';
+import { isOtherExpiry, knownName, otherExpiry } from './field-names.js';
+import type { Fields, FileRecord, RecordReader } from './file-records.js';
+
+const separators = [',', ';', '\t', '|'];
+
+interface Header {
+  readonly line: number;
+  /** The names of the columns as they stand in the file. */
+  readonly cells: readonly string[];
+  /** The columns that are known. */
+  readonly columns: readonly (readonly [name: string, at: number])[];
+  /** The columns that seem to be an expiry, but are not known. */
+  readonly expiries: readonly number[];
+}
+
+/** Returns null if the row does not name the columns of a key and its value. */
+function headerIn({ line, cells }: Row): Header | null {
+  if (typeof cells === 'string') return null;
+  const columns = cells.flatMap((cell, at) => {
+    const name = knownName(cell);
+    return name === null ? [] : [[name, at] as const];
+  });
+  const names = columns.map(([name]) => name);
+  const isHeader = names.includes('key') && (names.includes('value') || names.includes('base64'));
+  if (!isHeader) return null;
+  const expiries = [...cells.keys()].filter((at) => isOtherExpiry(cells[at]!));
+  return { line, cells, columns, expiries };
+}
+
+/** The error for a table with unclear columns, which would give each key a wrong value. */
+function unclear({ line, cells }: Row, why: string): HttpError {
+  const shown = typeof cells === 'string' ? cells : cells.join(' | ').slice(0, 200);
+  return new HttpError(400, `line ${line}: ${why}: ${shown}`);
+}
+
+/** The rows of a file, split at one of the separators. */
+class Candidate {
+  readonly rows: CsvRows;
+  /** The rows above the header. */
+  readonly above: Row[] = [];
+
+  constructor(separator: string) {
+    this.rows = new CsvRows(separator);
+  }
+
+  get canHaveHeader(): boolean {
+    return this.above.length < limits.importHeaderRowsMax && !this.rows.hasLongRow;
+  }
+
+  /** Takes rows up to the header. */
+  findHeader(rows: Iterator<Row>): Header | null {
+    while (this.canHaveHeader) {
+      const { done, value } = rows.next();
+      if (done === true) return null;
+      const header = headerIn(value);
+      if (header !== null) return header;
+      this.above.push(value);
+    }
+    return null;
+  }
+}
+
+export class CsvRecords implements RecordReader {
+  private candidates = separators.map((separator) => new Candidate(separator));
+  private header: Header | null = null;
+  private hasRecords = false;
+  /** The first row with a text. */
+  private first: Row | null = null;
+
+  get hasHeader(): boolean {
+    return this.header !== null;
+  }
+
+  /** Whether the header may still follow. */
+  get canHaveHeader(): boolean {
+    return this.candidates.length > 0;
+  }
+
+  /** Returns the error for a file that contains no objects either. */
+  noHeader(): HttpError {
+    const why =
+      'the file has neither JSON objects nor a row that names the columns of keys and values, ' +
+      'such as key,value,ttlMs';
+    return unclear(this.first ?? { line: 1, cells: 'this line is too long' }, why);
+  }
+
+  read(piece: Buffer): Generator<FileRecord> {
+    return this.records((rows) => rows.read(piece));
+  }
+
+  end(): Generator<FileRecord> {
+    return this.records((rows) => rows.end());
+  }
+
+  private *records(rowsOf: (rows: CsvRows) => Generator<Row>): Generator<FileRecord> {
+    const [only] = this.candidates;
+    if (this.header !== null) return yield* this.recordsIn(rowsOf(only!.rows));
+    for (const candidate of this.candidates) {
+      const rows = rowsOf(candidate.rows);
+      const header = candidate.findHeader(rows);
+      if (header === null) continue;
+      this.begin(candidate, header);
+      yield* this.recordsAbove(candidate.above);
+      return yield* this.recordsIn(rows);
+    }
+    this.first ??= only?.above[0] ?? null;
+    this.candidates = this.candidates.filter((candidate) => candidate.canHaveHeader);
+  }
+
+  private begin(candidate: Candidate, header: Header): void {
+    const names = header.columns.map(([name]) => name);
+    const twice = names.find((name, at) => names.indexOf(name) !== at);
+    if (twice !== undefined) throw unclear(header, `two columns are named ${twice}`);
+    this.header = header;
+    this.candidates = [candidate];
+    candidate.rows.endHeader(header.cells.length);
+  }
+
+  /** A title is one cell. Rows with more may be records, which must not get lost silently. */
+  private *recordsAbove(rows: readonly Row[]): Generator<FileRecord> {
+    const fields = 'it stands above the row that names the columns';
+    for (const { line, cells } of rows) {
+      if (typeof cells === 'string') yield { line, fields: cells };
+      else if (cells.filter((cell) => cell.trim() !== '').length > 1) yield { line, fields };
+    }
+  }
+
+  private *recordsIn(rows: Iterable<Row>): Generator<FileRecord> {
+    for (const row of rows) yield { line: row.line, fields: this.fieldsOf(row) };
+  }
+
+  private fieldsOf(row: Row): Fields | string {
+    const { cells } = row;
+    if (typeof cells === 'string') return cells;
+    const { cells: names, columns, expiries } = this.header!;
+    const extra = cells[names.length];
+    // Some programs number the rows and do not name that column.
+    if (extra !== undefined && !this.hasRecords && /^[01]$/.test(cells[0]!)) {
+      throw unclear(row, 'the first column may be a row number without a name: name all columns');
+    }
+    this.hasRecords = true;
+    if (extra) return 'it has more values than columns: put a value with a separator in quotes';
+    const expiry = expiries.find((at) => cells[at]);
+    if (expiry !== undefined) throw unclear(row, otherExpiry(names[expiry]!));
+    const fields = Object.fromEntries(columns.map(([name, at]) => [name, cells[at] || undefined]));
+    // An empty text is a value too, unless the row has one in base64.
+    const value = columns.find(([name]) => name === 'value');
+    if (value !== undefined && fields.base64 === undefined) fields.value = cells[value[1]];
+    return fields;
+  }
+}

@@ -1,0 +1,43 @@
+/** Converts the text of an imported file to UTF-8. Windows and spreadsheets also write UTF-16. */
+import { HttpError } from '../../features/http/http-error.js';
+
+/** Files that people choose by mistake, by their first bytes. */
+const otherFiles: readonly (readonly [first: string, about: string])[] = [
+  ['\x1f\x8b', 'is compressed with gzip: unpack it first'],
+  ['PK\x03\x04', 'is a spreadsheet or an archive: save it as CSV in UTF-8, or unpack it'],
+  ['\xd0\xcf\x11\xe0', 'is a spreadsheet: save it as CSV in UTF-8'],
+];
+
+/** Returns the encoding if it is UTF-16, with or without a byte order mark. */
+function utf16Of(first: Buffer): 'utf-16le' | 'utf-16be' | null {
+  const [a, b] = first;
+  if (first.length < 2) return null;
+  if ((a === 0xff && b === 0xfe) || (a !== 0 && b === 0)) return 'utf-16le';
+  return (a === 0xfe && b === 0xff) || (a === 0 && b !== 0) ? 'utf-16be' : null;
+}
+
+type Decode = (part?: Buffer) => Buffer;
+
+/**
+ * Returns a function that converts the parts of a file, beginning with this one, to UTF-8 without a
+ * byte order mark. Call it without a part at the end. Throws HttpError 400 if the file is not a
+ * text.
+ */
+export function decoderOf(first: Buffer): Decode {
+  const start = first.toString('latin1', 0, 4);
+  const other = otherFiles.find(([bytes]) => start.startsWith(bytes));
+  if (other !== undefined) throw new HttpError(400, `the file ${other[1]}`);
+  const encoding = utf16Of(first);
+  if (encoding === null) {
+    const mark = first.indexOf('\ufeff') === 0 ? 3 : 0;
+    return (part = Buffer.alloc(0)) => (part === first ? first.subarray(mark) : part);
+  }
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  return (part) => {
+    try {
+      return Buffer.from(decoder.decode(part, { stream: part !== undefined }));
+    } catch {
+      throw new HttpError(400, 'the file begins as UTF-16, but contains other bytes');
+    }
+  };
+}

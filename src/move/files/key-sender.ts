@@ -1,0 +1,120 @@
+/**
+ * Sends the commands that set imported keys, many at a time, and counts their results. Imports over
+ * HTTP and those of the command line use it.
+ */
+
+import type { Imported, Refusal } from '../../features/http/shapes/jobs.js';
+import { limits } from '../../limits.js';
+import type { Reply } from '../../resp/reply.js';
+import type { Word } from '../../resp/words.js';
+import { shownKey } from '../rdb/shown-key.js';
+
+/** Commands run and are answered in the order of the calls. */
+export type Send = (command: readonly Word[]) => Promise<Reply>;
+
+/** Where a command comes from, for the reason of a refusal. */
+interface Source {
+  readonly line: number;
+  /** Given if the line says little, as in RDB files. */
+  readonly key?: Uint8Array;
+}
+
+/** A command that waits for its reply, or a key that was refused before. */
+interface Sent {
+  readonly source: Source;
+  readonly reply: Promise<Reply> | Error;
+  readonly bytes: number;
+}
+
+export interface SenderOptions {
+  /** Keys that exist already are kept. */
+  readonly keepsKnown: boolean;
+  /** The maximum number of keys that are set at the same time. */
+  readonly keysAtOnce: number;
+  /** Receives each refusal. The result contains only the first ones. */
+  readonly onRefusal?: (refusal: Refusal) => void;
+}
+
+export class KeySender {
+  private readonly counts = { set: 0, kept: 0, expired: 0, refused: 0, notKnown: 0 };
+  private readonly refusals: Refusal[] = [];
+  private readonly sent: Sent[] = [];
+  private bytes = 0;
+
+  constructor(
+    private readonly send: Send,
+    private readonly options: SenderOptions,
+  ) {}
+
+  get keepsKnown(): boolean {
+    return this.options.keepsKnown;
+  }
+
+  /** The number of keys that are known to be set or kept. */
+  get settled(): number {
+    return this.counts.set + this.counts.kept;
+  }
+
+  /** Sends the command that sets a key, and resolves when the next one can be sent. */
+  set(source: Source, command: readonly Word[]): Promise<void> {
+    let bytes = 0;
+    for (const word of command) bytes += word.length;
+    const reply = this.send(command);
+    // A failure is thrown when all earlier replies have come. Until then it counts as handled.
+    reply.catch(() => {});
+    return this.add({ source, bytes, reply });
+  }
+
+  /** Counts a key that cannot be set. */
+  refuse(source: Source, why: string): Promise<void> {
+    return this.add({ source, bytes: 0, reply: new Error(why) });
+  }
+
+  private async add(sent: Sent): Promise<void> {
+    this.sent.push(sent);
+    this.bytes += sent.bytes;
+    const { keysAtOnce } = this.options;
+    while (this.sent.length >= keysAtOnce || this.bytes > limits.batchBytesMax) await this.settle();
+  }
+
+  /** Sends a command that sets no key after all others. Returns why it was refused, or null. */
+  async run(...command: readonly Word[]): Promise<string | null> {
+    while (this.sent.length > 0) await this.settle();
+    const reply = await this.send(command);
+    return reply instanceof Error ? reply.message : null;
+  }
+
+  /** Counts a key that had expired before it could be imported. */
+  expired(): void {
+    this.counts.expired++;
+  }
+
+  /** Waits for the oldest command. */
+  private async settle(): Promise<void> {
+    const sent = this.sent.shift()!;
+    const reply = await sent.reply;
+    this.bytes -= sent.bytes;
+    if (!(reply instanceof Error)) this.counts[reply === null ? 'kept' : 'set']++;
+    // RESTORE says this of a key that exists.
+    else if (reply.message.startsWith('BUSYKEY ')) this.counts.kept++;
+    else if (reply.message.startsWith('UNCERTAIN ')) this.counts.notKnown++;
+    else {
+      this.counts.refused++;
+      this.explain(sent.source, reply.message, reply !== sent.reply);
+    }
+  }
+
+  private explain({ line, key }: Source, text: string, wasSent: boolean): void {
+    const about = key === undefined ? '' : `'${shownKey(key)}' ${wasSent ? 'was refused: ' : ''}`;
+    const refusal = { line, why: about + text };
+    if (this.refusals.length < limits.importRefusalsMax) this.refusals.push(refusal);
+    this.options.onRefusal?.(refusal);
+  }
+
+  async end(): Promise<Imported> {
+    while (this.sent.length > 0) await this.settle();
+    const [first] = this.refusals;
+    const why = first === undefined ? null : `line ${first.line}: ${first.why}`;
+    return { ...this.counts, why, refusals: this.refusals };
+  }
+}

@@ -1,0 +1,90 @@
+/** Imports a file that Redis or Valkey saved. */
+import { FAR_DUE_MAX_MS } from '../../limits.js';
+import { dumpOf } from '../../statemachine/commands/dump-format.js';
+import { typeOfKind } from '../../statemachine/commands/value-types.js';
+import { type RdbKey, type RdbOther, RdbReader } from '../rdb/rdb-reader.js';
+import { nameOfKind } from '../rdb/value-shapes.js';
+import type { FileImport, ImportOptions } from './file-import.js';
+import type { KeySender } from './key-sender.js';
+
+const isSupported = (kind: number) => typeOfKind(kind) !== null;
+
+/** Returns why a key cannot be imported. */
+export function whyLeftOut({ kind, module }: RdbKey): string | null {
+  if (isSupported(kind)) return null;
+  const what = module === null ? nameOfKind(kind) : `a value of the module ${module}`;
+  return `is ${what}, which is not supported`;
+}
+
+export class RdbImport implements FileImport {
+  private readonly reader: RdbReader;
+  /** The database of the file whose keys are being sent, and why they are refused, if so. */
+  private database = -1;
+  private refusal: string | null = null;
+  /** The number of the key in the file. */
+  private line = 0;
+
+  constructor(
+    private readonly sender: KeySender,
+    private readonly options: ImportOptions,
+  ) {
+    const { databaseOf, isWanted, onGrow, valueBytesMax } = options;
+    const wants = (database: number, key: Uint8Array, kind: number) =>
+      isSupported(kind) && databaseOf(database) !== null && isWanted(key);
+    this.reader = new RdbReader({ wants, onGrow, valueBytesMax });
+  }
+
+  async add(part: Buffer): Promise<void> {
+    for (const record of this.reader.read(part)) await this.take(record);
+  }
+
+  async end(): Promise<void> {
+    for (const record of this.reader.finish()) await this.take(record);
+  }
+
+  private take(record: RdbKey | RdbOther): Promise<void> {
+    return record.type === 'key' ? this.takeKey(record) : this.takeOther(record);
+  }
+
+  private async takeKey(record: RdbKey): Promise<void> {
+    const { options, sender } = this;
+    const { database, dueMs, key, kind, value } = record;
+    const source = { line: ++this.line, key };
+    const target = options.databaseOf(database);
+    if (target === null || !options.isWanted(key)) return;
+    if (dueMs !== 0 && dueMs <= options.nowMs()) return sender.expired();
+    const leftOut = whyLeftOut(record);
+    if (leftOut !== null) return sender.refuse(source, leftOut);
+    if (value === null) return sender.refuse(source, 'is longer than proto-max-bulk-len');
+    // The value is only valid now.
+    const payload = dumpOf(kind, [value], Buffer.allocUnsafe);
+    if (database !== this.database) {
+      this.refusal = await sender.run('SELECT', String(target));
+      this.database = database;
+    }
+    if (this.refusal !== null) {
+      return sender.refuse(source, `is in database ${target}: ${this.refusal}`);
+    }
+    const replace = sender.keepsKnown ? [] : ['REPLACE'];
+    // As doubles, the latest times of Redis are rounded up to one that RESTORE refuses.
+    const due = String(Math.min(dueMs, FAR_DUE_MAX_MS));
+    await sender.set(source, ['RESTORE', key, due, payload, 'ABSTTL', ...replace]);
+  }
+
+  private async takeOther({ type, name, content }: RdbOther): Promise<void> {
+    const { line, options, sender } = this;
+    if (type === 'field' || !options.takesFunctions) return;
+    if (type === 'library') {
+      const replace = sender.keepsKnown ? [] : ['REPLACE'];
+      const refusal = await sender.run('FUNCTION', 'LOAD', ...replace, content);
+      if (refusal !== null) await sender.refuse({ line }, `a library of functions: ${refusal}`);
+    } else if (type === 'module data') {
+      await sender.refuse({ line }, `the module ${name} has stored data, which is not supported`);
+    } else {
+      await sender.refuse(
+        { line },
+        'functions of a release candidate of Redis 7.0 are not supported',
+      );
+    }
+  }
+}

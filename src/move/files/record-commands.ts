@@ -1,0 +1,71 @@
+/** Turns the records of JSON and CSV files into commands. */
+
+import { collectionNames, dumpOfJson } from '../../features/http/collection-json.js';
+import { decodePart } from '../../features/http/percent.js';
+import { bytesOfText } from '../../features/http/utf8-text.js';
+import type { Word } from '../../resp/words.js';
+import { withKnownNames } from './field-names.js';
+import type { Fields } from './file-records.js';
+import { ttlMsIn } from './ttl.js';
+
+const types = collectionNames.join(', ').replace(/, (?=\w+$)/, ' or ');
+
+function valueIn({ value, base64 }: Fields): Word {
+  if (typeof value === 'string') return bytesOfText(value);
+  if (typeof value === 'object' && value !== null) {
+    throw new Error(`its value is not a text: put it in quotes, or add a type (${types})`);
+  }
+  if (value !== undefined) throw new Error('its value is not a text: put it in quotes');
+  return bytesIn(base64);
+}
+
+function bytesIn(base64: unknown): Uint8Array {
+  if (base64 instanceof Uint8Array) return base64;
+  if (typeof base64 !== 'string') throw new Error('its value is missing');
+  if (!/^[\w+/-]*={0,2}$/.test(base64)) throw new Error('its value is not base64');
+  return Buffer.from(base64, 'base64');
+}
+
+/** Files of other programs do not encode keys. Exports say that they do. */
+function keyIn({ key, keyEncoding }: Fields): Word {
+  if (typeof key !== 'string') throw new Error('its key is missing, or not a text');
+  const bytes = bytesOfText(key);
+  if (keyEncoding === undefined || keyEncoding === null) return bytes;
+  if (keyEncoding === 'percent') return decodePart(bytes.toString('latin1'));
+  throw new Error("its keyEncoding is not known: use 'percent', or leave it out");
+}
+
+function typeIn({ type }: Fields): string {
+  const name = String(type ?? 'string')
+    .normalize('NFKC')
+    .trim()
+    .toLowerCase();
+  if (name === 'string' || collectionNames.includes(name)) return name;
+  throw new Error(`its type is not known: use string, ${types}`);
+}
+
+/** A cell of a table contains the JSON of a collection as text. */
+function payloadIn(type: string, { value, base64 }: Fields): Uint8Array {
+  if (value === undefined) return bytesIn(base64);
+  if (typeof value !== 'string') return dumpOfJson(type, value);
+  try {
+    return dumpOfJson(type, JSON.parse(value));
+  } catch (error) {
+    throw error instanceof SyntaxError ? new Error(`its ${type} is not valid JSON`) : error;
+  }
+}
+
+/**
+ * Returns the command that sets the key of a record. Throws an Error that explains what is wrong
+ * with the record.
+ */
+export function commandIn(given: Fields, keepsKnown: boolean): readonly Word[] {
+  const fields = withKnownNames(given);
+  const [key, type, ttlMs] = [keyIn(fields), typeIn(fields), ttlMsIn(fields)];
+  if (type !== 'string') {
+    const payload = payloadIn(type, fields);
+    return ['RESTORE', key, String(ttlMs ?? 0), payload, ...(keepsKnown ? [] : ['REPLACE'])];
+  }
+  const expiry = ttlMs === null ? [] : ['PX', String(ttlMs)];
+  return ['SET', key, valueIn(fields), ...expiry, ...(keepsKnown ? ['NX'] : [])];
+}

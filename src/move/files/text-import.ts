@@ -1,0 +1,54 @@
+/** Imports a file of JSON or CSV. */
+
+import { HttpError } from '../../features/http/http-error.js';
+import { limits } from '../../limits.js';
+import { bytesOf } from '../../resp/words.js';
+import { AnyRecords } from './any-records.js';
+import { Base64Value } from './base64-value.js';
+import { decoderOf } from './encodings.js';
+import type { FileImport, ImportOptions } from './file-import.js';
+import type { FileRecord } from './file-records.js';
+import type { KeySender } from './key-sender.js';
+import { commandIn } from './record-commands.js';
+
+export class TextImport implements FileImport {
+  private readonly records: AnyRecords;
+  private readonly decode: (part?: Buffer) => Buffer;
+
+  /** Throws HttpError 400 if the file is not a text. */
+  constructor(
+    first: Buffer,
+    private readonly sender: KeySender,
+    private readonly options: ImportOptions,
+  ) {
+    const { databaseOf, onGrow, valueBytesMax } = options;
+    if (databaseOf(0) === null) {
+      throw new HttpError(400, 'only RDB files have keys of other databases than 0');
+    }
+    this.decode = decoderOf(first);
+    // Reserves memory for the longest record. Only a value in base64 can be longer.
+    onGrow(limits.httpJsonBytesMax);
+    this.records = new AnyRecords(new Base64Value(valueBytesMax, onGrow));
+  }
+
+  async add(part: Buffer): Promise<void> {
+    for (const record of this.records.read(this.decode(part))) await this.take(record);
+  }
+
+  async end(): Promise<void> {
+    for (const record of this.records.read(this.decode())) await this.take(record);
+    for (const record of this.records.end()) await this.take(record);
+  }
+
+  private async take({ line, fields }: FileRecord): Promise<void> {
+    const { sender } = this;
+    if (typeof fields === 'string') return sender.refuse({ line }, fields);
+    let command: ReturnType<typeof commandIn>;
+    try {
+      command = commandIn(fields, sender.keepsKnown);
+    } catch (error) {
+      return sender.refuse({ line }, (error as Error).message);
+    }
+    if (this.options.isWanted(bytesOf(command[1]!))) await sender.set({ line }, command);
+  }
+}

@@ -1,0 +1,212 @@
+/**
+ * A port from which Redis, Valkey and other programs that speak PSYNC replicate. They first get all
+ * keys, and then every change. See README.md for how to use it.
+ */
+import type { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { limits } from '../../limits.js';
+import { type HostPort, isLoopback, withoutMapping } from '../../net/host-port.js';
+import { ReadBuffer } from '../../net/read-into.js';
+import { Listener } from '../../net/sockets.js';
+import { ChangeLog } from './change-log.js';
+import { Follower, type FollowerLogin, type FollowerStatus } from './follower.js';
+import { FullCopy } from './full-copy.js';
+import type { Command, KeysAndChanges } from './keys-and-changes.js';
+
+export interface FollowerServerOptions {
+  readonly source: KeysAndChanges;
+  readonly login: FollowerLogin;
+  /** At least this many bytes of the newest changes are held in memory, for all followers. */
+  readonly backlogBytes: number;
+  /** Receives what happens to followers, as lines for operators. */
+  readonly note: (line: string) => void;
+  /**
+   * Called when a Redis that this program follows hands over with FAILOVER. Resolves when the
+   * source has everything up to this offset of its stream. That Redis then continues as a follower
+   * without a copy of the keys. If absent, such requests are refused.
+   */
+  readonly takeOver?: (id: string, offset: number) => Promise<void>;
+  /** The maximum time without any sign that a follower reads. The default is that of Redis. */
+  readonly silenceMsMax?: number;
+}
+
+const tickMs = 1000;
+/** Followers notice within a minute that a connection is lost. */
+const pingEveryTicks = 10;
+const silenceMsDefault = 60_000;
+const waitStepMs = 10;
+
+const protectedText =
+  '-DENIED this port has no password, so it only accepts connections from the same machine\r\n';
+
+export class FollowerServer {
+  private readonly followers = new Set<Follower>();
+  private readonly log: ChangeLog;
+  private readonly listener: Listener;
+  private copy: FullCopy | null = null;
+  /** Resolves when the changes are written to the log. Null before the first follower. */
+  private begun: Promise<void> | null = null;
+  private timer: NodeJS.Timeout | undefined;
+  private ticks = 0;
+  /** The ID and offset at which a master has handed over, or an empty text. */
+  private takenOverAt = '';
+
+  constructor(private readonly options: FollowerServerOptions) {
+    this.log = new ChangeLog(options.backlogBytes);
+    this.listener = new Listener({
+      buffer: new ReadBuffer(limits.clientReadBytes),
+      allowHalfOpen: false,
+      keepAlive: true,
+      refusal: (socket) => this.refusal(socket),
+      onSocket: (socket) => this.accept(socket),
+      onError: (error) => options.note(`The port for followers failed: ${error.message}`),
+    });
+  }
+
+  /** Port 0 means any free port. Rejects if the port is not available. */
+  async start({ host, port }: HostPort): Promise<void> {
+    await this.listener.start(host, port);
+    this.timer = setInterval(() => this.tick(), tickMs);
+  }
+
+  get port(): number {
+    return this.listener.port;
+  }
+
+  status(): readonly FollowerStatus[] {
+    return [...this.followers].flatMap(({ status }) => status ?? []);
+  }
+
+  close(): Promise<void> {
+    clearInterval(this.timer);
+    return this.listener.closeNow();
+  }
+
+  private refusal({ remoteAddress }: Socket): string | null {
+    const isLocal = isLoopback(withoutMapping(remoteAddress ?? '127.0.0.1'));
+    if (this.options.login.password === '' && !isLocal) return protectedText;
+    return this.followers.size < limits.followersMax
+      ? null
+      : '-ERR max number of clients reached\r\n';
+  }
+
+  private accept(socket: Socket): (bytes: Buffer) => void {
+    const { login, note, silenceMsMax = silenceMsDefault } = this.options;
+    const follower: Follower = new Follower(socket, {
+      ...{ log: this.log, login, note, silenceMsMax },
+      copy: () => this.currentCopy(),
+      takeOver: (id, offset) => this.takeOver(follower, id, offset),
+      wait: (followers, isOver) => this.wait(followers, isOver),
+      info: () => this.info(),
+    });
+    this.followers.add(follower);
+    socket.on('close', () => this.followers.delete(follower));
+    return (bytes) => follower.receive(bytes);
+  }
+
+  private tick(): void {
+    for (const follower of this.followers) follower.tick();
+    this.ticks++;
+    if (this.ticks % pingEveryTicks === 0 && this.status().length > 0) this.writeAlone(['PING']);
+  }
+
+  private begin(): Promise<void> {
+    const sink = {
+      write: (database: number, commands: readonly Command[]) => {
+        this.log.write(database, commands);
+        this.send();
+      },
+      restart: () => this.restart(0, null),
+    };
+    this.begun ??= this.options.source.follow(sink).catch((error) => {
+      this.begun = null;
+      throw error;
+    });
+    return this.begun;
+  }
+
+  /** Returns the copy that others are getting, unless it is old. The caller releases it. */
+  private async currentCopy(): Promise<FullCopy> {
+    await this.begin();
+    const { log, options } = this;
+    let { copy } = this;
+    const isNew = copy !== null && copy.from >= log.start;
+    if (!isNew || !copy!.isUsed || log.end - copy!.from > options.backlogBytes / 2) {
+      copy = new FullCopy(log.begin(), options.source);
+      this.copy = copy;
+    }
+    copy!.retain();
+    return copy!;
+  }
+
+  /** Begins another stream at this offset. All followers but one have to copy the keys again. */
+  private restart(at: number, kept: Follower | null): void {
+    this.log.restart(at);
+    this.takenOverAt = '';
+    for (const each of this.followers) {
+      if (each !== kept && each.status !== null) each.end('must copy all keys again');
+    }
+  }
+
+  private async takeOver(follower: Follower, id: string, offset: number): Promise<void> {
+    const { takeOver } = this.options;
+    if (takeOver === undefined) throw new Error('this port does not take part in a FAILOVER');
+    // It asks again if it has lost the connection before the answer. The log has what it needs.
+    const place = `${id} ${offset}`;
+    if (place === this.takenOverAt) return;
+    await this.begin();
+    // What is written from now on reaches the old server, even if it knows some of it already.
+    this.restart(offset, follower);
+    await takeOver(id, offset);
+    this.takenOverAt = place;
+  }
+
+  private writeAlone(command: Command): void {
+    this.log.writeAlone(command);
+    this.send();
+  }
+
+  private send(): void {
+    for (const follower of this.followers) follower.send();
+  }
+
+  private async wait(followers: number, isOver: () => boolean): Promise<number> {
+    // Right after REPLICAOF the first follower may not have connected yet.
+    while (this.begun === null && followers > 0 && !isOver()) await sleep(waitStepMs);
+    let end = Number.POSITIVE_INFINITY;
+    const known = this.begun?.then(() => this.options.source.caughtUp());
+    known?.then(
+      () => {
+        end = this.log.end;
+        this.writeAlone(['REPLCONF', 'GETACK', '*']);
+      },
+      () => {},
+    );
+    const reached = () => [...this.followers].filter((each) => each.hasAll(end)).length;
+    while (reached() < followers && !isOver()) await sleep(waitStepMs);
+    return reached();
+  }
+
+  /** The answer to INFO, with the fields of Redis. */
+  private info(): string {
+    const { log } = this;
+    const followers = this.status();
+    const lines = followers.map(({ address, state, behindBytes, silentMs }, at) => {
+      const [, host, port] = /^(.*):(\d+)$/.exec(address)!;
+      const name = state === 'following' ? 'online' : 'send_bulk';
+      const place = `ip=${host},port=${port},state=${name}`;
+      const offset = log.end - behindBytes;
+      const lag = Math.floor(silentMs / 1000);
+      return `slave${at}:${place},offset=${offset},lag=${lag}`;
+    });
+    return [
+      '# Replication',
+      'role:master',
+      `connected_slaves:${followers.length}`,
+      ...lines,
+      `master_replid:${log.id}`,
+      `master_repl_offset:${log.end}`,
+      '',
+    ].join('\r\n');
+  }
+}

@@ -1,0 +1,302 @@
+/**
+ * One connection to the port for followers: a server that replicates from here, or a client that
+ * asks for their status. It first sends all keys if necessary, and then the changes, as fast as the
+ * other side reads them.
+ */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { limits } from '../../limits.js';
+import type { Args } from '../../resp/args.js';
+import { RequestParser } from '../../resp/request-parser.js';
+import type { ChangeLog } from './change-log.js';
+import type { FullCopy } from './full-copy.js';
+
+/** The login that followers must send. */
+export interface FollowerLogin {
+  /** If absent, the default user. */
+  readonly user?: string | undefined;
+  /** If empty, every login is accepted. */
+  readonly password: string;
+}
+
+/** The state of a follower, as operators see it. */
+export interface FollowerStatus {
+  /** Where it comes from, with the port on which it listens. */
+  readonly address: string;
+  /** Waits until the keys are read, receives them, loads them, or receives changes. */
+  readonly state: 'waiting' | 'copying' | 'loading' | 'following';
+  /** The size of all keys, and how much of it was sent. 0 if the changes suffice. */
+  readonly copyBytes: number;
+  readonly sentBytes: number;
+  /** Changes that it has not confirmed, in bytes. */
+  readonly behindBytes: number;
+  /** Time since its last sign of life. */
+  readonly silentMs: number;
+}
+
+/** What a connection needs of the server. */
+export interface FollowerParts {
+  readonly log: ChangeLog;
+  readonly login: FollowerLogin;
+  /** Maximum time without any sign that the other side reads. */
+  readonly silenceMsMax: number;
+  /** Begins to follow the changes, if nobody did before, and returns all keys of a later moment. */
+  readonly copy: () => Promise<FullCopy>;
+  /** Prepares for a Redis that hands over to this program. Throws if that is not possible. */
+  readonly takeOver: (id: string, offset: number) => Promise<void>;
+  /** Waits until this number of followers has everything, and returns how many have. */
+  readonly wait: (followers: number, isOver: () => boolean) => Promise<number>;
+  readonly info: () => string;
+  readonly note: (line: string) => void;
+}
+
+const okay = '+OK\r\n';
+const offsetDigitsMax = 16;
+
+export class Follower {
+  private readonly parser = new RequestParser();
+  private state: FollowerStatus['state'] | 'client' | 'closed' = 'client';
+  private isLoggedIn: boolean;
+  private listeningPort = '';
+  private copy: FullCopy | null = null;
+  private sentBytes = 0;
+  /** The next position in the log to send. */
+  private position = 0;
+  /** What the follower has confirmed, or -1. */
+  private confirmed = -1;
+  /** Whether it has received all keys, but confirmed nothing since. */
+  private isLoading = false;
+  private isFull = false;
+  private aliveAtMs = performance.now();
+  private drained = () => {};
+
+  constructor(
+    private readonly socket: Socket,
+    private readonly parts: FollowerParts,
+  ) {
+    this.isLoggedIn = parts.login.password === '';
+    this.parser.authenticated = this.isLoggedIn;
+    this.parser.queryBytesMax = limits.followerQueryBytesMax;
+    socket.on('drain', () => {
+      this.isFull = false;
+      this.aliveAtMs = performance.now();
+      this.drained();
+      this.send();
+    });
+    socket.on('error', () => {});
+    socket.on('close', () => this.closed());
+  }
+
+  /** Returns null for a connection that does not replicate. */
+  get status(): FollowerStatus | null {
+    const { copy, sentBytes } = this;
+    if (this.state === 'client' || this.state === 'closed') return null;
+    const state = this.isLoading ? 'loading' : this.state;
+    const behindBytes = this.parts.log.end - Math.max(this.confirmed, copy?.from ?? 0);
+    const silentMs = performance.now() - this.aliveAtMs;
+    const copyBytes = copy?.length ?? 0;
+    return { address: this.address, state, copyBytes, sentBytes, behindBytes, silentMs };
+  }
+
+  /** Whether it has confirmed all changes before this position. */
+  hasAll(position: number): boolean {
+    return this.state === 'following' && !this.isLoading && this.confirmed >= position;
+  }
+
+  private get address(): string {
+    const { remoteAddress = 'unknown', remotePort } = this.socket;
+    return `${remoteAddress}:${this.listeningPort || remotePort}`;
+  }
+
+  receive(bytes: Buffer): void {
+    // While a follower loads the keys, it sends empty lines.
+    this.aliveAtMs = performance.now();
+    const { parser } = this;
+    parser.feed(bytes);
+    while (parser.next()) this.run(parser.args);
+    if (parser.error !== null) this.reply(`-ERR Protocol error: ${parser.error}\r\n`);
+    if (parser.failed) this.socket.destroySoon();
+    else parser.keep();
+  }
+
+  /** Sends the next changes. Call it when there are new ones. */
+  send(): void {
+    const { log } = this.parts;
+    while (this.state === 'following') {
+      if (this.position < log.start) {
+        return this.end('has fallen behind by more than the backlog, and must copy all keys again');
+      }
+      if (this.isFull || this.position === log.end) return;
+      const bytes = log.read(this.position, limits.followerWriteBytes);
+      this.position += bytes.length;
+      this.isFull = !this.socket.write(bytes);
+    }
+  }
+
+  /** Called every second. */
+  tick(): void {
+    // Redis ignores empty lines, but knows that the connection works.
+    if (this.state === 'waiting') return void this.socket.write('\n');
+    // Clients that wait for an answer are silent.
+    if (this.state === 'client' && this.isLoggedIn) return;
+    if (performance.now() - this.aliveAtMs > this.parts.silenceMsMax) {
+      this.end('does not answer any more');
+    }
+  }
+
+  /** Closes the connection. Followers connect again. */
+  end(why: string): void {
+    if (this.status !== null) this.parts.note(`${this.address} ${why}`);
+    this.closed();
+    this.socket.destroy();
+  }
+
+  private closed(): void {
+    this.state = 'closed';
+    this.copy?.release();
+    this.copy = null;
+    this.drained();
+  }
+
+  private reply(text: string): void {
+    // What follows PSYNC are only keys and changes.
+    if (this.state === 'client') this.socket.write(text);
+  }
+
+  private run(args: Args): void {
+    if (args.is(0, 'AUTH')) return this.logIn(args);
+    if (!this.isLoggedIn) return this.reply('-NOAUTH Authentication required.\r\n');
+    if (args.is(0, 'REPLCONF')) this.configure(args);
+    else if (args.is(0, 'PING')) this.reply('+PONG\r\n');
+    else if (this.state !== 'client') return;
+    else if (args.is(0, 'PSYNC') && args.count >= 3) void this.start(args);
+    else if (args.is(0, 'SYNC')) void this.copyAll(false);
+    else if (args.is(0, 'WAIT') && args.count === 3) void this.wait(args);
+    else if (args.is(0, 'INFO')) {
+      const text = this.parts.info();
+      this.reply(`$${Buffer.byteLength(text)}\r\n${text}\r\n`);
+    } else if (args.is(0, 'QUIT')) {
+      this.reply(okay);
+      this.socket.destroySoon();
+    } else {
+      this.reply(
+        '-ERR this port only serves PSYNC, SYNC, INFO and WAIT: use a node of tgcache\r\n',
+      );
+    }
+  }
+
+  private logIn(args: Args): void {
+    const { user = 'default', password } = this.parts.login;
+    const givenUser = args.count > 2 ? args.text(1) : 'default';
+    const given = args.count > 1 ? Buffer.from(args.view(args.count - 1)) : Buffer.alloc(0);
+    const isRight = timingSafeEqual(digest(given), digest(password)) && givenUser === user;
+    if (password === '' || isRight) {
+      this.isLoggedIn = true;
+      this.parser.authenticated = true;
+      return this.reply(okay);
+    }
+    this.reply('-WRONGPASS invalid username-password pair or user is disabled.\r\n');
+  }
+
+  private configure(args: Args): void {
+    for (let at = 1; at + 1 < args.count; at += 2) {
+      if (args.is(at, 'ACK')) {
+        this.confirmed = Number(args.text(at + 1, offsetDigitsMax)) || 0;
+        this.isLoading = false;
+        return;
+      }
+      if (args.is(at, 'GETACK')) return;
+      if (args.is(at, 'LISTENING-PORT')) this.listeningPort = args.text(at + 1, 5);
+    }
+    this.reply(okay);
+  }
+
+  /** Answers PSYNC. The arguments are the stream that the follower knows, and the next offset. */
+  private async start(args: Args): Promise<void> {
+    const { log, note, takeOver } = this.parts;
+    const id = args.text(1);
+    const next = Number(args.text(2)) - 1;
+    if (args.count > 3 && args.is(3, 'FAILOVER')) {
+      this.state = 'waiting';
+      const refusal = await takeOver(id, next).then(
+        () => null,
+        (error: Error) => error.message,
+      );
+      if (this.isClosed) return;
+      if (refusal !== null) {
+        this.state = 'client';
+        return this.reply(`-ERR ${refusal}\r\n`);
+      }
+    } else if (id !== log.id || !(next >= log.start && next <= log.end)) return this.copyAll(true);
+    this.socket.write(`+CONTINUE ${log.id}\r\n`);
+    this.follow(next);
+    note(`${this.address} continues where it was`);
+  }
+
+  private async copyAll(hasOffset: boolean): Promise<void> {
+    const { log, note } = this.parts;
+    this.state = 'waiting';
+    try {
+      const copy = await this.parts.copy();
+      if (this.isClosed) return copy.release();
+      this.copy = copy;
+      if (hasOffset) this.socket.write(`+FULLRESYNC ${log.id} ${copy.from}\r\n`);
+      await copy.written;
+      await this.sendCopy(copy);
+    } catch (error) {
+      if (this.isClosed) return;
+      note(`${this.address} did not get all keys: ${(error as Error).message}`);
+      // It connects again at once, and each copy of all keys is work for the source.
+      await sleep(limits.followerRetryMs, undefined, { ref: false });
+      if (!this.isClosed) this.end('is disconnected, so that it tries again');
+    }
+  }
+
+  private get isClosed(): boolean {
+    return this.state === 'closed';
+  }
+
+  private async sendCopy(copy: FullCopy): Promise<void> {
+    if (this.isClosed) return;
+    this.state = 'copying';
+    this.aliveAtMs = performance.now();
+    this.socket.write(`$${copy.length}\r\n`);
+    while (this.sentBytes < copy.length!) {
+      const bytes = await copy.read(this.sentBytes, limits.followerWriteBytes);
+      if (this.isClosed) return;
+      this.isFull = !this.socket.write(bytes);
+      if (this.isFull) await new Promise<void>((resolve) => (this.drained = resolve));
+      if (this.isClosed) return;
+      this.sentBytes += bytes.length;
+    }
+    this.isLoading = true;
+    this.follow(copy.from);
+    this.copy = null;
+    copy.release();
+  }
+
+  private follow(position: number): void {
+    this.position = position;
+    this.confirmed = position;
+    this.state = 'following';
+    this.aliveAtMs = performance.now();
+    this.send();
+  }
+
+  private async wait(args: Args): Promise<void> {
+    const [followers, timeoutMs] = [Number(args.text(1)), Number(args.text(2))];
+    if (!(followers >= 0 && timeoutMs >= 0)) {
+      return this.reply('-ERR value is not an integer or out of range\r\n');
+    }
+    // As in Redis, 0 means no limit.
+    const untilMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : performance.now() + timeoutMs;
+    const isOver = () => this.isClosed || performance.now() > untilMs;
+    this.reply(`:${await this.parts.wait(followers, isOver)}\r\n`);
+  }
+}
+
+/** Texts of equal length can be compared in constant time. */
+function digest(text: string | Buffer): Buffer {
+  return createHash('sha256').update(text).digest();
+}

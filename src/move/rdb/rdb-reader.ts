@@ -1,0 +1,444 @@
+/**
+ * Reads the files that Redis and Valkey save, piece by piece and in constant memory. It finds the
+ * end of each value but does not decode it, because RESTORE takes the value as it is in the file.
+ */
+import { Crc64 } from '../../statemachine/bytes/crc64.js';
+import { kindOf } from '../../statemachine/commands/dump-format.js';
+import { DumpReader } from '../../statemachine/commands/dump-reader.js';
+import { KEY_BYTES_MAX } from '../../statemachine/keyspace/record-table.js';
+import { Code } from './codes.js';
+import { shownKey } from './shown-key.js';
+import { type Shape, shapeOf } from './value-shapes.js';
+
+/** A key with its value. The value is valid until the next record is requested. */
+export interface RdbKey {
+  readonly type: 'key';
+  readonly database: number;
+  readonly key: Uint8Array;
+  /** The kind of the value (kindOf). */
+  readonly kind: number;
+  /** When the key expires, in unix ms, or 0 if it does not. */
+  readonly dueMs: number;
+  /** The value as it is in the file. Null if it was not wanted, or is too long. */
+  readonly value: Uint8Array | null;
+  /** The length of the strings in the value, after they are unpacked. */
+  readonly valueBytes: number;
+  /** The name of the module to which the value belongs, or null. */
+  readonly module: string | null;
+}
+
+/** Something in the file that is not a key. */
+export interface RdbOther {
+  /** A field describes the file, such as `redis-ver`. A library contains functions. */
+  readonly type: 'field' | 'library' | 'module data' | 'old functions';
+  /** The name of the field or module. Otherwise empty. */
+  readonly name: string;
+  /** The value of the field or the code of the library. */
+  readonly content: Uint8Array;
+}
+
+export type RdbRecord = RdbKey | RdbOther;
+
+/** The file is damaged, cut off or newer than this program. The message says where. */
+export class RdbError extends Error {}
+
+/** Records about the memory and the slots of Redis, which have no meaning here. */
+const ignored: ReadonlyMap<number, Shape> = new Map<number, Shape>([
+  // The number of keys, the frequency and idle time of a key, and the size of a slot.
+  [251, ['length', 'length']],
+  [249, [1]],
+  [248, ['length']],
+  [244, ['length', 'length', 'length']],
+  // The idle time in files of Redis Enterprise.
+  [107, ['length']],
+]);
+/** Redis and Valkey use this code for different records: data of modules, and moving slots. */
+const codeOfEach = 243;
+const metadata: Shape = [[4, 'module']];
+const movingSlots: Shape = ['string', ['length', 'length']];
+
+const headerBytes = 9;
+const checksumBytes = 8;
+/** Earlier versions have no checksum. */
+const checksumVersion = 5;
+/** Maximum length of what comes before the bytes of a string. */
+const headBytesMax = 19;
+/** Each command in an append-only file begins with an asterisk. */
+const firstOfCommand = 42;
+const noBytes = new Uint8Array(0);
+
+/** Yields null while more bytes of the file are needed. */
+type Waiting<T = void> = Generator<null, T, void>;
+
+/** Returns whether a file that begins with these bytes is one of Redis or Valkey. */
+export function isRdb(first: Uint8Array): boolean {
+  return /^(REDIS\d{4}|VALKEY\d{3})/.test(String.fromCharCode(...first.subarray(0, headerBytes)));
+}
+
+export interface RdbOptions {
+  /** Returns whether the value of a key is needed. The default is that none is. */
+  readonly wants?: (database: number, key: Uint8Array, kind: number) => boolean;
+  /** Maximum length of a value. Longer ones are skipped. */
+  readonly valueBytesMax?: number;
+  /** Called with the number of bytes before more memory is used. */
+  readonly onGrow?: (bytes: number) => void;
+}
+
+export class RdbReader {
+  private readonly records = this.run();
+  private readonly checksum = new Crc64();
+  /** Contains the part of the file that was not read yet, and the value that is being read. */
+  private buffer = new Uint8Array(noBytes);
+  private end = 0;
+  private input = new DumpReader(0, noBytes);
+  /** Position of the buffer in the file. */
+  private bufferAt = 0;
+  /** Position in the buffer up to which the checksum contains the file. */
+  private summed = 0;
+  /** Where the value that is being read begins in the buffer, or -1 if it is not kept. */
+  private valueFrom = -1;
+  private valueBytes = 0;
+  private module: string | null = null;
+  private isOfValkey = false;
+  private version = 0;
+  private isEnded = false;
+  /** The key that was read last, for errors. */
+  private lastKey: Uint8Array | null = null;
+  private isInValue = false;
+
+  constructor(private readonly options: RdbOptions = {}) {}
+
+  /** The number of bytes that were read. */
+  get position(): number {
+    return this.bufferAt + this.input.at;
+  }
+
+  /** Returns the records that are complete with this piece. Throws RdbError. */
+  read(piece: Uint8Array): Generator<RdbRecord, void, void> {
+    this.add(piece);
+    return this.complete();
+  }
+
+  /** Returns the last records. Throws RdbError if the file is not complete. */
+  finish(): Generator<RdbRecord, void, void> {
+    this.isEnded = true;
+    return this.complete();
+  }
+
+  private *complete(): Generator<RdbRecord, void, void> {
+    for (;;) {
+      const { value, done } = this.records.next();
+      if (done === true || value === null) return;
+      yield value;
+    }
+  }
+
+  private add(piece: Uint8Array): void {
+    const { input, options } = this;
+    const valueBytesMax = options.valueBytesMax ?? Number.POSITIVE_INFINITY;
+    this.sum(input.at);
+    if (this.valueFrom >= 0 && this.end - this.valueFrom > valueBytesMax) this.valueFrom = -1;
+    const from = this.valueFrom < 0 ? input.at : this.valueFrom;
+    const kept = this.end - from;
+    if (this.end + piece.length > this.buffer.length) {
+      const least = kept + piece.length;
+      if (least > this.buffer.length) {
+        const size = Math.max(2 * this.buffer.length, least);
+        options.onGrow?.(size - this.buffer.length);
+        const wider = new Uint8Array(size);
+        wider.set(this.buffer.subarray(from, this.end));
+        this.buffer = wider;
+      } else this.buffer.copyWithin(0, from, this.end);
+      this.bufferAt += from;
+      this.summed -= from;
+      if (this.valueFrom >= 0) this.valueFrom = 0;
+      input.at -= from;
+      this.end = kept;
+    }
+    this.buffer.set(piece, this.end);
+    this.end += piece.length;
+    this.input = new DumpReader(0, this.buffer.subarray(0, this.end));
+    this.input.at = input.at;
+  }
+
+  private sum(to: number): void {
+    this.checksum.add(this.buffer, this.summed, to);
+    this.summed = to;
+  }
+
+  private get left(): number {
+    return this.end - this.input.at;
+  }
+
+  private damaged(why = 'the file is damaged'): RdbError {
+    const isCut = this.isEnded && this.left < headBytesMax;
+    const text = isCut ? 'the file ends too early: it was cut off' : why;
+    const record = this.isInValue ? 'in the value of' : 'after';
+    const place = this.lastKey === null ? '' : `, ${record} '${shownKey(this.lastKey)}'`;
+    return new RdbError(`${text} (at byte ${this.position}${place})`);
+  }
+
+  private *run(): Generator<RdbRecord | null, void, void> {
+    yield* this.header();
+    let database = 0;
+    let dueMs = 0;
+    for (;;) {
+      const code = this.left > 0 ? this.input.nextByte()! : yield* this.byte();
+      if (code === Code.end) {
+        yield* this.checkSum();
+        return yield* this.refuseCommands();
+      }
+      if (code === Code.database) database = yield* this.number();
+      else if (code === Code.dueMs || code === Code.dueSeconds) {
+        dueMs = yield* this.due(code === Code.dueMs);
+      } else if (code >= Code.library || ignored.has(code) || code === codeOfEach) {
+        const other = yield* this.other(code);
+        if (other !== null) yield other;
+      } else {
+        yield yield* this.key(kindOf(code, this.isOfValkey), database, dueMs);
+        dueMs = 0;
+        this.valueFrom = -1;
+      }
+      this.isInValue = false;
+    }
+  }
+
+  private *header(): Waiting {
+    yield* this.wait(headerBytes);
+    const first = this.buffer.subarray(0, headerBytes);
+    if (!isRdb(first)) throw new RdbError('this is not an RDB file of Redis or Valkey');
+    const [, name, version] = /^([A-Z]+)(\d+)$/.exec(String.fromCharCode(...first))!;
+    this.isOfValkey = name === 'VALKEY';
+    this.version = Number(version);
+    this.input.at = headerBytes;
+  }
+
+  private *checkSum(): Waiting {
+    this.sum(this.input.at);
+    if (this.version < checksumVersion) return;
+    yield* this.wait(checksumBytes);
+    if (this.left < checksumBytes) throw this.damaged();
+    const { at } = this.input;
+    const stored = this.buffer.subarray(at, at + checksumBytes);
+    this.input.at += checksumBytes;
+    const sum = this.checksum.sum();
+    // Redis writes zeros if its checksums are switched off.
+    if (stored.every((byte) => byte === 0) || stored.every((byte, nth) => byte === sum[nth]))
+      return;
+    throw new RdbError('the file is damaged: its checksum is wrong');
+  }
+
+  /** An append-only file of Redis 4 to 6 begins as an RDB file, and later writes follow. */
+  private *refuseCommands(): Waiting {
+    yield* this.wait(1);
+    if (this.left === 0 || this.buffer[this.input.at] !== firstOfCommand) return;
+    throw new RdbError(
+      'this is an append-only file, whose last writes cannot be imported: save an RDB file, for ' +
+        'example with redis-cli --rdb',
+    );
+  }
+
+  private *due(isMs: boolean): Waiting<number> {
+    const bytes = isMs ? 8 : 4;
+    yield* this.wait(bytes);
+    if (this.left < bytes) throw this.damaged();
+    if (isMs) return this.input.time()!;
+    const view = new DataView(this.buffer.buffer, this.input.at, bytes);
+    this.input.at += bytes;
+    return view.getInt32(0, true) * 1000;
+  }
+
+  /** Reads a record that is not a key. Returns null if it has no meaning here. */
+  private *other(code: number): Waiting<RdbOther | null> {
+    if (code === Code.field) {
+      const name = shownKey(yield* this.string());
+      return { type: 'field', name, content: yield* this.string() };
+    }
+    if (code === Code.library) {
+      return { type: 'library', name: '', content: yield* this.string() };
+    }
+    if (code === Code.moduleData) {
+      yield* this.pass(['id', 'length', 'length', 'module']);
+      return { type: 'module data', name: this.module!, content: noBytes };
+    }
+    if (code === Code.oldFunctions) {
+      yield* this.pass(['string', 'string', ['string'], 'string']);
+      return { type: 'old functions', name: '', content: noBytes };
+    }
+    yield* this.pass(ignored.get(code) ?? (this.isOfValkey ? movingSlots : metadata));
+    return null;
+  }
+
+  private *key(kind: number, database: number, dueMs: number): Waiting<RdbKey> {
+    const shape = shapeOf(kind);
+    if (shape === null) {
+      const isOldModule = kind === 6;
+      throw this.damaged(
+        isOldModule
+          ? 'only its module can read a value of a release candidate of Redis 4.0'
+          : `the file is damaged, or newer than this program: values of kind ${kind} are unknown`,
+      );
+    }
+    const key = this.wholeString() ?? (yield* this.string());
+    this.lastKey = key;
+    this.isInValue = true;
+    this.valueBytes = 0;
+    this.module = null;
+    const isWanted = this.options.wants?.(database, key, kind) ?? false;
+    this.valueFrom = isWanted ? this.input.at : -1;
+    if (!this.passWhole(shape)) yield* this.pass(shape);
+    const value = this.valueFrom < 0 ? null : this.buffer.subarray(this.valueFrom, this.input.at);
+    const { valueBytes, module } = this;
+    return { type: 'key', database, key, kind, dueMs, value, valueBytes, module };
+  }
+
+  /**
+   * Returns the next string of the file itself if all of it is in the buffer, otherwise null. The
+   * generators of this class take longer, and most records are short.
+   */
+  private wholeString(): Uint8Array | null {
+    const { input } = this;
+    if (this.left < headBytesMax) return null;
+    const from = input.at;
+    const bytes = input.openString();
+    const isWhole = bytes >= 0 && bytes <= this.left && bytes <= KEY_BYTES_MAX;
+    input.at = from;
+    const string = isWhole ? input.string() : null;
+    if (string === null) input.at = from;
+    return string?.slice() ?? null;
+  }
+
+  /** Moves past a value that is one string if all of it is in the buffer. */
+  private passWhole(shape: Shape): boolean {
+    if (shape.length !== 1 || shape[0] !== 'string' || this.left < headBytesMax) return false;
+    const { input } = this;
+    const from = input.at;
+    const bytes = input.openString();
+    if (bytes < 0 || bytes > this.left) {
+      input.at = from;
+      return false;
+    }
+    this.valueBytes += input.openedLength;
+    input.at += bytes;
+    return true;
+  }
+
+  /** Moves past these parts, as often as they occur. */
+  private *pass(parts: Shape, times = 1): Waiting {
+    for (let left = times; left > 0; left--) {
+      for (const part of parts) {
+        if (typeof part === 'object') yield* this.pass(part, yield* this.number());
+        else if (part === 'module') yield* this.passModuleValue();
+        else if (part === 'elements') yield* this.passElements();
+        else {
+          if (this.left < headBytesMax) yield* this.wait(headBytesMax);
+          const bytes = typeof part === 'number' ? part : this.open(part);
+          if (bytes < 0) throw this.damaged();
+          if (bytes <= this.left) this.input.at += bytes;
+          else yield* this.skip(bytes);
+        }
+      }
+    }
+  }
+
+  /** Returns the number of bytes that follow in this part, or -1 if it is damaged. */
+  private open(part: 'string' | 'length' | 'text' | 'id'): number {
+    const { input } = this;
+    if (part === 'string') {
+      const bytes = input.openString();
+      this.valueBytes += input.openedLength;
+      return bytes;
+    }
+    if (part !== 'text') {
+      const from = input.at;
+      const isWhole = input.number() >= 0;
+      if (part === 'id') this.module = moduleName(this.buffer.subarray(from, input.at));
+      return isWhole ? 0 : -1;
+    }
+    const length = input.nextByte() ?? -1;
+    return length > 252 ? 0 : length;
+  }
+
+  private *passModuleValue(): Waiting {
+    for (let code = yield* this.number(); code !== 0; code = yield* this.number()) {
+      yield* this.passOne(moduleParts, code);
+    }
+  }
+
+  /** The elements of an array follow their number and, if there is one, the position to insert. */
+  private *passElements(): Waiting {
+    const count = yield* this.number();
+    yield* this.pass([['length']]);
+    for (let left = count; left > 0; left--) {
+      yield* this.pass(['length']);
+      yield* this.passOne(elementParts, yield* this.number());
+    }
+  }
+
+  /** Moves past the part with this code. */
+  private *passOne(parts: Shape, code: number): Waiting {
+    const part = parts[code];
+    if (part === undefined) throw this.damaged();
+    yield* this.pass([part]);
+  }
+
+  /** Reads a string of the file itself: a name, a key, or the code of functions. */
+  private *string(): Waiting<Uint8Array> {
+    yield* this.wait(headBytesMax);
+    const from = this.input.at;
+    const bytes = this.input.openString();
+    if (bytes < 0 || bytes > KEY_BYTES_MAX) throw this.damaged();
+    const length = this.input.at - from + bytes;
+    this.input.at = from;
+    yield* this.wait(length);
+    const string = this.left < length ? null : this.input.string();
+    if (string === null) throw this.damaged();
+    return string.slice();
+  }
+
+  private *number(): Waiting<number> {
+    if (this.left < headBytesMax) yield* this.wait(headBytesMax);
+    const number = this.input.number();
+    if (number < 0) throw this.damaged();
+    return number;
+  }
+
+  private *byte(): Waiting<number> {
+    if (this.left < 1) yield* this.wait(1);
+    const byte = this.input.nextByte();
+    if (byte === null) throw this.damaged();
+    return byte;
+  }
+
+  /** Waits until the buffer has this many bytes, or the file ends. */
+  private *wait(bytes: number): Waiting {
+    while (this.left < bytes && !this.isEnded) yield null;
+  }
+
+  private *skip(bytes: number): Waiting {
+    for (let rest = bytes; ; ) {
+      const here = Math.min(rest, this.left);
+      this.input.at += here;
+      rest -= here;
+      if (rest === 0) return;
+      if (this.isEnded) throw this.damaged();
+      yield null;
+    }
+  }
+}
+
+/** Parts of the value of a module, and of an element of an array, by their code. */
+const moduleParts: Shape = [0, 'length', 'length', 4, 8, 'string'];
+const elementParts: Shape = ['string', 8, 8, 'string'];
+
+const nameCharacters = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
+
+/** Returns the name in the id of a module: nine characters of six bits, then the version. */
+function moduleName(encoded: Uint8Array): string {
+  let id = 0n;
+  for (const byte of encoded.subarray(1)) id = (id << 8n) | BigInt(byte);
+  let name = '';
+  for (let shift = 58n; shift > 4n; shift -= 6n)
+    name += nameCharacters[Number((id >> shift) & 63n)];
+  return name;
+}

@@ -1,0 +1,112 @@
+/** Writes the keys and functions of a state as a file that Redis or Valkey loads. */
+import { ReplyBuffer } from '../../resp/reply-buffer.js';
+import { latin1Bytes } from '../../statemachine/batch-format.js';
+import { Crc64 } from '../../statemachine/bytes/crc64.js';
+import {
+  dumpedLength,
+  dumpedString,
+  dumpedTime,
+  footerBytes,
+  openDump,
+} from '../../statemachine/commands/dump-format.js';
+import { typeOfDump, typeOfValue } from '../../statemachine/commands/value-types.js';
+import { DATABASES_MAX } from '../../statemachine/keyspace/databases.js';
+import type { StateMachine } from '../../statemachine/state-machine.js';
+import { Code } from './codes.js';
+import { shownKey } from './shown-key.js';
+
+interface Target {
+  readonly header: string;
+  /** The last kind of value that this version reads. */
+  readonly kindMax: number;
+  readonly isValkey?: true;
+}
+
+/** The versions for which a file can be written. Later ones read it too. */
+export const targets = {
+  'redis7.0': { header: 'REDIS0010', kindMax: 19 },
+  'redis7.4': { header: 'REDIS0012', kindMax: 25 },
+  valkey9: { header: 'VALKEY080', kindMax: 22, isValkey: true },
+} as const satisfies Readonly<Record<string, Target>>;
+export type TargetName = keyof typeof targets;
+
+/** The size at which pieces are passed on. */
+const pieceBytes = 64 * 1024;
+
+/** Yields the file in pieces. `onLeftOut` gets a line for each key that the target cannot read. */
+export function* writeRdb(
+  machine: StateMachine,
+  name: TargetName,
+  onLeftOut: (line: string) => void,
+): Generator<Uint8Array, void, void> {
+  const checksum = new Crc64();
+  let parts: Uint8Array[] = [];
+  let length = 0;
+  for (const part of partsOf(machine, targets[name], onLeftOut)) {
+    checksum.add(part, 0, part.length);
+    parts.push(part);
+    length += part.length;
+    if (length < pieceBytes) continue;
+    yield Buffer.concat(parts);
+    parts = [];
+    length = 0;
+  }
+  yield Buffer.concat([...parts, checksum.sum()]);
+}
+
+/** Explains why a key is left out. Only hashes have a format that some targets cannot read. */
+export function leftOutLine(key: Uint8Array): string {
+  return `'${shownKey(key)}' has fields that expire, which this version does not know`;
+}
+
+function* partsOf(
+  machine: StateMachine,
+  target: Target,
+  onLeftOut: (line: string) => void,
+): Generator<Uint8Array, void, void> {
+  yield latin1Bytes(target.header);
+  for (const { source } of machine.scripts.store.allLibraries) {
+    const code = latin1Bytes(source);
+    yield* [Uint8Array.of(Code.library), dumpedLength(code.length), code];
+  }
+  const { keyspace } = machine;
+  for (let database = 0; database < DATABASES_MAX; database++) {
+    if (keyspace.sizeOf(database) === 0) continue;
+    yield* [Uint8Array.of(Code.database), dumpedLength(database)];
+    for (let slot = 0; slot < keyspace.slotLimit; slot++) {
+      if (!keyspace.isLiveIn(slot, database)) continue;
+      const start = keyspace.keyStart(slot);
+      const key = keyspace.keyBuffer(slot).slice(start, start + keyspace.keyLength(slot));
+      const payload = payloadFor(target, machine, slot);
+      if (payload === null) {
+        onLeftOut(leftOutLine(key));
+        continue;
+      }
+      const dueMs = keyspace.dueMs(slot);
+      if (dueMs !== 0) {
+        yield* [Uint8Array.of(Code.dueMs), dumpedTime(dueMs + keyspace.wallAheadMs)];
+      }
+      yield* [payload.subarray(0, 1), ...dumpedString(key)];
+      yield payload.subarray(1, payload.length - footerBytes);
+    }
+  }
+  yield Uint8Array.of(Code.end);
+}
+
+function payloadFor(target: Target, { keyspace }: StateMachine, slot: number): Uint8Array | null {
+  const reply = new ReplyBuffer();
+  typeOfValue(keyspace, slot).dump(keyspace, slot, reply);
+  const bulk = reply.take()!;
+  return readableBy(target, bulk.subarray(bulk.indexOf('\r\n') + 2, -2));
+}
+
+/** Returns a payload of DUMP as this target reads it, or null if it cannot. */
+export function payloadOf(name: TargetName, payload: Uint8Array): Uint8Array | null {
+  return readableBy(targets[name], payload);
+}
+
+function readableBy(target: Target, payload: Uint8Array): Uint8Array | null {
+  const changed = target.isValkey ? typeOfDump(payload)?.dumpForValkey?.(openDump(payload)) : null;
+  const written = changed ?? payload;
+  return written[0]! <= target.kindMax ? written : null;
+}
