@@ -89,7 +89,9 @@ export class DurableIndex {
 
   private write(bytes: Buffer, at: number, sync: boolean): void {
     try {
-      writeSync(this.fd, bytes, 0, bytes.length, at);
+      for (let done = 0; done < bytes.length; ) {
+        done += writeSync(this.fd, bytes, done, bytes.length - done, at + done);
+      }
       if (sync) fdatasyncSync(this.fd);
     } catch (error) {
       throw writeFailed(this.file, error);

@@ -63,6 +63,16 @@ function readSome(fd: number, buffer: Buffer, at: number): Promise<number> {
   });
 }
 
+/** Returns what is left of the pieces after a write of only `bytes` of them. */
+export function withoutFirst(bytes: number, pieces: readonly Uint8Array[]): Uint8Array[] {
+  let skipped = 0;
+  return pieces.flatMap((piece) => {
+    const rest = piece.subarray(Math.max(0, bytes - skipped));
+    skipped += piece.length;
+    return rest.length === 0 ? [] : [rest];
+  });
+}
+
 /** Allocates the buffer for FileBytes. Several files can use the same one, one after the other. */
 export const newReadMemory = (): Buffer => Buffer.allocUnsafeSlow(readBytes);
 

@@ -11,7 +11,7 @@ import { decodeEntry, encodeEntry } from '../codec/log-record.js';
 import { assert, readFailed, TgError, writeFailed } from '../errors.js';
 import { limits } from '../limits.js';
 import type { Entry, LogIndex } from '../raft/types.js';
-import { FileBytes, lengthOf, readAt } from './files.js';
+import { FileBytes, lengthOf, readAt, withoutFirst } from './files.js';
 import { fileMode, hasSpaceFor, lengthen, shorten } from './journal-file.js';
 import {
   blockBytes,
@@ -377,10 +377,17 @@ export class Journal {
     return bytes < Math.min(tail, end) ? 0 : null;
   }
 
+  /**
+   * A write ends early, without an error, where the disk becomes full. Writing the rest then either
+   * succeeds or gives the cause.
+   */
   private start(pieces: readonly Uint8Array[], at: number, bytes: number, write: Write): void {
     writev(this.fd, pieces, at, (error, written) => {
       if (error !== null) return this.fail(error);
-      if (written !== bytes) return this.fail(new Error(`${written} of ${bytes} bytes written`));
+      if (written === 0) return this.fail(new Error(`none of ${bytes} bytes was written`));
+      if (written < bytes) {
+        return this.start(withoutFirst(written, pieces), at + written, bytes - written, write);
+      }
       if (!this.options.fsync || syncsByFlag) return this.ended(write);
       fdatasync(this.fd, (failure) => (failure === null ? this.ended(write) : this.fail(failure)));
     });
@@ -393,14 +400,15 @@ export class Journal {
     write: Write,
   ): void {
     const begunMs = performance.now();
+    let written: number;
     try {
-      const written = writevSync(this.fd, pieces, at);
-      if (written !== bytes) throw new Error(`${written} of ${bytes} bytes written`);
+      written = writevSync(this.fd, pieces, at);
     } catch (error) {
       return this.fail(error as Error);
     }
     this.path.took(performance.now() - begunMs);
-    this.ended(write);
+    if (written === bytes) this.ended(write);
+    else this.start(withoutFirst(written, pieces), at + written, bytes - written, write);
   }
 
   private ended(write: Write): void {

@@ -24,7 +24,7 @@ interface RingWrite {
   readonly at: number;
 }
 
-/** Writes to the ring take some turns, in any order. */
+/** Writes to the ring take some turns, in any order. Some write only their beginning. */
 const disk = vi.hoisted(() => ({
   pending: new Set<{ bytes: Buffer; at: number }>(),
   random: (_bound: number): number => 0,
@@ -38,7 +38,9 @@ vi.mock('node:fs', async (original) => {
     at: number,
     done: (error: Error | null, written: number) => void,
   ) => {
-    const write = { bytes: Buffer.concat(pieces), at };
+    const all = Buffer.concat(pieces);
+    const bytes = disk.random(4) === 1 ? all.subarray(0, 1 + disk.random(all.length)) : all;
+    const write = { bytes, at };
     disk.pending.add(write);
     const end = (turns: number): void => {
       if (turns > 0) return void setImmediate(end, turns - 1);
