@@ -131,7 +131,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   // two steps, because all files of a step are open at the same time and the limit of open files
   // may be low.
   await import('../src/server/server.js');
-  const { startNode } = await import('../src/node/node-host.js');
+  const { startNode } = await import('../src/assembly/start-node.js');
   const starting = startNode(config, {
     logger,
     configFile,

@@ -186,6 +186,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/errors',
     'src/version',
     'src/node/node-host',
+    'src/assembly/start-node',
     // Exports to followers, and what clients change during an import.
     'src/psync/',
     'src/client/feed-entries',

@@ -6,21 +6,16 @@
 import { BackupSchedule } from '../features/backups/backup-schedule.js';
 import type { HttpListener } from '../features/http/http-listener.js';
 import { RunningLinks, type RunningLinksParts } from '../features/links/link-clients.js';
-import type { Group, GroupReport, SharedSettings } from '../group/group.js';
-import type { Membership } from '../group/membership.js';
 import type { Logger } from '../log.js';
 import { formatHostPort } from '../net/host-port.js';
 import type { IoProcesses } from '../net/io/io-processes.js';
 import type { Network } from '../net/sockets.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
-import type { Broadcast } from '../node/members/broadcast.js';
-import type { Questions } from '../node/members/questions.js';
-import type { HomeCheck } from '../node/operations/home-check.js';
+import type { ClientServer, NodeHooks, NodeServices } from '../node/node-ports.js';
 import type { Chance, ChangeFiles, Clock } from '../ports.js';
 import type { ClientListener } from '../server/clients/connections.js';
 import { faultLogText } from '../server/faults.js';
 import { answerOf } from '../server/other-nodes.js';
-import type { PublishedMessage } from '../server/pushes/pubsub.js';
 import { RespListener } from '../server/resp/resp-listener.js';
 import { createServer, type Server, type ServerOptions } from '../server/server.js';
 import type { NodeConfig } from '../settings/node-config.js';
@@ -29,34 +24,9 @@ import type { Settings } from '../settings/settings.js';
 import { rewriteConfigFile } from '../settings/settings-file.js';
 import type { TlsPorts } from './tls-ports.js';
 
-export interface NodeHooks {
-  readonly logger: Logger;
-  /** Called when a client has sent SHUTDOWN. */
-  onShutdownCommand(): void;
-  /** Absolute path of the configuration file, or null if none was given. */
-  readonly configFile: string | null;
-}
-
-/** The parts of a node that the server for clients uses. */
-export interface NodeServices {
-  readonly group: Group;
-  readonly sharedSettings: SharedSettings;
-  readonly report: GroupReport;
-  readonly broadcast: Broadcast;
-  readonly questions: Questions;
-  readonly membership: Membership;
-  readonly homeCheck: HomeCheck;
-}
-
-/** The server for clients. */
-export interface ClientServer {
+/** The server for clients, with the parts that tests inspect. */
+export interface AssembledServer extends ClientServer {
   readonly parts: Server;
-  start(): Promise<unknown>;
-  stop(drainMs: number): Promise<void>;
-  /** Delivers a message that was published at another node. */
-  deliver(message: PublishedMessage): void;
-  /** Answers a request of another node. Returns undefined if the kind of request is not known. */
-  answer(about: string, details: unknown): Promise<unknown>;
 }
 
 /** What the server for clients uses of the machine. */
@@ -83,7 +53,7 @@ export function createClientServer(
   hooks: NodeHooks,
   services: NodeServices,
   environment: ServerEnvironment,
-): ClientServer {
+): AssembledServer {
   const { group, sharedSettings, report, broadcast, questions, membership } = services;
   const { clock, chance, network, changeFiles, readDisk, tls, loadCredentials } = environment;
   const { id: nodeId, settings, dataDir } = config;

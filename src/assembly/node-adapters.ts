@@ -9,8 +9,9 @@ import type { Logger } from '../log.js';
 import type { HostPort } from '../net/host-port.js';
 import type { IoProcesses } from '../net/io/io-processes.js';
 import { systemNetwork } from '../net/sockets.js';
+import type { NodeAdapters, NodeHooks, NodeServices } from '../node/node-ports.js';
 import { SystemClock } from '../node/time/system-clock.js';
-import type { Chance, Clock, PeerHello, Transport } from '../ports.js';
+import type { Chance, Clock } from '../ports.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { usesTls } from '../settings/settings-table.js';
 import { ChangeFolder } from '../storage/change-files.js';
@@ -18,40 +19,8 @@ import type { DataDirectory } from '../storage/data-directory.js';
 import { diskSpace } from '../storage/files.js';
 import type { PeerTls } from '../transport/peer-tls.js';
 import { TcpTransport, type TransportLogger } from '../transport/tcp-transport.js';
-import {
-  type ClientServer,
-  createClientServer,
-  type NodeHooks,
-  type NodeServices,
-} from './client-server.js';
+import { type AssembledServer, createClientServer } from './client-server.js';
 import type { TlsPorts } from './tls-ports.js';
-
-export interface NodeAdapters {
-  readonly clock: Clock;
-  readonly chance: Chance;
-  /** Feature level of the build (levels.ts). */
-  readonly level: number;
-  readonly directory: Pick<
-    DataDirectory,
-    | 'identity'
-    | 'logStore'
-    | 'snapshotStore'
-    | 'setClusterId'
-    | 'leasePromiseMs'
-    | 'promiseLease'
-    | 'lastLeaderMs'
-    | 'recordLeader'
-    | 'close'
-  >;
-  readonly transport: Transport & {
-    refreshHello(): void;
-    /** The number of connected peers without TLS. Absent if the network is not a real one. */
-    readonly plainTextPeers?: number;
-    /** Connects to an address and returns the hello of the node there. */
-    introduce(address: string): Promise<PeerHello>;
-  };
-  readonly server: (services: NodeServices) => ClientServer;
-}
 
 const silenceMsMin = 3000;
 
@@ -126,7 +95,7 @@ export async function realAdapters(
   config: NodeConfig,
   hooks: NodeHooks,
   directory: DataDirectory,
-): Promise<NodeAdapters> {
+): Promise<NodeAdapters<AssembledServer>> {
   const Http = await loadHttpListener(config);
   const clock = new SystemClock();
   const { logger } = hooks;

@@ -80,3 +80,10 @@ export class ClusterSubscribers {
     return count;
   }
 }
+
+/** Channels and payloads are bytes. Where they are used as keys, they are stored as latin1 text. */
+export interface PublishedMessage {
+  readonly kind: 'channel' | 'shard';
+  readonly channel: string;
+  readonly payload: Uint8Array;
+}

@@ -359,6 +359,9 @@ export interface Group {
   replicateNow(): void;
 }
 
+/** The names of the shared settings that hold users begin with this. */
+export const userPrefix = 'user:';
+
 /** Receives the names of the settings that changed, or null if the whole state was replaced. */
 export type SettingsWatcher = (changed: ReadonlySet<string> | null) => void;
 

@@ -1,6 +1,5 @@
 /** The errors that clients receive when the node or the cluster cannot accept a command. */
 import type { Args } from '../resp/args.js';
-import type { AclOutcome } from '../server/acl/acl-changes.js';
 import { fullText, largerThanMemory } from '../statemachine/apply-write.js';
 import { neededLevel, type SpecBase } from '../statemachine/command-spec.js';
 import { noKeys } from '../statemachine/commands/spec-helpers.js';
@@ -8,7 +7,7 @@ import { fullMemory } from '../statemachine/growth.js';
 import { capacityLevel } from '../statemachine/keyspace/capacity.js';
 import type { StreamedView } from '../statemachine/keyspace/keyspace-view.js';
 import { slotOf } from './crc16.js';
-import type { Refusal } from './group.js';
+import type { Refusal, SettingOutcome } from './group.js';
 import type { GroupView } from './nodes.js';
 
 export const noAuth = 'NOAUTH Authentication required.';
@@ -57,7 +56,7 @@ const uncertainText =
  * Returns the error for a change of shared settings that was not made, or whose outcome is unknown.
  */
 export function changeRefusal(
-  outcome: Exclude<AclOutcome, null>,
+  outcome: NonNullable<SettingOutcome> | { readonly error: string },
   group: GroupView,
   args: Args,
 ): string {

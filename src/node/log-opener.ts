@@ -3,7 +3,6 @@
  * if that is empty, the first one of a cluster that it forms or joins.
  */
 
-import type { NodeAdapters } from '../assembly/node-adapters.js';
 import { storageFault, TgError } from '../errors.js';
 import type { Logger } from '../log.js';
 import type { LogStore, PeerHello, SnapshotStore } from '../ports.js';
@@ -17,6 +16,7 @@ import {
   firstWrite,
   waitingNote,
 } from './members/formation.js';
+import type { NodeAdapters } from './node-ports.js';
 import { type Recovered, recover } from './snapshots/recovery.js';
 
 export interface LogOpenerOptions {

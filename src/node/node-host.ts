@@ -4,8 +4,6 @@
  * resolves `failed`, and cmd/ decides what to do.
  */
 
-import type { ClientServer, NodeHooks } from '../assembly/client-server.js';
-import { type NodeAdapters, realAdapters } from '../assembly/node-adapters.js';
 import { storageFault, TgError } from '../errors.js';
 import { spareNodesSetting } from '../group/spare-nodes.js';
 import { formatHostPort, isAnyHost, readHostPort } from '../net/host-port.js';
@@ -15,7 +13,6 @@ import type { RaftCore } from '../raft/raft.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
-import { DataDirectory } from '../storage/data-directory.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
 import { clockSlewMaxMs } from './consensus/wall-correction.js';
 import { LogOpener } from './log-opener.js';
@@ -32,6 +29,7 @@ import { Questions } from './members/questions.js';
 import { RemovalDetector } from './members/removal-detector.js';
 import { Spares } from './members/spares.js';
 import { NodeParts } from './node-parts.js';
+import type { ClientServer, NodeAdapters, NodeHooks } from './node-ports.js';
 import { PeerEvents } from './peer-events.js';
 import { ClusterLevel } from './shared-settings/cluster-level.js';
 import type { Recovered } from './snapshots/recovery.js';
@@ -42,7 +40,6 @@ import { LogClock } from './time/log-clock.js';
 import { Ticker, tickMs } from './time/ticker.js';
 import { until } from './time/until.js';
 import { WallClocks } from './time/wall-clocks.js';
-import { wantedLayout } from './wanted-layout.js';
 
 interface Stores {
   readonly logStore: LogStore;
@@ -72,29 +69,7 @@ export interface RunningNode {
   readonly memory: KeyspaceMemory;
 }
 
-export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<RunningNode> {
-  const { id, dataDir, settings } = config;
-  const durability = settings.get('durability') === 'os' ? 'os' : 'fsync';
-  const layout = wantedLayout(settings);
-  const directory = await DataDirectory.open(dataDir, { nodeId: id, durability, layout });
-  settings.adopt('storage', directory.layout);
-  if (!directory.isPrivate) {
-    const text =
-      'other users of this machine can read the data directory: make the user that runs the node ' +
-      'its owner, and change its mode to 700';
-    hooks.logger.warn({ dataDir }, text);
-  }
-  const host = new NodeHost(config, hooks, await realAdapters(config, hooks, directory));
-  try {
-    await host.start();
-  } catch (error) {
-    await host.stop();
-    throw error;
-  }
-  return host;
-}
-
-export class NodeHost implements RunningNode {
+export class NodeHost<Server extends ClientServer = ClientServer> implements RunningNode {
   readonly failed: Promise<TgError>;
   private resolveFailed: (error: TgError) => void = () => {};
   private readonly clock: Clock;
@@ -102,7 +77,7 @@ export class NodeHost implements RunningNode {
   private readonly logClock: LogClock;
   private readonly directory: NodeAdapters['directory'];
   private readonly transport: NodeAdapters['transport'];
-  readonly server: ClientServer;
+  readonly server: Server;
   private readonly random: (bound: number) => number;
   readonly parts: NodeParts;
   private readonly view: ClusterView;
@@ -127,7 +102,7 @@ export class NodeHost implements RunningNode {
   constructor(
     private readonly config: NodeConfig,
     private readonly hooks: NodeHooks,
-    adapters: NodeAdapters,
+    adapters: NodeAdapters<Server>,
   ) {
     const { clock, chance, directory } = adapters;
     const { id, settings, peerAdvertise } = config;

@@ -1,6 +1,5 @@
 /** Passes connections and messages of other nodes to the parts of this node that they concern. */
 
-import type { ClientServer } from '../assembly/client-server.js';
 import { ApplicationKind } from '../codec/application.js';
 import { ByteReader } from '../codec/byte-cursor.js';
 import type { Logger } from '../log.js';
@@ -14,6 +13,7 @@ import type { ClusterView } from './members/cluster-view.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
 import type { PeerManager } from './members/peer-manager.js';
 import type { Questions } from './members/questions.js';
+import type { ClientServer } from './node-ports.js';
 import type { WallClocks } from './time/wall-clocks.js';
 
 export interface PeerEventsOptions {

@@ -7,17 +7,17 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { waitFor } from '../../jepsen-lite/node-cluster.js';
+import { type AssembledNode, startNode } from '../../src/assembly/start-node.js';
 import { newestLevel } from '../../src/levels.js';
-import { type NodeHost, startNode } from '../../src/node/node-host.js';
 import { nodeConfig } from '../../src/settings/node-config.js';
 import { freePorts } from '../../src/testing/ports.js';
 import { asFlags, faultTexts, type Given, TestNode } from './test-node.js';
 
 export class RealNode extends TestNode {
   readonly dataDir = mkdtempSync(path.join(tmpdir(), 'tgcache-test-'));
-  private running: NodeHost | null = null;
+  private running: AssembledNode | null = null;
 
-  override get host(): NodeHost {
+  override get host(): AssembledNode {
     if (this.running === null) throw new Error(`${this.id} does not run`);
     return this.running;
   }
@@ -26,7 +26,7 @@ export class RealNode extends TestNode {
     const config = nodeConfig(asFlags({ id: this.id, 'data-dir': this.dataDir, ...given }));
     const logger = this.newLogger(() => {});
     const hooks = { logger, configFile: null, onShutdownCommand: () => void this.host.stop() };
-    this.running = (await startNode(config, hooks)) as NodeHost;
+    this.running = await startNode(config, hooks);
     const isReady = () => this.host.driver?.core.readyToServe && this.group.level === newestLevel();
     await waitFor('the node', () => isReady() || null);
   }

@@ -1,8 +1,8 @@
 /** A node in a scenario: a simulated machine, and what a test can do to it. */
 import type { Server } from 'node:http';
+import type { AssembledNode } from '../../src/assembly/start-node.js';
 import type { TgError } from '../../src/errors.js';
 import { HttpListener } from '../../src/features/http/http-listener.js';
-import type { NodeHost } from '../../src/node/node-host.js';
 import { httpPortOffset, nodeConfig, peerPortOffset } from '../../src/settings/node-config.js';
 import type { Settings } from '../../src/settings/settings.js';
 import type { Links } from '../sim/links.js';
@@ -80,7 +80,7 @@ export class ScenarioNode extends TestNode {
     });
   }
 
-  override get host(): NodeHost {
+  override get host(): AssembledNode {
     if (this.sim.host === null) throw new Error(`${this.id} does not run`);
     return this.sim.host;
   }

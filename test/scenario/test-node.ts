@@ -4,8 +4,8 @@ import http from 'node:http';
 import type { Socket, TcpNetConnectOpts } from 'node:net';
 import { AbstractConnector, Redis, type RedisOptions } from 'ioredis';
 import { parseInfo } from '../../cmd/resp-client.js';
+import type { AssembledNode } from '../../src/assembly/start-node.js';
 import type { Logger } from '../../src/log.js';
-import type { NodeHost } from '../../src/node/node-host.js';
 import type { NodeParts } from '../../src/node/node-parts.js';
 import { faultLogText } from '../../src/server/faults.js';
 import type { Server } from '../../src/server/server.js';
@@ -38,7 +38,7 @@ export abstract class TestNode {
   ) {}
 
   /** The running process. Throws if there is none. */
-  abstract get host(): NodeHost;
+  abstract get host(): AssembledNode;
 
   get server(): Server {
     return this.host.server.parts;

@@ -4,13 +4,8 @@
  * dropped when it dies and wait while it is paused.
  */
 
-import {
-  type ClientServer,
-  createClientServer,
-  type NodeHooks,
-  type NodeServices,
-} from '../../src/assembly/client-server.js';
-import type { NodeAdapters } from '../../src/assembly/node-adapters.js';
+import { type AssembledServer, createClientServer } from '../../src/assembly/client-server.js';
+import type { AssembledNode } from '../../src/assembly/start-node.js';
 import { TgError } from '../../src/errors.js';
 import type { HttpListener } from '../../src/features/http/http-listener.js';
 import type { Membership } from '../../src/group/membership.js';
@@ -19,6 +14,7 @@ import type { Logger } from '../../src/log.js';
 import { formatHostPort } from '../../src/net/host-port.js';
 import { NodeHost } from '../../src/node/node-host.js';
 import type { NodeParts } from '../../src/node/node-parts.js';
+import type { NodeAdapters, NodeHooks, NodeServices } from '../../src/node/node-ports.js';
 import type { Chance, Clock, PeerHello, TransportHandler } from '../../src/ports.js';
 import type { Message } from '../../src/raft/messages.js';
 import type { RaftCore } from '../../src/raft/raft.js';
@@ -94,7 +90,7 @@ class SimTransport extends MemoryTransport {
 
 export class SimNode {
   disk: SimDisk;
-  host: NodeHost | null = null;
+  host: AssembledNode | null = null;
   parts: NodeParts | null = null;
   /** Handles the requests of operators. */
   membership: Membership | null = null;
@@ -221,7 +217,7 @@ export class SimNode {
     const chance = chanceOf(random);
     const logger = this.options.logger ?? silent((error) => scheduler.fail(error));
     const hooks = { logger, configFile: null, onShutdownCommand: () => this.stopGently() };
-    const adapters: NodeAdapters = {
+    const adapters: NodeAdapters<AssembledServer> = {
       level: this.level,
       clock,
       chance,
@@ -249,7 +245,7 @@ export class SimNode {
     hooks: NodeHooks,
     services: NodeServices,
     machine: { readonly clock: Clock; readonly chance: Chance },
-  ): ClientServer {
+  ): AssembledServer {
     const { clients, Http = null } = this.options;
     const { wires, region } = clients;
     const { life, disk } = this;

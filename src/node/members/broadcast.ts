@@ -4,8 +4,8 @@
  */
 import { decodePublished, encodePublished } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
+import type { PublishedMessage } from '../../group/cluster-subscribers.js';
 import type { NodeId } from '../../raft/types.js';
-import type { PublishedMessage } from '../../server/pushes/pubsub.js';
 import { SubscriberExchange, type SubscriberExchangeOptions } from './subscriber-exchange.js';
 
 export interface BroadcastOptions extends SubscriberExchangeOptions {

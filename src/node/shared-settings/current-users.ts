@@ -6,9 +6,9 @@
  * leader from refusing commands of a level that is already logged.
  */
 import { createHash } from 'node:crypto';
+import { userPrefix } from '../../group/group.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { LogIndex } from '../../raft/types.js';
-import { userPrefix } from '../../server/acl/user-settings.js';
 import { isSettings } from '../../statemachine/batch-format.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 

@@ -7,11 +7,13 @@
  * rule when it changes the user, and the rule allows nothing there.
  */
 import { TgError } from '../../errors.js';
+import { userPrefix } from '../../group/group.js';
 import type { AclCommands } from './acl-commands.js';
 import { laterCommands } from './later-commands.js';
 import { User } from './user.js';
 
-export const userPrefix = 'user:';
+export { userPrefix };
+
 const separator = '\t';
 const escapePrefix = '+unwatch|';
 

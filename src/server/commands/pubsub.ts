@@ -2,7 +2,7 @@
  * SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and the commands to unsubscribe, PUBLISH, SPUBLISH and PUBSUB.
  */
 
-import type { SubscriptionKind } from '../../group/cluster-subscribers.js';
+import type { PublishedMessage, SubscriptionKind } from '../../group/cluster-subscribers.js';
 import { matchesGlob } from '../../group/glob-names.js';
 import { encodePush } from '../../resp/push.js';
 import { writeValue } from '../../resp/reply-fields.js';
@@ -10,7 +10,7 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import { allKeys, oneKey } from '../../statemachine/commands/spec-helpers.js';
 import type { Client } from '../clients/client.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
-import type { PublishedMessage, PubSub } from '../pushes/pubsub.js';
+import type { PubSub } from '../pushes/pubsub.js';
 
 /** The parts of the server that these commands use. */
 export interface PubSubCommandParts {

@@ -4,6 +4,7 @@
  * sent them. A node that cannot be reached misses them, as on the cluster bus of Redis.
  */
 
+import type { PublishedMessage } from '../../group/cluster-subscribers.js';
 import {
   type ClusterSubscribers,
   type SubscriptionKind,
@@ -12,13 +13,6 @@ import {
 import { matchesGlob } from '../../group/glob-names.js';
 import { encodePush } from '../../resp/push.js';
 import type { Subscriber } from '../clients/subscriptions.js';
-
-/** Channels and payloads are bytes. Where they are used as keys, they are stored as latin1 text. */
-export interface PublishedMessage {
-  readonly kind: 'channel' | 'shard';
-  readonly channel: string;
-  readonly payload: Uint8Array;
-}
 
 export class PubSub {
   private readonly tables: Readonly<Record<SubscriptionKind, Map<string, Set<Subscriber>>>> = {

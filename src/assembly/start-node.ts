@@ -1,0 +1,32 @@
+/** Starts a node with the real clock, disk and network. */
+import { NodeHost } from '../node/node-host.js';
+import type { NodeHooks } from '../node/node-ports.js';
+import { wantedLayout } from '../node/wanted-layout.js';
+import type { NodeConfig } from '../settings/node-config.js';
+import { DataDirectory } from '../storage/data-directory.js';
+import type { AssembledServer } from './client-server.js';
+import { realAdapters } from './node-adapters.js';
+
+export type AssembledNode = NodeHost<AssembledServer>;
+
+export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<AssembledNode> {
+  const { id, dataDir, settings } = config;
+  const durability = settings.get('durability') === 'os' ? 'os' : 'fsync';
+  const layout = wantedLayout(settings);
+  const directory = await DataDirectory.open(dataDir, { nodeId: id, durability, layout });
+  settings.adopt('storage', directory.layout);
+  if (!directory.isPrivate) {
+    const text =
+      'other users of this machine can read the data directory: make the user that runs the node ' +
+      'its owner, and change its mode to 700';
+    hooks.logger.warn({ dataDir }, text);
+  }
+  const host = new NodeHost(config, hooks, await realAdapters(config, hooks, directory));
+  try {
+    await host.start();
+  } catch (error) {
+    await host.stop();
+    throw error;
+  }
+  return host;
+}

@@ -1,0 +1,69 @@
+/**
+ * What NodeHost needs from the code that assembles a node: clock, randomness, disk, network and the
+ * server for clients. src/assembly has the real ones, and the simulator has its own.
+ */
+import type { PublishedMessage } from '../group/cluster-subscribers.js';
+import type { Group, GroupReport, SharedSettings } from '../group/group.js';
+import type { Membership } from '../group/membership.js';
+import type { Logger } from '../log.js';
+import type { Chance, Clock, PeerHello, Transport } from '../ports.js';
+import type { DataDirectory } from '../storage/data-directory.js';
+import type { Broadcast } from './members/broadcast.js';
+import type { Questions } from './members/questions.js';
+import type { HomeCheck } from './operations/home-check.js';
+
+export interface NodeHooks {
+  readonly logger: Logger;
+  /** Called when a client has sent SHUTDOWN. */
+  onShutdownCommand(): void;
+  /** Absolute path of the configuration file, or null if none was given. */
+  readonly configFile: string | null;
+}
+
+/** The parts of a node that the server for clients uses. */
+export interface NodeServices {
+  readonly group: Group;
+  readonly sharedSettings: SharedSettings;
+  readonly report: GroupReport;
+  readonly broadcast: Broadcast;
+  readonly questions: Questions;
+  readonly membership: Membership;
+  readonly homeCheck: HomeCheck;
+}
+
+/** The server for clients. */
+export interface ClientServer {
+  start(): Promise<unknown>;
+  stop(drainMs: number): Promise<void>;
+  /** Delivers a message that was published at another node. */
+  deliver(message: PublishedMessage): void;
+  /** Answers a request of another node. Returns undefined if the kind of request is not known. */
+  answer(about: string, details: unknown): Promise<unknown>;
+}
+
+export interface NodeAdapters<Server extends ClientServer = ClientServer> {
+  readonly clock: Clock;
+  readonly chance: Chance;
+  /** Feature level of the build (levels.ts). */
+  readonly level: number;
+  readonly directory: Pick<
+    DataDirectory,
+    | 'identity'
+    | 'logStore'
+    | 'snapshotStore'
+    | 'setClusterId'
+    | 'leasePromiseMs'
+    | 'promiseLease'
+    | 'lastLeaderMs'
+    | 'recordLeader'
+    | 'close'
+  >;
+  readonly transport: Transport & {
+    refreshHello(): void;
+    /** The number of connected peers without TLS. Absent if the network is not a real one. */
+    readonly plainTextPeers?: number;
+    /** Connects to an address and returns the hello of the node there. */
+    introduce(address: string): Promise<PeerHello>;
+  };
+  readonly server: (services: NodeServices) => Server;
+}
