@@ -159,7 +159,7 @@ export interface TransportHandler {
    */
   onPeerAlive(peer: NodeId): void;
   /** Returns true while peers may be busy with a long entry. Silent connections are then kept. */
-  bearsSilence(): boolean;
+  peersMayBeBusy(): boolean;
   onMessages(from: NodeId, messages: readonly Message[]): void;
   /**
    * Receives a message of the layer above Raft, such as forwarded commands or touches. `isOld`

@@ -159,7 +159,7 @@ export class LogRunner {
     this.pulse.tick();
     group.tick();
     // While other nodes may be busy with a long entry, their silence does not count.
-    if (!this.driver.core.bearsSilence) sharedSettings.changes.tick();
+    if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
     received.resume();
     olderFollowers.resume();
     operations.tick();

@@ -77,8 +77,8 @@ export class PeerEvents implements TransportHandler {
     this.runner?.peerAlive(peer);
   }
 
-  bearsSilence(): boolean {
-    return this.runner?.driver.core.bearsSilence ?? false;
+  peersMayBeBusy(): boolean {
+    return this.runner?.driver.core.peersMayBeBusy ?? false;
   }
 
   onMessages(from: NodeId, messages: readonly Message[]): void {

@@ -196,7 +196,7 @@ export class RaftCore {
    * True while other nodes may be busy with the same long entry as this node was. Their silence
    * does not yet mean that they are down.
    */
-  get bearsSilence(): boolean {
+  get peersMayBeBusy(): boolean {
     return this.state.timer.isPatient;
   }
 

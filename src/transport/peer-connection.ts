@@ -33,7 +33,7 @@ export interface PeerConnectionEvents {
   /**
    * Returns whether a silent connection must stay open for now. Called before it would be closed.
    */
-  bearsSilence(): boolean;
+  peersMayBeBusy(): boolean;
   onClose(connection: PeerConnection, reason: string): void;
 }
 
@@ -276,7 +276,7 @@ export class PeerConnection {
     const { clock, silenceMs, events } = this.#options;
     // Snapshot streams have their own timeout.
     if (this.#purpose === 'peer') {
-      const isTolerated = () => events.bearsSilence();
+      const isTolerated = () => events.peersMayBeBusy();
       this.#cancelTimeout = closeWhenSilent(this.frames, clock, silenceMs, isTolerated);
     }
     events.onOpen(this);

@@ -258,7 +258,7 @@ export class TcpTransport implements Transport {
       admit: (peer) => this.#admit(peer),
       onRenewed: (connection) => this.#renewed(connection),
       onAlive: ({ peer }) => this.#live().onPeerAlive(peer!.nodeId),
-      bearsSilence: () => this.#live().bearsSilence(),
+      peersMayBeBusy: () => this.#live().peersMayBeBusy(),
       onOpen: events.onOpen,
       onFrame: events.onFrame,
       onClose: (connection, reason) => {

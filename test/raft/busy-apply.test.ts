@@ -35,9 +35,9 @@ describe('a follower that was busy with an entry', () => {
     bench.core.applyTook(20);
     // Round 2 may have left before the leader was busy too; an answer to it reached it after that.
     heartbeat(bench, 1, 2, 0, 'n2', 0, 1);
-    expect(bench.core.bearsSilence).toBe(true);
+    expect(bench.core.peersMayBeBusy).toBe(true);
     heartbeat(bench, 1, 3, 0, 'n2', 0, 2);
-    expect(bench.core.bearsSilence).toBe(false);
+    expect(bench.core.peersMayBeBusy).toBe(false);
     expect(bench.tick(18).core.role).toBe('follower');
     expect(bench.tick().core.role).toBe('pre-candidate');
   });
@@ -53,9 +53,9 @@ describe('a follower that was busy with an entry', () => {
     const bench = follower();
     bench.core.applyTook(20);
     bench.core.unreachable('n3');
-    expect(bench.core.bearsSilence).toBe(true);
+    expect(bench.core.peersMayBeBusy).toBe(true);
     bench.core.unreachable('n2');
-    expect([bench.core.bearsSilence, bench.core.recentLeaderContact]).toEqual([false, true]);
+    expect([bench.core.peersMayBeBusy, bench.core.recentLeaderContact]).toEqual([false, true]);
     expect(bench.tick(18).core.role).toBe('follower');
     expect(bench.tick().core.role).toBe('pre-candidate');
   });
@@ -65,14 +65,14 @@ describe('a follower that was busy with an entry', () => {
     alone.core.applyTook(20);
     const quick = follower();
     quick.core.applyTook(1);
-    expect([alone.core.bearsSilence, quick.core.bearsSilence]).toEqual([false, false]);
+    expect([alone.core.peersMayBeBusy, quick.core.peersMayBeBusy]).toEqual([false, false]);
   });
 
   test('has another leader: the time was for the one before', () => {
     const bench = follower();
     bench.core.applyTook(20);
     heartbeat(bench, 2, 1, 0, 'n3');
-    expect(bench.core.bearsSilence).toBe(false);
+    expect(bench.core.peersMayBeBusy).toBe(false);
   });
 });
 

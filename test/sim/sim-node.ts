@@ -394,7 +394,7 @@ export class SimNode {
       onPeerUp: (peer) => this.enter(() => handler.onPeerUp(peer)),
       onPeerDown: (peer) => this.enter(() => handler.onPeerDown(peer)),
       onPeerAlive: (peer) => this.enter(() => handler.onPeerAlive(peer)),
-      bearsSilence: () => handler.bearsSilence(),
+      peersMayBeBusy: () => handler.peersMayBeBusy(),
       onMessages: (from, messages) => this.enter(() => handler.onMessages(from, messages)),
       onApplication: (from, group, payload) =>
         this.enter(() => handler.onApplication(from, group, payload)),

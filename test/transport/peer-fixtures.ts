@@ -114,7 +114,7 @@ export class RecordingHandler implements TransportHandler {
 
   bears = false;
 
-  bearsSilence(): boolean {
+  peersMayBeBusy(): boolean {
     return this.bears;
   }
 

@@ -88,7 +88,7 @@ function onlyAsking(config: NodeConfig, { nodeId, clusterId, incarnation }: Iden
   return {
     hello: () => hello,
     admit: () => 'this node does not run yet',
-    ...{ onPeerUp: ignore, onPeerDown: ignore, onPeerAlive: ignore, bearsSilence: () => false },
+    ...{ onPeerUp: ignore, onPeerDown: ignore, onPeerAlive: ignore, peersMayBeBusy: () => false },
     ...{ onMessages: ignore, onApplication: ignore, onSnapshot: () => Promise.reject() },
   } satisfies TransportHandler;
 }

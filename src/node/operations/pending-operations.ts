@@ -317,7 +317,7 @@ export class PendingOperations {
   tick(): void {
     this.reads.tick();
     if (this.queue.hasUnsent) this.scheduleIterationEnd();
-    this.sent.tick(this.lags || (this.options.consensus.core?.bearsSilence ?? false));
+    this.sent.tick(this.lags || (this.options.consensus.core?.peersMayBeBusy ?? false));
   }
 
   /** True while this node has contact to the leader, and has not applied what that has logged. */
