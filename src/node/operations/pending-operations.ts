@@ -189,9 +189,9 @@ export class PendingOperations {
     this.reads.readBatch.run();
   }
 
-  /** Same as ReadBatch.letPass(). */
-  letPass(origin: Origin): void {
-    this.reads.readBatch.letPass(origin);
+  /** Same as ReadBatch.runIfInterleaved(). */
+  runIfInterleaved(origin: Origin): void {
+    this.reads.readBatch.runIfInterleaved(origin);
   }
 
   /** Same as ReadBatch.isBehind(). */

@@ -28,13 +28,13 @@ export class ReadBatch {
   ) {}
 
   /** Runs the reads if it is otherwise unclear whether the origin has other pending operations. */
-  letPass(origin: Origin): void {
+  runIfInterleaved(origin: Origin): void {
     if (origin.pending > 0 && origin !== this.last) this.run();
   }
 
   /**
    * Returns true if the origin has pending operations outside of this batch. Call it after
-   * letPass().
+   * runIfInterleaved().
    */
   isBehind(origin: Origin): boolean {
     return origin.pending > 0 && origin !== this.last;

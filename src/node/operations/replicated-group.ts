@@ -138,7 +138,7 @@ export class ReplicatedGroup implements Group {
 
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
     const { operations } = this.options;
-    operations.letPass(origin);
+    operations.runIfInterleaved(origin);
     const path = chooseReadPath(this.facts.of(origin, spec, args));
     switch (path) {
       case 'now':

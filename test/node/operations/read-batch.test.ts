@@ -61,7 +61,7 @@ describe('reads of a turn', () => {
     const [a, b] = [origin(1), origin(2)];
     reads.push(a, get, argsOf('GET', 'x'));
     reads.push(b, get, argsOf('GET', 'y'));
-    reads.letPass(a);
+    reads.runIfInterleaved(a);
     expect(reads.push(a, get, argsOf('GET', 'z'))).toBe(true);
     expect(events).toEqual(['ahead 2', '1 x', '2 y']);
     reads.run();
@@ -72,7 +72,7 @@ describe('reads of a turn', () => {
     const [a, b] = [origin(1), origin(2)];
     a.pending = 1;
     reads.push(b, get, argsOf('GET', 'y'));
-    reads.letPass(a);
+    reads.runIfInterleaved(a);
     expect(reads.isBehind(a)).toBe(true);
     expect(events).toEqual(['ahead 1', '2 y']);
     expect(a.pending).toBe(1);
