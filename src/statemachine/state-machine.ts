@@ -140,7 +140,7 @@ export class StateMachine {
    * Work done in addition to commands, which counts towards limits.applyCommandsPerIterationMax. It
    * only grows.
    */
-  get workBeside(): number {
+  get maintenanceWork(): number {
     const { expired, expiredMembers, evicted, copiedBytes, compactionSteps } = this.keyspace;
     const compacted = compactionSteps / Steps.move;
     return (

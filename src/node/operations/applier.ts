@@ -77,10 +77,10 @@ export class Applier implements EntryApplier {
   private applyCommands(entry: Entry): number {
     const { state, operations, sharedSettings } = this.options;
     const { machine } = state;
-    const besideBefore = machine.workBeside;
+    const maintenanceBefore = machine.maintenanceWork;
     const commands = operations.apply(entry);
     sharedSettings.check();
-    return commands + machine.workBeside - besideBefore;
+    return commands + machine.maintenanceWork - maintenanceBefore;
   }
 
   private observeTime(entry: Entry): void {
