@@ -28,10 +28,10 @@ export async function scaleCluster(cluster: LocalCluster, wanted: number): Promi
   const members = await memberIds(cluster);
   if (wanted < cluster.places.length) await shrink(cluster, members, wanted);
   else await grow(cluster, members, wanted);
-  if (wanted % 2 === 0) cluster.say(evenNote(wanted));
+  if (wanted % 2 === 0) cluster.say(evenSizeWarning(wanted));
 }
 
-function evenNote(nodes: number): string {
+function evenSizeWarning(nodes: number): string {
   const lost = nodes / 2 - 1;
   const survives =
     lost === 0 ? 'does not survive the loss of a node' : `survives the loss of ${lost}`;
