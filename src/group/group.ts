@@ -407,7 +407,7 @@ export interface GroupReport {
   readonly clusterId: string | null;
   /** Null until the node has a log. */
   standing(): MemberStatus | null;
-  lostWrites(): UncertainWrites;
+  uncertainWrites(): UncertainWrites;
   /** Null until the node has a log. */
   readonly raftTimes: RaftTimes | null;
   /** Null until the node has a log. */

@@ -139,8 +139,8 @@ export class LogRunner {
       ...parts,
       clock,
       isFirst: () => this.settingsProposed,
-      ownLost: () => parts.report.lostWrites(),
-      othersLost: () => options.askOthers('lost-writes'),
+      ownUncertain: () => parts.report.uncertainWrites(),
+      othersUncertain: () => options.askOthers('lost-writes'),
     });
     parts.snapshotter = this.snapshotter;
     state.onTouch = this.touches.note;

@@ -15,7 +15,7 @@ import { Holds } from './members/hold.js';
 import { Executor } from './operations/executor.js';
 import { Freshness } from './operations/freshness.js';
 import { HomeCheck } from './operations/home-check.js';
-import { LostCounts } from './operations/lost-operations.js';
+import { UncertainCounts } from './operations/lost-operations.js';
 import { OlderFollowers } from './operations/older-followers.js';
 import { PendingOperations } from './operations/pending-operations.js';
 import { ReadTime } from './operations/read-time.js';
@@ -56,7 +56,7 @@ const answerElections = 5;
 export class NodeParts {
   readonly signal = new ChangeSignal();
   readonly users = new CurrentUsers();
-  readonly lost = new LostCounts();
+  readonly lost = new UncertainCounts();
   readonly lastLeader = new LastLeader();
   readonly state: AppliedState;
   readonly consensus: Consensus;

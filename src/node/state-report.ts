@@ -27,7 +27,7 @@ import type { LogWatch } from './consensus/log-watch.js';
 import { memberStatusOf } from './member-status.js';
 import type { Holds } from './members/hold.js';
 import type { Freshness } from './operations/freshness.js';
-import type { LostCounts } from './operations/lost-operations.js';
+import type { UncertainCounts } from './operations/lost-operations.js';
 import type { ClusterLevel } from './shared-settings/cluster-level.js';
 import type { LastLeader } from './shared-settings/last-leader.js';
 import { digestOf, type StateDigest } from './snapshots/digest.js';
@@ -41,7 +41,7 @@ export interface StateReportOptions {
   readonly clock: Clock;
   readonly freshness: Pick<Freshness, 'freshAtMs'>;
   readonly holds: Pick<Holds, 'heldMs'>;
-  readonly lost: LostCounts;
+  readonly lost: UncertainCounts;
   readonly lastLeader: Pick<LastLeader, 'lostAtMs'>;
   readonly state: AppliedState;
   readonly consensus: Consensus;
@@ -94,7 +94,7 @@ export class StateReport implements GroupReport {
     return memberStatusOf(driver.core.status(), behindMs, driver.times.newestRoundTripMs);
   }
 
-  lostWrites(): UncertainWrites {
+  uncertainWrites(): UncertainWrites {
     const { lost, lastLeader, holds } = this.options;
     const { lostAtMs } = lastLeader;
     return { afterTerm: lost.afterTerm, counts: lost.list(), heldMs: holds.heldMs, lostAtMs };

@@ -28,9 +28,9 @@ type Answerer = (server: Server, details: unknown) => unknown;
  * Waits for the next event loop iteration, because a leader that has just lost leadership first
  * reports that to its clients.
  */
-async function lostWrites({ report, clock }: Server): Promise<UncertainWrites> {
+async function uncertainWrites({ report, clock }: Server): Promise<UncertainWrites> {
   await new Promise<void>((resolve) => clock.nextIteration(resolve));
-  return report.lostWrites();
+  return report.uncertainWrites();
 }
 
 /** Handlers by the name of the request. Each handler validates the details that it receives. */
@@ -48,7 +48,7 @@ const answers: ReadonlyMap<string, Answerer> = new Map<string, Answerer>([
   ['end-client', endClient],
   ['slow-commands', slowCommandsFor],
   ['node', nodeFacts],
-  ['lost-writes', lostWrites],
+  ['lost-writes', uncertainWrites],
   ['member-order', handleMemberRequest],
   [linkReaders, ({ linkReaders: readers }, upTo) => readers.answer(upTo)],
   [linkStatuses, ({ linkClients }) => linkClients.statuses],

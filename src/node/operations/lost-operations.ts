@@ -25,7 +25,7 @@ export function asError(text: string): Uint8Array {
  * Number of writes of this node's clients that were answered with UNCERTAIN, by the term in which
  * they were logged.
  */
-export class LostCounts {
+export class UncertainCounts {
   /** For newer terms than this one, the counts of this process are complete. */
   afterTerm: Term = 0;
   private readonly counts = new Map<Term, number>();

@@ -25,7 +25,7 @@ import { tickMs } from '../time/ticker.js';
 import { BatchDelay } from './batch-delay.js';
 import type { Executor } from './executor.js';
 import type { Freshness } from './freshness.js';
-import { type LostCounts, lostReplies } from './lost-operations.js';
+import { type UncertainCounts, lostReplies } from './lost-operations.js';
 import { OperationQueue, type ReceivedCommands } from './operation-queue.js';
 import type { ReadTime } from './read-time.js';
 import { type CheckedUsers, SentBatches, type SentBatchesOptions } from './sent-batches.js';
@@ -39,7 +39,7 @@ export interface PendingOperationsOptions {
   readonly consensus: Consensus;
   readonly executor: Executor;
   readonly holds: Pick<Holds, 'isActive'>;
-  readonly lost: LostCounts;
+  readonly lost: UncertainCounts;
   readonly readTime: Pick<ReadTime, 'floor'>;
   readonly freshness: Pick<Freshness, 'isWithin'>;
   /** For writes that this follower sends to the leader. */

@@ -27,8 +27,8 @@ export interface LeadershipRecorderOptions {
   /** Returns true if this node wrote the first settings of the cluster. */
   readonly isFirst: () => boolean;
   /** Uncertain writes that this node knows of, and the answers of the other nodes by their ids. */
-  readonly ownLost: () => UncertainWrites;
-  readonly othersLost: () => Promise<ReadonlyMap<NodeId, unknown>>;
+  readonly ownUncertain: () => UncertainWrites;
+  readonly othersUncertain: () => Promise<ReadonlyMap<NodeId, unknown>>;
 }
 
 /** Number of checks for new information after an election, at ten per second. */
@@ -71,7 +71,7 @@ export class LeadershipRecorder {
 
   private askOthers(): void {
     const { since } = this;
-    void this.options.othersLost().then((answers) => {
+    void this.options.othersUncertain().then((answers) => {
       if (this.since === since) this.answers = answers;
     });
   }
@@ -134,7 +134,7 @@ export class LeadershipRecorder {
   }
 
   private allAnswers({ id }: RaftCore): ReadonlyMap<NodeId, unknown> {
-    return new Map([...this.answers, [id, this.options.ownLost()]]);
+    return new Map([...this.answers, [id, this.options.ownUncertain()]]);
   }
 
   private reasonOf(

@@ -4,7 +4,7 @@ import { ByteReader } from '../../../src/codec/byte-cursor.js';
 import { encodeForwardBatch } from '../../../src/codec/forwarding.js';
 import type { Refusal } from '../../../src/group/group.js';
 import { limits } from '../../../src/limits.js';
-import { LostCounts } from '../../../src/node/operations/lost-operations.js';
+import { UncertainCounts } from '../../../src/node/operations/lost-operations.js';
 import {
   type Execute,
   OperationQueue,
@@ -89,7 +89,7 @@ class Follower {
   readonly state = { machine: this.machine, receivedBytes: null as number | null };
   readonly queue: OperationQueue;
   readonly sent: SentBatches;
-  readonly lost = new LostCounts();
+  readonly lost = new UncertainCounts();
   idle = 0;
 
   constructor(
