@@ -406,7 +406,7 @@ export interface GroupReport {
   /** Hexadecimal digits that are unique to the cluster; null until the node belongs to one. */
   readonly clusterId: string | null;
   /** Null until the node has a log. */
-  standing(): MemberStatus | null;
+  memberStatus(): MemberStatus | null;
   uncertainWrites(): UncertainWrites;
   /** Null until the node has a log. */
   readonly raftTimes: RaftTimes | null;

@@ -86,7 +86,7 @@ export class StateReport implements GroupReport {
     return this.options.clusterId();
   }
 
-  standing(): MemberStatus | null {
+  memberStatus(): MemberStatus | null {
     const { consensus, clock, freshness } = this.options;
     const { driver } = consensus;
     if (driver === null) return null;

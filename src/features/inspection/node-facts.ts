@@ -27,7 +27,7 @@ export function nodeFacts(parts: NodeFactsParts): NodeFacts {
   const upMs = clock.wallMs() - stats.startedAtMs;
   const backupAgeMs = parts.ownBackupAgeMs();
   return {
-    standing: report.standing(),
+    standing: report.memberStatus(),
     version,
     upMs,
     keys,

@@ -24,7 +24,7 @@ function silentLeader({
   report,
   settings,
 }: Pick<Server, 'report' | 'settings'>): ClusterShape['silentLeader'] {
-  const heard = report.standing()?.heard ?? null;
+  const heard = report.memberStatus()?.heard ?? null;
   const silenceMs = lateHeartbeats * Number(settings.redisValue('heartbeat-interval-ms'));
   return heard === null || heard.msAgo < silenceMs ? null : { node: heard.node, ms: heard.msAgo };
 }
