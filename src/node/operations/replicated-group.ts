@@ -177,7 +177,7 @@ export class ReplicatedGroup implements Group {
     const leader = consensus.leader!;
     if (!view.isConnected(leader)) return 'no-leader';
     const raisesLevel = !this.isNewestLevel && this.levelFor(spec, args) > this.level;
-    if (!this.isTakenBy(leader, raisesLevel)) return 'not-leader';
+    if (!this.canForwardTo(leader, raisesLevel)) return 'not-leader';
     const lack = this.admission.memory(spec, args, origin.database);
     const refusal = this.memoryRefusals.judge(origin, lack);
     if (refusal !== null) return refusal;
@@ -187,7 +187,7 @@ export class ReplicatedGroup implements Group {
   }
 
   /** Returns false if a leader of an earlier release cannot log the write for this node. */
-  private isTakenBy(leader: NodeId, raisesLevel: boolean): boolean {
+  private canForwardTo(leader: NodeId, raisesLevel: boolean): boolean {
     const { view, level, operations } = this.options;
     if (raisesLevel) return view.level(leader) === level.own;
     // The other writes of the batch have been checked already.
