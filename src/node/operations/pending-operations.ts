@@ -25,7 +25,7 @@ import { tickMs } from '../time/ticker.js';
 import { BatchDelay } from './batch-delay.js';
 import type { Executor } from './executor.js';
 import type { Freshness } from './freshness.js';
-import { type UncertainCounts, lostReplies } from './lost-operations.js';
+import { lostReplies, type UncertainCounts } from './lost-operations.js';
 import { OperationQueue, type ReceivedCommands } from './operation-queue.js';
 import type { ReadTime } from './read-time.js';
 import { type CheckedUsers, SentBatches, type SentBatchesOptions } from './sent-batches.js';

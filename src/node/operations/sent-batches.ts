@@ -41,7 +41,7 @@ import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
-import { asError, type UncertainCounts, lostReplies } from './lost-operations.js';
+import { asError, lostReplies, type UncertainCounts } from './lost-operations.js';
 import type { BatchFailure, BatchSegment, OperationQueue } from './operation-queue.js';
 import { withoutDenied } from './without-denied.js';
 
