@@ -5,9 +5,9 @@
  */
 import { statSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HttpError } from '../src/features/http/http-error.js';
-import type { Imported } from '../src/features/http/shapes/jobs.js';
+import { FileError } from '../src/move/file-error.js';
 import { importFile } from '../src/move/files/import-file.js';
+import type { ImportResult } from '../src/move/files/key-sender.js';
 import { KeySender } from '../src/move/files/key-sender.js';
 import { isRdb, RdbError } from '../src/move/rdb/rdb-reader.js';
 import { globMatches } from '../src/statemachine/bytes/glob.js';
@@ -121,7 +121,7 @@ async function send(
   choice: Choice,
   hasLines: boolean,
   options: ImportOptions,
-): Promise<Imported> {
+): Promise<ImportResult> {
   const sendCommand = (words: Parameters<OnceWriter['write']>[0]) =>
     words[0] === 'SELECT' ? writer.select(String(words[1])) : writer.write(words);
   const sender = new KeySender(sendCommand, {
@@ -138,7 +138,7 @@ async function send(
     });
     return await sender.end();
   } catch (error) {
-    const isOfFile = error instanceof HttpError || error instanceof RdbError;
+    const isOfFile = error instanceof FileError;
     const place = isOfFile ? `${nameOfInput(file)}: ` : '';
     const { message } = error as Error;
     // If a node was lost, it may never answer for the keys that were sent last.
@@ -177,7 +177,7 @@ async function* partsOf(
   }
 }
 
-function report({ set, kept, expired, refused }: Imported): void {
+function report({ set, kept, expired, refused }: ImportResult): void {
   const rest = [
     ...(kept === 0 ? [] : [`${kept} existed already and were kept (--replace replaces them)`]),
     ...(expired === 0 ? [] : [`${expired} had expired`]),

@@ -1,8 +1,8 @@
 /** The readers of imported files, with generated tables and with any text, cut at any byte. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { HttpError } from '../../src/features/http/http-error.js';
 import { encodePart } from '../../src/features/http/percent.js';
+import { FileError } from '../../src/move/file-error.js';
 import { AnyRecords } from '../../src/move/files/any-records.js';
 import { Base64Value } from '../../src/move/files/base64-value.js';
 import type { FileRecord } from '../../src/move/files/file-records.js';
@@ -25,7 +25,7 @@ function recordsOf(text: string, cuts: readonly number[] = []): readonly FileRec
     for (const record of reader.end()) keep(record);
     return found;
   } catch (error) {
-    if (error instanceof HttpError && error.status === 400) return error.message;
+    if (error instanceof FileError) return error.message;
     throw error;
   }
 }

@@ -3,10 +3,10 @@
  * values are lists that may be empty.
  */
 import { beforeAll, expect, it } from 'vitest';
-import { dumpOfJson, jsonOfDump } from '../../src/features/http/collection-json.js';
 import { KeyBatch } from '../../src/features/links/key-batch.js';
 import { digestOf } from '../../src/features/links/prefix-digest.js';
 import { newestLevel } from '../../src/levels.js';
+import { dumpOfJson, jsonOfDump } from '../../src/move/json/collection-json.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { nullSink } from '../../src/resp/reply-sink.js';
 import { dumpedLength, dumpedString, dumpOf } from '../../src/statemachine/commands/dump-format.js';

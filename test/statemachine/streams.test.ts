@@ -1,7 +1,7 @@
 /** What random comparisons with Redis 7.0 cannot show of streams, such as IDs from the clock. */
 import { describe, expect, it, vi } from 'vitest';
-import { dumpOfJson, jsonOfDump } from '../../src/features/http/collection-json.js';
 import { newestLevel } from '../../src/levels.js';
+import { dumpOfJson, jsonOfDump } from '../../src/move/json/collection-json.js';
 import { ItemTree } from '../../src/statemachine/keyspace/trees/item-tree.js';
 import { howMany } from '../full.js';
 import { CommandMachine, restored } from './command-machine.js';

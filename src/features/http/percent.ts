@@ -2,17 +2,18 @@
  * Percent-encodes and decodes bytes in paths and queries. Keys and values need not be UTF-8, so
  * decodeURIComponent and URLSearchParams, which only support text, cannot be used.
  */
+import { decodePercent } from '../../move/json/percent-decoding.js';
 import { Escapes } from '../../statemachine/bytes/escapes.js';
 import { HttpError } from './http-error.js';
 
 /** Throws HttpError 400 if the encoding is invalid. */
 export function decodePart(text: string): Buffer {
-  if (/%(?![0-9a-f]{2})/i.test(text)) {
-    throw new HttpError(400, `'${text.slice(0, 100)}' contains an invalid escape: write % as %25`);
+  try {
+    // Node.js decodes the request line as latin1, with one character for each byte.
+    return decodePercent(text);
+  } catch (error) {
+    throw new HttpError(400, (error as Error).message);
   }
-  const byteOf = (escaped: string) => String.fromCharCode(Number.parseInt(escaped.slice(1), 16));
-  // Node.js decodes the request line as latin1, with one character for each byte.
-  return Buffer.from(text.replace(/%../g, byteOf), 'latin1');
 }
 
 const plain = /[A-Za-z0-9\-_.~]/;

@@ -1,8 +1,9 @@
 /** The names of queues and consumer groups, which nodes keep as latin1: who sees them, and how. */
+
+import { utf8TextOf } from '../../move/json/utf8-text.js';
 import { ReadableKeys } from '../../server/acl/readable-keys.js';
 import type { Exchange } from './exchange.js';
 import { decodePart, encodePart } from './percent.js';
-import { utf8TextOf } from './utf8-text.js';
 
 const bytesOf = (name: string) => Buffer.from(name, 'latin1');
 

@@ -1,7 +1,7 @@
 /** Finds out whether an imported file contains JSON or a table, and reads its records. */
 
-import { HttpError } from '../../features/http/http-error.js';
 import { limits } from '../../limits.js';
+import { FileError } from '../file-error.js';
 import type { Base64Value } from './base64-value.js';
 import { CsvRecords } from './csv-records.js';
 import {
@@ -43,13 +43,13 @@ export class AnyRecords implements RecordReader {
   }
 
   *end(): Generator<FileRecord> {
-    if (this.isEmpty) throw new HttpError(400, 'the file is empty');
+    if (this.isEmpty) throw new FileError('the file is empty');
     yield* this.records((reader) => reader.end());
     // An empty array has no lines that cannot be read.
     if (this.reader === null && this.above.length > 0) throw this.csv.noHeader();
   }
 
-  /** Reads a line or a part of it. Throws HttpError 400 if the file is neither JSON nor a table. */
+  /** Reads a line or a part of it. Throws FileError if the file is neither JSON nor a table. */
   private *readLine(line: Buffer): Generator<FileRecord> {
     if (this.isEmpty) {
       const text = line.toString('latin1').trim();

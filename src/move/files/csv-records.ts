@@ -3,8 +3,8 @@
  * stand below a title. Each separator is tried until one of them gives a header.
  */
 
-import { HttpError } from '../../features/http/http-error.js';
 import { limits } from '../../limits.js';
+import { FileError } from '../file-error.js';
 import { CsvRows, type Row } from './csv-rows.js';
 import { isOtherExpiry, knownName, otherExpiry } from './field-names.js';
 import type { Fields, FileRecord, RecordReader } from './file-records.js';
@@ -36,9 +36,9 @@ function headerIn({ line, cells }: Row): Header | null {
 }
 
 /** The error for a table with unclear columns, which would give each key a wrong value. */
-function unclear({ line, cells }: Row, why: string): HttpError {
+function unclear({ line, cells }: Row, why: string): FileError {
   const shown = typeof cells === 'string' ? cells : cells.join(' | ').slice(0, 200);
-  return new HttpError(400, `line ${line}: ${why}: ${shown}`);
+  return new FileError(`line ${line}: ${why}: ${shown}`);
 }
 
 /** The rows of a file, split at one of the separators. */
@@ -85,7 +85,7 @@ export class CsvRecords implements RecordReader {
   }
 
   /** Returns the error for a file that contains no objects either. */
-  noHeader(): HttpError {
+  noHeader(): FileError {
     const why =
       'the file has neither JSON objects nor a row that names the columns of keys and values, ' +
       'such as key,value,ttlMs';

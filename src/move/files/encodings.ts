@@ -1,5 +1,5 @@
 /** Converts the text of an imported file to UTF-8. Windows and spreadsheets also write UTF-16. */
-import { HttpError } from '../../features/http/http-error.js';
+import { FileError } from '../file-error.js';
 
 /** Files that people choose by mistake, by their first bytes. */
 const otherFiles: readonly (readonly [first: string, about: string])[] = [
@@ -20,13 +20,13 @@ type Decode = (part?: Buffer) => Buffer;
 
 /**
  * Returns a function that converts the parts of a file, beginning with this one, to UTF-8 without a
- * byte order mark. Call it without a part at the end. Throws HttpError 400 if the file is not a
+ * byte order mark. Call it without a part at the end. Throws FileError if the file is not a
  * text.
  */
 export function decoderOf(first: Buffer): Decode {
   const start = first.toString('latin1', 0, 4);
   const other = otherFiles.find(([bytes]) => start.startsWith(bytes));
-  if (other !== undefined) throw new HttpError(400, `the file ${other[1]}`);
+  if (other !== undefined) throw new FileError(`the file ${other[1]}`);
   const encoding = utf16Of(first);
   if (encoding === null) {
     const mark = first.indexOf('\ufeff') === 0 ? 3 : 0;
@@ -37,7 +37,7 @@ export function decoderOf(first: Buffer): Decode {
     try {
       return Buffer.from(decoder.decode(part, { stream: part !== undefined }));
     } catch {
-      throw new HttpError(400, 'the file begins as UTF-16, but contains other bytes');
+      throw new FileError('the file begins as UTF-16, but contains other bytes');
     }
   };
 }

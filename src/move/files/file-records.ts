@@ -1,7 +1,7 @@
 /** The records of an imported file: objects in JSON, or the rows of a table. */
 
-import { utf8TextOf } from '../../features/http/utf8-text.js';
 import { limits } from '../../limits.js';
+import { utf8TextOf } from '../json/utf8-text.js';
 
 /** The values of a record by their names. */
 export type Fields = Readonly<Record<string, unknown>>;

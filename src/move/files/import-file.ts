@@ -8,7 +8,7 @@ import { TextImport } from './text-import.js';
 /** The first part needs this length, so that its kind is recognized. */
 const firstBytes = 9;
 
-/** Throws HttpError 400 or RdbError if the file is refused, and any error of its parts. */
+/** Throws FileError if the file is refused, and any error of its parts. */
 export async function importFile(
   parts: AsyncIterable<Buffer>,
   sender: KeySender,

@@ -3,7 +3,6 @@
  * HTTP and those of the command line use it.
  */
 
-import type { Imported, Refusal } from '../../features/http/shapes/jobs.js';
 import { limits } from '../../limits.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
@@ -26,18 +25,32 @@ interface Sent {
   readonly bytes: number;
 }
 
+export interface RefusedKey {
+  /** The line in the file, or the number of the key in an RDB file. */
+  readonly line: number;
+  readonly why: string;
+}
+
+/** The number of keys with each outcome, and the first refusals. */
+export interface ImportResult
+  extends Readonly<Record<'set' | 'kept' | 'expired' | 'refused' | 'notKnown', number>> {
+  /** The reason of the first refusal. */
+  readonly why: string | null;
+  readonly refusals: readonly RefusedKey[];
+}
+
 export interface SenderOptions {
   /** Keys that exist already are kept. */
   readonly keepsKnown: boolean;
   /** The maximum number of keys that are set at the same time. */
   readonly keysAtOnce: number;
   /** Receives each refusal. The result contains only the first ones. */
-  readonly onRefusal?: (refusal: Refusal) => void;
+  readonly onRefusal?: (refusal: RefusedKey) => void;
 }
 
 export class KeySender {
   private readonly counts = { set: 0, kept: 0, expired: 0, refused: 0, notKnown: 0 };
-  private readonly refusals: Refusal[] = [];
+  private readonly refusals: RefusedKey[] = [];
   private readonly sent: Sent[] = [];
   private bytes = 0;
 
@@ -111,7 +124,7 @@ export class KeySender {
     this.options.onRefusal?.(refusal);
   }
 
-  async end(): Promise<Imported> {
+  async end(): Promise<ImportResult> {
     while (this.sent.length > 0) await this.settle();
     const [first] = this.refusals;
     const why = first === undefined ? null : `line ${first.line}: ${first.why}`;

@@ -1,9 +1,9 @@
 /** Turns the records of JSON and CSV files into commands. */
 
-import { collectionNames, dumpOfJson } from '../../features/http/collection-json.js';
-import { decodePart } from '../../features/http/percent.js';
-import { bytesOfText } from '../../features/http/utf8-text.js';
 import type { Word } from '../../resp/words.js';
+import { collectionNames, dumpOfJson } from '../json/collection-json.js';
+import { decodePercent } from '../json/percent-decoding.js';
+import { bytesOfText } from '../json/utf8-text.js';
 import { withKnownNames } from './field-names.js';
 import type { Fields } from './file-records.js';
 import { ttlMsIn } from './ttl.js';
@@ -31,7 +31,7 @@ function keyIn({ key, keyEncoding }: Fields): Word {
   if (typeof key !== 'string') throw new Error('its key is missing, or not a text');
   const bytes = bytesOfText(key);
   if (keyEncoding === undefined || keyEncoding === null) return bytes;
-  if (keyEncoding === 'percent') return decodePart(bytes.toString('latin1'));
+  if (keyEncoding === 'percent') return decodePercent(bytes.toString('latin1'));
   throw new Error("its keyEncoding is not known: use 'percent', or leave it out");
 }
 

@@ -1,8 +1,8 @@
 /** Imports a file of JSON or CSV. */
 
-import { HttpError } from '../../features/http/http-error.js';
 import { limits } from '../../limits.js';
 import { bytesOf } from '../../resp/words.js';
+import { FileError } from '../file-error.js';
 import { AnyRecords } from './any-records.js';
 import { Base64Value } from './base64-value.js';
 import { decoderOf } from './encodings.js';
@@ -15,7 +15,7 @@ export class TextImport implements FileImport {
   private readonly records: AnyRecords;
   private readonly decode: (part?: Buffer) => Buffer;
 
-  /** Throws HttpError 400 if the file is not a text. */
+  /** Throws FileError if the file is not a text. */
   constructor(
     first: Buffer,
     private readonly sender: KeySender,
@@ -23,7 +23,7 @@ export class TextImport implements FileImport {
   ) {
     const { databaseOf, onGrow, valueBytesMax } = options;
     if (databaseOf(0) === null) {
-      throw new HttpError(400, 'only RDB files have keys of other databases than 0');
+      throw new FileError('only RDB files have keys of other databases than 0');
     }
     this.decode = decoderOf(first);
     // Reserves memory for the longest record. Only a value in base64 can be longer.

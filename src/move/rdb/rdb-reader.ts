@@ -2,10 +2,12 @@
  * Reads the files that Redis and Valkey save, piece by piece and in constant memory. It finds the
  * end of each value but does not decode it, because RESTORE takes the value as it is in the file.
  */
+
 import { Crc64 } from '../../statemachine/bytes/crc64.js';
 import { kindOf } from '../../statemachine/commands/dump-format.js';
 import { DumpReader } from '../../statemachine/commands/dump-reader.js';
 import { KEY_BYTES_MAX } from '../../statemachine/keyspace/record-table.js';
+import { FileError } from '../file-error.js';
 import { Code } from './codes.js';
 import { shownKey } from './shown-key.js';
 import { type Shape, shapeOf } from './value-shapes.js';
@@ -40,7 +42,7 @@ export interface RdbOther {
 export type RdbRecord = RdbKey | RdbOther;
 
 /** The file is damaged, cut off or newer than this program. The message says where. */
-export class RdbError extends Error {}
+export class RdbError extends FileError {}
 
 /** Records about the memory and the slots of Redis, which have no meaning here. */
 const ignored: ReadonlyMap<number, Shape> = new Map<number, Shape>([

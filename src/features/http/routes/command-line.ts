@@ -1,5 +1,6 @@
 /** Runs one command for a command line. The answer preserves the reply types of Redis. */
 import { limits } from '../../../limits.js';
+import { wordJson } from '../../../move/json/utf8-text.js';
 import type { Reply } from '../../../resp/reply.js';
 import type { Word } from '../../../resp/words.js';
 import { throwIfError } from '../ask.js';
@@ -7,7 +8,6 @@ import { type Exchange, sendText } from '../exchange.js';
 import { HttpError } from '../http-error.js';
 import type { Route } from '../route.js';
 import type { CommandReply } from '../shapes/command.js';
-import { wordJson } from '../utf8-text.js';
 import { bodyOf, commandFrom } from './commands.js';
 import { conditionFailed, databaseParameter, select } from './keys.js';
 

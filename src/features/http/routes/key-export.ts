@@ -4,6 +4,8 @@
  * the bytes of a string, and the payload of DUMP for other types.
  */
 import type { ServerResponse } from 'node:http';
+import { jsonOfDump } from '../../../move/json/collection-json.js';
+import { utf8TextOf } from '../../../move/json/utf8-text.js';
 import { ReplyBuffer } from '../../../resp/reply-buffer.js';
 import type { StreamedReply } from '../../../resp/reply-sink.js';
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
@@ -14,14 +16,12 @@ import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.
 import type { HeldValue } from '../../../statemachine/keyspace/streamed-reads.js';
 import { isTree } from '../../../statemachine/keyspace/trees/collection.js';
 import { keyOf } from '../../inspection/key-scans/key-stats.js';
-import { jsonOfDump } from '../collection-json.js';
 import { type Exchange, sendNoContent } from '../exchange.js';
 import { HttpError } from '../http-error.js';
 import { drained, type NamedRow, openObject, sentAtOnceMin, writePieces } from '../long-json.js';
 import { encodePart } from '../percent.js';
 import type { Route } from '../route.js';
 import { beginStream } from '../streamed.js';
-import { utf8TextOf } from '../utf8-text.js';
 import { startKeyScan } from './key-pages.js';
 import { conditionFailed, databaseParameter, select } from './keys.js';
 

@@ -3,19 +3,20 @@
  * CSV. Each key is set as soon as it arrives.
  */
 
+import { FileError } from '../../../move/file-error.js';
 import { importFile } from '../../../move/files/import-file.js';
 import { KeySender } from '../../../move/files/key-sender.js';
-import { RdbError } from '../../../move/rdb/rdb-reader.js';
 import { commandOf } from '../../../resp/words.js';
 import { type Exchange, sendJson } from '../exchange.js';
 import { HttpError } from '../http-error.js';
 import type { Route } from '../route.js';
+import type { Imported } from '../shapes/jobs.js';
 import { conditionFailed, databaseParameter, select } from './keys.js';
 
 const keysAtOnce = 100;
 
 /** Adds to the error how many keys were set before the rest of the file was refused. */
-async function cutShort(error: HttpError | RdbError, sender: KeySender): Promise<HttpError> {
+async function cutShort(error: HttpError | FileError, sender: KeySender): Promise<HttpError> {
   const { set, notKnown } = await sender.end();
   const unknown = notKnown === 0 ? '' : `, and ${notKnown} more may have been`;
   const { status, headers } = error instanceof HttpError ? error : new HttpError(400, '');
@@ -45,9 +46,9 @@ async function importKeys(exchange: Exchange): Promise<void> {
       takesFunctions: true,
       nowMs: () => server.clock.wallMs(),
     });
-    sendJson(response, 200, await sender.end());
+    sendJson(response, 200, (await sender.end()) satisfies Imported);
   } catch (error) {
-    const isOfFile = error instanceof HttpError || error instanceof RdbError;
+    const isOfFile = error instanceof HttpError || error instanceof FileError;
     throw isOfFile ? await cutShort(error, sender) : error;
   } finally {
     bodies.letGo(held);

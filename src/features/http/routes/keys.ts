@@ -4,12 +4,12 @@
  * too: it changes with every change of the key and is the same at all nodes.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
+import { jsonOfDump, membersOfDump } from '../../../move/json/collection-json.js';
 import type { Reply } from '../../../resp/reply.js';
 import { commandOf, type Word } from '../../../resp/words.js';
 import { typeOfDump } from '../../../statemachine/commands/value-types.js';
 import { ask, askIfAllowed, nullIfDenied, throwIfError } from '../ask.js';
 import type { Caller, PieceTaker } from '../caller.js';
-import { jsonOfDump, membersOfDump } from '../collection-json.js';
 import { isExcluded, isMatched, onlyVersionIn, tagOf } from '../conditions.js';
 import { type Exchange, sendNoContent } from '../exchange.js';
 import { busy, HttpError } from '../http-error.js';
@@ -180,13 +180,13 @@ async function collectionAt(exchange: Exchange, refusal: Error): Promise<Buffer 
   const isLong = payload.length > jsonBytesMax;
   const value = isLong ? null : jsonOfDump(payload);
   const { group } = server;
-  const answer: CollectionAnswer = {
+  const answer = {
     type: typeOfDump(payload)!.name,
     ...(value === null ? { base64: payload.toString('base64') } : { value }),
     ...(value === null && !isLong
       ? { members: membersOfDump(payload, group.clockMs + group.keyspace().wallAheadMs) }
       : {}),
-  };
+  } as CollectionAnswer;
   return Buffer.from(JSON.stringify(answer));
 }
 

@@ -1,5 +1,4 @@
 /** Converts between texts and their bytes in UTF-8 without losing any. */
-import type { CommandWord } from './shapes/command.js';
 
 /** Returns the bytes as text, or null if they are not UTF-8, so that no byte is lost. */
 export function utf8TextOf(bytes: Uint8Array): string | null {
@@ -9,7 +8,7 @@ export function utf8TextOf(bytes: Uint8Array): string | null {
 }
 
 /** Returns the bytes as JSON that preserves all of them. */
-export function wordJson(bytes: Uint8Array): CommandWord {
+export function wordJson(bytes: Uint8Array): string | { readonly base64: string } {
   return utf8TextOf(bytes) ?? { base64: Buffer.from(bytes).toString('base64') };
 }
 

@@ -5,7 +5,6 @@
  */
 import { openDump } from '../../statemachine/commands/dump-format.js';
 import { typeOfDump, valueTypes } from '../../statemachine/commands/value-types.js';
-import type { CollectionAnswer, MemberJson } from './shapes/keys.js';
 import { bytesOfText, utf8TextOf, wordJson } from './utf8-text.js';
 
 /** The names of the types in the reply of TYPE. */
@@ -13,13 +12,11 @@ export const collectionNames: readonly string[] = valueTypes
   .filter(({ json }) => json !== undefined)
   .map(({ name }) => name);
 
-type CollectionJson = NonNullable<CollectionAnswer['value']>;
-
 /**
  * Returns the value in a payload of DUMP, or null if it needs more than texts, because a string is
  * not UTF-8 or a field expires.
  */
-export function jsonOfDump(payload: Uint8Array): CollectionJson | null {
+export function jsonOfDump(payload: Uint8Array): object | null {
   let isText = true;
   const textOf = (bytes: Uint8Array): string => {
     const text = utf8TextOf(bytes);
@@ -27,13 +24,12 @@ export function jsonOfDump(payload: Uint8Array): CollectionJson | null {
     return text ?? '';
   };
   const value = typeOfDump(payload)!.json!.read(openDump(payload), textOf);
-  return isText ? (value as CollectionJson | null) : null;
+  return isText ? (value as object | null) : null;
 }
 
 /** Returns all members in a payload of DUMP. `unixMs` is the time by the clock of its deadlines. */
-export function membersOfDump(payload: Uint8Array, unixMs: number): readonly MemberJson[] {
-  const members = typeOfDump(payload)!.json!.members(openDump(payload), wordJson, unixMs);
-  return members as readonly MemberJson[];
+export function membersOfDump(payload: Uint8Array, unixMs: number): readonly unknown[] {
+  return typeOfDump(payload)!.json!.members(openDump(payload), wordJson, unixMs);
 }
 
 /**
