@@ -1,18 +1,18 @@
 /** Runs `tgcache-node certs`, which creates and renews the certificates of a cluster. */
-import { isIP } from 'node:net';
 import path from 'node:path';
-import type { Subject } from '../src/certificates/authority.js';
-import { isDue, normalHost } from '../src/certificates/renewal.js';
-import { listOf } from '../src/settings/node-config.js';
 import {
   authorityName,
   type CertificateState,
   credentialFiles,
   updateCertificates,
-} from './certificate-files.js';
-import { CommandError } from './command-error.js';
-import { quoted } from './own-command.js';
+} from '../src/admin/certificates/certificate-files.js';
+import { parseClient, parseNode } from '../src/admin/certificates/subjects.js';
+import { CommandError } from '../src/admin/command-error.js';
+import { quoted } from '../src/admin/own-command.js';
+import type { Subject } from '../src/certificates/authority.js';
+import { isDue } from '../src/certificates/renewal.js';
 import { type Columns, layTable } from './table.js';
+import { print } from './terminal.js';
 
 export interface CertsOptions {
   readonly dir: string;
@@ -32,40 +32,7 @@ export async function certs(nodes: readonly string[], options: CertsOptions): Pr
   const authority = newCa ? 'new' : dropOldCa ? 'only' : 'keep';
   const order = { subjects: given, days, renewsAll: renew, authority } as const;
   const states = await updateCertificates(path.resolve(dir), order, new Date());
-  process.stdout.write(`${describe(states, dir)}\n`);
-}
-
-function parseNode(text: string): Subject {
-  const at = text.indexOf('=');
-  const name = text.slice(0, Math.max(at, 0));
-  const hosts = listOf(text.slice(at + 1)).map(normalHost);
-  const wrong = hosts.find((host) => !isHost(host));
-  if (at < 1 || wrong !== undefined) {
-    const why = at < 1 || wrong === '' ? '' : `: '${wrong}' is neither a host name nor an address`;
-    throw new CommandError(
-      `NODE must be ID=HOST[,HOST...], such as n1=cache1.example.com,10.0.0.1, not '${text}'${why}`,
-      2,
-    );
-  }
-  checkName(name, 'the id of a node');
-  return { kind: 'node', name, hosts };
-}
-
-function parseClient(name: string): Subject {
-  checkName(name, 'the name of a client');
-  return { kind: 'client', name, hosts: [] };
-}
-
-/** Names are also names of files. */
-function checkName(name: string, what: string): void {
-  if (/^[\w-][\w.-]{0,63}$/.test(name) && name !== authorityName) return;
-  throw new CommandError(`${what} must be 1-64 of A-Z a-z 0-9 . _ -, and not ${authorityName}`, 2);
-}
-
-/** Accepts IP addresses and host names, which may begin with `*.` for all names of a domain. */
-function isHost(host: string): boolean {
-  if (isIP(host) > 0) return true;
-  return /^(\*\.)?[a-z0-9_]([\w-]*[a-z0-9_])?(\.[a-z0-9_]([\w-]*[a-z0-9_])?)*$/.test(host);
+  print(describe(states, dir));
 }
 
 const columns: Columns<CertificateState> = [

@@ -1,19 +1,33 @@
 /** Defines the commands `tgcache-node cluster ...`, which manage a cluster on this machine. */
 import path from 'node:path';
 import type { Command } from 'commander';
-import { type NodePlace, nodesMax, readClusterFile } from './cluster-file.js';
-import { scaleCluster } from './cluster-scale.js';
-import { type StartOptions, startCluster } from './cluster-start.js';
-import { CommandError } from './command-error.js';
-import { LocalCluster } from './local-cluster.js';
-import { type LoginOptions, loginOf, withLogin, withUser } from './login.js';
-import { signalNode, waitForPause } from './node-process.js';
+import { type LoginOptions, loginOf } from '../src/admin/client/login.js';
+import { parseConnect } from '../src/admin/client/nodes.js';
+import { leaderOf, refusalIn, statusOfMembers } from '../src/admin/client/status.js';
+import { CommandError } from '../src/admin/command-error.js';
+import {
+  type NodePlace,
+  nodesMax,
+  readClusterFile,
+} from '../src/admin/local-cluster/cluster-file.js';
+import { LocalCluster } from '../src/admin/local-cluster/local-cluster.js';
+import { scaleCluster } from '../src/admin/local-cluster/scale.js';
+import {
+  killNode,
+  pauseNode,
+  restartAll,
+  restartNode,
+  restartRolling,
+  resumeNode,
+  stopCluster,
+} from '../src/admin/local-cluster/stop-and-restart.js';
+import { defaultDir } from '../src/admin/own-command.js';
+import { startCluster } from './cluster-start.js';
+import { withLogin, withUser } from './connection-options.js';
 import { wholeNumber } from './option-values.js';
-import { clusterCommand, defaultDir } from './own-command.js';
-import { parseConnect } from './resp-client.js';
 import { settingOption } from './settings-help.js';
-import { leaderOf, refusalIn, statusOfMembers } from './status.js';
 import { statusTable } from './status-table.js';
+import { print } from './terminal.js';
 
 interface ClusterOptions extends LoginOptions {
   readonly dir: string;
@@ -28,7 +42,9 @@ export function addClusterCommands(program: Command): void {
     .action(showStatus);
   withDir(cluster.command('stop').description('stop all nodes'))
     .option('--wipe', 'then delete the cluster and its data')
-    .action(stop);
+    .action((options: ClusterOptions & { wipe?: true }) =>
+      stopCluster(open(options), options.wipe === true),
+    );
   withDir(cluster.command('restart').description('stop and start all nodes'))
     .option('--rolling', 'one after another, the leader last, without an outage')
     .action(restart);
@@ -64,13 +80,11 @@ function addStart(cluster: Command): void {
     .option('--config <FILE>', 'YAML file of settings for all nodes')
     .addOption(settingOption('a setting for all nodes; repeatable'))
     .addHelpText('after', "\n'tgcache-node start --help' lists the settings.")
-    .action((options: StartOptions) => startCluster(options));
+    .action(startCluster);
 }
 
-const pauseMsMax = 5000;
-
 function open(options: ClusterOptions): LocalCluster {
-  return LocalCluster.open(path.resolve(options.dir), { login: options });
+  return LocalCluster.open(path.resolve(options.dir), { login: options, say: print });
 }
 
 type NodeAction = (cluster: LocalCluster, place: NodePlace) => Promise<void> | void;
@@ -82,49 +96,6 @@ function addNodeCommand(cluster: Command, name: string, text: string, run: NodeA
     const opened = open(options);
     await run(opened, await opened.find(node));
   });
-}
-
-function mustSignal(place: NodePlace, signal: NodeJS.Signals): void {
-  if (signalNode(place, signal)) return;
-  throw new CommandError(`${place.id} is not running`);
-}
-
-async function killNode(cluster: LocalCluster, place: NodePlace): Promise<void> {
-  mustSignal(place, 'SIGKILL');
-  await cluster.killNode(place);
-  const command = clusterCommand(cluster.dir, 'restart-node', place.id);
-  cluster.say(`${place.id} was killed; to bring it back: ${command}`);
-}
-
-async function pauseNode(cluster: LocalCluster, place: NodePlace): Promise<void> {
-  mustSignal(place, 'SIGSTOP');
-  if (!(await waitForPause(place, pauseMsMax))) {
-    throw new CommandError(`${place.id} did not stop within ${pauseMsMax / 1000} s after SIGSTOP`);
-  }
-  const command = clusterCommand(cluster.dir, 'resume', place.id);
-  cluster.say(`${place.id} is paused; to resume it: ${command}`);
-}
-
-function resumeNode(cluster: LocalCluster, place: NodePlace): void {
-  mustSignal(place, 'SIGCONT');
-  cluster.say(`${place.id} was resumed`);
-}
-
-async function restartNode(cluster: LocalCluster, place: NodePlace): Promise<void> {
-  if (!(await cluster.members()).includes(place)) throw cluster.removed(place);
-  await cluster.prepare();
-  await cluster.stopNode(place);
-  cluster.startNode(place);
-  await cluster.becomeCaughtUp(place);
-}
-
-async function stop({ wipe, ...options }: ClusterOptions & { wipe?: true }): Promise<void> {
-  const cluster = open(options);
-  if (cluster.running().length === 0) cluster.say('No node is running.');
-  cluster.markState('stopped');
-  await cluster.stopAll();
-  if (wipe) cluster.wipe();
-  cluster.say(wipe ? 'Stopped. All data was deleted.' : 'Stopped. The data was kept.');
 }
 
 async function scale(nodes: number, options: ClusterOptions): Promise<void> {
@@ -143,31 +114,6 @@ async function restart({
   cluster.say(`\n${statusTable(await cluster.status())}`);
 }
 
-async function restartAll(cluster: LocalCluster): Promise<void> {
-  cluster.markState('running');
-  const members = await cluster.members();
-  await cluster.prepare();
-  await cluster.stopAll();
-  for (const place of members) cluster.startNode(place);
-  await cluster.becomeReady();
-}
-
-/**
- * Restarts the nodes one after the other. Each node must be running and caught up before the next
- * one stops.
- */
-async function restartRolling(cluster: LocalCluster): Promise<void> {
-  const members = await cluster.members();
-  cluster.refuseDown(members);
-  const leader = leaderOf(await cluster.allReady())?.node;
-  const followers = members.filter(({ id }) => id !== leader);
-  const last = members.filter(({ id }) => id === leader);
-  for (const place of [...followers, ...last]) {
-    await restartNode(cluster, place);
-    await cluster.allReady();
-  }
-}
-
 interface StatusOptions extends ClusterOptions {
   readonly connect?: string;
   readonly json?: true;
@@ -179,7 +125,7 @@ async function showStatus(options: StatusOptions): Promise<void> {
     statusOfMembers(parseConnect(options.connect!), loginOf(options)));
   const leader = leaderOf(nodes)?.node ?? null;
   const text = options.json ? JSON.stringify({ leader, nodes }, null, 2) : statusTable(nodes);
-  process.stdout.write(`${text}\n`);
+  print(text);
   if (leader !== null) return;
   local?.awake();
   // A node that refused the connection may be the leader.

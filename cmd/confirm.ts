@@ -1,6 +1,6 @@
 /** Asks the operator before a command deletes something. */
 import { createInterface } from 'node:readline/promises';
-import { CommandError } from './command-error.js';
+import { CommandError } from '../src/admin/command-error.js';
 
 /**
  * Prints what will happen, and asks unless `yes` is given. @throws CommandError if the operator

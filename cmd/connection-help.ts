@@ -2,10 +2,12 @@
  * Prints the next steps after a start: the web console, connection strings for clients, and how to
  * test a failover.
  */
+import path from 'node:path';
+import type { NodeStatus } from '../src/admin/client/status.js';
+import { clientName, tlsFileIn } from '../src/admin/local-cluster/cluster-tls.js';
+import type { LocalCluster } from '../src/admin/local-cluster/local-cluster.js';
+import { clusterCommand, quoted } from '../src/admin/own-command.js';
 import { formatHostPort, type HostPort, readHostPort } from '../src/net/host-port.js';
-import type { LocalCluster } from './local-cluster.js';
-import { clusterCommand } from './own-command.js';
-import type { NodeStatus } from './status.js';
 
 export function connectionHelp(
   nodes: readonly NodeStatus[],
@@ -35,5 +37,28 @@ export function clusterHints({ dir }: LocalCluster): string {
     'In another terminal:',
     `  ${clusterCommand(dir, 'status')}`,
     `  ${clusterCommand(dir, 'kill', 'leader')}`,
+  ].join('\n');
+}
+
+/** Like connectionHelp(), for a cluster with TLS. */
+export function tlsConnectionHelp(
+  dir: string,
+  client: HostPort,
+  http: HostPort,
+  hasPassword: boolean,
+): string {
+  const near = path.relative(process.cwd(), dir);
+  const file = (name: string) => quoted(tlsFileIn(near.startsWith('..') ? dir : near, name));
+  const ca = file('ca.crt');
+  const pair = `--cert ${file(`${clientName}.crt`)} --key ${file(`${clientName}.key`)}`;
+  const { port } = client;
+  const login = hasPassword ? ' --user default' : '';
+  return [
+    `Web console: https://${formatHostPort(http)}/ (its certificate is signed by ${ca})`,
+    '',
+    'Connect:',
+    `  redis-cli -c --tls --cacert ${ca} ${pair}${hasPassword ? ' --askpass' : ''} -p ${port}`,
+    `  HTTP: curl --cacert ${ca}${login} https://${formatHostPort(http)}/v1/keys`,
+    `  other clients: rediss://${formatHostPort(client)}, with the same three files`,
   ].join('\n');
 }

@@ -2,56 +2,29 @@
  * Defines the commands `backup`, `restore`, `recover`, `import` and `export`. Their code is loaded
  * only when they run, because it includes much of a node.
  */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { CommandError } from '../src/admin/command-error.js';
+import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
+import type { LiveExportOrder } from '../src/move/export/live-export.js';
+import type { DatabaseMove } from '../src/move/import/choice.js';
 import type { TargetName } from '../src/move/rdb/rdb-writer.js';
-import { CommandError } from './command-error.js';
-import { isSource, type SourceOptions } from './live/source.js';
-import { type NodesOptions, withNodes } from './member-commands.js';
+import { isSource } from '../src/move/source/source.js';
+import { nodesOf, withNodes } from './connection-options.js';
+import type { ExportOptions } from './export.js';
+import type { ImportOptions } from './import.js';
+import type { OfflineOptions } from './offline-node.js';
 import { wholeNumber } from './option-values.js';
 import { settingOption } from './settings-help.js';
+import { StopSignals } from './stop-signals.js';
+import { terminal } from './terminal.js';
 
-export interface BackupOptions extends NodesOptions {
+interface BackupOptions extends NodesOptions {
   readonly check?: true;
-}
-
-/** Keys of one database of the file, and the one that they go to. */
-export type DatabaseMove = readonly [from: number, to: number];
-
-export interface ImportOptions extends NodesOptions, SourceOptions {
-  readonly check?: true;
-  readonly replace?: true;
-  readonly match?: string;
-  readonly db: readonly DatabaseMove[];
-  readonly rate?: number;
-  readonly yes?: true;
-  /** These apply to running servers only. */
-  readonly listen?: string;
-  readonly listenPassword?: string;
-  readonly state?: string;
-  readonly psync: boolean;
-  readonly compare?: true;
-}
-
-export interface ExportOptions extends NodesOptions {
-  readonly for: TargetName;
 }
 
 /** Options of `export --listen`. */
-export interface ListenOptions extends ExportOptions {
-  readonly listen: string;
-  readonly listenPassword?: string;
-  /** In megabytes. */
-  readonly backlog: number;
-}
-
-/** The options that name the directory and the settings of a node that does not run. */
-export interface OfflineOptions {
-  readonly id?: string;
-  readonly dataDir?: string;
-  readonly config?: string;
-  readonly set: readonly string[];
-  readonly yes?: true;
-}
+type ListenOptions = Pick<LiveExportOrder, 'listen' | 'listenPassword' | 'backlog'>;
 
 const backupNotes = `
 The backup contains all keys, the users with the hashes of their passwords, and the shared settings.
@@ -122,8 +95,12 @@ export function addDataCommands(program: Command): void {
         throw new CommandError('name either a file or a port to --listen on', 2);
       }
       if (listen !== undefined) {
-        const { exportLive } = await import('./export-listen.js');
-        return exportLive({ ...options, listen, backlog });
+        const { exportLive } = await import('../src/move/export/live-export.js');
+        const order = { nodes: nodesOf(options), operator: terminal(), target: options.for };
+        return exportLive(
+          { ...options, ...order, listen, backlog },
+          () => new StopSignals().promise,
+        );
       }
       const { exportKeys } = await import('./export.js');
       await exportKeys(file!, options);
@@ -172,11 +149,11 @@ function addImport(program: Command): void {
     .addHelpText('after', importNotes)
     .action(async (file: string, options: ImportOptions) => {
       if (isSource(file)) {
-        const { importLive } = await import('./live/import-live.js');
-        return importLive(file, options);
+        const { importFromServer } = await import('./import-server.js');
+        return importFromServer(file, options);
       }
-      const { importKeys } = await import('./import.js');
-      await importKeys(file, options);
+      const { importFromFile } = await import('./import.js');
+      await importFromFile(file, options);
     });
 }
 

@@ -1,12 +1,20 @@
 /** The configuration of a node that does not run, for commands that change its data directory. */
 import path from 'node:path';
+import { CommandError } from '../src/admin/command-error.js';
 import { nodeIn } from '../src/admin/restore/data-directories.js';
 import { machineAddresses } from '../src/settings/advertised-addresses.js';
 import { type NodeConfig, nodeConfig } from '../src/settings/node-config.js';
 import type { Given } from '../src/settings/settings.js';
-import { CommandError } from './command-error.js';
-import type { OfflineOptions } from './data-commands.js';
 import { gatherOptions } from './start.js';
+
+/** The options that name the directory and the settings of a node that does not run. */
+export interface OfflineOptions {
+  readonly id?: string;
+  readonly dataDir?: string;
+  readonly config?: string;
+  readonly set: readonly string[];
+  readonly yes?: true;
+}
 
 /**
  * Returns the configuration with which the node starts. If `expects` is given, the directory must

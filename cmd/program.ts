@@ -3,10 +3,10 @@
  * logic here.
  */
 import { Command, CommanderError } from 'commander';
+import { CommandError } from '../src/admin/command-error.js';
 import { TgError } from '../src/errors.js';
 import { formatHostPort } from '../src/net/host-port.js';
 import { isSettingName } from '../src/settings/known-names.js';
-import { CommandError } from './command-error.js';
 import { addStartCommand } from './start.js';
 import { suggestCommands } from './suggest-commands.js';
 

@@ -2,25 +2,26 @@
  * Implements `tgcache-node recover`: after the majority of a cluster was lost for good, one
  * surviving node becomes a new cluster with all data that it has.
  */
+
+import { CommandError } from '../src/admin/command-error.js';
 import { type OpenSurvivor, openSurvivor } from '../src/admin/restore/data-directories.js';
+import { loneTransport } from '../src/assembly/lone-transport.js';
 import type { NodeConfig } from '../src/settings/node-config.js';
-import { say } from './backup.js';
-import { CommandError } from './command-error.js';
 import { confirm } from './confirm.js';
-import type { OfflineOptions } from './data-commands.js';
-import { offlineConfig } from './offline-node.js';
+import { type OfflineOptions, offlineConfig } from './offline-node.js';
 import { nextSteps } from './restore.js';
+import { say } from './terminal.js';
 
 export async function recover(options: OfflineOptions): Promise<void> {
   const config = await offlineConfig(options, 'the directory of a node');
   const survivor = await openSurvivor(config);
   try {
     const others = survivor.members.filter(({ id }) => id !== config.id);
-    await refuseLiving(survivor);
+    await refuseLiving(survivor, config);
     const names = others.map(({ id }) => id).join(', ');
     await confirm(whatWillHappen(survivor, config, names), options.yes === true);
     // The operator may have taken some time.
-    await refuseLiving(survivor);
+    await refuseLiving(survivor, config);
     await survivor.recover();
     say(nextSteps(config));
     if (names !== '') {
@@ -31,8 +32,8 @@ export async function recover(options: OfflineOptions): Promise<void> {
   }
 }
 
-async function refuseLiving(survivor: OpenSurvivor): Promise<void> {
-  const living = await survivor.living();
+async function refuseLiving(survivor: OpenSurvivor, config: NodeConfig): Promise<void> {
+  const living = await survivor.living(await loneTransport(config));
   if (living.length === 0) return;
   throw new CommandError(
     `nothing was changed, because other members may still run: ${living.join('; ')}. If enough ` +

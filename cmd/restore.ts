@@ -3,6 +3,10 @@
  * starts with it is a new cluster of one, and others can join.
  */
 
+import { progress } from '../src/admin/backup/read-cluster.js';
+import { letOthersJoin } from '../src/admin/local-cluster/cluster-file.js';
+import { sizeText } from '../src/admin/operator.js';
+import { clusterCommand, ownCommand, quoted } from '../src/admin/own-command.js';
 import {
   directoryToRestore,
   hasDataToLose,
@@ -11,12 +15,10 @@ import {
 import { readBackup, restoreInto } from '../src/admin/restore/restore.js';
 import { formatHostPort } from '../src/net/host-port.js';
 import type { NodeConfig } from '../src/settings/node-config.js';
-import { backupInput, nameOfInput, progress, say, sizeText } from './backup.js';
-import { letOthersJoin } from './cluster-file.js';
 import { confirm } from './confirm.js';
-import type { OfflineOptions } from './data-commands.js';
-import { offlineConfig } from './offline-node.js';
-import { clusterCommand, ownCommand, quoted } from './own-command.js';
+import { inputOf } from './data-files.js';
+import { type OfflineOptions, offlineConfig } from './offline-node.js';
+import { say } from './terminal.js';
 
 export async function restore(file: string, options: OfflineOptions): Promise<void> {
   const config = await offlineConfig(options, null);
@@ -27,7 +29,8 @@ export async function restore(file: string, options: OfflineOptions): Promise<vo
     await confirm(`${dataDir} contains ${whose}. A restore deletes it.`, options.yes === true);
   }
   // Nothing is deleted before the whole backup was read and checked.
-  const backup = await readBackup(nameOfInput(file), backupInput(file), progress('read'));
+  const input = inputOf(file);
+  const backup = await readBackup(input.name, input.open(), progress('read', say));
   const address = formatHostPort(config.peerAdvertise);
   const pausedLinks = await restoreInto(directoryToRestore(config), backup, address);
   const { index, takenAtMs, bytes } = backup.head;

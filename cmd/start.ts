@@ -6,6 +6,8 @@
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { type Command, Option } from 'commander';
+import { CommandError } from '../src/admin/command-error.js';
+import { quoted } from '../src/admin/own-command.js';
 import { type DiskTrouble, diskTrouble, TgError } from '../src/errors.js';
 import { limits } from '../src/limits.js';
 import { type Logger, makeLogger, pinoLevel } from '../src/log.js';
@@ -15,9 +17,7 @@ import { machineAddresses } from '../src/settings/advertised-addresses.js';
 import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-config.js';
 import type { Given, Note, Settings } from '../src/settings/settings.js';
 import { gatherSettings } from '../src/settings/sources.js';
-import { CommandError } from './command-error.js';
 import { boundGarbage } from './garbage.js';
-import { quoted } from './own-command.js';
 import { settingOption, settingsHelp } from './settings-help.js';
 import { StopSignals } from './stop-signals.js';
 

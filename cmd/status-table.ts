@@ -1,5 +1,5 @@
 /** Formats the table of `cluster status`. */
-import type { NodeStatus } from './status.js';
+import type { NodeStatus } from '../src/admin/client/status.js';
 import { type Colour, type Columns, hasColours, layTable } from './table.js';
 
 const columns: Columns<NodeStatus> = [

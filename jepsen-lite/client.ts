@@ -134,7 +134,7 @@ export class Client {
    * node.
    */
   async connect(): Promise<boolean> {
-    if (this.connection !== null && !this.connection.closed) return true;
+    if (this.connection !== null && !this.connection.isClosed) return true;
     this.connection = await Connection.open(this.options.cluster.address(this.node));
     if (this.connection !== null && this.options.readonly) {
       if ((await this.connection.ask([['READONLY']])) === null) this.connection = null;

@@ -2,7 +2,7 @@
  * Nemeses that change members and transfer leadership while clients work, as operators do with
  * `tgcache-node member` and `start --join`, also at bad moments.
  */
-import { askLeader } from '../cmd/leader-client.js';
+import { askLeader } from '../src/admin/client/leader-client.js';
 import { pause } from './client.js';
 import { type FaultTargets, hold, type Nemesis, shuffled } from './nemesis.js';
 import { waitFor } from './node-cluster.js';

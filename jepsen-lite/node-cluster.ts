@@ -3,6 +3,7 @@
  * it wait for conditions and never for a fixed time. When this process ends for any reason, it
  * kills every node by its process id.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import {
   closeSync,
@@ -17,7 +18,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { ask, parseInfo } from '../cmd/resp-client.js';
+import { ask } from '../src/admin/client/ask.js';
+import { parseInfo } from '../src/admin/client/info.js';
 import { childrenOf } from './child-processes.js';
 import { type ClusterNode, type NodeClusterOptions, newPlace, placesIn } from './places.js';
 

@@ -48,7 +48,7 @@ export class Prober {
     let connection: Connection | null = null;
     while (this.running) {
       if (this.rests) break;
-      if (connection === null || connection.closed) connection = await Connection.open(address);
+      if (connection === null || connection.isClosed) connection = await Connection.open(address);
       const [reply] = (await connection?.ask([['SET', key, 'x']], answerMsMax)) ?? [];
       if (reply === 'OK') this.acknowledged();
       await pause(everyMs);

@@ -80,7 +80,7 @@ class Reader {
   async read(
     judge: (reader: Reader, value: number, before: number, askedAt: number) => void,
   ): Promise<void> {
-    if (this.connection === null || this.connection.closed) {
+    if (this.connection === null || this.connection.isClosed) {
       this.connection = await Connection.open(this.address);
       this.last = 0;
       if ((await this.connection?.ask([['READONLY']])) == null) return;

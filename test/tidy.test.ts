@@ -213,8 +213,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   // reads who calls), names of types, and the generator of random numbers.
   'jepsen-lite/': [
     'jepsen-lite/',
-    'cmd/resp-client',
-    'cmd/leader-client',
+    'src/admin/client/ask',
+    'src/admin/client/leader-client',
     'commander',
     'src/resp/reply',
     'node:',

@@ -42,6 +42,13 @@ export class ReplyReader {
   }
 }
 
+/** Returns the reply with strings for its texts, and numbers for its integers. */
+export function asTextReply(reply: Reply): TextReply {
+  if (reply === null || reply instanceof Error) return reply;
+  if (typeof reply === 'string') return Number(reply);
+  return Buffer.isBuffer(reply) ? reply.toString() : reply.map(asTextReply);
+}
+
 /** Returns a function that parses RESP2 and reports each reply as soon as it is complete. */
 export function readTexts(onReply: (reply: TextReply) => void): (bytes: Buffer) => void {
   const parser = new RedisParser({

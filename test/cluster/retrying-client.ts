@@ -2,8 +2,9 @@
  * Sends writes within TGCACHE ONCE over raw sockets, all at once, and each again until it is
  * answered: after every break, at whatever node there is.
  */
-import { encode } from '../../cmd/resp-client.js';
+
 import { type TextReply as Answer, readTexts } from '../../src/resp/reply.js';
+import { encodeCommands } from '../../src/resp/words.js';
 import { dial, pass } from '../scenario/index.js';
 
 /** Nothing is known yet of what became of it. */
@@ -48,7 +49,9 @@ export class RetryingClient {
 
   private textOf(open: Open): string {
     const once = ['TGCACHE', 'ONCE', this.session];
-    return [...open].map(([number, words]) => encode([...once, `${number}`, ...words])).join('');
+    return encodeCommands(
+      [...open].map(([number, words]) => [...once, `${number}`, ...words]),
+    ).toString();
   }
 
   /** One connection: resolves when it has ended, or when each command has heard something. */

@@ -8,7 +8,7 @@ import {
   type CertificateOrder,
   type CertificateState,
   updateCertificates,
-} from '../../cmd/certificate-files.js';
+} from '../../src/admin/certificates/certificate-files.js';
 import { isIssuedBy, isPair } from '../../src/certificates/authority.js';
 import { alternativeNamesIn, isNameOfNode } from '../../src/net/tls/peer-names.js';
 import { call } from './call.js';

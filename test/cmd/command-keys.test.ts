@@ -1,6 +1,6 @@
 /** Which keys the commands of a followed server change. */
 import { expect, it } from 'vitest';
-import { CommandKeys } from '../../cmd/live/command-keys.js';
+import { CommandKeys } from '../../src/move/source/command-keys.js';
 import { commandOf } from '../../src/resp/words.js';
 
 const bytes = Buffer.from;

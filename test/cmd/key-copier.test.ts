@@ -1,8 +1,8 @@
 /** Which keys a cluster has after the changes of a source were copied, without either of them. */
 import { expect, it } from 'vitest';
-import { Changes } from '../../cmd/live/changes.js';
-import { CommandKeys } from '../../cmd/live/command-keys.js';
-import { KeyCopier } from '../../cmd/live/key-copier.js';
+import { KeyCopier } from '../../src/move/live-import/key-copier.js';
+import { Changes } from '../../src/move/source/changes.js';
+import { CommandKeys } from '../../src/move/source/command-keys.js';
 import { commandOf } from '../../src/resp/words.js';
 
 const scope = {

@@ -1,4 +1,5 @@
 /** The parts of the command line that need no cluster. */
+
 import { spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
@@ -6,6 +7,19 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { confirm } from '../../cmd/confirm.js';
+import { connectionHelp } from '../../cmd/connection-help.js';
+import { nextSteps } from '../../cmd/restore.js';
+import { statusTable } from '../../cmd/status-table.js';
+import { ask } from '../../src/admin/client/ask.js';
+import { parseInfo } from '../../src/admin/client/info.js';
+import { askLeader } from '../../src/admin/client/leader-client.js';
+import {
+  clusterStatus,
+  isReady,
+  leaderOf,
+  type NodeStatus,
+} from '../../src/admin/client/status.js';
 import {
   type ClusterFile,
   clusterFileIn,
@@ -14,18 +28,17 @@ import {
   nodePlaces,
   readClusterFile,
   writeClusterFile,
-} from '../../cmd/cluster-file.js';
-import { scaleCluster } from '../../cmd/cluster-scale.js';
-import { confirm } from '../../cmd/confirm.js';
-import { connectionHelp } from '../../cmd/connection-help.js';
-import { askLeader } from '../../cmd/leader-client.js';
-import { LocalCluster } from '../../cmd/local-cluster.js';
-import { pidOf, processState, signalNode, spawnNode, waitForEnd } from '../../cmd/node-process.js';
-import { clusterCommand, ownCommand } from '../../cmd/own-command.js';
-import { ask, parseInfo } from '../../cmd/resp-client.js';
-import { nextSteps } from '../../cmd/restore.js';
-import { clusterStatus, isReady, leaderOf, type NodeStatus } from '../../cmd/status.js';
-import { statusTable } from '../../cmd/status-table.js';
+} from '../../src/admin/local-cluster/cluster-file.js';
+import { LocalCluster } from '../../src/admin/local-cluster/local-cluster.js';
+import {
+  pidOf,
+  processState,
+  signalNode,
+  spawnNode,
+  waitForEnd,
+} from '../../src/admin/local-cluster/node-process.js';
+import { scaleCluster } from '../../src/admin/local-cluster/scale.js';
+import { clusterCommand, ownCommand } from '../../src/admin/own-command.js';
 import { waitFor } from '../system/harness.js';
 
 let dir: string;
@@ -93,13 +106,16 @@ describe('the cluster file', () => {
     expect(nextSteps({ id: 'n3', dataDir })).toContain('--join HOST:PEERPORT');
     writeClusterFile(dir, file);
     expect(nextSteps({ id: 'n3', dataDir })).toContain(clusterCommand(dir, 'scale', '3'));
-    const { places, file: next } = LocalCluster.open(dir);
+    const { places, file: next } = LocalCluster.open(dir, { say: () => {} });
     expect(nodeArguments(places[0]!, places, next)).toContain('--join');
   });
 
   it('keeps what another command has written meanwhile, and stays deleted', () => {
     writeClusterFile(dir, file);
-    const [first, second] = [LocalCluster.open(dir), LocalCluster.open(dir)];
+    const [first, second] = [
+      LocalCluster.open(dir, { say: () => {} }),
+      LocalCluster.open(dir, { say: () => {} }),
+    ];
     first.update(() => ({ nodes: 4, hasGrown: true }));
     second.markState('stopped');
     expect(readClusterFile(dir)).toEqual({ ...file, nodes: 4, hasGrown: true, state: 'stopped' });

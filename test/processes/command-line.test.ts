@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Cluster } from 'ioredis';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { ask } from '../../cmd/resp-client.js';
+import { ask } from '../../src/admin/client/ask.js';
 import { freeBasePort, program, waitFor } from '../system/harness.js';
 
 let home: string;

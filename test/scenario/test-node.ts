@@ -3,7 +3,7 @@
 import http from 'node:http';
 import type { Socket, TcpNetConnectOpts } from 'node:net';
 import { AbstractConnector, Redis, type RedisOptions } from 'ioredis';
-import { parseInfo } from '../../cmd/resp-client.js';
+import { parseInfo } from '../../src/admin/client/info.js';
 import type { AssembledNode } from '../../src/assembly/start-node.js';
 import type { Logger } from '../../src/log.js';
 import type { NodeParts } from '../../src/node/node-parts.js';

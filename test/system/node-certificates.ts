@@ -2,7 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { credentialFiles, updateCertificates } from '../../cmd/certificate-files.js';
+import {
+  credentialFiles,
+  updateCertificates,
+} from '../../src/admin/certificates/certificate-files.js';
 
 export class NodeCertificates {
   private constructor(readonly dir: string) {}

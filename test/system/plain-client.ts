@@ -3,8 +3,8 @@
  * gone, and never sends a command twice by itself.
  */
 import net from 'node:net';
-import { encode } from '../../cmd/resp-client.js';
 import { readTexts, type TextReply } from '../../src/resp/reply.js';
+import { encodeCommand } from '../../src/resp/words.js';
 
 export type Answer = TextReply;
 
@@ -32,7 +32,7 @@ export class PlainClient {
         clearTimeout(timer);
         reject(error);
       };
-      socket.write(encode(words));
+      socket.write(encodeCommand(words));
     });
   }
 

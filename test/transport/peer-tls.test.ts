@@ -4,7 +4,10 @@ import net from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { credentialFiles, updateCertificates } from '../../cmd/certificate-files.js';
+import {
+  credentialFiles,
+  updateCertificates,
+} from '../../src/admin/certificates/certificate-files.js';
 import { append, entryOf, heartbeat, until } from './peer-fixtures.js';
 import { secure } from './secure.js';
 import { type TcpNode, TcpWorld } from './tcp-world.js';

@@ -17,7 +17,7 @@ import {
   refuseUnfinished,
   unfinishedRebuild,
 } from '../../storage/rebuild.js';
-import { livingMembers } from './living-members.js';
+import { type LoneTransport, livingMembers } from './living-members.js';
 import { groupId, type RestoredDirectory } from './restore.js';
 import { readSurvivor, recoverIn, type Survivor } from './survivor.js';
 
@@ -69,7 +69,7 @@ export function directoryToRestore(config: NodeConfig): RestoredDirectory {
 /** The directory of a node whose cluster is lost. No other process can use it until close(). */
 export interface OpenSurvivor extends Survivor {
   /** Returns a text about each other member that may still run. */
-  living(): Promise<string[]>;
+  living(transport: LoneTransport): Promise<string[]>;
   /** Makes this node the only member of a new cluster. */
   recover(): Promise<void>;
   close(): Promise<void>;
@@ -98,7 +98,7 @@ export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
     const peerAddress = formatHostPort(config.peerAdvertise);
     return {
       ...survivor,
-      living: () => livingMembers(survivor.members, config, directory.identity),
+      living: (transport) => livingMembers(survivor.members, config, directory.identity, transport),
       recover: () => recoverIn(marks, { directory, log, snapshots }, survivor, peerAddress),
       close: async () => {
         await directory.close();

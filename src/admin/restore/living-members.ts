@@ -3,31 +3,31 @@
  * paused or busy accepts connections without an answer, and counts as running.
  */
 
-import { makeTlsPorts, peerTransport } from '../../assembly/node-adapters.js';
 import { formatHostPort, readHostPort } from '../../net/host-port.js';
 import { dial } from '../../net/sockets.js';
-import { SystemClock } from '../../node/time/system-clock.js';
 import type { PeerHello, TransportHandler } from '../../ports.js';
 import type { Member } from '../../raft/types.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import type { Identity } from '../../storage/identity-file.js';
+import type { TcpTransport } from '../../transport/tcp-transport.js';
 
 /** Maximum time until a connection is accepted. */
 const dialMs = 3000;
+
+/** A transport with the secret and the certificates of the node that asks. It is used once. */
+export interface LoneTransport {
+  readonly transport: Pick<TcpTransport, 'start' | 'introduce'>;
+  readonly stop: () => Promise<void>;
+}
 
 /** Returns a text about each member that may still run. `self` is the node that asks. */
 export async function livingMembers(
   members: readonly Member[],
   config: NodeConfig,
   self: Identity,
+  { transport, stop }: LoneTransport,
 ): Promise<string[]> {
   const others = members.filter(({ id }) => id !== self.nodeId);
-  const clock = new SystemClock();
-  const tls = await makeTlsPorts(config, { info: () => {}, warn: () => {} }, clock);
-  const transport = peerTransport(config, clock, {
-    listen: { host: '127.0.0.1', port: 0 },
-    tls: tls?.forPeers() ?? null,
-  });
   await transport.start(onlyAsking(config, self));
   try {
     const answers = await Promise.all(
@@ -41,8 +41,7 @@ export async function livingMembers(
     );
     return answers.flat();
   } finally {
-    tls?.stop();
-    await transport.stop();
+    await stop();
   }
 }
 

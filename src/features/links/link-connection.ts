@@ -2,15 +2,15 @@
  * A connection to a node of another cluster. It sends commands like any Redis client and returns
  * the replies in order.
  */
-import type { Socket } from 'node:net';
+
 import { formatHostPort, type HostPort } from '../../net/host-port.js';
-import { dial } from '../../net/sockets.js';
+import { ConnectionClosed, RespClient } from '../../net/resp-client.js';
 import { serverProblem } from '../../net/tls/causes.js';
 import { type Connect, connectWithTls } from '../../net/tls/client-tls.js';
 import type { Credentials } from '../../net/tls/credentials.js';
 import type { Clock } from '../../ports.js';
-import { isBroken, type Reply, ReplyReader } from '../../resp/reply.js';
-import { bytesOf, type Word } from '../../resp/words.js';
+import type { Reply } from '../../resp/reply.js';
+import { encodeCommand, type Word } from '../../resp/words.js';
 
 /** How to log in to the other cluster. Empty texts mean the default user, or no password. */
 export interface LinkLogin {
@@ -28,39 +28,20 @@ export interface LinkConnectionParts {
  * The other node sends something every second while it works. A new connection may take longer, as
  * the node first asks its leader for the newest users.
  */
-const silenceMsMax = 10_000;
-
-const lineEnd = Buffer.from('\r\n');
-
-function encode(words: readonly Word[]): Buffer {
-  const parts = words.flatMap((word) => {
-    const bytes = bytesOf(word);
-    return [Buffer.from(`$${bytes.length}\r\n`), bytes, lineEnd];
-  });
-  return Buffer.concat([Buffer.from(`*${words.length}\r\n`), ...parts]);
-}
+const silence = { ms: 10_000, text: 'nothing was received for 10 s' };
 
 export class LinkConnection {
-  private readonly socket: Socket;
-  private readonly waiting: ((reply: Reply) => void)[] = [];
-  private readonly reader = new ReplyReader((reply) => this.replied(reply));
-  /** True while a command may take any time. The system still notices a dead connection. */
-  private isPatient = false;
-  private cancelSilence: () => void = () => {};
-  private closedBy: Error | null = null;
-  /** Number of bytes received. */
-  bytes = 0;
+  private readonly client: RespClient;
 
   private constructor(
     readonly address: HostPort,
-    private readonly clock: Pick<Clock, 'after'>,
-    open: Connect | undefined,
+    clock: Pick<Clock, 'after'>,
+    connect: Connect | undefined,
   ) {
-    this.socket = dial(address, null, open);
-    this.socket.on('data', (chunk: Buffer) => this.received(chunk));
-    this.socket.on('error', (error) => this.fail(error));
-    this.socket.on('close', () => this.fail(new Error('the connection was closed')));
-    this.watchSilence();
+    const explain = (cause: Error) =>
+      new Error(`${formatHostPort(address)}: ${reasonOf(cause)}`, { cause });
+    this.client = new RespClient(address, { clock, connect, explain });
+    this.client.limitSilence(silence);
   }
 
   /**
@@ -93,11 +74,10 @@ export class LinkConnection {
 
   /** Resolves with the reply, or with an Error if the connection is lost. */
   ask(...words: readonly Word[]): Promise<Reply> {
-    if (this.closedBy !== null) return Promise.resolve(this.closedBy);
-    return new Promise((resolve) => {
-      this.waiting.push(resolve);
-      this.socket.write(encode(words));
-    });
+    return this.client.send(encodeCommand(words), 1).then(
+      ([reply]) => reply!,
+      (error: Error) => error,
+    );
   }
 
   /** Like ask(), for a command that may take long. `signal` closes the connection. */
@@ -105,57 +85,34 @@ export class LinkConnection {
     const close = () => this.close();
     if (signal.aborted) close();
     signal.addEventListener('abort', close, { once: true });
-    this.isPatient = true;
-    this.watchSilence();
+    // The system still notices a dead connection.
+    this.client.limitSilence(null);
     try {
       return await this.ask(...words);
     } finally {
       signal.removeEventListener('abort', close);
-      this.isPatient = false;
-      if (!this.isClosed) this.watchSilence();
+      this.client.limitSilence(silence);
     }
+  }
+
+  /** Number of bytes received. */
+  get bytes(): number {
+    return this.client.receivedBytes;
   }
 
   get isClosed(): boolean {
-    return this.closedBy !== null;
+    return this.client.isClosed;
   }
 
   close(): void {
-    this.fail(new Error('the link has closed the connection'));
+    this.client.close(new Error('the link has closed the connection'));
   }
+}
 
-  private received(chunk: Buffer): void {
-    this.bytes += chunk.length;
-    this.watchSilence();
-    try {
-      this.reader.take(chunk);
-    } catch (error) {
-      // The parser fails if a reply has too many elements or levels.
-      this.fail(new Error('a reply cannot be read', { cause: error }));
-    }
-  }
-
-  private replied(reply: Reply): void {
-    if (isBroken(reply)) this.fail(reply);
-    else this.waiting.shift()?.(reply);
-  }
-
-  private watchSilence(): void {
-    this.cancelSilence();
-    if (this.isPatient) return;
-    const text = `nothing was received for ${silenceMsMax / 1000} s`;
-    this.cancelSilence = this.clock.after(silenceMsMax, () => this.fail(new Error(text)));
-  }
-
-  private fail(cause: Error): void {
-    if (this.closedBy !== null) return;
-    const problem = serverProblem(cause);
-    const text =
-      problem === null ? cause.message : `${problem}: check the settings tls-... of both clusters`;
-    const error = new Error(`${formatHostPort(this.address)}: ${text}`, { cause });
-    this.closedBy = error;
-    this.cancelSilence();
-    this.socket.destroy();
-    for (const resolve of this.waiting.splice(0)) resolve(error);
-  }
+function reasonOf(cause: Error): string {
+  if (cause instanceof ConnectionClosed) return 'the connection was closed';
+  const problem = serverProblem(cause);
+  return problem === null
+    ? cause.message
+    : `${problem}: check the settings tls-... of both clusters`;
 }

@@ -2,6 +2,7 @@
 import { createServer } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { livingMembers } from '../../../src/admin/restore/living-members.js';
+import { loneTransport } from '../../../src/assembly/lone-transport.js';
 import { SystemClock } from '../../../src/node/time/system-clock.js';
 import { nodeConfig } from '../../../src/settings/node-config.js';
 import { freePorts } from '../../../src/testing/ports.js';
@@ -32,10 +33,11 @@ const memberAt = (id: string, port: number) => ({
   ...{ id, peerAddress: `127.0.0.1:${port}`, incarnation: `incarnation of ${id}` },
 });
 
-function living(members: Parameters<typeof livingMembers>[0], known = secret) {
+async function living(members: Parameters<typeof livingMembers>[0], known = secret) {
   const given = { id: 'n1', 'data-dir': 'data', 'cluster-secret': known };
   const options = Object.entries(given).map(([name, value]) => ({ name, value, from: 'test' }));
-  return livingMembers([memberAt('n1', 1), ...members], nodeConfig(options), self);
+  const config = nodeConfig(options);
+  return livingMembers([memberAt('n1', 1), ...members], config, self, await loneTransport(config));
 }
 
 it('names members that answer, and not those that are down or lost their data', async () => {

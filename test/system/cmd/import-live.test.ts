@@ -15,14 +15,14 @@ import {
   onTestFinished,
   vi,
 } from 'vitest';
-import { Changes } from '../../../cmd/live/changes.js';
-import { CommandKeys } from '../../../cmd/live/command-keys.js';
-import { ForeignChanges } from '../../../cmd/live/foreign-changes.js';
-import { SourceReader } from '../../../cmd/live/source-reader.js';
-import { SourceServer } from '../../../cmd/live/source-server.js';
-import { pauseSteps } from '../../../cmd/live/switch.js';
-import { OnceWriter } from '../../../cmd/once-writer.js';
-import { ask } from '../../../cmd/resp-client.js';
+import { ask } from '../../../src/admin/client/ask.js';
+import { OnceWriter } from '../../../src/admin/client/once-writer.js';
+import { ForeignChanges } from '../../../src/move/live-import/foreign-changes.js';
+import { pauseSteps } from '../../../src/move/live-import/switch.js';
+import { Changes } from '../../../src/move/source/changes.js';
+import { CommandKeys } from '../../../src/move/source/command-keys.js';
+import { SourceReader } from '../../../src/move/source/source-reader.js';
+import { SourceServer } from '../../../src/move/source/source-server.js';
 import { call } from '../../cmd/call.js';
 import { CommandGenerator } from '../../conformance/command-generator.js';
 import { RedisProcess } from '../../conformance/redis-process.js';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { LocalCluster } from '../../../cmd/local-cluster.js';
+import { LocalCluster } from '../../../src/admin/local-cluster/local-cluster.js';
 import { freeBasePort, program } from '../harness.js';
 import { PlainClient } from '../plain-client.js';
 

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { writeClusterFile } from '../../../cmd/cluster-file.js';
-import { LocalCluster } from '../../../cmd/local-cluster.js';
-import { StartProgress } from '../../../cmd/start-progress.js';
-import type { NodeStatus } from '../../../cmd/status.js';
+import type { NodeStatus } from '../../../src/admin/client/status.js';
+import { writeClusterFile } from '../../../src/admin/local-cluster/cluster-file.js';
+import { LocalCluster } from '../../../src/admin/local-cluster/local-cluster.js';
+import { StartProgress } from '../../../src/admin/local-cluster/start-progress.js';
 import { freePorts } from '../harness.js';
 
 const nothing = { leader: null, term: 0, commit: 0, lag: 0, keys: 0, memory: 0, clients: 1 };

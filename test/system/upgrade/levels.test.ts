@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { ask } from '../../../cmd/resp-client.js';
+import { ask } from '../../../src/admin/client/ask.js';
 import { newestLevel } from '../../../src/levels.js';
 import { VersionedCluster } from './versions.js';
 

@@ -1,0 +1,43 @@
+/** The files that commands read and write. The name - stands for standard input or output. */
+
+import { createReadStream, statSync } from 'node:fs';
+import { CommandError } from '../src/admin/command-error.js';
+import type { Input, Output } from '../src/admin/operator.js';
+import { writeBackupFile } from '../src/storage/backup-file.js';
+
+export function inputOf(file: string): Input {
+  if (file === '-') return { name: 'standard input', open: () => process.stdin, size: () => null };
+  return {
+    name: file,
+    open: () => createReadStream(file, { highWaterMark: 1024 * 1024 }),
+    size: () => {
+      const stats = statSync(file);
+      return stats.isFIFO() ? null : stats.size;
+    },
+  };
+}
+
+export function outputOf(file: string): Output {
+  if (file !== '-')
+    return { name: file, canRepeat: true, write: (pieces) => writeBackupFile(file, pieces) };
+  const write = async (pieces: AsyncIterable<Uint8Array>) => {
+    for await (const piece of pieces) await printPiece(piece);
+  };
+  return { name: 'standard output', canRepeat: false, write };
+}
+
+/** Throws CommandError if the file would be written to a terminal. */
+export function checkOutput(): void {
+  if (!process.stdout.isTTY) return;
+  throw new CommandError('standard output is a terminal: name a file, or use a pipe', 2);
+}
+
+/** Waits until the reader of standard output has taken the piece. */
+function printPiece(piece: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    process.stdout.write(piece, (error) => {
+      if (error == null) resolve();
+      else reject(new CommandError(`standard output cannot be written: ${error.message}`));
+    });
+  });
+}

@@ -1,0 +1,21 @@
+/** Describes the state in a backup or a data directory for operators. */
+import { userNameOf, userPrefix } from '../src/server/acl/user-settings.js';
+import { DATABASES_MAX } from '../src/statemachine/keyspace/databases.js';
+import type { StateMachine } from '../src/statemachine/state-machine.js';
+
+/** Returns pairs of a name and a value. */
+export function describeState(machine: StateMachine): [name: string, value: string][] {
+  const { keyspace } = machine;
+  const time = new Date(keyspace.unixMs).toISOString();
+  const databases = Array.from({ length: DATABASES_MAX }, (_, database) => database);
+  const used = databases.filter((database) => keyspace.sizeOf(database) > 0);
+  const keys = used.map((database) => `db${database}: ${keyspace.sizeOf(database)}`);
+  const users = machine.clusterSettings(userPrefix).map(([name]) => userNameOf(name));
+  return [
+    ['newest write', time],
+    ['keys', keys.length === 0 ? 'none' : keys.join(', ')],
+    ['keys with TTL', String(keyspace.keysWithTtl)],
+    ['users', users.length === 0 ? 'only the default user' : users.sort().join(', ')],
+    ['level', String(machine.level)],
+  ];
+}

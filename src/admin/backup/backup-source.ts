@@ -1,0 +1,78 @@
+/**
+ * Reads a backup from a running cluster: preferably from a follower, because the leader has more to
+ * do.
+ */
+
+import { formatHostPort, type HostPort } from '../../net/host-port.js';
+import { ErrorReply } from '../../net/resp-client.js';
+import type { Login } from '../client/login.js';
+import { errorForPeople, isUserRefused } from '../client/refusals.js';
+import { RespSession } from '../client/resp-session.js';
+import { followersFirst, rankedNodes } from '../client/status.js';
+import { CommandError } from '../command-error.js';
+
+/** A node answers each request within a second, unless it is very busy. */
+const answerMs = 30_000;
+
+/** The node was lost, or could not continue. Another one may be able to. */
+export class Interrupted extends CommandError {}
+
+export interface BackupSource {
+  readonly address: string;
+  readonly pieces: AsyncIterable<Uint8Array>;
+  /** Reports that the backup is stored, so that the cluster knows its age. */
+  done(): Promise<void>;
+  close(): void;
+}
+
+/** Begins a backup at the first of these nodes that can do it. */
+export async function openBackupSource(
+  given: readonly HostPort[],
+  login: Login,
+): Promise<BackupSource> {
+  let failure: Error = new CommandError('no node was named');
+  for (const address of await rankedNodes(given, login, followersFirst)) {
+    try {
+      return await begin(address, login);
+    } catch (error) {
+      // The answer of a node says more than that another one is down.
+      if (!(failure instanceof ErrorReply)) failure = error as Error;
+      if (isUserRefused(failure)) break;
+    }
+  }
+  throw new CommandError(`no backup could be begun: ${errorForPeople(failure.message)}`);
+}
+
+async function begin(address: HostPort, login: Login): Promise<BackupSource> {
+  const name = formatHostPort(address);
+  const session = await RespSession.open(address, login, answerMs).catch((error: Error) => {
+    throw error instanceof ErrorReply ? error : new Error(`${name}: ${error.message}`);
+  });
+  const ask = (word: string) => session.ask(['TGCACHE', 'BACKUP', word], answerMs);
+  try {
+    await ask('START');
+  } catch (error) {
+    session.close();
+    throw error;
+  }
+  return {
+    address: name,
+    pieces: piecesFrom(name, () => ask('NEXT')),
+    done: async () => void (await ask('DONE')),
+    close: () => session.close(),
+  };
+}
+
+async function* piecesFrom(
+  name: string,
+  next: () => Promise<unknown>,
+): AsyncGenerator<Uint8Array, void, void> {
+  for (;;) {
+    const piece = await next().catch((error: Error) => {
+      throw new Interrupted(`the backup from ${name} was interrupted: ${error.message}`);
+    });
+    if (piece === null) return;
+    // An empty piece means that the node still writes its snapshot.
+    if (Buffer.isBuffer(piece) && piece.length > 0) yield piece;
+  }
+}

@@ -1,0 +1,57 @@
+/** Reads the state of a running cluster at one log index, for backups and exports. */
+
+import type { BackupHead } from '../../storage/backup-format.js';
+import type { NodeFinder } from '../client/nodes.js';
+import { CommandError } from '../command-error.js';
+import { type Operator, reportEveryMs, sizeText } from '../operator.js';
+import { type BackupSource, Interrupted, openBackupSource } from './backup-source.js';
+
+/** Number of nodes that may fail during a backup, as in a rolling restart. */
+const triesMax = 3;
+
+/**
+ * Passes the state of a running cluster to `use`, and repeats that if a node is lost meanwhile and
+ * `canRepeat` is true.
+ */
+export async function readCluster(
+  nodes: NodeFinder,
+  { onInterrupt, say }: Operator,
+  canRepeat: boolean,
+  use: (source: BackupSource) => Promise<void>,
+): Promise<void> {
+  const { addresses, ...login } = nodes.find();
+  let isCancelled = false;
+  for (let tries = 1; ; tries++) {
+    const source = await openBackupSource(addresses, login);
+    const cancel = () => {
+      isCancelled = true;
+      source.close();
+    };
+    // An interrupted read fails, so that the incomplete file is deleted.
+    const stopListening = onInterrupt(cancel);
+    try {
+      return await use(source);
+    } catch (error) {
+      if (isCancelled) throw new CommandError('cancelled; nothing was written');
+      const mayHelp = error instanceof Interrupted && canRepeat && tries < triesMax;
+      if (!mayHelp) throw error;
+      say(`${error.message}; trying again`);
+    } finally {
+      stopListening();
+      source.close();
+    }
+  }
+}
+
+/** Returns a function that prints the progress from time to time. */
+export function progress(
+  what: string,
+  say: Operator['say'],
+): (head: BackupHead, bytes: number) => void {
+  let reportedAtMs = performance.now();
+  return ({ bytes: all }, bytes) => {
+    if (performance.now() - reportedAtMs < reportEveryMs) return;
+    reportedAtMs = performance.now();
+    say(`  ${what} ${sizeText(bytes)} of ${sizeText(all)}`);
+  };
+}

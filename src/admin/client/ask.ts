@@ -1,0 +1,77 @@
+/**
+ * Sends the few commands that this program needs, such as INFO, over one short-lived RESP2
+ * connection. Every wait has a time limit, because a paused node accepts connections but never
+ * answers.
+ */
+
+import type { HostPort } from '../../net/host-port.js';
+import { ConnectionClosed } from '../../net/resp-client.js';
+import { asTextReply, type TextReply } from '../../resp/reply.js';
+import { encodeCommand } from '../../resp/words.js';
+import { authentication, type Login } from './login.js';
+import { RespSession } from './resp-session.js';
+
+export interface AskOptions extends Login {
+  readonly address: HostPort;
+  readonly commands: readonly (readonly string[])[];
+  /** For connecting and all answers together, without the login. */
+  readonly timeoutMs: number;
+  /** How much longer a node may take for its answers if it has answered a PING before them. */
+  readonly patienceMs?: number;
+}
+
+/**
+ * A node first asks the leader for the newest users, and waits for the next one when that is lost.
+ * So a login may take this much longer, if the node has answered the PING before it.
+ */
+const loginMs = 5000;
+
+/**
+ * Returns one reply for each command, in order. Error replies are Error objects. Rejects if the
+ * connection is lost. A node that accepts no commands on a connection sends one error and closes
+ * it, which is then the reply to all of them.
+ */
+export async function ask(options: AskOptions): Promise<unknown[]> {
+  const { address, timeoutMs, tls = null } = options;
+  const auth = authentication(options);
+  const { patienceMs = auth.length === 0 ? 0 : loginMs } = options;
+  const before = patienceMs === 0 ? [] : [['PING'], ...auth];
+  const commands = [...before, ...options.commands];
+  const session = new RespSession(address, tls);
+  const sent = commands.map((command) => session.send(encodeCommand(command), 1));
+  // If the connection ends, the first reply that is missing reports why.
+  void Promise.allSettled(sent);
+  const replies: TextReply[] = [];
+  let cancel = session.closeAfter(timeoutMs);
+  try {
+    for (const answer of sent) {
+      replies.push(...(await answer).map(asTextReply));
+      if (replies.length > 1 || before.length === 0) continue;
+      cancel();
+      cancel = session.closeAfter(timeoutMs + patienceMs);
+    }
+    return answersIn(replies, before.length);
+  } catch (error) {
+    const [first] = replies;
+    const isRefusal = replies.length === 1 && first instanceof Error;
+    // Before the login NOAUTH is the normal reply, so the connection was lost later.
+    if (!isRefusal || first.message.startsWith('NOAUTH')) throw error;
+    if (!(error instanceof ConnectionClosed)) throw error;
+    return options.commands.map(() => first);
+  } finally {
+    cancel();
+    session.close();
+  }
+}
+
+/**
+ * After a wrong password all other replies say only that a login is needed, so the error of AUTH
+ * replaces them.
+ */
+function answersIn(replies: readonly unknown[], first: number): unknown[] {
+  const [, ...logins] = replies.slice(0, first);
+  const answers = replies.slice(first);
+  const isWrong = (login: unknown) =>
+    login instanceof Error && login.message.startsWith('WRONGPASS');
+  return logins.length > 0 && logins.every(isWrong) ? answers.map(() => logins[0]) : answers;
+}

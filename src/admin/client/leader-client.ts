@@ -1,0 +1,91 @@
+/**
+ * Sends a command to the leader of a cluster, given the addresses of any nodes. Follows MOVED, and
+ * retries for a limited time while there is no leader or the error is temporary. Use it only for
+ * commands that may run twice.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { formatHostPort, type HostPort } from '../../net/host-port.js';
+import { CommandError } from '../command-error.js';
+import { ask } from './ask.js';
+import type { NodeFinder, Nodes } from './nodes.js';
+import { errorForPeople, isTransient } from './refusals.js';
+import { TlsError } from './tls-options.js';
+
+export interface LeaderQuestion extends Nodes {
+  readonly command: readonly string[];
+  /** No retry starts after this time. */
+  readonly withinMs: number;
+  /** How much longer a node may take for the answer if it works. */
+  readonly patienceMs?: number;
+}
+
+/**
+ * Maximum time for an answer. A node may wait until a change is committed or the leadership is
+ * transferred.
+ */
+const answerMs = 12_000;
+const pauseMs = 200;
+
+/** Returns the reply, which may be an error reply. Returns the last error if no node answers. */
+export async function askLeader(question: LeaderQuestion): Promise<unknown> {
+  const { addresses, command, withinMs, ...login } = question;
+  const deadline = performance.now() + withinMs;
+  let address = addresses[0]!;
+  for (let tries = 1; ; tries++) {
+    const commands = [command];
+    const answer = await ask({ ...login, address, commands, timeoutMs: answerMs }).then(
+      ([reply]) => reply,
+      (error: Error) => new Unreachable(address, error),
+    );
+    if (!(answer instanceof Error) || !mayHelp(answer)) return answer;
+    if (answer.cause instanceof TlsError && tries >= addresses.length) return answer;
+    if (performance.now() > deadline) return answer;
+    const leader = movedTo(answer, address);
+    address = leader ?? addresses[tries % addresses.length]!;
+    if (leader === null) await sleep(pauseMs);
+  }
+}
+
+export class Unreachable extends Error {
+  constructor(address: HostPort, cause: Error) {
+    super(`no answer from ${formatHostPort(address)}: ${cause.message}`, { cause });
+  }
+}
+
+function mayHelp(error: Error): boolean {
+  return error instanceof Unreachable || isTransient(error);
+}
+
+/**
+ * As in Redis, an IPv6 address has no brackets, and an empty host stands for the node that sent the
+ * reply.
+ */
+function movedTo(error: Error, asked: HostPort): HostPort | null {
+  const [, host, port] = /^MOVED \d+ (\S*):(\d+)$/.exec(error.message) ?? [];
+  if (host === undefined) return null;
+  return { host: host.replace(/^\[(.*)\]$/, '$1') || asked.host, port: Number(port) };
+}
+
+/**
+ * Maximum time for retries during elections, other membership changes and while learners catch up.
+ */
+const usualWithinMs = 15_000;
+
+/** Returns the question for the command TGCACHE with these arguments. */
+export function question(nodes: NodeFinder, words: readonly string[]): LeaderQuestion {
+  return { ...nodes.find(), command: ['TGCACHE', ...words], withinMs: usualWithinMs };
+}
+
+/** Explains an error reply, or that no node answers. */
+export function failure(error: Error, { isGuess }: NodeFinder): CommandError {
+  const text = errorForPeople(error.message);
+  return new CommandError(text + hintFor(error, isGuess), 1, { cause: error });
+}
+
+function hintFor(error: Error, isGuess: boolean): string {
+  if (error instanceof Unreachable && error.message.endsWith('closed')) {
+    return '; check that this is the client port';
+  }
+  return error instanceof Unreachable && isGuess ? '; use --connect HOST:PORT to name a node' : '';
+}

@@ -1,0 +1,65 @@
+/** How operator commands connect to nodes: the user, the password, and the options for TLS. */
+import type { ConnectionOptions } from 'node:tls';
+import { listOf } from '../../settings/node-config.js';
+import { Settings } from '../../settings/settings.js';
+import { gatherSettings } from '../../settings/sources.js';
+import { type TlsOptions, tlsOf } from './tls-options.js';
+
+export interface Login {
+  /** If absent, the default user. */
+  readonly user?: string | undefined;
+  /** If empty, no password is sent. */
+  readonly password: string;
+  /** Tried too: the nodes may have had another password when they started. */
+  readonly otherPassword?: string;
+  /** If absent or null, the connection is not encrypted. */
+  readonly tls?: ConnectionOptions | null;
+}
+
+export interface LoginOptions extends TlsOptions {
+  readonly user?: string;
+  readonly password?: string;
+  /** The nodes to connect to. URLs may contain the login, and `rediss:` stands for TLS. */
+  readonly connect?: string;
+}
+
+/** Returns a setting that the environment has, or its default. */
+function fromEnvironment(setting: 'requirepass' | 'tls-key-file-pass'): string {
+  const sources = gatherSettings([], null).filter(({ name }) => name === setting);
+  return new Settings(sources).get(setting);
+}
+
+/**
+ * `known` is the password with which the nodes were started. A user may have changed it since, so
+ * the one in the environment is tried too.
+ */
+export function loginOf(options: LoginOptions, known?: string): Login {
+  const [url] = urlsIn(options.connect ?? '');
+  const user = options.user ?? (url?.username ? decodeURIComponent(url.username) : undefined);
+  const inUrl = url?.password ? decodeURIComponent(url.password) : undefined;
+  const given = options.password ?? inUrl;
+  const own = fromEnvironment('requirepass');
+  const tls = url?.protocol === 'rediss:' ? { tls: true } : {};
+  const keyPass = options.keyPass ?? fromEnvironment('tls-key-file-pass');
+  return {
+    user,
+    password: given ?? known ?? own,
+    ...(given === undefined && own !== '' ? { otherPassword: own } : {}),
+    tls: tlsOf({ ...options, ...tls, keyPass }),
+  };
+}
+
+const urlForm = /^rediss?:\/\//;
+
+/** Returns the URLs in --connect. */
+export function urlsIn(text: string): URL[] {
+  const urls = listOf(text).filter((value) => urlForm.test(value) && URL.canParse(value));
+  return urls.map((value) => new URL(value));
+}
+
+/** Returns the commands for the login. It is accepted if one of them succeeds. */
+export function authentication({ user, password, otherPassword = password }: Login): string[][] {
+  const passwords = [...new Set([otherPassword, password])];
+  if (user !== undefined) return passwords.map((each) => ['AUTH', user, each]);
+  return passwords.filter((each) => each !== '').map((each) => ['AUTH', each]);
+}

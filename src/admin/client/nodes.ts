@@ -1,0 +1,29 @@
+/** The nodes of a cluster that a command talks to. */
+
+import type { HostPort } from '../../net/host-port.js';
+import { defaultClientPort, listOf, parseHostPort } from '../../settings/node-config.js';
+import { type Login, urlsIn } from './login.js';
+
+export interface Nodes extends Login {
+  /** The client addresses of some of the nodes. */
+  readonly addresses: readonly HostPort[];
+}
+
+export interface NodeFinder {
+  /** Returns the nodes that can be asked now. Throws CommandError if there are none. */
+  find(): Nodes;
+  /** Whether the operator has named no node, so that the usual address is tried. */
+  readonly isGuess: boolean;
+}
+
+/** Parses the addresses of --connect, which may be URLs. Throws TgError BAD_CONFIG. */
+export function parseConnect(text: string): HostPort[] {
+  return listOf(text).map((value) => {
+    const [url] = urlsIn(value);
+    const address =
+      url === undefined
+        ? value
+        : `${url.hostname}:${url.port === '' ? defaultClientPort : url.port}`;
+    return parseHostPort({ name: 'each address', value: address, from: '--connect' });
+  });
+}

@@ -1,0 +1,215 @@
+/**
+ * Sends many writes to a cluster, and each takes effect once. If the connection or the leader is
+ * lost, it sends again what was not answered, to another node.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { HostPort } from '../../net/host-port.js';
+import { ErrorReply } from '../../net/resp-client.js';
+import type { Reply } from '../../resp/reply.js';
+import { encodeCommand, encodeCommands, type Word } from '../../resp/words.js';
+import { CommandError } from '../command-error.js';
+import type { Login } from './login.js';
+import { errorForPeople, isTransient } from './refusals.js';
+import { RespSession } from './resp-session.js';
+import { isCaughtUp, type NodeStatus, rankedNodes } from './status.js';
+import { TlsError } from './tls-options.js';
+
+/** By default a write is sent again for this time. It covers the restart of all nodes. */
+const usualRetryMsMax = 60_000;
+const answerMs = 30_000;
+const pauseMs = 200;
+/** Another node may do the write. */
+const elsewhere = /^(MOVED|CLUSTERDOWN|LOADING)\b/;
+
+/** At most this many writes are sent and answered together. */
+const writesAtOnce = 500;
+
+/** A write that was not sent yet. */
+interface Write {
+  readonly words: readonly Word[];
+  readonly resolve: (reply: Reply) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export interface WriterOptions {
+  /** How long a write is sent again. */
+  readonly retryMsMax?: number;
+  /** Called with the reason each time when something is sent again. */
+  readonly onRetry?: (reason: string) => void;
+}
+
+/** The leader first, because the others forward writes to it. */
+function rank(node: NodeStatus, leader: NodeStatus | null): number {
+  if (node === leader) return 0;
+  return leader !== null && isCaughtUp(node, leader) ? 1 : 2;
+}
+
+export class OnceWriter {
+  private connection: Promise<RespSession>;
+  private database = '0';
+  private session = Promise.resolve('');
+  private number = 0;
+  private isClosed = false;
+  private writes: Write[] = [];
+
+  private constructor(
+    private readonly addresses: readonly HostPort[],
+    private readonly login: Login,
+    private readonly options: WriterOptions,
+  ) {
+    this.connection = this.connect();
+  }
+
+  /** Throws CommandError if no node lets the user write. */
+  static async open(
+    addresses: readonly HostPort[],
+    login: Login,
+    options: WriterOptions = {},
+  ): Promise<OnceWriter> {
+    const writer = new OnceWriter(addresses, login, options);
+    // Only a cluster that was reached before may be restarting.
+    await writer.connection.catch(({ message }: Error) => {
+      throw new CommandError(`no node can be reached: ${errorForPeople(message)}`);
+    });
+    writer.session = writer.newSession();
+    await writer.session;
+    return writer;
+  }
+
+  /** Returns whether the cluster has created this session, and was not replaced since. */
+  async knows(session: string): Promise<boolean> {
+    const reply = await this.send(
+      encodeCommand(['TGCACHE', 'ONCE', session, '1', 'PERSIST', 'tgcache:import']),
+    );
+    return !(reply instanceof Error && reply.message.startsWith('NOSESSION '));
+  }
+
+  async newSession(): Promise<string> {
+    return String(await this.ask(['TGCACHE', 'SESSION']));
+  }
+
+  /** Sends a command that need not run only once. Throws CommandError if it is refused. */
+  async ask(words: readonly Word[]): Promise<Reply> {
+    const reply = await this.send(encodeCommand(words));
+    if (reply instanceof Error) throw new CommandError(errorForPeople(reply.message));
+    return reply;
+  }
+
+  /** Returns the reply, which may be an error. Throws CommandError if no node answers in time. */
+  write(words: readonly Word[]): Promise<Reply> {
+    return new Promise((resolve, reject) => {
+      // Writes that follow at once are sent together, which takes much less time for each.
+      if (this.writes.length === 0) process.nextTick(() => this.sendWrites());
+      this.writes.push({ words, resolve, reject });
+      if (this.writes.length === writesAtOnce) this.sendWrites();
+    });
+  }
+
+  private sendWrites(): void {
+    const writes = this.writes;
+    this.writes = [];
+    if (writes.length === 0) return;
+    this.answer(writes).catch((error) => {
+      for (const { reject } of writes) reject(error);
+    });
+  }
+
+  private async answer(writes: readonly Write[]): Promise<void> {
+    const { session } = this;
+    const name = await session;
+    const commands = writes.map(({ words }) => {
+      return ['TGCACHE', 'ONCE', name, String(++this.number), ...words];
+    });
+    const replies = await this.sendAll(encodeCommands(commands), writes.length);
+    for (const [at, { words, resolve, reject }] of writes.entries()) {
+      const reply = replies[at]!;
+      if (reply instanceof Error && reply.message.startsWith('NOSESSION ')) {
+        // The cluster has removed the session, because it was not used while others were created.
+        if (this.session === session) this.session = this.newSession();
+        this.write(words).then(resolve, reject);
+      } else resolve(reply);
+    }
+  }
+
+  /** Like write(), but SELECT selects the database of later writes. */
+  run(words: readonly Word[]): Promise<Reply> {
+    return words[0] === 'SELECT' ? this.select(String(words[1])) : this.write(words);
+  }
+
+  /** Selects the database of later writes. Call it when all others are answered. */
+  async select(database: string): Promise<Reply> {
+    const reply = await this.send(encodeCommand(['SELECT', database]));
+    if (!(reply instanceof Error)) this.database = database;
+    return reply;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.disconnect();
+  }
+
+  private disconnect(): void {
+    this.connection.then(
+      (session) => session.close(),
+      () => {},
+    );
+  }
+
+  private async send(command: Buffer): Promise<Reply> {
+    const [reply] = await this.sendAll(command, 1);
+    return reply!;
+  }
+
+  /**
+   * Returns the replies to this number of commands. Sends all of them again if the result of one is
+   * not known.
+   */
+  private async sendAll(commands: Buffer, count: number): Promise<readonly Reply[]> {
+    const { onRetry, retryMsMax = usualRetryMsMax } = this.options;
+    const untilMs = performance.now() + retryMsMax;
+    for (;;) {
+      const { connection } = this;
+      try {
+        const replies = await (await connection).send(commands, count, answerMs);
+        const open = replies.find((each) => each instanceof Error && isTransient(each));
+        if (open === undefined) return replies;
+        throw open;
+      } catch (error) {
+        const { message } = error as Error;
+        const isReply = error instanceof ErrorReply;
+        const isFinal = error instanceof TlsError || error instanceof CommandError;
+        if (isFinal || this.isClosed || performance.now() > untilMs) {
+          throw new CommandError(errorForPeople(message));
+        }
+        onRetry?.(message);
+        await sleep(pauseMs);
+        // All writes of a lost connection continue on the same new one.
+        const canStay = isReply && !elsewhere.test(message);
+        if (canStay || this.connection !== connection) continue;
+        this.disconnect();
+        this.connection = this.connect();
+      }
+    }
+  }
+
+  private async connect(): Promise<RespSession> {
+    let failure = new Error('no node answers');
+    for (const address of await rankedNodes(this.addresses, this.login, rank)) {
+      try {
+        const session = await RespSession.open(address, this.login, answerMs);
+        // This also shows that the node answers.
+        await session.ask(['SELECT', this.database], answerMs).catch((error: Error) => {
+          session.close();
+          throw error;
+        });
+        return session;
+      } catch (error) {
+        failure = error as Error;
+        if (error instanceof ErrorReply && !isTransient(error)) break;
+      }
+    }
+    const isRefused = failure instanceof ErrorReply && !isTransient(failure);
+    throw isRefused ? new CommandError(failure.message) : failure;
+  }
+}

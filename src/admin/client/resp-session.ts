@@ -1,0 +1,55 @@
+/**
+ * A RespClient as operators need it: with their login, and with advice if TLS fails. For single
+ * questions use ask.ts.
+ */
+
+import type { HostPort } from '../../net/host-port.js';
+import { RespClient } from '../../net/resp-client.js';
+import type { Reply } from '../../resp/reply.js';
+import { encodeCommand, type Word } from '../../resp/words.js';
+import { authentication, type Login } from './login.js';
+import { connectOf, explainTlsError } from './tls-options.js';
+
+export class RespSession extends RespClient {
+  /** Does not log in. Without options for TLS, the connection is plain text. */
+  constructor(address: HostPort, tls: Login['tls']) {
+    super(address, { connect: connectOf(tls), explain: explainTlsError });
+  }
+
+  /** Resolves when the login was accepted. */
+  static async open(address: HostPort, login: Login, timeoutMs: number): Promise<RespSession> {
+    const session = new RespSession(address, login.tls);
+    try {
+      let refusal: unknown = null;
+      for (const command of authentication(login)) {
+        refusal = await session.ask(command, timeoutMs).then(
+          () => null,
+          (error: unknown) => error,
+        );
+        if (refusal === null) break;
+      }
+      if (refusal !== null) throw refusal;
+      return session;
+    } catch (error) {
+      session.close();
+      throw error;
+    }
+  }
+
+  /**
+   * Sends a command, which may follow others that are not answered yet. @throws ErrorReply if it is
+   * refused.
+   */
+  async ask(command: readonly Word[], timeoutMs: number): Promise<Reply> {
+    const [reply] = await this.send(encodeCommand(command), 1, timeoutMs);
+    if (reply instanceof Error) throw reply;
+    return reply!;
+  }
+
+  /** Commands that follow at once are sent together. */
+  override send(bytes: Buffer, count: number, timeoutMs: number | null = null) {
+    this.socket.cork();
+    process.nextTick(() => this.socket.uncork());
+    return super.send(bytes, count, timeoutMs);
+  }
+}

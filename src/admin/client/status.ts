@@ -1,0 +1,246 @@
+/**
+ * Requests the status of each node over RESP. Every wait has a time limit, so that nodes that are
+ * down, paused or stuck are shown as such.
+ */
+
+import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
+import type { ProcessState } from '../local-cluster/node-process.js';
+import { ask } from './ask.js';
+import { parseInfo } from './info.js';
+import type { Login } from './login.js';
+import { errorForPeople } from './refusals.js';
+import { TlsError } from './tls-options.js';
+
+export interface Endpoint {
+  readonly id: string;
+  readonly address: HostPort;
+  /** Null if it is not known, as for nodes that were given by address only. */
+  readonly http: HostPort | null;
+  /** Null for nodes that are known only by their address. */
+  readonly process: ProcessState | null;
+}
+
+/** A `spare` is a learner that replaces a lost member. */
+export type NodeRole = 'leader' | 'follower' | 'candidate' | 'learner' | 'spare';
+/**
+ * `refused` means that the node answers but refuses the request, for example because of a password,
+ * a permission or too many clients. `removed` means that it is down and no longer a member of the
+ * cluster, and `replaced` that a spare has taken its place until it returns.
+ */
+export type NodeTrouble = 'down' | 'removed' | 'replaced' | 'paused' | 'no answer' | 'refused';
+
+export interface NodeStatus {
+  readonly node: string;
+  readonly address: string;
+  /** Where the node serves HTTP and the console; null if this is not known. */
+  readonly http: string | null;
+  readonly role: NodeRole | NodeTrouble;
+  /** The leader that this node knows, or null if it knows none. */
+  readonly leader: string | null;
+  readonly term: number | null;
+  readonly commit: number | null;
+  readonly applied: number | null;
+  /** Entries that are committed but not yet applied on this node. */
+  readonly lag: number | null;
+  readonly keys: number | null;
+  /** Bytes of keys and values. */
+  readonly memory: number | null;
+  readonly clients: number | null;
+  /** Progress in percent while the node loads its data at the start, otherwise null. */
+  readonly loading: number | null;
+  /** Bytes read of that data, or of a snapshot from the leader. */
+  readonly read: number | null;
+  /** The error reply of a node that is `refused`, or why the TLS connection failed. */
+  readonly refusal: string | null;
+}
+
+/** Time limit for an answer in ms. A node on a busy machine can take longer than a second. */
+const answerMs = 2500;
+
+const sections = ['raft', 'memory', 'keyspace', 'clients', 'persistence', 'replication'];
+const questions = sections.map((section) => ['INFO', section]);
+
+/** The answer of one node. */
+interface Answer {
+  readonly status: NodeStatus;
+  /** The members that the node knows. Empty if it knows none yet. */
+  readonly members: readonly string[];
+  /** Former members that a spare has replaced. */
+  readonly replaced: readonly string[];
+}
+
+function withoutAnswer(
+  { id, address, http }: Endpoint,
+  role: NodeTrouble,
+  refusal: string | null = null,
+): Answer {
+  const status: NodeStatus = {
+    node: id,
+    address: formatHostPort(address),
+    http: http && formatHostPort(http),
+    role,
+    leader: null,
+    term: null,
+    commit: null,
+    applied: null,
+    lag: null,
+    keys: null,
+    memory: null,
+    clients: null,
+    loading: null,
+    read: null,
+    refusal,
+  };
+  return { status, members: [], replaced: [] };
+}
+
+async function answerOf(endpoint: Endpoint, login: Login): Promise<Answer> {
+  if (endpoint.process === 'down' || endpoint.process === 'paused') {
+    return withoutAnswer(endpoint, endpoint.process);
+  }
+  const { address } = endpoint;
+  const replies = await ask({ ...login, address, commands: questions, timeoutMs: answerMs }).catch(
+    (error: Error): unknown[] | null => (error instanceof TlsError ? [error] : null),
+  );
+  if (replies === null) return withoutAnswer(endpoint, 'no answer');
+  const refusal = replies.find((reply) => reply instanceof Error);
+  if (refusal !== undefined) return withoutAnswer(endpoint, 'refused', refusal.message);
+  const info = parseInfo(replies.join('\r\n'));
+  const members = [...idsIn(info, 'voters'), ...idsIn(info, 'learners')];
+  return { status: fromInfo(endpoint, info), members, replaced: idsIn(info, 'replaced') };
+}
+
+function idsIn(info: ReadonlyMap<string, string>, field: string): readonly string[] {
+  return (info.get(field) ?? '').split(',').filter((id) => id !== '');
+}
+
+function roleIn(info: ReadonlyMap<string, string>): NodeStatus['role'] {
+  const role = (info.get('state') ?? 'no answer') as NodeRole;
+  const isSpare = idsIn(info, 'spares').includes(info.get('node_id') ?? '');
+  return role === 'learner' && isSpare ? 'spare' : role;
+}
+
+function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeStatus {
+  const number = (name: string) => Number(info.get(name) ?? 0);
+  return {
+    node: info.get('node_id') || endpoint.id,
+    address: formatHostPort(endpoint.address),
+    http: endpoint.http && formatHostPort(endpoint.http),
+    role: roleIn(info),
+    leader: info.get('leader_id') || null,
+    term: number('term'),
+    commit: number('commit_index'),
+    applied: number('last_applied'),
+    lag: null,
+    keys: Number(/keys=(\d+)/.exec(info.get('db0') ?? '')?.[1] ?? 0),
+    memory: number('used_memory'),
+    clients: number('connected_clients'),
+    loading: info.get('loading') === '1' ? number('loading_loaded_perc') : null,
+    read: number('loading_loaded_bytes') || number('master_sync_read_bytes') || null,
+    refusal: null,
+  };
+}
+
+/** Requests the status of all nodes at the same time. Returns it in the given order. */
+export async function clusterStatus(
+  endpoints: readonly Endpoint[],
+  login: Login,
+): Promise<NodeStatus[]> {
+  const answers = await Promise.all(endpoints.map((endpoint) => answerOf(endpoint, login)));
+  const committed = Math.max(0, ...answers.map(({ status }) => status.commit ?? 0));
+  const newest = newestAnswer(answers);
+  const members = newest?.members ?? [];
+  return answers.map(({ status }) => {
+    const isOut = status.role === 'down' && members.length > 0 && !members.includes(status.node);
+    const lag = status.applied === null ? null : committed - status.applied;
+    const outside = newest?.replaced.includes(status.node) ? 'replaced' : 'removed';
+    return { ...status, role: isOut ? outside : status.role, lag };
+  });
+}
+
+/** Returns the answer of the leader or, without a leader, of the node with the newest log. */
+function newestAnswer(answers: readonly Answer[]): Answer | undefined {
+  const leader = leaderOf(answers.map(({ status }) => status));
+  const known = answers.filter(({ members }) => members.length > 0);
+  const rank = ({ status }: Answer) =>
+    status.node === leader?.node ? Number.POSITIVE_INFINITY : (status.commit ?? 0);
+  return known.sort((a, b) => rank(b) - rank(a))[0];
+}
+
+/** Returns a message about a node that refused the connection or the login, or null. */
+export function refusalIn(nodes: readonly NodeStatus[]): string | null {
+  const refusing = nodes.find(({ refusal }) => refusal !== null);
+  if (refusing === undefined) return null;
+  return `the status of ${refusing.node} is not known: ${errorForPeople(refusing.refusal!)}`;
+}
+
+/** If several nodes claim to be the leader, the one with the highest term counts. */
+export function leaderOf(nodes: readonly NodeStatus[]): NodeStatus | null {
+  const leaders = nodes.filter(({ role }) => role === 'leader');
+  return leaders.sort((a, b) => (b.term ?? 0) - (a.term ?? 0))[0] ?? null;
+}
+
+/** Returns whether the node knows the leader and has applied almost all committed entries. */
+export function isCaughtUp(node: NodeStatus, leader: NodeStatus): boolean {
+  return node.leader === leader.node && node.lag !== null && node.lag <= caughtUpEntries;
+}
+
+/** Under load some entries are always in flight. */
+const caughtUpEntries = 16;
+
+/** Returns whether the node is known to have a vote. */
+export function isVoter({ role }: NodeStatus): boolean {
+  return role === 'leader' || role === 'follower';
+}
+
+/** Returns whether there is a leader, and all members know it and have caught up. */
+export function isReady(nodes: readonly NodeStatus[]): boolean {
+  const leader = leaderOf(nodes);
+  const members = nodes.filter(({ role }) => role !== 'removed' && role !== 'replaced');
+  return leader !== null && members.every((node) => isCaughtUp(node, leader));
+}
+
+/** Returns the status of the given nodes and of all members that they know. */
+export async function statusOfMembers(
+  given: readonly HostPort[],
+  login: Login,
+): Promise<NodeStatus[]> {
+  const known = await Promise.all(given.map((address) => membersOf(address, login)));
+  const all = new Map([...given, ...known.flat()].map((each) => [formatHostPort(each), each]));
+  const endpoints = [...all].map(([id, address]) => ({ id, address, http: null, process: null }));
+  return clusterStatus(endpoints, login);
+}
+
+/**
+ * Returns the client addresses of all members that this node knows, or an empty array if it does
+ * not answer.
+ */
+async function membersOf(address: HostPort, login: Login): Promise<HostPort[]> {
+  const commands = [['CLUSTER', 'NODES']];
+  const [reply] = await ask({ ...login, address, commands, timeoutMs: answerMs }).catch(() => []);
+  if (typeof reply !== 'string') return [];
+  const found = reply.split('\n').map((line) => / (\S+):(\d+)@/.exec(line));
+  return found.flatMap((match) =>
+    match === null ? [] : [{ host: match[1]!, port: Number(match[2]) }],
+  );
+}
+
+/**
+ * Returns these nodes and all members that they know. Those with the lowest rank come first.
+ */
+export async function rankedNodes(
+  given: readonly HostPort[],
+  login: Login,
+  rank: (node: NodeStatus, leader: NodeStatus | null) => number,
+): Promise<HostPort[]> {
+  const nodes = await statusOfMembers(given, login);
+  const leader = leaderOf(nodes);
+  const sorted = [...nodes].sort((a, b) => rank(a, leader) - rank(b, leader));
+  return sorted.map(({ address }) => readHostPort(address)!);
+}
+
+/** Followers first, then the leader, then those that did not say what they are. */
+export function followersFirst(node: NodeStatus, leader: NodeStatus | null): number {
+  if (node === leader) return 1;
+  return leader !== null && isCaughtUp(node, leader) ? 0 : 2;
+}

@@ -1,0 +1,133 @@
+/** Lists, adds and changes the links of a running cluster, with the command TGCACHE LINK. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { askLeader, failure, question, Unreachable } from '../client/leader-client.js';
+import type { NodeFinder } from '../client/nodes.js';
+import { CommandError } from '../command-error.js';
+import { asTyped } from './typed-words.js';
+
+export interface LinkOptions {
+  readonly as?: string;
+  readonly prefix: readonly string[];
+  readonly linkUser?: string;
+  readonly linkPassword?: string | undefined;
+  readonly linkTls?: true;
+  readonly rate?: string;
+  readonly replace?: true;
+  readonly drop?: true;
+}
+
+export interface HomeOptions {
+  readonly force?: true;
+  readonly incomplete?: true;
+}
+
+export type LinkChange = 'pause' | 'resume' | 'copy' | 'remove';
+
+export interface LinkComparison {
+  readonly here: { readonly keys: number; readonly digest: string };
+  readonly there: { readonly keys: number; readonly digest: string };
+}
+
+/** A link as TGCACHE LINK LIST describes it. */
+export interface LinkRow {
+  readonly name: string;
+  readonly state: string;
+  readonly error: string | null;
+  readonly servers: string;
+  readonly prefixes: readonly string[];
+  readonly share: number;
+  readonly behindEntries: number | null;
+  readonly behindMs: number | null;
+  readonly copies: number;
+}
+
+export interface LinksReport {
+  readonly name: string | null;
+  readonly links: readonly LinkRow[];
+  readonly homes: Readonly<Record<string, string>>;
+  readonly readers: readonly string[];
+}
+
+/** Maximum time to wait for the first contact of a new link. */
+const contactMs = 10_000;
+const pauseMs = 200;
+
+/**
+ * Time for commands that ask the other cluster: ten seconds to reach it, and ten for its answer. A
+ * comparison reads all keys.
+ */
+const patience: ReadonlyMap<string, number> = new Map([
+  ...['ADD', 'HOME', 'REMOVE'].map((word) => [word, 20_000] as const),
+  ['COMPARE', 24 * 3_600_000],
+]);
+
+export async function listLinks(nodes: NodeFinder): Promise<LinksReport> {
+  return JSON.parse(await ask(nodes, ['LIST']));
+}
+
+/** Returns the state of the new link when it has reached the other cluster, or after a while. */
+export async function addLink(
+  nodes: NodeFinder,
+  name: string,
+  servers: string,
+  options: LinkOptions,
+): Promise<LinkRow> {
+  const { as, prefix, linkUser, linkPassword: password, rate, replace, drop } = options;
+  const option = (word: string, value: string | undefined) =>
+    value === undefined ? [] : [word, value];
+  await ask(nodes, [
+    ...['ADD', name, servers, ...option('AS', as)],
+    ...prefix.flatMap((text) => ['PREFIX', text]),
+    ...[...option('USER', linkUser), ...option('PASSWORD', password), ...option('RATE', rate)],
+    ...(options.linkTls ? ['TLS'] : []),
+    ...(replace ? ['REPLACE'] : []),
+    ...(drop ? ['DROP'] : []),
+  ]);
+  return firstContact(nodes, name);
+}
+
+async function firstContact(nodes: NodeFinder, name: string): Promise<LinkRow> {
+  const untilMs = performance.now() + contactMs;
+  for (;;) {
+    const { links } = await listLinks(nodes);
+    const row = links.find((link) => link.name === name);
+    if (row === undefined) throw new CommandError(`the link '${name}' was removed meanwhile`);
+    if (row.state !== 'waits' || performance.now() > untilMs) return row;
+    await sleep(pauseMs);
+  }
+}
+
+export async function changeLink(
+  nodes: NodeFinder,
+  change: LinkChange,
+  name: string,
+): Promise<void> {
+  await ask(nodes, [change.toUpperCase(), name]);
+}
+
+export async function moveHome(
+  nodes: NodeFinder,
+  prefix: string,
+  to: string,
+  { force, incomplete }: HomeOptions,
+): Promise<void> {
+  const words = [...(force ? ['FORCE'] : []), ...(incomplete ? ['INCOMPLETE'] : [])];
+  await ask(nodes, ['HOME', prefix, to, ...words]);
+}
+
+export async function compareLink(
+  nodes: NodeFinder,
+  name: string,
+  prefix: string,
+): Promise<LinkComparison> {
+  return JSON.parse(await ask(nodes, ['COMPARE', name, prefix]));
+}
+
+async function ask(nodes: NodeFinder, words: readonly string[]): Promise<string> {
+  const patienceMs = patience.get(words[0]!);
+  const asked = question(nodes, ['LINK', ...words]);
+  const reply = await askLeader(patienceMs === undefined ? asked : { ...asked, patienceMs });
+  if (!(reply instanceof Error)) return String(reply);
+  throw failure(reply instanceof Unreachable ? reply : new Error(asTyped(reply.message)), nodes);
+}

@@ -1,0 +1,175 @@
+/**
+ * Reads and writes `DIR/cluster.json`, which describes the cluster that `cluster start` created.
+ * Later commands find the nodes with it, and another start resumes them.
+ */
+import { existsSync, mkdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { z } from 'zod';
+import { formatHostPort, type HostPort } from '../../net/host-port.js';
+import { httpPortOffset, peerPortOffset } from '../../settings/node-config.js';
+import { replaceFile } from '../../settings/replace-file.js';
+import { CommandError } from '../command-error.js';
+import { clusterCommand } from '../own-command.js';
+import { tlsSettings } from './cluster-tls.js';
+
+/** Maximum number of nodes that a cluster may have had. */
+export const nodesMax = 64;
+
+const schema = z.object({
+  version: z.literal(1),
+  /** Number of nodes that the cluster has ever had. */
+  nodes: z.int().min(1).max(nodesMax),
+  /** Whether nodes have joined the cluster since it was formed. If absent, none has. */
+  hasGrown: z.boolean().optional(),
+  /**
+   * IDs of the nodes that `cluster scale` has removed or is removing. They are never used again,
+   * because a node with an old id and a new directory would count as the old one.
+   */
+  removed: z.array(z.string()).optional(),
+  basePort: z.int().min(1).max(65535),
+  /** NAME=VALUE, as given with --set. */
+  set: z.array(z.string()),
+  /** The absolute path of the YAML file, or null. */
+  config: z.string().nullable(),
+  /** The HTTP port of each node. If absent, the nodes use the default ports. */
+  httpPorts: z.array(z.int().min(1).max(65535)).optional(),
+  /** Whether all ports use TLS, with the certificates in DIR/tls. If absent, none does. */
+  tls: z.boolean().optional(),
+  /** `stopped` tells a `cluster start` in the foreground that the nodes were stopped on purpose. */
+  state: z.enum(['running', 'stopped']),
+});
+
+export type ClusterFile = Readonly<z.infer<typeof schema>>;
+
+export interface NodePlace {
+  readonly id: string;
+  readonly dataDir: string;
+  readonly pidFile: string;
+  readonly logFile: string;
+  readonly client: HostPort;
+  readonly peer: HostPort;
+  readonly http: HostPort;
+}
+
+export function clusterFileIn(dir: string): string {
+  return path.join(dir, 'cluster.json');
+}
+
+/**
+ * Returns null if there is no such file. Throws CommandError if it cannot be read or is invalid.
+ */
+export function readClusterFile(dir: string): ClusterFile | null {
+  const file = clusterFileIn(dir);
+  let text: string;
+  try {
+    text = readFileSync(file, 'utf8');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+    throw new CommandError(`cannot read the cluster: ${(error as Error).message}`, 1, {
+      cause: error,
+    });
+  }
+  try {
+    return Object.freeze(schema.parse(JSON.parse(text)));
+  } catch (error) {
+    throw new CommandError(`${file} is damaged or of another version`, 1, { cause: error });
+  }
+}
+
+/** Reads the file for commands that need a cluster. Throws CommandError if there is none. */
+export function clusterIn(dir: string): ClusterFile {
+  const cluster = readClusterFile(dir);
+  if (cluster !== null) return cluster;
+  throw new CommandError(
+    `${dir} contains no cluster; to start one: ${clusterCommand(dir, 'start')}`,
+  );
+}
+
+export function writeClusterFile(dir: string, cluster: ClusterFile): void {
+  const file = clusterFileIn(dir);
+  try {
+    mkdirSync(dir, { recursive: true });
+    // The settings may contain a password.
+    replaceFile(file, `${JSON.stringify(cluster, null, 2)}\n`, 0o600);
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    const why = code === 'ENOSPC' ? 'its disk is full: free some space' : message;
+    throw new CommandError(`${file} cannot be written: ${why}`, 1, { cause: error });
+  }
+}
+
+/**
+ * Call it when the node in this directory has become a new cluster of one. The other nodes of the
+ * cluster file join it from then on, as they are not its first members. Returns the directory of
+ * the cluster file, or null if the node does not belong to one.
+ */
+export function letOthersJoin(dataDir: string): string | null {
+  const dir = path.dirname(dataDir);
+  const cluster = readClusterFile(dir);
+  if (cluster === null || !nodePlaces(dir, cluster).some((place) => place.dataDir === dataDir)) {
+    return null;
+  }
+  writeClusterFile(dir, { ...cluster, hasGrown: true });
+  return dir;
+}
+
+/**
+ * Returns the addresses and paths of the nodes that were not removed. A node whose removal was
+ * interrupted may still have a vote. It counts until its data is deleted, which is the last step.
+ */
+export function nodePlaces(dir: string, cluster: ClusterFile): readonly NodePlace[] {
+  return placesEver(dir, cluster).filter(
+    ({ id, dataDir }) => !cluster.removed?.includes(id) || existsSync(dataDir),
+  );
+}
+
+/**
+ * Returns the addresses and paths of all nodes that the cluster has ever had. Node i is `n<i>` at
+ * port base-port + i - 1, with its data in DIR/n<i>.
+ */
+export function placesEver(dir: string, cluster: ClusterFile): readonly NodePlace[] {
+  return Array.from({ length: cluster.nodes }, (_, at) => {
+    const id = `n${at + 1}`;
+    const port = cluster.basePort + at;
+    const address = (offset: number): HostPort => ({ host: '127.0.0.1', port: port + offset });
+    const httpPort = cluster.httpPorts?.[at];
+    return {
+      id,
+      dataDir: path.join(dir, id),
+      pidFile: path.join(dir, `${id}.pid`),
+      logFile: path.join(dir, id, 'node.log'),
+      client: address(0),
+      peer: address(peerPortOffset),
+      http:
+        httpPort === undefined ? address(httpPortOffset) : { host: '127.0.0.1', port: httpPort },
+    };
+  });
+}
+
+/**
+ * Returns the arguments of `tgcache-node` that start the node. Once the cluster has grown, every
+ * node joins it: the remaining first nodes could otherwise form a second cluster if they lost their
+ * data. A node with data finds the others with the same addresses.
+ */
+export function nodeArguments(
+  place: NodePlace,
+  places: readonly NodePlace[],
+  cluster: ClusterFile,
+): string[] {
+  const others = places.filter(({ id }) => id !== place.id);
+  const joins = cluster.hasGrown === true && others.length > 0;
+  const members = places.map(({ id, peer }) => `${id}=${formatHostPort(peer)}`);
+  const seeds = others.map(({ peer }) => formatHostPort(peer));
+  const own = cluster.tls === true ? tlsSettings(path.dirname(place.dataDir), place) : [];
+  return [
+    'start',
+    ...['--id', place.id],
+    ...['--data-dir', place.dataDir],
+    ...['--client-listen', formatHostPort(place.client)],
+    ...['--peer-listen', formatHostPort(place.peer)],
+    ...['--http-listen', formatHostPort(place.http)],
+    ...(joins ? ['--join', seeds.join(',')] : ['--initial-cluster', members.join(',')]),
+    ...(cluster.config === null ? [] : ['--config', cluster.config]),
+    ...[...own, ...cluster.set].flatMap((text) => ['--set', text]),
+  ];
+}

@@ -1,0 +1,371 @@
+/**
+ * A cluster on this machine, as described by its directory: the paths, processes and status of its
+ * nodes. The commands of `tgcache-node cluster` are built from these steps.
+ */
+
+import type { ChildProcess } from 'node:child_process';
+import { readdirSync, rmdirSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { formatHostPort } from '../../net/host-port.js';
+import { Settings } from '../../settings/settings.js';
+import { gatherSettings } from '../../settings/sources.js';
+import { type Login, type LoginOptions, loginOf } from '../client/login.js';
+import {
+  clusterStatus,
+  isCaughtUp,
+  isReady,
+  isVoter,
+  leaderOf,
+  type NodeStatus,
+  refusalIn,
+} from '../client/status.js';
+import { CommandError } from '../command-error.js';
+import { clusterCommand, memberCommand, ownScript } from '../own-command.js';
+import {
+  type ClusterFile,
+  clusterFileIn,
+  clusterIn,
+  type NodePlace,
+  nodePlaces,
+  placesEver,
+  readClusterFile,
+  writeClusterFile,
+} from './cluster-file.js';
+import { clientTls, prepareCertificates } from './cluster-tls.js';
+import {
+  forgetNode,
+  lastLogLine,
+  pidOf,
+  processState,
+  signalNode,
+  spawnNode,
+  waitForEnd,
+} from './node-process.js';
+import { StartProgress } from './start-progress.js';
+
+/** A node that is still running this long after SIGTERM is killed. */
+const stopMsMax = 20_000;
+/**
+ * Maximum time without progress. Creating a cluster, or catching up after a restart, may take
+ * longer.
+ */
+const stillMsMax = 60_000;
+/** How long a refused login is retried, because a node loads its users at the start. */
+const refusedMsMax = 10_000;
+const checkEveryMs = 50;
+
+export interface ClusterOptions {
+  /** The program that the nodes run. Tests replace it. */
+  readonly script?: string;
+  readonly say: (line: string) => void;
+  /** Maximum time in ms without progress while waiting for a node. */
+  readonly stillMsMax?: number;
+  /**
+   * The user for requests to the nodes. The default is the default user with the password in their
+   * settings.
+   */
+  readonly login?: LoginOptions;
+}
+
+export class LocalCluster {
+  /** The nodes of the cluster, with those that `cluster scale` has not completely removed. */
+  places: readonly NodePlace[];
+  /** The description in `cluster.json`. */
+  file: ClusterFile;
+  readonly say: (line: string) => void;
+  private readonly script: string;
+  private readonly stillMsMax: number;
+  private readonly givenLogin: LoginOptions;
+  private knownLogin: Login | null = null;
+
+  constructor(
+    readonly dir: string,
+    file: ClusterFile,
+    options: ClusterOptions,
+  ) {
+    this.file = file;
+    this.places = nodePlaces(dir, file);
+    this.say = options.say;
+    this.script = options.script ?? ownScript;
+    this.stillMsMax = options.stillMsMax ?? stillMsMax;
+    this.givenLogin = options.login ?? {};
+  }
+
+  static open(dir: string, options: ClusterOptions): LocalCluster {
+    return new LocalCluster(dir, clusterIn(dir), options);
+  }
+
+  /** Returns the nodes that were removed from the cluster or are being removed. */
+  get removedPlaces(): readonly NodePlace[] {
+    return placesEver(this.dir, this.file).filter((place) => this.isRemoved(place));
+  }
+
+  /** Returns whether `cluster scale` has removed the node or is removing it. */
+  isRemoved({ id }: NodePlace): boolean {
+    return this.file.removed?.includes(id) === true;
+  }
+
+  /** Reads the description again, because another command may have changed the nodes. */
+  reload(): void {
+    this.follow(readClusterFile(this.dir) ?? this.file);
+  }
+
+  /**
+   * Changes the description of the cluster. It is read again first, because another command may
+   * have changed it.
+   */
+  update(change: (file: ClusterFile) => Partial<ClusterFile>): void {
+    const file = clusterIn(this.dir);
+    const next = { ...file, ...change(file) };
+    writeClusterFile(this.dir, next);
+    this.follow(next);
+  }
+
+  private follow(file: ClusterFile): void {
+    this.file = file;
+    const places = nodePlaces(this.dir, file);
+    const ids = (of: readonly NodePlace[]) => of.map(({ id }) => id).join();
+    // Commands compare places by identity, so they are only replaced if nodes came or went.
+    if (ids(places) !== ids(this.places)) this.places = places;
+  }
+
+  /**
+   * Stores whether the nodes are stopped on purpose. Call it before they stop, because a `cluster
+   * start` in the foreground reads it. Does nothing if the cluster was deleted meanwhile.
+   */
+  markState(state: ClusterFile['state']): void {
+    if (readClusterFile(this.dir) !== null) this.update(() => ({ state }));
+  }
+
+  /**
+   * Errors are only reported, so that nodes can be stopped even if their settings file is missing.
+   */
+  private passwordForNodes(): string {
+    try {
+      const given = gatherSettings(this.file.set, this.file.config);
+      return new Settings(given.filter(({ name }) => name === 'requirepass')).get('requirepass');
+    } catch (error) {
+      this.say(`could not read the password of the nodes: ${(error as Error).message}`);
+      return '';
+    }
+  }
+
+  get login(): Login {
+    const own = this.usesTls ? clientTls(this.dir, this.givenLogin) : {};
+    this.knownLogin ??= loginOf({ ...this.givenLogin, ...own }, this.passwordForNodes());
+    return this.knownLogin;
+  }
+
+  get usesTls(): boolean {
+    return this.file.tls === true;
+  }
+
+  /** Creates or renews the certificates, if the cluster uses TLS. Call it before nodes start. */
+  async prepare(): Promise<void> {
+    if (this.usesTls) await prepareCertificates(this.dir, this.places);
+  }
+
+  status(): Promise<NodeStatus[]> {
+    const endpoints = this.places.map((place) => ({
+      id: place.id,
+      address: place.client,
+      http: place.http,
+      process: processState(place),
+    }));
+    return clusterStatus(endpoints, this.login);
+  }
+
+  /** Returns the nodes that were not removed from the cluster, as far as a running node knows. */
+  async members(): Promise<readonly NodePlace[]> {
+    const nodes = await this.status();
+    return this.places.filter((_, at) => nodes[at]!.role !== 'removed');
+  }
+
+  running(): readonly NodePlace[] {
+    return this.places.filter((place) => pidOf(place) !== null);
+  }
+
+  /** Returns the node with this name, or the current leader. */
+  async find(name: string): Promise<NodePlace> {
+    const id = name === 'leader' ? await this.leaderId() : name;
+    const place = this.places.find((candidate) => candidate.id === id);
+    if (place !== undefined) return place;
+    const known = this.places.map((candidate) => candidate.id).join(', ');
+    throw new CommandError(`unknown node '${name}': use leader or one of ${known}`, 2);
+  }
+
+  private async leaderId(): Promise<string> {
+    const leader = leaderOf(await this.status());
+    if (leader === null)
+      throw new CommandError('there is no leader now: name a node, or try again');
+    return leader.node;
+  }
+
+  startNode(place: NodePlace): ChildProcess {
+    const child = spawnNode(place, this.places, this.file, this.script);
+    this.say(`  ${place.id} started (pid ${child.pid}), data in ${place.dataDir}`);
+    return child;
+  }
+
+  /** Sends SIGTERM, and SIGKILL if the node does not stop in time. */
+  async stopNode(place: NodePlace): Promise<void> {
+    if (signalNode(place, 'SIGTERM')) {
+      // A paused node receives the signal only after it is resumed.
+      signalNode(place, 'SIGCONT');
+      if (!(await waitForEnd(place, stopMsMax))) {
+        this.say(`  ${place.id} does not stop and is killed`);
+        await this.killNode(place);
+      } else this.say(`  ${place.id} stopped`);
+    }
+    forgetNode(place);
+  }
+
+  async killNode(place: NodePlace): Promise<void> {
+    signalNode(place, 'SIGKILL');
+    await waitForEnd(place, stopMsMax);
+  }
+
+  /**
+   * Stops the leader first, while a majority can still answer its pending requests, and then the
+   * others in order.
+   */
+  async stopAll(): Promise<void> {
+    const leader = leaderOf(await this.status())?.node;
+    const first = this.places.filter(({ id }) => id === leader);
+    for (const place of [...first, ...this.places.filter(({ id }) => id !== leader)]) {
+      await this.stopNode(place);
+    }
+  }
+
+  async killAll(): Promise<void> {
+    await Promise.all(this.places.map((place) => this.killNode(place)));
+  }
+
+  deleteData(place: NodePlace): void {
+    rmSync(place.dataDir, { recursive: true, force: true });
+    forgetNode(place);
+    this.follow(this.file);
+  }
+
+  /** Deletes all files of the cluster, and the directory if nothing else is in it. */
+  wipe(): void {
+    for (const place of placesEver(this.dir, this.file)) this.deleteData(place);
+    if (this.usesTls) rmSync(path.join(this.dir, 'tls'), { recursive: true, force: true });
+    rmSync(clusterFileIn(this.dir), { force: true });
+    if (readdirSync(this.dir).length === 0) rmdirSync(this.dir);
+  }
+
+  /** Waits until all nodes follow one leader and prints the progress. Rejects if a node ends. */
+  becomeReady(cancelled: () => boolean = () => false): Promise<NodeStatus[]> {
+    const progress = new Progress(this.say);
+    return this.allReady((nodes) => {
+      if (cancelled()) throw new CommandError('interrupted before the cluster was ready');
+      progress.show(nodes);
+    });
+  }
+
+  /** Like becomeReady(), but prints nothing. */
+  allReady(look: (nodes: readonly NodeStatus[]) => void = () => {}): Promise<NodeStatus[]> {
+    return this.until(isReady, 'the cluster is not ready', (nodes) => {
+      look(nodes);
+      for (const { node, role } of nodes) if (role === 'down') throw this.ended(node);
+    });
+  }
+
+  /** Waits until the node has caught up. A new one also waits for its vote. */
+  async becomeCaughtUp(place: NodePlace, isNew = false): Promise<void> {
+    const caughtUp = (nodes: readonly NodeStatus[]) => {
+      const leader = leaderOf(nodes);
+      const self = nodes.find(({ node }) => node === place.id);
+      if (leader === null || self === undefined || !isCaughtUp(self, leader)) return false;
+      return !isNew || isVoter(self);
+    };
+    await this.until(caughtUp, `${place.id} has not caught up`, (nodes) => {
+      const role = nodes.find(({ node }) => node === place.id)?.role;
+      if (role === 'down' || (isNew && role === 'removed')) throw this.ended(place.id);
+      if (role === 'removed') throw this.removed(place);
+    });
+    this.say(`  ${place.id} has caught up${isNew ? ' and votes' : ''}`);
+  }
+
+  private ended(id: string): CommandError {
+    const place = this.places.find((candidate) => candidate.id === id)!;
+    const last = lastLogLine(place) || 'its log is empty';
+    return new CommandError(`${id} has ended: ${last} (${place.logFile})`);
+  }
+
+  /** Returns the nodes that can answer. Throws CommandError if there are none. */
+  awake(): readonly NodePlace[] {
+    const awake = this.places.filter((place) => processState(place) === 'running');
+    if (awake.length > 0) return awake;
+    const [paused] = this.running();
+    const hint =
+      paused === undefined
+        ? `to start it: ${clusterCommand(this.dir, 'start')}`
+        : `to resume one: ${clusterCommand(this.dir, 'resume', paused.id)}`;
+    throw new CommandError(`no node of the cluster in ${this.dir} is running; ${hint}`);
+  }
+
+  /** Throws CommandError if some of these nodes are not running. */
+  refuseDown(places: readonly NodePlace[]): void {
+    const down = places.filter((place) => processState(place) !== 'running').map(({ id }) => id);
+    if (down.length === 0) return;
+    const command = clusterCommand(this.dir, 'restart-node', down[0]!);
+    throw new CommandError(
+      `some nodes are not running (${down.join(', ')}); start them first: ${command}`,
+    );
+  }
+
+  /** Returns the error for a removed node, which only an operator can add again. */
+  removed({ id, peer }: NodePlace): CommandError {
+    const add = memberCommand(this.dir, 'add', `${id}=${formatHostPort(peer)}`);
+    const start = clusterCommand(this.dir, 'restart-node', id);
+    return new CommandError(
+      `${id} was removed from the cluster; to add it again: ${add} && ${start}`,
+    );
+  }
+
+  private async until(
+    condition: (nodes: readonly NodeStatus[]) => boolean,
+    otherwise: string,
+    look: (nodes: readonly NodeStatus[]) => void,
+  ): Promise<NodeStatus[]> {
+    const advance = new StartProgress(performance.now(), this.say);
+    for (;;) {
+      const nodes = await this.status();
+      look(nodes);
+      if (condition(nodes)) return nodes;
+      const stillMs = advance.stillMs(nodes, performance.now());
+      const refusal = refusalIn(nodes);
+      if (refusal !== null && stillMs > refusedMsMax) throw new CommandError(refusal);
+      if (stillMs > this.stillMsMax) {
+        const logs = this.places.map(({ logFile }) => logFile).join(', ');
+        const seconds = this.stillMsMax / 1000;
+        throw new CommandError(`${otherwise}, with no progress for ${seconds} s; see ${logs}`);
+      }
+      await sleep(checkEveryMs);
+    }
+  }
+}
+
+/** Prints each new event once, on its own line. */
+class Progress {
+  private readonly printed = new Set<string>();
+
+  constructor(private readonly say: (line: string) => void) {}
+
+  show(nodes: readonly NodeStatus[]): void {
+    for (const node of nodes) {
+      if (node.term !== null) this.printOnce(`  ${node.node} answers at ${node.address}`);
+    }
+    const leader = leaderOf(nodes);
+    if (leader !== null) this.printOnce(`  ${leader.node} is the leader in term ${leader.term}`);
+  }
+
+  private printOnce(line: string): void {
+    if (this.printed.has(line)) return;
+    this.printed.add(line);
+    this.say(line);
+  }
+}

@@ -1,0 +1,59 @@
+/** Finds the ports on which the nodes of a cluster on this machine can listen. */
+import net from 'node:net';
+import { formatHostPort } from '../../net/host-port.js';
+import { httpPortOffset } from '../../settings/node-config.js';
+import { CommandError } from '../command-error.js';
+import type { ClusterFile, NodePlace } from './cluster-file.js';
+
+/**
+ * Throws CommandError if another program uses a client or peer port of these nodes. `otherwise`
+ * says what the operator can do apart from stopping that program.
+ */
+export async function refuseUsedPorts(
+  places: readonly NodePlace[],
+  otherwise: string,
+): Promise<void> {
+  for (const place of places) {
+    const ports = { client: place.client, peer: place.peer };
+    for (const [kind, address] of Object.entries(ports)) {
+      if (await isFree(address.host, address.port)) continue;
+      throw new CommandError(
+        `${formatHostPort(address)} (${kind} port of ${place.id}) is in use: stop what listens ` +
+          `there, or ${otherwise}`,
+      );
+    }
+  }
+}
+
+/** Chooses the HTTP port of each node; see freeHttpPort(). */
+export async function freeHttpPorts(cluster: ClusterFile): Promise<number[]> {
+  const ports: number[] = [];
+  for (let at = 0; at < cluster.nodes; at++) ports.push(await freeHttpPort(cluster, at));
+  return ports;
+}
+
+/**
+ * Returns the HTTP port for a node: the previous one, or the default. If that port is in use, the
+ * node gets the next free port that is not the default of another node.
+ */
+export async function freeHttpPort(
+  { nodes, basePort, httpPorts = [] }: ClusterFile,
+  at: number,
+): Promise<number> {
+  const usual = basePort + at + httpPortOffset;
+  let port = httpPorts[at] ?? usual;
+  if (!(await isFree('127.0.0.1', port))) port = usual;
+  while (!(await isFree('127.0.0.1', port))) port += nodes;
+  return port;
+}
+
+function isFree(host: string, port: number): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const server = net.createServer();
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'EADDRINUSE') resolve(false);
+      else reject(error);
+    });
+    server.listen(port, host, () => server.close(() => resolve(true)));
+  });
+}

@@ -1,0 +1,140 @@
+/**
+ * Implements `tgcache-node cluster scale`, which adds or removes nodes of a cluster on this machine
+ * while it serves clients. What it is about to do is in cluster.json first, so the same command
+ * continues a run that was interrupted.
+ */
+
+import { existsSync } from 'node:fs';
+import { httpPortOffset, peerPortOffset } from '../../settings/node-config.js';
+import { askLeader } from '../client/leader-client.js';
+import { errorForPeople } from '../client/refusals.js';
+import { CommandError } from '../command-error.js';
+import { memberRows } from '../members/member-rows.js';
+import { type ClusterFile, type NodePlace, nodesMax, placesEver } from './cluster-file.js';
+import type { LocalCluster } from './local-cluster.js';
+import { freeHttpPort, refuseUsedPorts } from './local-ports.js';
+import { processState, waitForEnd } from './node-process.js';
+
+/**
+ * Maximum time for retries of a member change: elections, other changes and a transfer of the
+ * leadership.
+ */
+const withinMs = 30_000;
+/** Time after which a removed node that still runs is stopped. */
+const endMsMax = 10_000;
+
+export async function scaleCluster(cluster: LocalCluster, wanted: number): Promise<void> {
+  cluster.awake();
+  await finishRemovals(cluster);
+  const members = await memberIds(cluster);
+  if (wanted < cluster.places.length) await shrink(cluster, members, wanted);
+  else await grow(cluster, members, wanted);
+  if (wanted % 2 === 0) cluster.say(evenSizeWarning(wanted));
+}
+
+function evenSizeWarning(nodes: number): string {
+  const lost = nodes / 2 - 1;
+  const survives =
+    lost === 0 ? 'does not survive the loss of a node' : `survives the loss of ${lost}`;
+  return `A cluster of ${nodes} ${survives}, like one of ${nodes - 1}: an odd number is better.`;
+}
+
+async function memberIds(cluster: LocalCluster): Promise<readonly string[]> {
+  return memberRows(await ask(cluster, 'LIST')).map(({ id }) => id);
+}
+
+/** Sends a TGCACHE MEMBER command to the leader. Throws CommandError if it is refused. */
+async function ask(cluster: LocalCluster, ...words: readonly string[]): Promise<unknown> {
+  const addresses = cluster.awake().map(({ client }) => client);
+  const command = ['TGCACHE', 'MEMBER', ...words];
+  const reply = await askLeader({ addresses, ...cluster.login, command, withinMs });
+  if (!(reply instanceof Error)) return reply;
+  throw new CommandError(errorForPeople(reply.message), 1, { cause: reply });
+}
+
+async function grow(
+  cluster: LocalCluster,
+  members: readonly string[],
+  wanted: number,
+): Promise<void> {
+  cluster.refuseDown(cluster.places.filter(({ id }) => members.includes(id)));
+  // An earlier run may have been interrupted before these had joined.
+  for (const place of cluster.places.filter(({ id }) => !members.includes(id))) {
+    await cluster.prepare();
+    if (processState(place) !== 'running') cluster.startNode(place);
+    await cluster.becomeCaughtUp(place, true);
+  }
+  while (cluster.places.length < wanted) {
+    const place = await addPlace(cluster);
+    await cluster.prepare();
+    cluster.startNode(place);
+    await cluster.becomeCaughtUp(place, true);
+  }
+}
+
+/** Adds a node with an ID that was never used to the description of the cluster. */
+async function addPlace(cluster: LocalCluster): Promise<NodePlace> {
+  const { file, dir } = cluster;
+  const nodes = file.nodes + 1;
+  const highest = file.basePort + nodes - 1 + peerPortOffset;
+  if (nodes > nodesMax || highest > 65535) {
+    throw new CommandError(
+      `the cluster has had ${file.nodes} nodes, and its ids and ports are used up: ` +
+        'start a new one with another --dir',
+    );
+  }
+  const next: ClusterFile = { ...file, nodes };
+  const place = placesEver(dir, next).at(-1)!;
+  await refuseUsedPorts([place], 'start a new cluster with another --dir and --base-port');
+  const httpPorts = Array.from(
+    { length: nodes },
+    (_, at) => file.httpPorts?.[at] ?? file.basePort + at + httpPortOffset,
+  );
+  httpPorts[nodes - 1] = await freeHttpPort(next, nodes - 1);
+  cluster.update(() => ({ nodes, hasGrown: true, httpPorts }));
+  return cluster.places.at(-1)!;
+}
+
+/** Removes nodes that are not running first, then those with the highest numbers. */
+async function shrink(
+  cluster: LocalCluster,
+  members: readonly string[],
+  wanted: number,
+): Promise<void> {
+  const rank = (place: NodePlace) =>
+    (members.includes(place.id) ? 0 : 2) + (processState(place) === 'running' ? 0 : 1);
+  const order = [...cluster.places].reverse().sort((a, b) => rank(b) - rank(a));
+  for (const { id } of order.slice(0, cluster.places.length - wanted)) {
+    cluster.update(({ removed = [] }) => ({ removed: [...removed, id] }));
+    await finishRemovals(cluster);
+  }
+}
+
+/**
+ * Removes the nodes that the description of the cluster no longer contains, and their data. A node
+ * without data may still be a member: its disk was lost, or its directory was deleted by hand.
+ */
+async function finishRemovals(cluster: LocalCluster): Promise<void> {
+  const members = await memberIds(cluster);
+  for (const place of cluster.removedPlaces) {
+    if (!existsSync(place.dataDir) && !members.includes(place.id)) continue;
+    await removeMember(cluster, place);
+    // A removed node ends by itself, after it has answered its clients.
+    if (!(await waitForEnd(place, endMsMax))) await cluster.stopNode(place);
+    cluster.deleteData(place);
+    cluster.say(`  ${place.id} was removed, and its copy of the data was deleted`);
+  }
+}
+
+async function removeMember(cluster: LocalCluster, { id }: NodePlace): Promise<void> {
+  try {
+    await ask(cluster, 'REMOVE', id);
+  } catch (error) {
+    // Only a refusal is certain. Otherwise the next run finishes the removal.
+    const { cause } = error as Error;
+    if (cause instanceof Error && /^(ERR|NOPERM|NOAUTH|WRONGPASS)\b/.test(cause.message)) {
+      cluster.update(({ removed = [] }) => ({ removed: removed.filter((each) => each !== id) }));
+    }
+    throw error;
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Checks whether nodes make progress while a command waits for them. A large node may load for
+ * minutes, so only a lack of progress is a reason to give up.
+ */
+import { isCaughtUp, leaderOf, type NodeStatus } from '../client/status.js';
+import { reportEveryMs } from '../operator.js';
+
+export class StartProgress {
+  private movedAtMs: number;
+  private reportedAtMs: number;
+  private readonly positions = new Map<string, string>();
+
+  constructor(
+    startedAtMs: number,
+    private readonly say: (line: string) => void,
+  ) {
+    this.movedAtMs = startedAtMs;
+    this.reportedAtMs = startedAtMs;
+  }
+
+  /** Returns for how many ms no node has made progress. Nodes that have caught up do not count. */
+  stillMs(nodes: readonly NodeStatus[], nowMs: number): number {
+    const leader = leaderOf(nodes);
+    for (const node of nodes) {
+      // A node that does not answer may still be working. Its next answer counts.
+      if (node.applied === null || (leader !== null && isCaughtUp(node, leader))) continue;
+      const position = `${node.read} ${node.applied}`;
+      if (this.positions.get(node.node) !== position) this.movedAtMs = nowMs;
+      this.positions.set(node.node, position);
+    }
+    this.report(nodes, nowMs);
+    return nowMs - this.movedAtMs;
+  }
+
+  private report(nodes: readonly NodeStatus[], nowMs: number): void {
+    if (nowMs - this.reportedAtMs < reportEveryMs) return;
+    this.reportedAtMs = nowMs;
+    for (const node of nodes) if (node.read !== null) this.say(`  ${progressText(node)}`);
+  }
+}
+
+function progressText({ node, loading, read }: NodeStatus): string {
+  const bytes = `${Math.round(read! / 1e6)} MB`;
+  if (loading === null) return `${node} gets the leader's snapshot: ${bytes} so far`;
+  return `${node} loads its data: ${Math.floor(loading)} % (${bytes} read)`;
+}

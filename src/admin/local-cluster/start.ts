@@ -1,0 +1,111 @@
+/** Creates a cluster in a directory, or resumes the one that is there. */
+import path from 'node:path';
+import { isSettingName } from '../../settings/known-names.js';
+import { httpPortOffset, peerPortOffset } from '../../settings/node-config.js';
+import { Settings } from '../../settings/settings.js';
+import { gatherSettings } from '../../settings/sources.js';
+import type { LoginOptions } from '../client/login.js';
+import { CommandError } from '../command-error.js';
+import { clusterCommand } from '../own-command.js';
+import { type ClusterFile, nodePlaces, readClusterFile, writeClusterFile } from './cluster-file.js';
+import { LocalCluster } from './local-cluster.js';
+import { freeHttpPorts, refuseUsedPorts } from './local-ports.js';
+
+export interface StartOptions extends Pick<LoginOptions, 'user' | 'password'> {
+  /** Undefined if the flag was not given. */
+  readonly nodes: number | undefined;
+  readonly basePort: number | undefined;
+  /** Undefined if neither --tls nor --no-tls was given. */
+  readonly tls: boolean | undefined;
+  readonly dir: string;
+  readonly config: string | undefined;
+  readonly set: readonly string[];
+}
+
+const defaultNodes = 3;
+const defaultBasePort = 7001;
+
+/** Checks and stores the description of the cluster. Its nodes can be started afterwards. */
+export async function prepareCluster(
+  options: StartOptions,
+  say: (line: string) => void,
+): Promise<LocalCluster> {
+  const dir = path.resolve(options.dir);
+  const before = readClusterFile(dir);
+  const wanted = before === null ? newCluster(options) : resumed(before, options);
+  // This checks all values before the first node starts.
+  new Settings(gatherSettings(wanted.set, wanted.config).filter(({ name }) => isSettingName(name)));
+  const { user, password } = options;
+  const login = {
+    ...(user === undefined ? {} : { user }),
+    ...(password === undefined ? {} : { password }),
+  };
+  // The nodes that are running may still use the former ports.
+  await refuseWhenRunning(new LocalCluster(dir, before ?? wanted, { login, say }));
+  const httpPorts = await freeHttpPorts(wanted);
+  const file: ClusterFile = { ...wanted, httpPorts, state: 'running' };
+  const cluster = new LocalCluster(dir, file, { login, say });
+  const otherwise =
+    before === null
+      ? `choose another --base-port (peer ports are ${peerPortOffset} above)`
+      : 'start another cluster with --dir and --base-port';
+  await refuseUsedPorts(cluster.places, otherwise);
+  await cluster.prepare();
+  writeClusterFile(dir, file);
+  const count = cluster.places.length;
+  const nodes = count === 1 ? '1 node' : `${count} nodes`;
+  cluster.say(`${before === null ? 'Starting' : 'Resuming'} a cluster of ${nodes} in ${dir}`);
+  for (const note of httpNotes(wanted, httpPorts)) cluster.say(note);
+  return cluster;
+}
+
+function newCluster(options: StartOptions): ClusterFile {
+  const { nodes = defaultNodes, basePort = defaultBasePort } = options;
+  const highest = basePort + nodes - 1 + peerPortOffset;
+  if (highest > 65535) {
+    throw new CommandError(`--base-port ${basePort}: peer ports would go up to ${highest}`, 2);
+  }
+  const config = options.config === undefined ? null : path.resolve(options.config);
+  const { tls = false } = options;
+  return { version: 1, nodes, basePort, set: [...options.set], config, tls, state: 'running' };
+}
+
+/** A cluster keeps its members and addresses, which are in its log. The settings can be changed. */
+function resumed(before: ClusterFile, options: StartOptions): ClusterFile {
+  const { dir } = options;
+  const count = nodePlaces(dir, before).length;
+  const { nodes = count, basePort = before.basePort } = options;
+  if (nodes !== count || basePort !== before.basePort) {
+    throw new CommandError(
+      `${dir} contains a cluster of ${count} at base port ${before.basePort}: start it without ` +
+        "--nodes and --base-port, or choose another --dir; 'cluster scale' changes its size",
+      2,
+    );
+  }
+  const set = options.set.length > 0 ? [...options.set] : before.set;
+  const config = options.config === undefined ? before.config : path.resolve(options.config);
+  return { ...before, set, config, tls: options.tls ?? before.tls ?? false };
+}
+
+async function refuseWhenRunning(cluster: LocalCluster): Promise<void> {
+  const running = cluster.running();
+  if (running.length === 0) return;
+  const down = (await cluster.members()).find((place) => !running.includes(place));
+  const names = running.map(({ id }) => id).join(', ');
+  throw new CommandError(
+    `the cluster in ${cluster.dir} is already running (${names}); ` +
+      (down === undefined
+        ? `to see it: ${clusterCommand(cluster.dir, 'status')}`
+        : `to start the others: ${clusterCommand(cluster.dir, 'restart-node', down.id)}`),
+  );
+}
+
+/** Returns a message for each node whose HTTP port has changed. */
+function httpNotes({ basePort, httpPorts }: ClusterFile, chosen: readonly number[]): string[] {
+  return chosen.flatMap((port, at) => {
+    const before = httpPorts?.[at] ?? basePort + at + httpPortOffset;
+    return port === before
+      ? []
+      : [`  port ${port} serves HTTP for n${at + 1}: ${before} is in use`];
+  });
+}

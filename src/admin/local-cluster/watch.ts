@@ -1,0 +1,105 @@
+/**
+ * Prints events of the nodes while `cluster start` runs in the foreground: ended, paused and
+ * returned nodes, and new leaders.
+ */
+import type { ChildProcess } from 'node:child_process';
+import { leaderOf, type NodeStatus } from '../client/status.js';
+import { clusterCommand } from '../own-command.js';
+import { type NodePlace, readClusterFile } from './cluster-file.js';
+import type { LocalCluster } from './local-cluster.js';
+import { lastLogLine, pidOf } from './node-process.js';
+
+const longestLine = 300;
+
+export class Watch {
+  private readonly children = new Map<string, ChildProcess>();
+  private readonly states = new Map<string, string>();
+  private leader = '';
+
+  constructor(private readonly cluster: LocalCluster) {}
+
+  /** Registers a process that this one started, so that its exit code is known. */
+  owns(place: NodePlace, child: ChildProcess): void {
+    this.children.set(place.id, child);
+  }
+
+  start(nodes: readonly NodeStatus[]): void {
+    for (const node of nodes) this.states.set(node.node, condition(node));
+    this.leader = leaderText(nodes);
+  }
+
+  look(nodes: readonly NodeStatus[]): void {
+    for (const [at, place] of this.cluster.places.entries()) {
+      // The command that removes a node reports it.
+      if (this.cluster.isRemoved(place)) continue;
+      const now = condition(nodes[at]!);
+      this.forgetEnded(place);
+      if (now === this.states.get(place.id)) continue;
+      if (now === 'down' && this.isEnding(place.id)) continue;
+      this.states.set(place.id, now);
+      this.cluster.say(this.describe(place, now));
+    }
+    const leader = leaderText(nodes);
+    if (leader === '' || leader === this.leader) return;
+    this.leader = leader;
+    this.cluster.say(leader);
+  }
+
+  /** Returns whether all nodes were stopped on purpose, with `cluster stop` in another terminal. */
+  wasStopped(): boolean {
+    if (this.cluster.running().length > 0) return false;
+    const file = readClusterFile(this.cluster.dir);
+    return file === null || file.state === 'stopped';
+  }
+
+  private describe(place: NodePlace, now: string): string {
+    const { id } = place;
+    if (now === 'up') return `${id} is up`;
+    if (now === 'removed') return this.cluster.removed(place).message;
+    const command = (word: string) => clusterCommand(this.cluster.dir, word, id);
+    if (now === 'replaced') {
+      return `a spare has replaced ${id}; to make ${id} a spare: ${command('restart-node')}`;
+    }
+    if (now === 'paused') return `${id} is paused; to resume it: ${command('resume')}`;
+    const last = lastLogLine(place).slice(0, longestLine);
+    return [
+      `${id} has ended${this.howEnded(id)}; its last line: ${last}`,
+      `  to start it again: ${command('restart-node')}`,
+    ].join('\n');
+  }
+
+  /**
+   * The exit code is known a moment after the process ends, so the event is printed at the next
+   * check.
+   */
+  private isEnding(id: string): boolean {
+    const child = this.children.get(id);
+    return child !== undefined && child.exitCode === null && child.signalCode === null;
+  }
+
+  /**
+   * After another process has started the node again, the exit code of the old one no longer
+   * matters.
+   */
+  private forgetEnded(place: NodePlace): void {
+    if (!this.isEnding(place.id) && pidOf(place) !== null) this.children.delete(place.id);
+  }
+
+  private howEnded(id: string): string {
+    const child = this.children.get(id);
+    if (child?.signalCode) return ` (${child.signalCode})`;
+    return child?.exitCode == null ? '' : ` (exit code ${child.exitCode})`;
+  }
+}
+
+const events: readonly NodeStatus['role'][] = ['down', 'removed', 'replaced', 'paused'];
+
+/** A slow answer is not an event. */
+function condition({ role }: NodeStatus): string {
+  return events.includes(role) ? role : 'up';
+}
+
+function leaderText(nodes: readonly NodeStatus[]): string {
+  const leader = leaderOf(nodes);
+  return leader === null ? '' : `${leader.node} is the leader in term ${leader.term}`;
+}

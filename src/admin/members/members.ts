@@ -1,0 +1,57 @@
+/** Lists and changes the members of a running cluster. */
+
+import { ask } from '../client/ask.js';
+import { parseInfo } from '../client/info.js';
+import { askLeader, failure, type LeaderQuestion, question } from '../client/leader-client.js';
+import type { NodeFinder } from '../client/nodes.js';
+import { type MemberRow, memberRows } from './member-rows.js';
+
+/** The time for retries is short, because the list is useful even without a leader. */
+const listMs = 3000;
+
+export interface MemberList {
+  /** Null if there is no leader now. */
+  readonly leader: string | null;
+  readonly members: readonly MemberRow[];
+  /** Former members that a spare has replaced. */
+  readonly replaced: readonly string[];
+}
+
+/** Runs the command TGCACHE with these arguments at the leader, and returns what that says. */
+export async function changeMembers(nodes: NodeFinder, words: readonly string[]): Promise<string> {
+  const reply = await askLeader(question(nodes, words));
+  if (reply instanceof Error) throw failure(reply, nodes);
+  return String(reply).replace(/^OK ?/, '') || 'done';
+}
+
+export async function listMembers(nodes: NodeFinder): Promise<MemberList> {
+  const asked = { ...question(nodes, ['MEMBER', 'LIST']), withinMs: listMs };
+  const reply = await askLeader(asked);
+  const members = memberRows(
+    reply instanceof Error ? await listAnywhere(asked, reply, nodes) : reply,
+  );
+  const leader = members.find(({ role }) => role === 'leader')?.id ?? null;
+  return { leader, members, replaced: await replacedMembers(asked) };
+}
+
+/** Returns former members that a spare has replaced, as far as the user may run INFO. */
+async function replacedMembers(asked: LeaderQuestion): Promise<readonly string[]> {
+  const reply = await askLeader({ ...asked, command: ['INFO', 'raft'] });
+  const replaced = reply instanceof Error ? '' : (parseInfo(String(reply)).get('replaced') ?? '');
+  return replaced === '' ? [] : replaced.split(',');
+}
+
+/** Without a leader, returns what any of the nodes knows. */
+async function listAnywhere(
+  asked: LeaderQuestion,
+  error: Error,
+  nodes: NodeFinder,
+): Promise<unknown> {
+  const { addresses, command, ...login } = asked;
+  for (const address of addresses) {
+    const commands = [['READONLY'], command];
+    const replies = await ask({ ...login, address, commands, timeoutMs: listMs }).catch(() => []);
+    if (Array.isArray(replies[1])) return replies[1];
+  }
+  throw failure(error, nodes);
+}

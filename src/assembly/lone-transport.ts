@@ -1,0 +1,19 @@
+/** The transport of a node that does not run, with which `recover` asks for its former peers. */
+import type { LoneTransport } from '../admin/restore/living-members.js';
+import { SystemClock } from '../node/time/system-clock.js';
+import type { NodeConfig } from '../settings/node-config.js';
+import { makeTlsPorts, peerTransport } from './node-adapters.js';
+
+export async function loneTransport(config: NodeConfig): Promise<LoneTransport> {
+  const clock = new SystemClock();
+  const tls = await makeTlsPorts(config, { info: () => {}, warn: () => {} }, clock);
+  const transport = peerTransport(config, clock, {
+    listen: { host: '127.0.0.1', port: 0 },
+    tls: tls?.forPeers() ?? null,
+  });
+  const stop = () => {
+    tls?.stop();
+    return transport.stop();
+  };
+  return { transport, stop };
+}

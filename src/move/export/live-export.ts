@@ -1,0 +1,78 @@
+/**
+ * Implements `tgcache-node export --listen`: servers that replicate from this port get all keys of
+ * a running cluster, and then every change.
+ */
+
+import { CommandError } from '../../admin/command-error.js';
+import { type Operator, reportEveryMs, sizeText } from '../../admin/operator.js';
+import { formatHostPort, type HostPort } from '../../net/host-port.js';
+import { parseHostPort } from '../../settings/node-config.js';
+import type { FollowerStatus } from '../psync/follower.js';
+import { FollowerServer } from '../psync/follower-server.js';
+import { ClusterChanges } from './cluster-changes.js';
+import type { ExportOrder } from './read-rdb.js';
+
+export interface LiveExportOrder extends ExportOrder {
+  /** The address to listen on, as the operator has typed it. */
+  readonly listen: string;
+  /** What followers send as masterauth. If absent, it is the password for the nodes. */
+  readonly listenPassword?: string;
+  /** Megabytes of the newest changes that are kept for followers. */
+  readonly backlog: number;
+}
+
+/** Calls `untilStopped` when it listens, and ends when that resolves. */
+export async function exportLive(
+  options: LiveExportOrder,
+  untilStopped: () => Promise<unknown>,
+): Promise<void> {
+  const { say } = options.operator;
+  const address = listenAddress(options.listen);
+  const changes = new ClusterChanges(options);
+  await changes.check();
+  const { password } = options.nodes.find();
+  const server = new FollowerServer({
+    source: changes,
+    login: { password: options.listenPassword ?? password },
+    backlogBytes: options.backlog * 1_000_000,
+    note: say,
+  });
+  await server.start(address).catch((error: Error) => {
+    throw new CommandError(`${formatHostPort(address)} cannot be used: ${error.message}`);
+  });
+  const stopped = untilStopped();
+  const { host, port } = address;
+  say(`Waiting for followers. To begin, send to your server:  REPLICAOF ${host} ${port}`);
+  const shown = new Map<string, string>();
+  const timer = setInterval(() => report(server.status(), shown, say), reportEveryMs);
+  await stopped;
+  clearInterval(timer);
+  changes.close();
+  await server.close();
+}
+
+/** A port alone is one of this machine. */
+export function listenAddress(text: string): HostPort {
+  const value = /^\d+$/.test(text) ? `127.0.0.1:${text}` : text;
+  return parseHostPort({ name: '--listen', value, from: 'the command line' });
+}
+
+/** Prints the followers whose state has changed. */
+function report(
+  followers: readonly FollowerStatus[],
+  shown: Map<string, string>,
+  say: Operator['say'],
+): void {
+  for (const follower of followers) {
+    const text = describe(follower);
+    if (shown.get(follower.address) !== text) say(`${follower.address} ${text}`);
+    shown.set(follower.address, text);
+  }
+}
+
+function describe({ state, behindBytes, copyBytes, sentBytes }: FollowerStatus): string {
+  if (state === 'waiting') return 'waits for the keys';
+  if (state === 'copying') return `has received ${sizeText(sentBytes)} of ${sizeText(copyBytes)}`;
+  if (state === 'loading') return 'loads the keys';
+  return behindBytes === 0 ? 'has all changes' : `is ${sizeText(behindBytes)} of changes behind`;
+}

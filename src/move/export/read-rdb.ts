@@ -1,0 +1,44 @@
+/**
+ * Turns the keys of a running cluster at one log index into an RDB file. It reads them as a backup,
+ * and holds all of them in memory, as a node does.
+ */
+
+import { progress, readCluster } from '../../admin/backup/read-cluster.js';
+import type { NodeFinder } from '../../admin/client/nodes.js';
+import type { Operator } from '../../admin/operator.js';
+import { readBackup } from '../../admin/restore/restore.js';
+import { type TargetName, writeRdb } from '../rdb/rdb-writer.js';
+
+export interface ExportOrder {
+  readonly nodes: NodeFinder;
+  readonly operator: Operator;
+  /** The oldest server that reads the keys. */
+  readonly target: TargetName;
+}
+
+/**
+ * Passes the keys and functions of the cluster to `save` as an RDB file. Calls `save` again if a
+ * node is lost meanwhile.
+ */
+export async function readRdb(
+  { nodes, operator, target }: ExportOrder,
+  save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
+): Promise<{ readonly index: number; readonly keys: number; readonly leftOut: number }> {
+  let result = { index: 0, keys: 0, leftOut: 0 };
+  await readCluster(nodes, operator, true, async ({ address, pieces }) => {
+    const name = `the state of ${address}`;
+    const { head, machine } = await readBackup(name, pieces, progress('read', operator.say));
+    let leftOut = 0;
+    const onLeftOut = (line: string) => {
+      leftOut++;
+      operator.say(line);
+    };
+    await save(asStream(writeRdb(machine, target, onLeftOut)));
+    result = { index: head.index, keys: machine.keyspace.size - leftOut, leftOut };
+  });
+  return result;
+}
+
+async function* asStream(pieces: Iterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  yield* pieces;
+}

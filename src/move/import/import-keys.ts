@@ -1,0 +1,141 @@
+/**
+ * Sets the keys of a file in a running cluster. An RDB file is read twice: first to the end, so
+ * that a damaged one is refused before anything is imported. Pipes can be read only once.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { OnceWriter } from '../../admin/client/once-writer.js';
+import { CommandError } from '../../admin/command-error.js';
+import { type Input, type Operator, reportEveryMs, sizeText } from '../../admin/operator.js';
+import { FileError } from '../file-error.js';
+import { importFile } from '../files/import-file.js';
+import { type ImportResult, KeySender } from '../files/key-sender.js';
+import { isRdb, RdbError } from '../rdb/rdb-reader.js';
+import { Choice } from './choice.js';
+import type { ImportOrder } from './import-order.js';
+import { changesBySettings } from './import-settings.js';
+import { RdbContent } from './rdb-content.js';
+
+/** At most this many keys are set at the same time. */
+const keysAtOnce = 3000;
+/** Longest value that a node accepts. */
+const valueBytesMax = 512 * 1024 * 1024;
+
+export async function importKeys(file: Input, options: ImportOrder): Promise<ImportResult> {
+  const { confirm, say } = options.operator;
+  const choice = new Choice(options);
+  const content = file.size() === null ? null : await contentOf(file, choice, say, () => {});
+  if (content !== null && content.leftOut > 0) {
+    say(`${content.leftOut} keys are left out, because their types are not supported:`);
+  }
+  const { addresses, ...login } = options.nodes.find();
+  const writer = await OnceWriter.open(addresses, login);
+  try {
+    // The keys in JSON and CSV count as those of database 0.
+    const database = content === null ? choice.databaseOf(0) : 0;
+    if (database !== null && database !== 0) {
+      const reply = await writer.select(String(database));
+      if (reply instanceof Error) throw new CommandError(`database ${database}: ${reply.message}`);
+    }
+    const changes = await changesBySettings(writer, content);
+    if (changes !== null) await confirm(changes);
+    return await send(file, writer, choice, content === null, options);
+  } finally {
+    writer.close();
+  }
+}
+
+/** Returns null if the file is not an RDB file. Throws CommandError if it is damaged. */
+export async function contentOf(
+  file: Input,
+  choice: Choice,
+  say: Operator['say'],
+  onLeftOut: (line: string) => void,
+): Promise<RdbContent | null> {
+  const isWanted = (database: number, key: Uint8Array) =>
+    choice.databaseOf(database) !== null && choice.isWanted(key);
+  const content = new RdbContent(isWanted, Date.now(), onLeftOut);
+  let isFirst = true;
+  try {
+    for await (const part of partsOf(file, 'checked', say)) {
+      if (isFirst && !isRdb(part)) return null;
+      isFirst = false;
+      content.add(part);
+    }
+    if (isFirst) return null;
+    content.end();
+    // The base of an append-only file since Redis 7. Its other files contain commands.
+    if (content.fields.get('aof-base') === '1') {
+      say(
+        'The file lacks the writes after the last rewrite of the append-only file. To get all ' +
+          'keys, start Redis with its files, and save an RDB file with redis-cli --rdb.',
+      );
+    }
+    return content;
+  } catch (error) {
+    if (!(error instanceof RdbError)) throw error;
+    throw new CommandError(`${file.name}: ${error.message}; nothing was imported`);
+  }
+}
+
+async function send(
+  file: Input,
+  writer: OnceWriter,
+  choice: Choice,
+  hasLines: boolean,
+  options: ImportOrder,
+): Promise<ImportResult> {
+  const { print, say } = options.operator;
+  const sender = new KeySender((words) => writer.run(words), {
+    keepsKnown: options.replace !== true,
+    keysAtOnce,
+    onRefusal: ({ line, why }) => print(hasLines ? `line ${line}: ${why}` : why),
+  });
+  const { databaseOf, isAll, isWanted } = choice;
+  try {
+    await importFile(partsOf(file, 'imported', say, options.rate), sender, {
+      ...{ valueBytesMax, databaseOf, isWanted, takesFunctions: isAll },
+      onGrow: () => {},
+      nowMs: Date.now,
+    });
+    return await sender.end();
+  } catch (error) {
+    const isOfFile = error instanceof FileError;
+    const place = isOfFile ? `${file.name}: ` : '';
+    const { message } = error as Error;
+    // If a node was lost, it may never answer for the keys that were sent last.
+    const isSure = isOfFile && (await sender.end().then(Boolean, () => false));
+    if (isSure && sender.settled === 0) {
+      throw new CommandError(`${place}${message}; no keys were imported`);
+    }
+    const first = isOfFile ? 'mend the file and ' : '';
+    throw new CommandError(
+      `${place}${message}; ${sender.settled} keys were imported before. To continue, ${first}run ` +
+        'the same command again with --replace',
+    );
+  }
+}
+
+/** Yields the parts of the file, at most `rate` bytes per second, and prints the progress. */
+async function* partsOf(
+  file: Input,
+  done: string,
+  say: Operator['say'],
+  rate = Number.POSITIVE_INFINITY,
+): AsyncGenerator<Buffer> {
+  const all = file.size();
+  const begunAtMs = performance.now();
+  let reportedAtMs = begunAtMs;
+  let bytes = 0;
+  for await (const part of file.open()) {
+    yield Buffer.from(part.buffer, part.byteOffset, part.length);
+    bytes += part.length;
+    const tookMs = performance.now() - begunAtMs;
+    await sleep(Math.max(0, (bytes / rate) * 1000 - tookMs));
+    if (performance.now() - reportedAtMs < reportEveryMs) continue;
+    reportedAtMs = performance.now();
+    const leftMs = all === null ? null : ((reportedAtMs - begunAtMs) * (all - bytes)) / bytes;
+    const left = leftMs === null ? '' : ` of ${sizeText(all!)}, ${Math.ceil(leftMs / 1000)} s left`;
+    say(`  ${done} ${sizeText(bytes)}${left}`);
+  }
+}

@@ -1,0 +1,14 @@
+/** What an operator asks of any import, from a file or from a running server. */
+
+import type { NodeFinder } from '../../admin/client/nodes.js';
+import type { Operator } from '../../admin/operator.js';
+import type { ChoiceOptions } from './choice.js';
+
+export interface ImportOrder extends ChoiceOptions {
+  readonly nodes: NodeFinder;
+  readonly operator: Operator;
+  /** Replaces keys that exist already. */
+  readonly replace?: true;
+  /** Maximum number of bytes per second. */
+  readonly rate?: number;
+}

@@ -1,0 +1,62 @@
+/** Finds settings of the cluster that would change or evict imported keys. */
+
+import { parseInfo } from '../../admin/client/info.js';
+import type { OnceWriter } from '../../admin/client/once-writer.js';
+import { sizeText } from '../../admin/operator.js';
+import type { RdbContent } from './rdb-content.js';
+
+const names = ['default-ttl', 'max-ttl', 'maxmemory', 'maxkeys'] as const;
+
+/**
+ * Returns what would happen, or null if the keys stay as they are. `content` is null if the content
+ * of the file is not known yet.
+ */
+export async function changesBySettings(
+  writer: OnceWriter,
+  content: RdbContent | null,
+): Promise<string | null> {
+  const reply = await writer.ask(['CONFIG', 'GET', ...names]).catch((error: Error) => error);
+  if (reply instanceof Error) {
+    return `Settings that may change the keys cannot be read: ${reply.message}`;
+  }
+  const words = (reply as readonly Buffer[]).map(String);
+  const value = (name: (typeof names)[number]) => Number(words[words.indexOf(name) + 1]);
+  const info = parseInfo(String(await writer.ask(['INFO', 'memory', 'keyspace'])));
+  const found = [...ttlChanges(value('default-ttl'), value('max-ttl'), content)];
+  const [maxmemory, maxkeys] = [value('maxmemory'), value('maxkeys')];
+  const freeBytes = maxmemory - Number(info.get('used_memory'));
+  if (maxmemory > 0 && content !== null && content.bytes > freeBytes) {
+    found.push(
+      `The keys need about ${sizeText(content.bytes)}, and ${sizeText(Math.max(0, freeBytes))} ` +
+        'of maxmemory are free: keys would be evicted or refused.',
+    );
+  }
+  const known = keysIn(info);
+  if (maxkeys > 0 && content !== null && content.keys + known > maxkeys) {
+    found.push(
+      `maxkeys is ${maxkeys}, the cluster has ${known} keys and the file ${content.keys}: keys ` +
+        'would be evicted or refused.',
+    );
+  }
+  return found.length === 0 ? null : found.join('\n');
+}
+
+/** Returns the number of keys in all databases. INFO describes each one like `db0:keys=3,...`. */
+function keysIn(info: ReadonlyMap<string, string>): number {
+  let keys = 0;
+  for (const [name, text] of info) {
+    if (/^db\d+$/.test(name)) keys += Number(/^keys=(\d+)/.exec(text)?.[1]);
+  }
+  return keys;
+}
+
+function* ttlChanges(defaultTtl: number, maxTtl: number, content: RdbContent | null) {
+  if (defaultTtl > 0 && content?.lasting !== 0) {
+    yield `default-ttl is ${defaultTtl}: keys without an expiry would get this one, in seconds.`;
+  }
+  const endMs = Date.now() + maxTtl * 1000;
+  const isLonger = content === null || content.lasting > 0 || content.lastDueMs > endMs;
+  if (maxTtl > 0 && isLonger) {
+    yield `max-ttl is ${maxTtl}: keys would expire after at most ${maxTtl} s.`;
+  }
+}

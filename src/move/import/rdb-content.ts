@@ -1,0 +1,70 @@
+/** Reads a whole RDB file and finds out what is in it, before anything is imported. */
+
+import { typeOfKind } from '../../statemachine/commands/value-types.js';
+import { whyLeftOut } from '../files/rdb-import.js';
+import { type RdbKey, type RdbOther, RdbReader } from '../rdb/rdb-reader.js';
+import { shownKey } from '../rdb/shown-key.js';
+
+/** The memory of a key in addition to its name and value (docs/eviction.md). */
+const keyBytes = 56;
+
+export class RdbContent {
+  readonly keysIn = new Map<number, number>();
+  readonly types = new Map<string, number>();
+  /** Fields that describe the file, such as `redis-ver`. */
+  readonly fields = new Map<string, string>();
+  keys = 0;
+  libraries = 0;
+  expired = 0;
+  lasting = 0;
+  /** When the last key expires, in unix ms. */
+  lastDueMs = 0;
+  /** What the keys will count towards `maxmemory`, approximately. */
+  bytes = 0;
+  leftOut = 0;
+  private readonly reader = new RdbReader();
+
+  constructor(
+    private readonly isWanted: (database: number, key: Uint8Array) => boolean,
+    private readonly nowMs: number,
+    /** Receives a line for each key that cannot be imported. */
+    private readonly onLeftOut: (line: string) => void,
+  ) {}
+
+  /** Throws RdbError if the file is damaged. */
+  add(part: Uint8Array): void {
+    for (const record of this.reader.read(part)) this.count(record);
+  }
+
+  /** Throws RdbError if the file is not complete. */
+  end(): void {
+    for (const record of this.reader.finish()) this.count(record);
+  }
+
+  private count(record: RdbKey | RdbOther): void {
+    if (record.type === 'key') this.countKey(record);
+    else if (record.type === 'field') this.fields.set(record.name, shownKey(record.content));
+    else if (record.type === 'library') this.libraries++;
+  }
+
+  private countKey(record: RdbKey): void {
+    const { database, dueMs, key, kind, valueBytes } = record;
+    if (!this.isWanted(database, key)) return;
+    if (dueMs !== 0 && dueMs <= this.nowMs) {
+      this.expired++;
+      return;
+    }
+    const why = whyLeftOut(record);
+    if (why !== null) {
+      this.leftOut++;
+      return this.onLeftOut(`'${shownKey(key)}' ${why}`);
+    }
+    const { name } = typeOfKind(kind)!;
+    this.keys++;
+    this.keysIn.set(database, (this.keysIn.get(database) ?? 0) + 1);
+    this.types.set(name, (this.types.get(name) ?? 0) + 1);
+    this.bytes += key.length + valueBytes + keyBytes;
+    if (dueMs === 0) this.lasting++;
+    this.lastDueMs = Math.max(this.lastDueMs, dueMs);
+  }
+}

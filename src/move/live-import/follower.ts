@@ -1,0 +1,375 @@
+/**
+ * Follows a source as its replica. One loop receives the full copy and the names of changed keys,
+ * and another one copies both to the cluster. The source gets an acknowledgement only for what the
+ * cluster has.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { TlsError } from '../../admin/client/tls-options.js';
+import { CommandError } from '../../admin/command-error.js';
+import type { HostPort } from '../../net/host-port.js';
+import { importFile } from '../files/import-file.js';
+import { KeySender, type Send } from '../files/key-sender.js';
+import { RdbContent } from '../import/rdb-content.js';
+import { RdbError } from '../rdb/rdb-reader.js';
+import { Changes, type Position, type Scope } from '../source/changes.js';
+import type { CommandKeys } from '../source/command-keys.js';
+import { EventLink } from '../source/event-link.js';
+import { NoReplication, ReplicaLink } from '../source/replica-link.js';
+import type { Source } from '../source/source.js';
+import { withRights } from '../source/source-reader.js';
+import type { KeyCopier } from './key-copier.js';
+import type { SavedProgress } from './saved-progress.js';
+import { Spool } from './spool.js';
+
+const pauseMs = 500;
+/** A source drops replicas that are silent for a minute. */
+const acknowledgeEveryMs = 1000;
+const saveEveryMs = 1000;
+/** After FAILOVER the source waits this long for an answer. */
+const takeOverMs = 5000;
+const keysAtOnce = 1000;
+const valueBytesMax = 512 * 1024 * 1024;
+
+export interface FollowerOptions {
+  readonly source: Source;
+  readonly scope: Scope;
+  readonly keys: CommandKeys;
+  readonly copier: KeyCopier;
+  /** Sends a command of the full copy. */
+  readonly send: Send;
+  readonly progress: SavedProgress;
+  /** The mark of the cluster in the saved progress. */
+  readonly cluster: string;
+  /** Up to where the cluster has all changes. Null if all keys must be copied. */
+  readonly from: Position | null;
+  /**
+   * Returns the address at which the source finds its new master, given the own address of a
+   * connection. Null if the source must be followed by its keyspace events.
+   */
+  readonly announce: ((localAddress: string) => Promise<HostPort>) | null;
+  /**
+   * Returns the present position of the source in its stream of changes. Throws CommandError if it
+   * has become a replica.
+   */
+  readonly latestOffset: () => Promise<number>;
+  /** Throws CommandError if the source may have lost changes before this position. */
+  readonly checkHistory: (known: Position | null) => Promise<void>;
+  readonly takesFunctions: boolean;
+  readonly rate: number;
+  /**
+   * Called before the first key is written, with what the source has if that is known. Throws
+   * CommandError to write nothing.
+   */
+  readonly check: ((content: RdbContent | null) => Promise<void>) | null;
+  /** Whether the cluster may have keys that the source lacks. */
+  readonly hasOthers: boolean;
+  readonly onLeftOut: (line: string) => void;
+  readonly onTrouble: (message: string) => void;
+}
+
+interface FullCopy {
+  readonly spool: Spool;
+  readonly content: RdbContent;
+}
+
+export class Follower {
+  /** Null until the source has answered for the first time. */
+  private changes: Changes | null = null;
+  /** The changes that are being copied. */
+  private round: Changes | null = null;
+  private copy: FullCopy | null = null;
+  private link: ReplicaLink | EventLink | null = null;
+  private isStreaming = false;
+  private applied: Position | null;
+  private savedAtMs = 0;
+  private copied = 0;
+  private isStopped = false;
+  private needsCheck: boolean;
+  private hasOthers: boolean;
+  private wake = () => {};
+  private onSwitched = () => {};
+  private readonly switched = new Promise<'switched'>((resolve) => {
+    this.onSwitched = () => resolve('switched');
+  });
+  /** Where the source finds its new master. */
+  address: HostPort | null = null;
+  /** What is being done, for people. */
+  state = 'connecting';
+  /** Whether the cluster has had all keys since the last full copy. */
+  isComplete = false;
+
+  constructor(private readonly options: FollowerOptions) {
+    this.applied = options.from;
+    this.needsCheck = options.check !== null;
+    this.hasOthers = options.hasOthers;
+  }
+
+  /** What the cluster does not have yet, for people. */
+  get behind(): string {
+    const { changes, round } = this;
+    if (changes?.isUnknown || round?.isUnknown) return 'comparing all keys';
+    return `${(changes?.count ?? 0) + (round?.count ?? 0)} keys behind`;
+  }
+
+  /** Returns how many changed keys were copied since the last call. */
+  takeCopied(): number {
+    const { copied } = this;
+    this.copied = 0;
+    return copied;
+  }
+
+  /** Resolves after the switch. */
+  async run(): Promise<'switched'> {
+    const timer = setInterval(() => this.acknowledge(), acknowledgeEveryMs);
+    try {
+      return await Promise.race([this.switched, this.receive(), this.apply()]);
+    } finally {
+      clearInterval(timer);
+      this.stop();
+    }
+  }
+
+  private stop(): void {
+    this.isStopped = true;
+    this.link?.close();
+  }
+
+  /**
+   * Ends when the cluster has all changes up to now, but after at most this time. Returns whether
+   * it has them. Nothing more is copied then.
+   */
+  async finish(timeoutMs: number): Promise<boolean> {
+    const never = Number.POSITIVE_INFINITY;
+    const untilMs = performance.now() + timeoutMs;
+    const latest = this.isComplete ? this.latest().catch(() => never) : never;
+    const offset = await Promise.race([latest, sleep(timeoutMs, never)]);
+    // Offsets of another history, as after a restart of the source, say nothing.
+    const hasAll = () =>
+      this.isComplete &&
+      this.isStreaming &&
+      this.applied!.id === this.changes!.position.id &&
+      this.applied!.offset >= offset;
+    while (offset < never && !hasAll() && performance.now() < untilMs) await sleep(20);
+    const isDone = hasAll();
+    this.stop();
+    while (this.round !== null && performance.now() < untilMs) await sleep(20);
+    if (this.isComplete) this.save();
+    return isDone;
+  }
+
+  private async latest(): Promise<number> {
+    if (!(this.link instanceof EventLink)) return this.options.latestOffset();
+    await this.link.latest();
+    return this.changes!.position.offset;
+  }
+
+  /**
+   * Ends with the changes up to this offset, after which the source refuses writes. Throws if the
+   * cluster does not have all of them in time. The source then accepts writes again.
+   */
+  async takeOver(id: string, offset: number): Promise<void> {
+    const untilMs = performance.now() + takeOverMs;
+    const hasAll = () => {
+      const { applied, isComplete, round } = this;
+      return isComplete && round === null && applied!.id === id && applied!.offset >= offset;
+    };
+    while (!hasAll()) {
+      if (performance.now() > untilMs) throw new Error('the cluster lacks some changes');
+      await sleep(10);
+    }
+    // What the old server sends from now on are changes of the cluster itself.
+    this.stop();
+    this.onSwitched();
+  }
+
+  private async receive(): Promise<never> {
+    const { onTrouble, source } = this.options;
+    for (;;) {
+      try {
+        await this.follow();
+      } catch (error) {
+        const { message } = error as Error;
+        if (error instanceof NoReplication) {
+          throw new CommandError(`${source.name} cannot be followed: ${withRights(message)}`);
+        }
+        if (error instanceof RdbError) {
+          throw new CommandError(`the copy of the keys of ${source.name}: ${message}`);
+        }
+        if (error instanceof CommandError || error instanceof TlsError) throw error;
+        if (!this.isStopped) onTrouble(`the connection to ${source.name} is lost: ${message}`);
+      }
+      this.isStreaming = false;
+      this.link?.close();
+      if (this.isStopped) await new Promise(() => {});
+      await sleep(pauseMs);
+    }
+  }
+
+  private async follow(): Promise<never> {
+    const link = await this.connect();
+    this.link = link;
+    if (link.isFullCopy) await this.receiveCopy(link as ReplicaLink);
+    else if (this.changes === null) this.changes = this.changesFrom(link.position);
+    else if (this.changes.position.id !== link.position.id) this.changes.position = link.position;
+    this.isStreaming = true;
+    this.acknowledge();
+    this.wake();
+    return link.receive(() => this.changes!);
+  }
+
+  private async connect(): Promise<ReplicaLink | EventLink> {
+    const { announce, checkHistory, from, latestOffset, source } = this.options;
+    await latestOffset();
+    if (announce === null) return EventLink.open(source);
+    const known = this.changes?.position ?? from;
+    await checkHistory(known);
+    return ReplicaLink.open(source, known, async (local) => {
+      this.address = await announce(local);
+      return this.address;
+    });
+  }
+
+  private changesFrom(position: Position): Changes {
+    const { keys, scope } = this.options;
+    return new Changes(position, keys, scope, () => this.wake());
+  }
+
+  private async receiveCopy(link: ReplicaLink): Promise<void> {
+    const { progress, scope } = this.options;
+    this.state = 'waiting for the copy of all keys';
+    const isWanted = (database: number, key: Uint8Array) =>
+      scope.databaseOf(database) !== null && scope.isWanted(key);
+    const content = new RdbContent(isWanted, Date.now(), () => {});
+    const spool = await Spool.create(`${progress.file}.copy-${process.pid}`);
+    for await (const part of link.fileParts()) {
+      content.add(part);
+      await spool.add(part);
+      this.state = `received ${Math.ceil(spool.bytes / 1e6)} MB of the copy of all keys`;
+    }
+    content.end();
+    const database = Math.max(0, Number(content.fields.get('repl-stream-db') ?? 0));
+    const older = this.copy;
+    // No changes are copied between these two.
+    this.changes = this.changesFrom({ ...link.position, database });
+    this.copy = { spool, content };
+    await older?.spool.close();
+  }
+
+  private async apply(): Promise<never> {
+    for (;;) {
+      const { applied, changes, copy, isStopped } = this;
+      if (isStopped) await new Promise(() => {});
+      else if (copy !== null) await this.load(copy).finally(() => copy.spool.close());
+      else if (changes !== null && (!this.isComplete || changes.position !== applied)) {
+        await this.copyRound(changes);
+      } else {
+        await new Promise<void>((resolve) => {
+          this.wake = resolve;
+        });
+      }
+    }
+  }
+
+  /** Copies all changes up to now. Those that arrive meanwhile belong to the next round. */
+  private async copyRound(round: Changes): Promise<void> {
+    if (this.needsCheck) await this.check(null);
+    this.round = round;
+    this.changes = round.next();
+    await this.options.copier.copyChanges(round, (keys) => {
+      this.copied += keys;
+    });
+    this.round = null;
+    // A full copy has arrived that is newer than these changes.
+    if (this.copy !== null) return;
+    this.applied = round.position;
+    this.acknowledge();
+    const isNew = !this.isComplete;
+    this.isComplete = true;
+    this.state = 'following';
+    if (!isNew && performance.now() - this.savedAtMs <= saveEveryMs) return;
+    try {
+      this.save();
+    } catch (error) {
+      // An older position only means that more is copied after a restart.
+      this.options.onTrouble((error as Error).message);
+    }
+  }
+
+  private async check(content: RdbContent | null): Promise<void> {
+    await this.options.check?.(content);
+    this.needsCheck = false;
+    // If the import is interrupted, the keys in the cluster are its own.
+    this.options.progress.write(this.options.cluster, null);
+  }
+
+  private save(): void {
+    this.savedAtMs = performance.now();
+    this.options.progress.write(this.options.cluster, this.applied);
+  }
+
+  /** Sets all keys of a full copy, and deletes those that it does not have. */
+  private async load({ content, spool }: FullCopy): Promise<void> {
+    const { cluster, copier, progress, scope, takesFunctions } = this.options;
+    this.isComplete = false;
+    this.copy = null;
+    if (this.needsCheck) await this.check(content);
+    else progress.write(cluster, null);
+    const sender = new KeySender(this.sendCopy(), {
+      keepsKnown: false,
+      keysAtOnce,
+      onRefusal: ({ why }) => this.options.onLeftOut(why),
+    });
+    await importFile(this.partsOf(spool), sender, {
+      ...{ valueBytesMax, takesFunctions, onGrow: () => {}, nowMs: Date.now },
+      ...{ databaseOf: scope.databaseOf, isWanted: scope.isWanted },
+    });
+    await sender.end();
+    copier.forgetDatabase();
+    if (this.hasOthers) {
+      this.state = 'deleting keys that the source does not have';
+      const hadKeys = content.keysIn.size > 0;
+      for (const database of scope.databases) await copier.deleteMissing(database, hadKeys);
+      const version = Number.parseInt(content.fields.get('redis-ver') ?? '0', 10);
+      if (takesFunctions && version >= 7) this.changes!.haveFunctionsChanged = true;
+    }
+    this.hasOthers = true;
+  }
+
+  /** Keys for which the cluster lacks space are copied later, like changed ones. */
+  private sendCopy(): Send {
+    let database = 0;
+    return async (words) => {
+      const reply = await this.options.send(words);
+      if (words[0] === 'SELECT') database = Number(words[1]);
+      const lacksSpace = reply instanceof Error && reply.message.startsWith('OOM ');
+      if (words[0] !== 'RESTORE' || !lacksSpace) return reply;
+      const [source] = this.options.scope.databases.filter(
+        (each) => this.options.scope.databaseOf(each) === database,
+      );
+      this.changes!.note(source!, Buffer.from(words[1]!).toString('latin1'));
+      return null;
+    };
+  }
+
+  private async *partsOf(spool: Spool): AsyncGenerator<Buffer, void, void> {
+    const begunAtMs = performance.now();
+    let bytes = 0;
+    for await (const part of spool.parts()) {
+      yield part;
+      bytes += part.length;
+      const tookMs = performance.now() - begunAtMs;
+      await sleep(Math.max(0, (bytes / this.options.rate) * 1000 - tookMs));
+      const leftMs = ((performance.now() - begunAtMs) * (spool.bytes - bytes)) / bytes;
+      const percent = Math.floor((100 * bytes) / spool.bytes);
+      this.state = `copied ${percent} % of the keys, ${Math.ceil(leftMs / 1000)} s left`;
+    }
+  }
+
+  /** Until the cluster has all keys, the source must not count on this replica. */
+  private acknowledge(): void {
+    const { applied, changes, isStreaming, link } = this;
+    if (!isStreaming || !(link instanceof ReplicaLink)) return;
+    const has = this.isComplete && applied !== null && applied.id === changes?.position.id;
+    link.acknowledge(has ? applied.offset : 0);
+  }
+}

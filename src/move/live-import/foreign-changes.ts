@@ -1,0 +1,113 @@
+/**
+ * Notices when clients write to the cluster while it follows a source, or after that. To follow the
+ * source any longer would then replace what they wrote, and not restore what they deleted.
+ */
+
+import { OnceWriter } from '../../admin/client/once-writer.js';
+import type { FeedEntry } from '../../client/feed-entries.js';
+import { type Changes, readChanges } from '../export/change-entries.js';
+import type { ImportOrder } from '../import/import-order.js';
+import type { Scope } from '../source/changes.js';
+import type { Saved } from './saved-progress.js';
+
+const entriesMax = 10_000;
+/** A node that does not answer in this time is not asked about earlier changes. */
+const answerMs = 5000;
+/** Events that no client causes. */
+const withoutClients = new Set(['expired', 'hexpired', 'evicted']);
+/** What an import does itself. An application that writes also causes other events. */
+const ofImports = new Set(['restore', 'del', 'flushdb', ...withoutClients]);
+
+export class ForeignChanges {
+  constructor(
+    private readonly writer: OnceWriter,
+    private readonly scope: Scope,
+    /** Clients have made no change up to this ID. Null if that is not known. */
+    public since: string | null = null,
+  ) {}
+
+  /**
+   * Returns a change that a client has made while the import copies changes, or null. If the
+   * changes since the last call are no longer known, it continues after them.
+   */
+  async next(): Promise<FeedEntry | null> {
+    if (this.since !== null) {
+      try {
+        return await this.find(true);
+      } catch {}
+    }
+    await this.skip();
+    return null;
+  }
+
+  /** Continues after all present changes. */
+  async skip(): Promise<void> {
+    this.since = await this.read('$').then(
+      ({ id }) => id,
+      // This user may not read changes.
+      () => null,
+    );
+  }
+
+  /**
+   * Returns a change that a client has made, or null. Throws CommandError if the changes since then
+   * are no longer known.
+   */
+  async find(isImporting: boolean): Promise<FeedEntry | null> {
+    const { databaseOf, databases, isWanted } = this.scope;
+    const ignored = isImporting ? ofImports : withoutClients;
+    const isForeign = ({ event, key }: FeedEntry) =>
+      !ignored.has(event) && (key === null || isWanted(key));
+    let reached: string | null = null;
+    for (const database of databases) {
+      await this.writer.select(String(databaseOf(database)));
+      let id = this.since!;
+      for (let isComplete = false; !isComplete; ) {
+        const next = await this.read(id);
+        const found = next.changes.find(isForeign);
+        if (found !== undefined) return found;
+        ({ id, isComplete } = next);
+      }
+      // The IDs are the same in all databases.
+      reached ??= id;
+    }
+    this.since = reached;
+    return null;
+  }
+
+  private async read(id: string): Promise<Changes> {
+    const stream = ['STREAMS', 'tgcache:changed-keys:', id];
+    return readChanges(await this.writer.ask(['XREAD', 'COUNT', String(entriesMax), ...stream]));
+  }
+
+  close(): void {
+    this.writer.close();
+  }
+}
+
+/**
+ * Returns whether an earlier import may continue, because clients have not changed the keys since.
+ * If that is no longer known, the operator decides. Throws CommandError if that is not possible.
+ */
+export async function mayContinue(
+  { isEnded, lastChange }: Saved,
+  scope: Scope,
+  options: ImportOrder,
+): Promise<boolean> {
+  const { addresses, ...login } = options.nodes.find();
+  // A node that has restarted since does not know.
+  for (const address of lastChange === null ? [] : addresses) {
+    try {
+      const writer = await OnceWriter.open([address], login, { retryMsMax: answerMs });
+      const changes = new ForeignChanges(writer, scope, lastChange);
+      const found = await changes.find(!isEnded).finally(() => writer.close());
+      return found === null;
+    } catch {}
+  }
+  if (options.replace === true) return false;
+  await options.operator.confirm(
+    'It is not known whether clients have written to the cluster since the import ended. If they ' +
+      'have, do not continue: that would replace what they wrote.',
+  );
+  return true;
+}

@@ -1,0 +1,376 @@
+/**
+ * Makes a cluster follow a running Redis or Valkey until it takes over. This file has the course of
+ * an import, and says what the operator does next.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { OnceWriter } from '../../admin/client/once-writer.js';
+import { CommandError } from '../../admin/command-error.js';
+import { type Operator, reportEveryMs, sizeText } from '../../admin/operator.js';
+import { listenAddress } from '../export/live-export.js';
+import type { ImportOrder } from '../import/import-order.js';
+import { changesBySettings } from '../import/import-settings.js';
+import type { RdbContent } from '../import/rdb-content.js';
+import { shownKey } from '../rdb/shown-key.js';
+import { findSources, openWriter, scopeOf, troubleLog } from '../source/both-sides.js';
+import type { Scope } from '../source/changes.js';
+import { enableEvents } from '../source/events-setting.js';
+import type { Source } from '../source/source.js';
+import { scan } from '../source/source-reader.js';
+import type { SourceServer } from '../source/source-server.js';
+import { ForeignChanges, mayContinue } from './foreign-changes.js';
+import { NextMaster } from './next-master.js';
+import { OnlyImport } from './only-import.js';
+import { SourceImport } from './source-import.js';
+import { Failover, pauseSteps } from './switch.js';
+import { copyUsers } from './users.js';
+
+/** The interval for reports when all keys are copied. */
+const followingEveryMs = 15_000;
+const checkEveryMs = 100;
+/** The interval at which it is checked whether clients write to the cluster. */
+const watchEveryMs = 1000;
+/** After Ctrl-C, the last changes are copied for at most this time. */
+const finishMs = 30_000;
+
+export interface LiveImportOrder extends ImportOrder {
+  /** Where the source finds its new master at the switch, and what it sends there as masterauth. */
+  readonly listen?: string;
+  readonly listenPassword?: string;
+  /** The file that keeps the progress. */
+  readonly state?: string;
+  /** False follows the events of the source, also if it lets others replicate. */
+  readonly psync: boolean;
+}
+
+/** Calls `untilStopped` when it begins to copy, and stops in order when that resolves. */
+export async function importLive(
+  source: Source,
+  options: LiveImportOrder,
+  untilStopped: () => Promise<undefined>,
+): Promise<void> {
+  const onTrouble = troubleLog(options.operator);
+  const { sources, server } = await findSources(source, options, 'import', onTrouble);
+  await new LiveImport(sources, server, options, onTrouble).run(untilStopped);
+}
+
+class LiveImport {
+  private readonly parts: SourceImport[] = [];
+  private master: NextMaster | null = null;
+  private failover: Failover | null = null;
+  private foreign: ForeignChanges | null = null;
+  private readonly only: OnlyImport;
+  private evictedBefore = 0;
+  /** Commands that undo what the import has changed at the sources. */
+  private readonly undo: string[] = [];
+  /** Whether the last changes are being copied. */
+  private isStopping = false;
+  /** Whether the source is no longer followed. */
+  private isEnded = false;
+  private readonly name: string;
+  private readonly say: Operator['say'];
+
+  constructor(
+    private readonly sources: readonly Source[],
+    private readonly server: SourceServer,
+    private readonly options: LiveImportOrder,
+    private readonly onTrouble: (message: string) => void,
+  ) {
+    const names = sources.map(({ name }) => name);
+    this.say = options.operator.say;
+    this.name = names.join(', ');
+    this.only = new OnlyImport(
+      options.nodes,
+      JSON.stringify([names.sort(), options.match, options.db]),
+    );
+  }
+
+  /** Whether all keys are copied. Otherwise the cluster cannot replace the old server. */
+  private get isWhole(): boolean {
+    return this.options.match === undefined && this.options.db.length === 0;
+  }
+
+  private get isComplete(): boolean {
+    return this.parts.every(({ follower }) => follower?.isComplete === true);
+  }
+
+  async run(untilStopped: () => Promise<undefined>): Promise<void> {
+    try {
+      await this.begin();
+      const stopped = untilStopped();
+      const following = this.parts.map(({ follower }) => follower!.run());
+      const others = [this.report(), this.watchClients(), stopped];
+      const end = await Promise.race([...following, ...others]);
+      if (end !== 'switched') return await this.stop();
+      this.isEnded = true;
+      for (const { progress } of this.parts) progress.delete();
+      await this.lead(stopped);
+    } finally {
+      this.isEnded = true;
+      const { undo } = this;
+      if (undo.length > 0) this.say(['To undo the change at the source:', ...undo].join('\n  '));
+      for (const part of this.parts) part.close();
+      this.foreign?.close();
+      this.only.close();
+      await this.master?.close();
+    }
+  }
+
+  /** Prepares the import. Throws CommandError before anything is written. */
+  private async begin(): Promise<void> {
+    const { isWhole, onTrouble, options, sources } = this;
+    const { match = null, db, state } = options;
+    const isOnlySource = sources.length === 1 && !this.server.isCluster;
+    const watcher = await openWriter(options, onTrouble);
+    const scope = await scopeOf(watcher, options, this.server);
+    this.foreign = new ForeignChanges(watcher, scope);
+    await this.only.begin(watcher);
+    let answer: Promise<boolean> | null = null;
+    for (const source of sources) {
+      const writer = await openWriter(options, onTrouble);
+      const common = { source, writer, scope, match, db, state, isOnlySource, onTrouble };
+      this.parts.push(
+        new SourceImport({
+          ...common,
+          onLeftOut: options.operator.print,
+          replaces: options.replace === true,
+          // What holds for one master of a Redis Cluster holds for all.
+          mayContinue: (saved) => (answer ??= mayContinue(saved, scope, options)),
+        }),
+      );
+    }
+    const known = await Promise.all(this.parts.map((part) => part.resume()));
+    const isKnown = known.includes(true);
+    if (isKnown) this.say(`Continuing the import from ${this.name}`);
+    const hasOthers = isKnown || (await this.hasKeys(scope));
+    if (hasOthers && !isKnown && options.replace !== true) {
+      throw new CommandError(
+        'the cluster has keys already, or newer ones since the import ended. With --replace it ' +
+          'becomes a copy of the source: newer values are lost, and keys that the source does ' +
+          'not have are deleted',
+      );
+    }
+    await this.checkClients();
+    this.evictedBefore = await this.parts[0]!.evictedKeys();
+    for (const part of this.parts) {
+      const keys = await part.commandKeys();
+      const replicates = options.psync && (await part.reader.hasPsync());
+      const undo = replicates ? null : await enableEvents(part.reader, part.source, this.say);
+      if (undo !== null) this.undo.push(undo);
+      part.begin(keys, {
+        announce: replicates ? (local) => this.nextMaster().addressFor(local) : null,
+        check: isKnown ? null : (content) => this.check(content, scope),
+        hasOthers,
+        rate: options.rate ?? Number.POSITIVE_INFINITY,
+        takesFunctions: isWhole,
+      });
+    }
+  }
+
+  /** Rejects when clients write to the cluster. */
+  private async watchClients(): Promise<never> {
+    for (;;) {
+      await sleep(watchEveryMs);
+      if (this.isStopping || this.isEnded) await new Promise(() => {});
+      await this.checkClients();
+      await this.only.keep();
+    }
+  }
+
+  /** Throws CommandError if clients write to the cluster. */
+  private async checkClients(): Promise<void> {
+    const foreign = this.foreign!;
+    // Before all keys are copied, there are too many changes to read.
+    if (!this.isComplete) await foreign.skip();
+    const change = this.isComplete ? await foreign.next() : null;
+    if (this.isEnded) return;
+    if (change === null) return this.noteSeen();
+    const behind = this.parts.map((part) => this.stateOf(part)).join('\n');
+    const what = change.key === null ? 'all keys' : `'${shownKey(change.key)}'`;
+    throw new CommandError(
+      `clients write to the cluster (${change.event} of ${what}), so the import has ended: it ` +
+        `would replace what they write. Until then:\n${behind}\nIf your clients have switched, ` +
+        'stop the old server. If not, let them use only that, and import again with --replace',
+    );
+  }
+
+  private noteSeen(): void {
+    try {
+      for (const { progress } of this.parts) progress.seen(this.foreign!.since);
+    } catch (error) {
+      this.onTrouble((error as Error).message);
+    }
+  }
+
+  private nextMaster(): NextMaster {
+    const { listen, listenPassword, nodes, operator } = this.options;
+    const [part] = this.parts;
+    const canSwitch = this.isWhole && this.server.hasFailover;
+    this.master ??= new NextMaster({
+      nodes,
+      operator,
+      target: this.server.target,
+      address: listen === undefined ? null : listenAddress(listen),
+      listenPassword,
+      takeOver: canSwitch ? (id, offset) => part!.follower!.takeOver(id, offset) : null,
+    });
+    return this.master;
+  }
+
+  /** Returns whether the cluster has any keys where those of the source go. */
+  private async hasKeys({ databaseOf, databases }: Scope): Promise<boolean> {
+    const writer = await openWriter(this.options, this.onTrouble);
+    const { match } = this.options;
+    try {
+      for (const database of databases) {
+        const reply = await writer.select(String(databaseOf(database)));
+        if (reply instanceof Error) throw new CommandError(`--db ${database}: ${reply.message}`);
+        const size = await writer.ask(['DBSIZE']);
+        if (size !== '0' && (match === undefined || (await hasMatch(writer, match)))) return true;
+      }
+      return false;
+    } finally {
+      writer.close();
+    }
+  }
+
+  /** Reports what will be copied. Throws CommandError if the operator does not agree. */
+  private async check(content: RdbContent | null, { databases }: Scope): Promise<void> {
+    const missing = [...(content?.keysIn.keys() ?? [])].filter((each) => !databases.includes(each));
+    if (missing.length > 0) {
+      throw new CommandError(
+        `the cluster has no database ${missing.join(', ')}: choose others with --db, as in --db ` +
+          `${missing[0]}:1`,
+      );
+    }
+    if (content !== null) {
+      const { bytes, keys, leftOut } = content;
+      this.say(
+        `Copying ${keys} keys of ${this.server.version}: about ${sizeText(bytes)} of maxmemory`,
+      );
+      if (leftOut > 0) this.say(`${leftOut} keys are left out, as listed:`);
+    }
+    const writer = await openWriter(this.options, this.onTrouble);
+    const changes = await changesBySettings(writer, content).finally(() => writer.close());
+    if (changes !== null) await this.options.operator.confirm(changes);
+  }
+
+  /** Prints the progress, and how to switch as soon as that is possible. */
+  private async report(): Promise<never> {
+    let last = '';
+    let wasComplete = false;
+    for (let tick = 1; ; tick++) {
+      await sleep(checkEveryMs);
+      if (this.isEnded) await new Promise(() => {});
+      const { isComplete } = this;
+      if (isComplete && !wasComplete) await this.announce();
+      wasComplete = isComplete;
+      if (tick % (reportEveryMs / checkEveryMs) !== 0) continue;
+      const trouble = await this.failover?.trouble();
+      if (trouble != null) this.say(trouble);
+      if (isComplete && tick % (followingEveryMs / checkEveryMs) !== 0) continue;
+      const text = this.parts.map((part) => this.stateOf(part)).join('\n');
+      if (text !== last) this.say(text);
+      last = text;
+    }
+  }
+
+  private stateOf({ follower, source }: SourceImport): string {
+    const name = this.parts.length === 1 ? '' : `${source.name}: `;
+    const { behind, isComplete, state } = follower!;
+    if (!isComplete) return `  ${name}${state}`;
+    const perSecond = Math.ceil((follower!.takeCopied() * 1000) / followingEveryMs);
+    return `  ${name}following, ${perSecond} changed keys per second, ${behind}`;
+  }
+
+  /** Returns how many keys the cluster has evicted since the import began. */
+  private async evictedKeys(): Promise<number> {
+    return (await this.parts[0]!.evictedKeys()) - this.evictedBefore;
+  }
+
+  private async announce(): Promise<void> {
+    const evicted = await this.evictedKeys();
+    this.say(
+      evicted === 0
+        ? `Complete: the cluster has all keys of ${this.name}, and follows every change.`
+        : `The cluster follows every change of ${this.name}, but has evicted ${evicted} keys. To ` +
+            'get them too, raise its maxmemory, press Ctrl-C, and run the same command again.',
+    );
+    if (!this.isWhole) {
+      this.say(
+        'To end without losing a write, stop the writes to these keys, and then press Ctrl-C.',
+      );
+      return;
+    }
+    const [part] = this.parts;
+    const writer = await openWriter(this.options, this.onTrouble);
+    const users = await copyUsers(part!.reader, writer, part!.source.login.user).finally(() =>
+      writer.close(),
+    );
+    if (users.copied.length > 0) this.say(`Users copied: ${users.copied.join(', ')}`);
+    if (users.missing.length > 0) {
+      this.say(['Before clients switch, the cluster needs:', ...users.missing].join('\n  '));
+    }
+    this.say(['To switch without losing a write:', ...(await this.switchSteps())].join('\n  '));
+  }
+
+  private async switchSteps(): Promise<readonly string[]> {
+    const [part] = this.parts;
+    const { address } = part!.follower!;
+    if (!this.server.hasFailover || address === null) return pauseSteps(this.sources, this.server);
+    const refusal = await this.master!.refusal();
+    if (refusal !== null) {
+      this.say(`The old server cannot follow the cluster after the switch: ${refusal}`);
+      return pauseSteps(this.sources, this.server);
+    }
+    this.failover = new Failover(part!.source, part!.reader, this.master!, address);
+    return this.failover.steps();
+  }
+
+  private async stop(): Promise<void> {
+    const { isComplete } = this;
+    this.isStopping = true;
+    await this.checkClients();
+    if (isComplete) this.say('Copying the last changes. Press Ctrl-C again to end at once.');
+    const haveAll = await Promise.all(this.parts.map(({ follower }) => follower!.finish(finishMs)));
+    const next = 'Run the same command again to continue.';
+    if (!isComplete) throw new CommandError(`stopped before all keys were copied. ${next}`);
+    if (haveAll.includes(false)) {
+      throw new CommandError(`stopped before the last changes were copied. ${next}`);
+    }
+    const evicted = await this.evictedKeys();
+    // If clients have written since, the next import finds that out.
+    await this.foreign!.next();
+    for (const { progress } of this.parts) {
+      progress.seen(this.foreign!.since);
+      progress.end(evicted === 0);
+    }
+    const missing = evicted === 0 ? '' : ` It has evicted ${evicted} keys for lack of memory.`;
+    this.say(
+      `Stopped. The cluster has all changes up to now, but gets no later ones.${missing} ${next}`,
+    );
+  }
+
+  /** Serves the changes of the cluster to the old server, until the operator ends that. */
+  private async lead(stopped: Promise<undefined>): Promise<void> {
+    const { name } = this;
+    this.say(
+      `Switched: the cluster has every write that ${name} acknowledged, and that server refuses ` +
+        'writes now. Let all clients connect to the cluster.',
+    );
+    if (this.server.canFollow) {
+      this.say(
+        'The old server follows the cluster, so that you can return. To end that, press Ctrl-C.',
+      );
+      await stopped;
+      this.say(`${name} gets no more changes. 'export --listen' can send them again.`);
+    }
+  }
+}
+
+async function hasMatch(writer: OnceWriter, match: string): Promise<boolean> {
+  for await (const page of scan((words) => writer.ask(words), match)) {
+    if (page.length > 0) return true;
+  }
+  return false;
+}

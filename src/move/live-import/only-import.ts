@@ -1,0 +1,71 @@
+/**
+ * Makes sure that no two imports copy the same keys into a cluster at once. Each one subscribes to
+ * a channel that is named after its keys, and the cluster counts the subscribers at all nodes.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeFinder } from '../../admin/client/nodes.js';
+import type { OnceWriter } from '../../admin/client/once-writer.js';
+import { RespSession } from '../../admin/client/resp-session.js';
+import { followersFirst, rankedNodes } from '../../admin/client/status.js';
+import { CommandError } from '../../admin/command-error.js';
+import type { Reply } from '../../resp/reply.js';
+
+const answerMs = 5000;
+/** The connection of an import that was killed may last a moment longer. */
+const triesMax = 10;
+const pauseMs = 300;
+
+export class OnlyImport {
+  private session: RespSession | null = null;
+  private readonly channel: string;
+
+  /** `keys` says which keys are copied. */
+  constructor(
+    private readonly nodes: NodeFinder,
+    keys: string,
+  ) {
+    this.channel = `tgcache:import:${keys}`;
+  }
+
+  /** Throws CommandError if another import copies the same keys. */
+  async begin(writer: OnceWriter): Promise<void> {
+    for (let tries = 1; await this.isTaken(writer); tries++) {
+      if (tries === triesMax) {
+        throw new CommandError(
+          'another import copies the same keys into this cluster: end it first',
+        );
+      }
+      await sleep(pauseMs);
+    }
+    await this.keep();
+  }
+
+  private async isTaken(writer: OnceWriter): Promise<boolean> {
+    // A user who may not subscribe is not noticed by others either.
+    const reply = await writer.ask(['PUBSUB', 'NUMSUB', this.channel]).catch(() => ['', '0']);
+    return String((reply as readonly Reply[])[1]) !== '0';
+  }
+
+  /** Subscribes again if the connection was lost. Call it regularly. */
+  async keep(): Promise<void> {
+    try {
+      if (this.session === null) await this.subscribe();
+      else await this.session.ask(['PING'], answerMs);
+    } catch {
+      this.close();
+    }
+  }
+
+  private async subscribe(): Promise<void> {
+    const { addresses, ...login } = this.nodes.find();
+    const [address] = await rankedNodes(addresses, login, followersFirst);
+    this.session = await RespSession.open(address!, login, answerMs);
+    await this.session.ask(['SUBSCRIBE', this.channel], answerMs);
+  }
+
+  close(): void {
+    this.session?.close();
+    this.session = null;
+  }
+}

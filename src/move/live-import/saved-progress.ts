@@ -1,0 +1,101 @@
+/**
+ * A file with the position up to which the cluster has all changes of a source, so that an import
+ * continues there after a restart.
+ */
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { z } from 'zod';
+import { CommandError } from '../../admin/command-error.js';
+import type { Position } from '../source/changes.js';
+
+const schema = z.object({
+  about: z.string(),
+  /** The source, and which of its keys are copied. */
+  what: z.string(),
+  /** A session of TGCACHE ONCE, which only the cluster that created it knows. */
+  cluster: z.string(),
+  /** Null if all keys must be copied. */
+  position: z.object({ id: z.string(), offset: z.number(), database: z.number() }).nullable(),
+  /** The process of the source (source-history.ts). */
+  source: z.string().nullable(),
+  /** Clients have changed nothing in the cluster up to this ID. Null if that is not known. */
+  lastChange: z.string().nullable(),
+  /** False if the import was interrupted, so that it may have written more since `lastChange`. */
+  isEnded: z.boolean(),
+});
+export type Saved = Readonly<z.infer<typeof schema>>;
+
+const about = 'Progress of tgcache-node import. Delete it to copy all keys again.';
+
+export class SavedProgress {
+  private saved: Saved | null = null;
+  private lastChange: string | null = null;
+  /** Identifies the process of the source that was followed last. Null if that is not known. */
+  source: string | null = null;
+
+  constructor(
+    readonly file: string,
+    private readonly what: string,
+  ) {}
+
+  /** Returns the cluster of an earlier import of the same keys, or null. */
+  read(): Saved | null {
+    let text: string;
+    try {
+      text = readFileSync(this.file, 'utf8');
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
+      throw this.unusable(error);
+    }
+    const { data } = schema.safeParse(parseJson(text));
+    if (data === undefined) {
+      throw new CommandError(`${this.file} is no progress of an import: name another with --state`);
+    }
+    return data.what === this.what ? data : null;
+  }
+
+  /** Throws CommandError if the file cannot be written. */
+  write(cluster: string, position: Position | null, isEnded = false): void {
+    const { lastChange, source, what } = this;
+    const next = { about, what, cluster, position, source, lastChange, isEnded };
+    if (JSON.stringify(next) === JSON.stringify(this.saved)) return;
+    try {
+      writeFileSync(`${this.file}.new`, `${JSON.stringify(next, null, 2)}\n`);
+      renameSync(`${this.file}.new`, this.file);
+    } catch (error) {
+      throw this.unusable(error);
+    }
+    this.saved = next;
+  }
+
+  /** Remembers up to where all changes of the cluster are those of the import. */
+  seen(lastChange: string | null): void {
+    this.lastChange = lastChange;
+    if (this.saved !== null) this.write(this.saved.cluster, this.saved.position);
+  }
+
+  /** Call it when nothing more is copied. The next import copies all keys if some are missing. */
+  end(hasAllKeys: boolean): void {
+    if (this.saved === null) return;
+    const { cluster, position } = this.saved;
+    this.write(cluster, hasAllKeys ? position : null, true);
+  }
+
+  /** After the switch there is nothing to continue. */
+  delete(): void {
+    this.saved = null;
+    rmSync(this.file, { force: true });
+  }
+
+  private unusable(error: unknown): CommandError {
+    const { message } = error as Error;
+    return new CommandError(`the progress cannot be stored: ${message}. Name a file with --state`);
+  }
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}

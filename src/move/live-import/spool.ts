@@ -1,0 +1,68 @@
+/**
+ * Keeps the full copy of a source on disk. A source that had to wait until the cluster has all keys
+ * would collect its changes in memory, and drop the connection.
+ */
+import { unlinkSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { CommandError } from '../../admin/command-error.js';
+
+const partBytes = 1024 * 1024;
+
+export class Spool {
+  bytes = 0;
+
+  private constructor(
+    private readonly file: FileHandle,
+    private readonly name: string,
+  ) {}
+
+  /**
+   * The file has no name from now on, so it disappears with this process. An existing file is never
+   * overwritten.
+   */
+  static async create(name: string): Promise<Spool> {
+    try {
+      const file = await open(name, 'wx+', 0o600);
+      unlinkSync(name);
+      return new Spool(file, name);
+    } catch (error) {
+      throw unusable(name, error);
+    }
+  }
+
+  async add(part: Uint8Array): Promise<void> {
+    try {
+      for (let at = 0; at < part.length; ) {
+        const { bytesWritten } = await this.file.write(part, at, part.length - at, this.bytes);
+        at += bytesWritten;
+        this.bytes += bytesWritten;
+      }
+    } catch (error) {
+      throw unusable(this.name, error);
+    }
+  }
+
+  async *parts(): AsyncGenerator<Buffer, void, void> {
+    for (let at = 0; at < this.bytes; ) {
+      const { buffer, bytesRead } = await this.file.read(
+        Buffer.allocUnsafe(partBytes),
+        0,
+        partBytes,
+        at,
+      );
+      at += bytesRead;
+      yield buffer.subarray(0, bytesRead);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.file.close();
+  }
+}
+
+function unusable(name: string, error: unknown): CommandError {
+  return new CommandError(
+    `the copy of the source cannot be stored in ${name}: ${(error as Error).message}. ` +
+      'Choose a folder with enough space by --state FOLDER/import.json',
+  );
+}

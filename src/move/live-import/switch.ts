@@ -1,0 +1,75 @@
+/** Says how clients switch from a source to the cluster, and what is wrong if that hangs. */
+
+import { parseInfo } from '../../admin/client/info.js';
+import { formatHostPort, type HostPort } from '../../net/host-port.js';
+import type { Reply } from '../../resp/reply.js';
+import { redisCli, type Source } from '../source/source.js';
+import type { SourceReader } from '../source/source-reader.js';
+import type { SourceServer } from '../source/source-server.js';
+import type { NextMaster } from './next-master.js';
+
+/** Returns how to hold the writes of sources without FAILOVER. */
+export function pauseSteps(
+  sources: readonly Source[],
+  { canHoldWrites }: Pick<SourceServer, 'canHoldWrites'>,
+): readonly string[] {
+  if (!canHoldWrites) {
+    return [
+      'Stop the writes of your applications. Then press Ctrl-C here, and let all clients connect',
+      'to the cluster.',
+    ];
+  }
+  return [
+    ...sources.map((source) => `${redisCli(source)} client pause 600000 write`),
+    'Then press Ctrl-C here, and let all clients connect to the cluster. The old servers hold',
+    'writes for ten minutes: stop them before.',
+  ];
+}
+
+/** The switch of a source that hands over with FAILOVER. */
+export class Failover {
+  private readonly cli: string;
+  private isSuspected = false;
+  private isReported = false;
+
+  constructor(
+    source: Source,
+    private readonly reader: SourceReader,
+    private readonly master: NextMaster,
+    private readonly address: HostPort,
+  ) {
+    this.cli = redisCli(source);
+  }
+
+  async steps(): Promise<readonly string[]> {
+    const { address, cli, master } = this;
+    const [encrypted] = await this.reader.ask(0, [['CONFIG', 'GET', 'tls-replication']]);
+    const isEncrypted = Array.isArray(encrypted) && String((encrypted as Reply[])[1]) === 'yes';
+    return [
+      ...(master.password === '' ? [] : [`${cli} config set masterauth ${master.password}`]),
+      ...(isEncrypted ? [`${cli} config set tls-replication no`] : []),
+      `${cli} failover to ${address.host} ${address.port} timeout 10000`,
+    ];
+  }
+
+  /**
+   * Returns what to do if the source refuses writes, but cannot connect to its new master. It would
+   * try that forever. Returns null if all is well, or was reported before.
+   */
+  async trouble(): Promise<string | null> {
+    const info = parseInfo(String(await this.reader.must(0, ['INFO', 'replication'])));
+    const isHanging =
+      info.get('master_failover_state') === 'failover-in-progress' &&
+      info.get('master_link_status') === 'down';
+    const isNew = isHanging && this.isSuspected && !this.isReported;
+    // Right after FAILOVER this state is normal.
+    this.isSuspected = isHanging;
+    this.isReported = isHanging && (this.isReported || isNew);
+    if (!isNew) return null;
+    return (
+      `The old server refuses writes, but cannot connect to ${formatHostPort(this.address)}. ` +
+      'Let it accept writes again, and choose another address with --listen:\n' +
+      `  ${this.cli} failover abort`
+    );
+  }
+}

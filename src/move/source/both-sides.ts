@@ -1,0 +1,81 @@
+/** Opens the source and the cluster, for a live import or a comparison. */
+
+import { OnceWriter } from '../../admin/client/once-writer.js';
+import { CommandError } from '../../admin/command-error.js';
+import type { Operator } from '../../admin/operator.js';
+import type { Reply } from '../../resp/reply.js';
+import { Choice, type ChoiceOptions } from '../import/choice.js';
+import type { ImportOrder } from '../import/import-order.js';
+import type { Scope } from './changes.js';
+import type { Source } from './source.js';
+import { SourceReader } from './source-reader.js';
+import { mastersOf, SourceServer } from './source-server.js';
+
+export interface Sources {
+  /** The server itself, or all masters of its Redis Cluster. */
+  readonly sources: readonly Source[];
+  readonly server: SourceServer;
+}
+
+/** Asks a server what it is. Throws CommandError if it cannot be used for this purpose. */
+export async function findSources(
+  source: Source,
+  options: ChoiceOptions,
+  purpose: 'import' | 'compare',
+  onTrouble: (message: string) => void,
+): Promise<Sources> {
+  if (new Set(options.db.map(([, to]) => to)).size < options.db.length) {
+    throw new CommandError(
+      'the keys of two databases of a running server cannot go into the same one: import a file',
+      2,
+    );
+  }
+  const reader = new SourceReader(source, onTrouble);
+  const server = await SourceServer.ask(reader);
+  if (server.isTgcache && purpose === 'import') {
+    throw new CommandError(
+      `${source.name} is a node of tgcache. To copy its keys to another cluster, use ` +
+        "'export FILE' and 'import FILE'",
+    );
+  }
+  const sources = server.isCluster ? await mastersOf(reader, source) : [source];
+  // Comparing with a replica is harmless.
+  if (!server.isCluster && purpose === 'import') await reader.offset();
+  reader.close();
+  return { sources, server };
+}
+
+/** Opens a connection that waits as long as the cluster does not answer. */
+export function openWriter({ nodes }: ImportOrder, onTrouble: (message: string) => void) {
+  const { addresses, ...login } = nodes.find();
+  return OnceWriter.open(addresses, login, {
+    retryMsMax: Number.POSITIVE_INFINITY,
+    onRetry: (reason) => onTrouble(`the cluster does not answer: ${reason}`),
+  });
+}
+
+/** Returns which keys are copied. Databases that the cluster lacks are not. */
+export async function scopeOf(
+  writer: OnceWriter,
+  options: ChoiceOptions,
+  { isCluster }: SourceServer,
+): Promise<Scope> {
+  const { databaseOf, isWanted } = new Choice(options);
+  const reply = (await writer.ask(['CONFIG', 'GET', 'databases'])) as readonly Reply[];
+  // A Redis Cluster has only one.
+  const count = isCluster ? 1 : Number(String(reply[1]));
+  const all = Array.from({ length: count }, (_, at) => at);
+  const databases = options.db.length === 0 ? all : options.db.map(([from]) => from);
+  return { databases, databaseOf, isWanted };
+}
+
+/** Returns a function that reports each trouble once, and again only if it lasts. */
+export function troubleLog({ say }: Operator): (message: string) => void {
+  const printedAtMs = new Map<string, number>();
+  return (message) => {
+    const nowMs = performance.now();
+    if (nowMs - (printedAtMs.get(message) ?? Number.NEGATIVE_INFINITY) < 30_000) return;
+    printedAtMs.set(message, nowMs);
+    say(`${message}; trying again`);
+  };
+}

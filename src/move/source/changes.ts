@@ -1,0 +1,160 @@
+/**
+ * Remembers what the commands of a source have changed, but not how: whoever copies the changes
+ * reads the present state of these keys. So copying a change twice is harmless, and a key that was
+ * changed many times is copied once.
+ */
+import type { Args } from '../../resp/args.js';
+import type { CommandKeys } from './command-keys.js';
+
+/** Above this number of names in a database, all its keys are compared instead. */
+const namesMax = 1_000_000;
+
+/** A position in the stream of changes. */
+export interface Position {
+  /** Identifies the history of the source. */
+  readonly id: string;
+  /** The number of bytes up to here. */
+  readonly offset: number;
+  /** The database that the stream has selected here. */
+  readonly database: number;
+}
+
+/** Which keys of the source are copied, and where to. */
+export interface Scope {
+  /** The databases of the source whose keys are copied. */
+  readonly databases: readonly number[];
+  readonly databaseOf: (database: number) => number | null;
+  readonly isWanted: (key: Uint8Array) => boolean;
+}
+
+/** What has changed in one database. The parts are done in this order. */
+export interface DatabaseChanges {
+  /** All keys were deleted. */
+  isEmptied: boolean;
+  /** Any key may have changed. */
+  isUnknown: boolean;
+  /** The names of changed keys, with one character for each byte. */
+  readonly names: Set<string>;
+}
+
+export class Changes {
+  readonly databases = new Map<number, DatabaseChanges>();
+  haveFunctionsChanged = false;
+  /** Whether there were changes that the source has not reported. */
+  areSomeMissed = false;
+
+  constructor(
+    /** All changes up to here are included. */
+    public position: Position,
+    private readonly keys: CommandKeys,
+    private readonly scope: Scope,
+    /** Called when there are new changes. */
+    private readonly onChange: () => void,
+  ) {}
+
+  /** Returns an empty object for what changes from now on. */
+  next(): Changes {
+    return new Changes(this.position, this.keys, this.scope, this.onChange);
+  }
+
+  /** The number of changes that are not copied yet. */
+  get count(): number {
+    let count = 0;
+    for (const { names } of this.databases.values()) count += names.size;
+    return count;
+  }
+
+  /** Whether all keys of a database must be compared. */
+  get isUnknown(): boolean {
+    return [...this.databases.values()].some((database) => database.isUnknown);
+  }
+
+  take(args: Args, offset: number): void {
+    const name = args.text(0).toLowerCase();
+    let { database } = this.position;
+    if (name === 'select') database = Number(args.text(1));
+    else this.add(name, args, database);
+    this.position = { ...this.position, offset, database };
+    this.onChange();
+  }
+
+  /** Adds a key that has changed, as events report it. */
+  takeKey(database: number, key: string): void {
+    this.note(database, key);
+    this.position = { ...this.position, offset: this.position.offset + 1 };
+    this.onChange();
+  }
+
+  /** Any key may have changed, because changes were missed. */
+  suspectAll(): void {
+    this.areSomeMissed = true;
+    for (const database of this.scope.databases) this.suspect(database);
+    // What was copied before does not include these changes.
+    this.position = { ...this.position, offset: this.position.offset + 1 };
+    this.onChange();
+  }
+
+  private add(name: string, args: Args, database: number): void {
+    if (ignored.has(name)) return;
+    if (name === 'flushdb') return this.empty(database);
+    if (name === 'flushall') return this.emptyAll();
+    if (name === 'function') {
+      this.haveFunctionsChanged = true;
+      return;
+    }
+    if (name === 'swapdb') {
+      for (const at of [1, 2]) this.suspect(Number(args.text(at)));
+      return;
+    }
+    // The source does not name the other database as that of a key.
+    if (name === 'move') this.note(Number(args.text(2)), args.text(1));
+    if (name === 'copy') this.noteCopy(args);
+    const keys = this.keys.changedBy(args, name);
+    if (keys === null) this.suspect(database);
+    else for (const key of keys) this.note(database, key);
+  }
+
+  private noteCopy(args: Args): void {
+    for (let at = 3; at < args.count - 1; at++) {
+      if (args.is(at, 'DB')) this.note(Number(args.text(at + 1)), args.text(2));
+    }
+  }
+
+  private of(database: number): DatabaseChanges {
+    const known = this.databases.get(database);
+    if (known !== undefined) return known;
+    const added = { isEmptied: false, isUnknown: false, names: new Set<string>() };
+    this.databases.set(database, added);
+    return added;
+  }
+
+  /** Remembers one key, unless it is not copied. */
+  note(database: number, key: string): void {
+    const { databaseOf, isWanted } = this.scope;
+    if (databaseOf(database) === null || !isWanted(Buffer.from(key, 'latin1'))) return;
+    const changes = this.of(database);
+    if (changes.isUnknown) return;
+    changes.names.add(key);
+    if (changes.names.size > namesMax) this.suspect(database);
+  }
+
+  /** Any key of the database may have changed. */
+  private suspect(database: number): void {
+    if (this.scope.databaseOf(database) === null) return;
+    const changes = this.of(database);
+    changes.isUnknown = true;
+    changes.names.clear();
+  }
+
+  private empty(database: number): void {
+    if (this.scope.databaseOf(database) === null) return;
+    this.databases.set(database, { isEmptied: true, isUnknown: false, names: new Set() });
+  }
+
+  private emptyAll(): void {
+    for (const database of this.scope.databases) this.empty(database);
+  }
+}
+
+/** Commands in the stream that change no keys. Some name a channel where others name a key. */
+const ignored = new Set(['ping', 'replconf', 'multi', 'exec', 'publish', 'spublish', 'script']);

@@ -1,0 +1,69 @@
+/**
+ * Finds the keys that commands of a source change. For commands that tgcache does not have, such as
+ * those of modules, it uses what the COMMAND of the source says.
+ */
+import type { Args } from '../../resp/args.js';
+import type { Reply } from '../../resp/reply.js';
+import { fullName, type KeyspaceSpec } from '../../statemachine/command-spec.js';
+import { keyPositions, useOfKey } from '../../statemachine/key-arguments.js';
+import { keyspaceSpecs, keyspaceSubcommands } from '../../statemachine/keyspace-commands.js';
+
+interface Rule {
+  /** Positions of the first and last key. A negative last position counts from the end. */
+  readonly first: number;
+  readonly last: number;
+  readonly step: number;
+  /** The positions depend on the other arguments. */
+  readonly isMovable: boolean;
+}
+
+const subcommandLengthMax = 50;
+const own: ReadonlyMap<string, KeyspaceSpec> = new Map(
+  [...keyspaceSpecs, ...keyspaceSubcommands].map((spec) => [fullName(spec), spec]),
+);
+
+const numberOf = (reply: Reply | undefined) => Number(String(reply));
+const listOf = (reply: Reply | undefined) => (Array.isArray(reply) ? (reply as Reply[]) : []);
+
+export class CommandKeys {
+  private readonly rules = new Map<string, Rule>();
+
+  /** Takes the reply to COMMAND. */
+  constructor(commands: Reply) {
+    for (const command of listOf(commands)) this.add(listOf(command));
+  }
+
+  private add(command: readonly Reply[]): void {
+    const [name, , flags, first, last, step] = command;
+    this.rules.set(String(name).toLowerCase(), {
+      first: numberOf(first),
+      last: numberOf(last),
+      step: numberOf(step),
+      isMovable: listOf(flags).some((flag) => String(flag) === 'movablekeys'),
+    });
+    // Since Redis 7.0. They are named like xgroup|create.
+    for (const subcommand of listOf(command[9])) this.add(listOf(subcommand));
+  }
+
+  /** Returns the names of the keys, or null if any key may have changed. */
+  changedBy(args: Args, name: string): string[] | null {
+    const hasWord = args.count > 1 && args.length(1) <= subcommandLengthMax;
+    const inner = hasWord ? `${name}|${args.text(1).toLowerCase()}` : name;
+    const spec = own.get(inner) ?? own.get(name);
+    if (spec !== undefined) {
+      // PFCOUNT is only sent when it has stored its result.
+      const isRead = spec.flags.includes('readonly');
+      return keyPositions(spec, args)
+        .filter((_, nth) => isRead || !useOfKey(spec, args, nth).startsWith('RO '))
+        .map((at) => args.text(at));
+    }
+    const rule = this.rules.get(inner) ?? this.rules.get(name);
+    // An unknown command may be a usual one that the source has renamed.
+    if (rule === undefined || rule.isMovable) return null;
+    if (rule.first <= 0) return [];
+    const last = rule.last < 0 ? args.count + rule.last : Math.min(rule.last, args.count - 1);
+    const keys: string[] = [];
+    for (let at = rule.first; at <= last; at += rule.step) keys.push(args.text(at));
+    return keys;
+  }
+}

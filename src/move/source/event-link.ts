@@ -1,0 +1,80 @@
+/**
+ * Learns from keyspace events which keys of a source change. It is for servers that do not let
+ * others replicate, such as managed services. Events that were missed are lost, so all keys are
+ * compared after each connection. `FLUSHDB`, `FLUSHALL` and `SWAPDB` cause no events.
+ */
+
+import { authentication } from '../../admin/client/login.js';
+import { connectOf } from '../../admin/client/tls-options.js';
+import { ConnectionClosed, RespClient } from '../../net/resp-client.js';
+import type { Reply } from '../../resp/reply.js';
+import { encodeCommand, encodeCommands } from '../../resp/words.js';
+import type { Changes, Position } from './changes.js';
+import type { Source } from './source.js';
+
+/** The connection is asked for a sign of life at this interval. */
+const pingEveryMs = 10_000;
+const silenceMs = 60_000;
+const channel = /^__keyspace@(\d+)__:(.*)$/s;
+
+export class EventLink {
+  readonly isFullCopy = false;
+  readonly position: Position = { id: 'events', offset: 0, database: 0 };
+  private changes: (() => Changes) | null = null;
+  private readonly client: RespClient;
+  private readonly timer: NodeJS.Timeout;
+
+  private constructor({ address, login }: Source) {
+    this.client = new RespClient(address, {
+      connect: connectOf(login.tls),
+      explain: (cause) =>
+        cause instanceof ConnectionClosed ? new Error('the source closed the connection') : cause,
+      intercept: (reply) => this.take(reply),
+    });
+    this.client.limitSilence({ ms: silenceMs, text: `silent for ${silenceMs} ms` });
+    // receive() reports a lost connection.
+    this.timer = setInterval(() => void this.latest().catch(() => {}), pingEveryMs);
+  }
+
+  static async open(source: Source): Promise<EventLink> {
+    const link = new EventLink(source);
+    const commands = [...authentication(source.login), ['PSUBSCRIBE', '__keyspace@*__:*']];
+    try {
+      await link.client.send(encodeCommands(commands), commands.length);
+    } catch (error) {
+      link.close();
+      throw error;
+    }
+    return link;
+  }
+
+  /** Returns false if this is the reply to a command that has succeeded. */
+  private take(reply: Reply): boolean {
+    if (reply instanceof Error) {
+      this.client.close(reply);
+      return true;
+    }
+    const [kind, , name] = Array.isArray(reply) ? (reply as readonly Buffer[]) : [];
+    if (String(kind) !== 'pmessage') return false;
+    const [, database, key] = channel.exec(name!.toString('latin1')) ?? [];
+    if (key !== undefined) this.changes?.().takeKey(Number(database), key);
+    return true;
+  }
+
+  /** Resolves when all events of earlier changes have arrived. */
+  async latest(): Promise<void> {
+    await this.client.send(encodeCommand(['PING']), 1);
+  }
+
+  /** Adds all changes to what `changes` returns. Rejects when the connection is lost. */
+  receive(changes: () => Changes): Promise<never> {
+    this.changes = changes;
+    changes().suspectAll();
+    return this.client.ended.then((error) => Promise.reject(error));
+  }
+
+  close(): void {
+    clearInterval(this.timer);
+    this.client.close();
+  }
+}

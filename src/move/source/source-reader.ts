@@ -1,0 +1,233 @@
+/** Reads the present state of keys from a source, and their names. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseInfo } from '../../admin/client/info.js';
+import { RespSession } from '../../admin/client/resp-session.js';
+import { CommandError } from '../../admin/command-error.js';
+import { ErrorReply } from '../../net/resp-client.js';
+import type { Reply } from '../../resp/reply.js';
+import type { Word } from '../../resp/words.js';
+import { aboutSource, type Source } from './source.js';
+
+export interface KeyState {
+  /** The value as DUMP returns it. */
+  readonly payload: Buffer;
+  /** The digits of the time at which the key expires, in unix ms, or 0. */
+  readonly due: string;
+}
+
+/** Null if the key does not exist. `elsewhere` if another master of a Redis Cluster has it. */
+export type FoundState = KeyState | null | 'elsewhere';
+
+const answerMs = 60_000;
+const pauseMs = 500;
+const elsewhere = /^(MOVED|ASK) /;
+const transient = /^(LOADING|BUSY|MASTERDOWN|CLUSTERDOWN|TRYAGAIN) /;
+const infoReplication = ['INFO', 'replication'];
+/** The number of names that SCAN is asked for at once. */
+const pageKeys = 1000;
+
+export class SourceReader {
+  private session: Promise<RespSession> | null = null;
+  private isClosed = false;
+  private hasAnswered = false;
+  /**
+   * In a Redis Cluster, a master that has become a replica answers only after READONLY. Elsewhere
+   * replicas are refused.
+   */
+  isInCluster = false;
+  /** Redis before 7.0 only returns the time that is left. */
+  private hasExpireTime = true;
+
+  constructor(
+    private readonly source: Source,
+    private readonly onTrouble: (message: string) => void,
+  ) {}
+
+  /**
+   * Reads these keys. Waits until the source can be reached. Throws CommandError if it refuses, or
+   * has become a replica: after a switch it has older values of the cluster itself.
+   */
+  async states(database: number, names: readonly string[]): Promise<FoundState[]> {
+    const keys = names.map((name) => Buffer.from(name, 'latin1'));
+    const time = this.hasExpireTime ? 'PEXPIRETIME' : 'PTTL';
+    const commands = keys.flatMap((key) => [
+      ['DUMP', key],
+      [time, key],
+    ]);
+    const [replication, ...replies] = await this.ask(database, [infoReplication, ...commands]);
+    this.checkMaster(replication!);
+    const isOld = replies.some((reply) => reply instanceof Error && isUnknown(reply));
+    if (isOld && this.hasExpireTime) {
+      this.hasExpireTime = false;
+      return this.states(database, names);
+    }
+    const nowMs = this.hasExpireTime ? null : Date.now();
+    return keys.map((_, at) => stateIn(replies[2 * at]!, replies[2 * at + 1]!, nowMs));
+  }
+
+  /** Returns which of these keys do not exist. */
+  async missing(database: number, names: readonly string[]): Promise<string[]> {
+    const commands = names.map((name) => ['PTTL', Buffer.from(name, 'latin1')]);
+    const replies = await this.ask(database, commands);
+    return names.filter((_, at) => {
+      const reply = replies[at]!;
+      if (reply instanceof Error && !elsewhere.test(reply.message)) throw refusal(reply);
+      return String(reply) === '-2';
+    });
+  }
+
+  /** Returns whether no database has any key. */
+  async isEmpty(): Promise<boolean> {
+    return !/^db\d+:/m.test(String(await this.must(0, ['INFO', 'keyspace'])));
+  }
+
+  /** Yields the names of all keys, a page at a time. Some may come twice. */
+  names(database: number, match: string | null): AsyncGenerator<string[], void, void> {
+    return scan((words) => this.must(database, words), match);
+  }
+
+  /** Returns whether the source knows PSYNC, which managed services may remove. */
+  async hasPsync(): Promise<boolean> {
+    // Without its arguments, it is refused for another reason.
+    const [reply] = await this.ask(0, [['PSYNC']]);
+    return !(reply instanceof Error && isUnknown(reply));
+  }
+
+  /**
+   * Returns the position of the source in its stream of changes. Throws CommandError if the source
+   * is a replica.
+   */
+  async offset(): Promise<number> {
+    const info = this.checkMaster(await this.must(0, infoReplication));
+    return Number(info.get('master_repl_offset'));
+  }
+
+  private checkMaster(replication: Reply): ReadonlyMap<string, string> {
+    if (replication instanceof Error) throw refusal(replication);
+    const info = parseInfo(String(replication));
+    // While it hands over, its values are still its own.
+    const isHandingOver = info.get('master_failover_state') === 'failover-in-progress';
+    if (this.isInCluster || isHandingOver || info.get('role') !== 'slave') return info;
+    const master = `${info.get('master_host')}:${info.get('master_port')}`;
+    throw new CommandError(
+      `${this.source.name} is a replica of ${master}: import from its master. If it has switched ` +
+        'to the cluster, there is nothing left to import',
+    );
+  }
+
+  /** Runs a command that must succeed. */
+  async must(database: number, words: readonly Word[]): Promise<Reply> {
+    const [reply] = await this.ask(database, [words]);
+    if (reply instanceof Error) throw refusal(reply);
+    return reply!;
+  }
+
+  /**
+   * Returns a reply for each command. Error replies are Error objects. Throws CommandError if the
+   * source refuses the login, or was never reached.
+   */
+  async ask(database: number, commands: readonly (readonly Word[])[]): Promise<Reply[]> {
+    for (;;) {
+      this.session ??= this.connect();
+      const connection = this.session;
+      try {
+        const session = await connection;
+        // All are sent at once, because other calls may select another database.
+        const [selected, ...replies] = await Promise.all(
+          [['SELECT', String(database)], ...commands].map((words) =>
+            session.ask(words, answerMs).catch(asReply),
+          ),
+        );
+        if (selected instanceof Error) throw selected;
+        this.hasAnswered = true;
+        const busy = replies.find(
+          (reply) => reply instanceof Error && transient.test(reply.message),
+        );
+        if (busy === undefined) return replies;
+        throw busy;
+      } catch (error) {
+        const message = aboutSource((error as Error).message);
+        if (error instanceof ErrorReply && !transient.test(message)) throw refusal(error);
+        if (this.isClosed) throw error;
+        if (!this.hasAnswered) {
+          throw new CommandError(`${this.source.name} cannot be reached: ${message}`);
+        }
+        this.onTrouble(`${this.source.name} cannot be read: ${message}`);
+        if (this.session === connection) this.end();
+        await sleep(pauseMs);
+      }
+    }
+  }
+
+  private async connect(): Promise<RespSession> {
+    const { address, login } = this.source;
+    const session = await RespSession.open(address, login, answerMs);
+    if (this.isInCluster) await session.ask(['READONLY'], answerMs);
+    return session;
+  }
+
+  private end(): void {
+    this.session?.then(
+      (session) => session.close(),
+      () => {},
+    );
+    this.session = null;
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.end();
+  }
+}
+
+/** Yields the names of all keys that match, a page at a time, given a function for commands. */
+export async function* scan(
+  ask: (words: readonly string[]) => Promise<Reply>,
+  match: string | null,
+): AsyncGenerator<string[], void, void> {
+  const options = ['COUNT', String(pageKeys), ...(match === null ? [] : ['MATCH', match])];
+  let cursor = '0';
+  do {
+    const [next, keys] = (await ask(['SCAN', cursor, ...options])) as readonly [
+      Buffer,
+      readonly Buffer[],
+    ];
+    cursor = String(next);
+    yield keys.map((key) => key.toString('latin1'));
+  } while (cursor !== '0');
+}
+
+/** Errors of the connection are thrown, those of a command are its reply. */
+function asReply(error: Error): Error {
+  if (error instanceof ErrorReply) return error;
+  throw error;
+}
+
+const isUnknown = ({ message }: Error) => /^ERR unknown command/i.test(message);
+
+function stateIn(payload: Reply, time: Reply, nowMs: number | null): FoundState {
+  for (const reply of [payload, time]) {
+    if (!(reply instanceof Error)) continue;
+    if (elsewhere.test(reply.message)) return 'elsewhere';
+    throw refusal(reply);
+  }
+  // The key may have expired between the two commands.
+  if (payload === null || time === '-2') return null;
+  const text = time as string;
+  const due = text === '-1' ? '0' : nowMs === null ? text : String(nowMs + Number(text));
+  return { payload: payload as Buffer, due };
+}
+
+/** What a user may need at the source (docs/moving.md). */
+const neededRights =
+  '~* +psync +replconf +select +dump +pexpiretime +pttl +scan +command +function +info +acl|list';
+
+/** Adds what to do if the user lacks a permission. */
+export function withRights(message: string): string {
+  return /^NOPERM/.test(message) ? `${message}; the user needs ${neededRights}` : message;
+}
+
+function refusal({ message }: Error): CommandError {
+  return new CommandError(`the source refuses to be read: ${withRights(message)}`);
+}

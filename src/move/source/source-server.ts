@@ -1,0 +1,69 @@
+/** What a source says about itself. */
+
+import { parseInfo } from '../../admin/client/info.js';
+import { formatHostPort } from '../../net/host-port.js';
+import type { TargetName } from '../rdb/rdb-writer.js';
+import type { Source } from './source.js';
+import type { SourceReader } from './source-reader.js';
+
+export class SourceServer {
+  private readonly isValkey: boolean;
+  private readonly number: number;
+  readonly isCluster: boolean;
+  /** Perhaps even one of the cluster that gets the keys. */
+  readonly isTgcache: boolean;
+  readonly version: string;
+
+  private constructor(info: ReadonlyMap<string, string>) {
+    this.isValkey = info.get('server_name') === 'valkey';
+    this.isTgcache = info.has('tgcache_node');
+    this.isCluster = info.get('redis_mode') === 'cluster';
+    const version = info.get('valkey_version') ?? info.get('redis_version') ?? '0.0';
+    const [major, minor] = version.split('.').map(Number);
+    this.number = major! + minor! / 100;
+    this.version = `${this.isValkey ? 'Valkey' : 'Redis'} ${version}`;
+  }
+
+  static async ask(reader: Pick<SourceReader, 'must'>): Promise<SourceServer> {
+    return new SourceServer(parseInfo(String(await reader.must(0, ['INFO', 'server']))));
+  }
+
+  get hasFailover(): boolean {
+    return this.canHoldWrites && !this.isCluster;
+  }
+
+  /** Whether CLIENT PAUSE can hold writes alone. */
+  get canHoldWrites(): boolean {
+    return this.number >= 6.02;
+  }
+
+  /** Whether it knows PEXPIRETIME. */
+  get hasExpireTime(): boolean {
+    return this.number >= 7;
+  }
+
+  /** Redis before 7.0 cannot read the values that the cluster sends. */
+  get canFollow(): boolean {
+    return this.number >= 7;
+  }
+
+  /** The format that it reads. */
+  get target(): TargetName {
+    if (this.isValkey) return this.number >= 9 ? 'valkey9' : 'redis7.0';
+    return this.number >= 7.04 ? 'redis7.4' : 'redis7.0';
+  }
+}
+
+/** Returns the masters of a Redis Cluster, given one of its nodes. */
+export async function mastersOf(reader: SourceReader, source: Source): Promise<Source[]> {
+  const lines = String(await reader.must(0, ['CLUSTER', 'NODES'])).split('\n');
+  return lines.flatMap((line) => {
+    const [, at = '', flags = '', , , , , , slots] = line.split(' ');
+    const [, host, port] = /^(.*):(\d+)@/.exec(at) ?? [];
+    if (!flags.split(',').includes('master') || slots === undefined || port === undefined)
+      return [];
+    // A node may not know its own address.
+    const address = { host: host || source.address.host, port: Number(port) };
+    return [{ ...source, address, name: formatHostPort(address) }];
+  });
+}

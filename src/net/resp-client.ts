@@ -1,0 +1,150 @@
+/**
+ * One connection to a server that speaks RESP2: sends commands, and returns their replies in order.
+ * It neither logs in, repeats nor reconnects. The command line, links between clusters and
+ * jepsen-lite build on it. Given a clock and `connect`, it works in virtual time.
+ */
+import type { Socket } from 'node:net';
+import type { Clock } from '../ports.js';
+import { isBroken, type Reply, ReplyReader } from '../resp/reply.js';
+import type { HostPort } from './host-port.js';
+import { dial } from './sockets.js';
+import type { Connect } from './tls/client-tls.js';
+
+/** The server refused a command. The connection can still be used. */
+export class ErrorReply extends Error {}
+
+/** One of both sides has closed the connection, without an error. */
+export class ConnectionClosed extends Error {
+  constructor() {
+    super('connection closed');
+  }
+}
+
+export interface RespClientOptions {
+  /** If absent, the timers of the process are used. */
+  readonly clock?: Pick<Clock, 'after'>;
+  /** If absent, the connection is plain text in the network of the machine. */
+  readonly connect?: Connect | undefined;
+  /** Returns the error that callers get when the connection has ended for this reason. */
+  readonly explain?: (cause: Error) => Error;
+  /** Sees each reply first. Returns true if it is not to count as the reply to a command. */
+  readonly intercept?: (reply: Reply) => boolean;
+}
+
+/** Commands that were sent together. */
+interface Waiting {
+  readonly count: number;
+  readonly replies: Reply[];
+  /** Called with null when there are all replies. */
+  readonly end: (error: Error | null) => void;
+}
+
+const processClock: Pick<Clock, 'after'> = {
+  after: (delayMs, run) => {
+    const timer = setTimeout(run, delayMs);
+    return () => clearTimeout(timer);
+  },
+};
+
+export class RespClient {
+  /** Resolves with the reason when the connection has ended. */
+  readonly ended: Promise<Error>;
+  receivedBytes = 0;
+  protected readonly socket: Socket;
+  private readonly clock: Pick<Clock, 'after'>;
+  private readonly reader = new ReplyReader((reply) => this.take(reply));
+  private readonly waiting: Waiting[] = [];
+  private endedBy: Error | null = null;
+  private onEnd: (error: Error) => void = () => {};
+  private silence: { readonly ms: number; readonly text: string } | null = null;
+  private cancelSilence: () => void = () => {};
+
+  /** Starts to connect. Commands can be sent at once. */
+  constructor(
+    address: HostPort,
+    private readonly options: RespClientOptions = {},
+  ) {
+    this.clock = options.clock ?? processClock;
+    this.ended = new Promise((resolve) => {
+      this.onEnd = resolve;
+    });
+    this.socket = dial(address, null, options.connect);
+    this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
+    this.socket.on('error', (error) => this.close(error));
+    this.socket.on('close', () => this.close());
+  }
+
+  get isClosed(): boolean {
+    return this.endedBy !== null;
+  }
+
+  /** Whether a command waits for its reply. */
+  get isWaiting(): boolean {
+    return this.waiting.length > 0;
+  }
+
+  /**
+   * Sends the bytes of this number of commands, and returns their replies. That of a refused
+   * command is an ErrorReply. Rejects if the connection ends, as it does after `timeoutMs`.
+   */
+  send(bytes: Buffer, count: number, timeoutMs: number | null = null): Promise<readonly Reply[]> {
+    return new Promise((resolve, reject) => {
+      if (this.endedBy !== null) return reject(this.endedBy);
+      const cancel = timeoutMs === null ? null : this.closeAfter(timeoutMs);
+      const replies: Reply[] = [];
+      const end = (error: Error | null) => {
+        cancel?.();
+        if (error === null) resolve(replies);
+        else reject(error);
+      };
+      this.waiting.push({ count, replies, end });
+      this.socket.write(bytes);
+    });
+  }
+
+  /** Ends the connection after this time, unless the returned function is called before. */
+  closeAfter(ms: number, text = `no answer in ${ms} ms`): () => void {
+    return this.clock.after(ms, () => this.close(new Error(text)));
+  }
+
+  /** Ends the connection with this text if nothing is received for this time. Null is no limit. */
+  limitSilence(limit: { readonly ms: number; readonly text: string } | null): void {
+    this.cancelSilence();
+    this.silence = limit;
+    if (limit === null || this.isClosed) return;
+    this.cancelSilence = this.closeAfter(limit.ms, limit.text);
+  }
+
+  /** Commands that wait for their replies are rejected, and so are later ones. */
+  close(cause: Error = new ConnectionClosed()): void {
+    if (this.isClosed) return;
+    const error = this.options.explain?.(cause) ?? cause;
+    this.endedBy = error;
+    this.cancelSilence();
+    this.socket.destroy();
+    for (const { end } of this.waiting.splice(0)) end(error);
+    this.onEnd(error);
+  }
+
+  private receive(chunk: Buffer): void {
+    this.receivedBytes += chunk.length;
+    this.limitSilence(this.silence);
+    try {
+      this.reader.take(chunk);
+    } catch (error) {
+      // The parser fails if a reply has too many elements or levels.
+      this.close(new Error('a reply cannot be read', { cause: error }));
+    }
+  }
+
+  private take(reply: Reply): void {
+    if (isBroken(reply)) return this.close(reply);
+    if (this.options.intercept?.(reply)) return;
+    const [first] = this.waiting;
+    if (first === undefined) return;
+    first.replies.push(reply instanceof Error ? new ErrorReply(reply.message) : reply);
+    if (first.replies.length < first.count) return;
+    this.waiting.shift();
+    first.end(null);
+  }
+}
