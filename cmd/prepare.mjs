@@ -25,6 +25,11 @@ const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
  */
 const installedFile = path.join(root, 'node_modules', '.package-lock.json');
 
+/** The folder of each feature. Each is a project that only checks what the feature imports. */
+const features = readdirSync(path.join(root, 'src', 'features'), { withFileTypes: true })
+  .filter((entry) => entry.isDirectory())
+  .map(({ name }) => `src/features/${name}`);
+
 function checkNode() {
   const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
   if (major > 20 || (major === 20 && minor >= 19)) return;
@@ -55,7 +60,10 @@ function buildConsole() {
   const changedMs = (name) => statSync(path.join(root, name)).mtimeMs;
   const page = path.join('dist', 'web', 'index.html');
   const builtMs = existsSync(path.join(root, page)) ? changedMs(page) : 0;
-  const sources = ['web', 'src/features/http/shapes'].flatMap((folder) =>
+  const shapes = features
+    .map((folder) => `${folder}/shapes`)
+    .filter((folder) => existsSync(path.join(root, folder)));
+  const sources = ['web', ...shapes].flatMap((folder) =>
     readdirSync(path.join(root, folder), { recursive: true }).map((name) =>
       path.join(folder, name),
     ),
@@ -94,8 +102,8 @@ if (isFollowing && !existsSync(compiler)) {
   process.exit(0);
 }
 /** The projects to build: all of them, those in a package, or those that start a cluster. */
-const projects = { package: ['cmd', 'src/client', 'src/testing'], start: ['cmd'] }[mode] ?? [];
-run(process.execPath, compiler, '-b', ...projects);
+const projects = { package: ['cmd', 'src/client', 'src/testing'], start: ['cmd'] }[mode];
+run(process.execPath, compiler, '-b', ...(projects ?? ['.', ...features]));
 await buildBundle();
 buildConsole();
 if (mode === 'start') {

@@ -18,7 +18,7 @@ const answerSchemas: Plugin = {
   name: 'answer-schemas',
   generateBundle() {
     const generator = createGenerator({
-      path: new URL('../src/features/http/shapes/*.ts', import.meta.url).pathname,
+      path: new URL('../src/features/*/shapes/*.ts', import.meta.url).pathname,
       tsconfig: new URL('../tsconfig.json', import.meta.url).pathname,
       type: '*',
       expose: 'export',

@@ -1,49 +1,53 @@
 /**
- * Assembles what a node offers to its clients: the server, its listeners, links and backups. Real
+ * Assembles what a node offers to its clients: the server, its listeners and its features. Real
  * and simulated nodes differ only in the environment that they pass.
  */
 
-import { BackupSchedule } from '../features/backups/backup-schedule.js';
-import type { HttpListener } from '../features/http/http-listener.js';
-import { RunningLinks, type RunningLinksParts } from '../features/links/link-clients.js';
+import type { Feature, FeatureHost, Machine } from '../features/feature.js';
+import * as listed from '../features/features.js';
 import type { Logger } from '../log.js';
-import { formatHostPort } from '../net/host-port.js';
 import type { IoProcesses } from '../net/io/io-processes.js';
-import type { Network } from '../net/sockets.js';
+import { respRefusal } from '../net/refuse.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
+import type { TlsPort } from '../net/tls/server-tls.js';
 import type { ClientServer, NodeHooks, NodeServices } from '../node/node-ports.js';
-import type { Chance, ChangeFiles, Clock } from '../ports.js';
+import type { Chance, Clock } from '../ports.js';
 import type { ClientListener } from '../server/clients/connections.js';
 import { faultLogText } from '../server/faults.js';
-import { answerOf } from '../server/other-nodes.js';
 import { RespListener } from '../server/resp/resp-listener.js';
 import { createServer, type Server, type ServerOptions } from '../server/server.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { RedisSettings } from '../settings/redis-settings.js';
 import type { Settings } from '../settings/settings.js';
 import { rewriteConfigFile } from '../settings/settings-file.js';
+import { createFeatures } from './create-features.js';
 import type { TlsPorts } from './tls-ports.js';
 
 /** The server for clients, with the parts that tests inspect. */
 export interface AssembledServer extends ClientServer {
   readonly parts: Server;
+  /** Returns the parts of a feature. */
+  readonly use: FeatureHost['use'];
 }
 
 /** What the server for clients uses of the machine. */
-export interface ServerEnvironment {
+export interface ServerEnvironment extends Omit<Machine, 'tlsFor'> {
   readonly clock: Clock;
   readonly chance: Chance;
-  readonly network: Network;
-  readonly changeFiles: ChangeFiles;
   readonly readDisk: ServerOptions['readDisk'];
-  /** Null if the node does not serve HTTP. */
-  readonly Http: typeof HttpListener | null;
-  /** Returns null while neither a port nor a link uses TLS. */
+  /** Returns null while neither a port nor a feature uses TLS. */
   readonly tls: () => TlsPorts | null;
-  readonly loadCredentials: RunningLinksParts['loadCredentials'];
   /** Null if the node itself serves the connections of its clients. */
   readonly ioProcesses: IoProcesses | null;
 }
+
+export const allFeatures: readonly Feature[] = Object.values(listed);
+
+const clientPort: TlsPort = {
+  name: 'client port',
+  clientsSetting: 'tls-auth-clients',
+  refusalText: respRefusal,
+};
 
 /** Levels of redis.log(), from LOG_DEBUG to LOG_WARNING. */
 const scriptLogLevels = ['trace', 'debug', 'info', 'warn'] as const;
@@ -53,17 +57,21 @@ export function createClientServer(
   hooks: NodeHooks,
   services: NodeServices,
   environment: ServerEnvironment,
+  features: readonly Feature[] = allFeatures,
 ): AssembledServer {
   const { group, sharedSettings, report, broadcast, questions, membership } = services;
   const { clock, chance, network, changeFiles, readDisk, tls, loadCredentials } = environment;
-  const { id: nodeId, settings, dataDir } = config;
+  const { id: nodeId, settings } = config;
   const { logger } = hooks;
-  const { connect } = network;
-  const links = new RunningLinks({ ...services, clock, logger, loadCredentials, connect });
-  const backups = new BackupSchedule({ ...services, nodeId, dataDir, settings, clock, logger });
   const served = createServer({
-    ...{ nodeId, group, sharedSettings, report, membership },
-    ...{ clock, chance, readDisk, changeFiles },
+    nodeId,
+    group,
+    sharedSettings,
+    report,
+    membership,
+    clock,
+    chance,
+    readDisk,
     settings: new RedisSettings(settings),
     onShutdown: () => hooks.onShutdownCommand(),
     configFile: hooks.configFile,
@@ -72,19 +80,6 @@ export function createClientServer(
     clusterListeners: broadcast.exchange.listeners,
     others: questions,
     certificates: () => tls()?.credentials.facts(clock.wallMs()) ?? [],
-    linkClients: links,
-    ownBackupAgeMs: () => backups.ageMs,
-    onChangeFilesError: (error) =>
-      logger.warn(
-        { error: String(error) },
-        'the changes for links are only kept in memory, as their files cannot be used',
-      ),
-    onJobsEvicted: (keys) =>
-      logger.warn(
-        { keys },
-        'keys without a TTL were evicted while clients use queues, so jobs may be lost: set ' +
-          'maxmemory-policy to volatile-tlru, without default-ttl and max-ttl',
-      ),
     onFault: (what, error) =>
       logger.error(
         { what, error: (error instanceof Error && error.stack) || String(error) },
@@ -93,25 +88,25 @@ export function createClientServer(
     onScriptLog: (level, text) => logger[scriptLogLevels[level]!]({ by: 'script' }, text),
   });
   warnOfRequirepass(served, logger);
-  const listeners = [
-    ...respListeners(config, served, logger, environment),
-    ...httpListeners(config, served, logger, environment),
-  ];
+  const tlsFor = (port: TlsPort) => tls()?.forPort(served.connections, port) ?? null;
+  const machine = { network, changeFiles, loadCredentials, tlsFor };
+  const { homeCheck } = services;
+  const host = { server: served, homeCheck, config, logger, machine, features };
+  const { extensions, use } = createFeatures(host);
+  served.extend(extensions);
+  const listeners = respListeners(config, served, logger, environment);
   return {
     parts: served,
-    start: async () => {
-      await served.start(listeners);
-      backups.start();
-    },
+    use,
+    start: () => served.start(listeners),
     stop: async (drainMs) => {
       tls()?.stop();
-      links.stop();
-      await Promise.all([backups.stop(), served.stop(drainMs)]);
+      await served.stop(drainMs);
       environment.ioProcesses?.stop();
     },
     deliver: (message) => served.pubsub.deliver(message),
     answer: (about, details) =>
-      answerOf(served, about, details).catch((error: unknown) => {
+      served.requests.answer(about, details).catch((error: unknown) => {
         served.faults.report(`the request '${about}' of another node`, error);
       }),
   };
@@ -126,45 +121,18 @@ function respListeners(
 ): ClientListener[] {
   const onError = (what: string, error: unknown) => logger.warn({ error: String(error) }, what);
   const common = { network, ioProcesses, onError };
-  const refusals = new RefusalLog(logger, 'client port');
+  const refusals = new RefusalLog(logger, clientPort.name);
   const isTlsOnly = clientTlsListen?.port === clientListen.port;
   const open = { ...clientListen, ...common, refusals };
   const plain = isTlsOnly ? [] : [new RespListener(server, open)];
   const ports = tls();
   if (clientTlsListen === null || ports === null) return plain;
-  const secure = { ...clientTlsListen, ...common, tls: ports.forClients(server) };
+  const secure = {
+    ...clientTlsListen,
+    ...common,
+    tls: ports.forPort(server.connections, clientPort),
+  };
   return [...plain, new RespListener(server, secure)];
-}
-
-/** Returns one listener, or none if the node does not serve HTTP. */
-function httpListeners(
-  config: NodeConfig,
-  server: Server,
-  logger: Logger,
-  { Http, network, tls }: ServerEnvironment,
-): ClientListener[] {
-  const { httpListen, httpIsAsked } = config;
-  if (httpListen === null || Http === null) return [];
-  const { httpAdvertise, clientAdvertise, clientTlsAdvertise, peerAdvertise } = config;
-  const advertised = [
-    ...[httpListen, httpAdvertise, clientAdvertise],
-    ...[clientTlsAdvertise, peerAdvertise],
-  ];
-  const onTaken = () =>
-    logger.warn(
-      `${formatHostPort(httpListen)} is in use, so this node does not serve HTTP: choose another ` +
-        'port with --http-listen, or turn it off with --http-listen off',
-    );
-  const listener = new Http(server, {
-    ...httpListen,
-    network,
-    names: advertised.flatMap((address) => (address === null ? [] : [address.host.toLowerCase()])),
-    ...(httpIsAsked ? {} : { onTaken }),
-    tls: tls()?.forHttp(server) ?? null,
-    refusals: new RefusalLog(logger, 'HTTP port'),
-    onError: (what, error) => logger.warn({ error: String(error) }, what),
-  });
-  return [listener];
 }
 
 /** Warns once, because a configuration file may contain an old password forever. */

@@ -2,7 +2,7 @@
 import type { LoneTransport } from '../admin/restore/living-members.js';
 import { SystemClock } from '../node/time/system-clock.js';
 import type { NodeConfig } from '../settings/node-config.js';
-import { makeTlsPorts, peerTransport } from './node-adapters.js';
+import { makeTlsPorts, peerTransport } from './peer-transport.js';
 
 export async function loneTransport(config: NodeConfig): Promise<LoneTransport> {
   const clock = new SystemClock();

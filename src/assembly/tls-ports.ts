@@ -2,15 +2,15 @@
  * Creates the TLS of the ports of this node from its settings. Only nodes that use TLS load this
  * file.
  */
+
 import { limits } from '../limits.js';
 import type { Logger } from '../log.js';
-import { respRefusal } from '../net/refuse.js';
 import { credentialSettings } from '../net/tls/credential-files.js';
 import { Credentials } from '../net/tls/credentials.js';
 import { RefusalLog } from '../net/tls/refusal-log.js';
+import type { TlsPort } from '../net/tls/server-tls.js';
 import { type ClientCertificates, ServerTls } from '../net/tls/server-tls.js';
 import type { Clock } from '../ports.js';
-import type { Server } from '../server/server.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { PeerTls } from '../transport/peer-tls.js';
 
@@ -50,16 +50,6 @@ export class TlsPorts {
     }
   }
 
-  forClients(server: Server): ServerTls {
-    return this.make(server, 'tls-auth-clients', 'client port', respRefusal);
-  }
-
-  /** Null if HTTP does not use TLS. */
-  forHttp(server: Server): ServerTls | null {
-    if (this.options.config.settings.get('http-tls') !== 'yes') return null;
-    return this.make(server, 'http-tls-auth-clients', 'HTTP port', httpRefusal);
-  }
-
   /** Null if connections between nodes are plain text. */
   forPeers(): PeerTls | null {
     const { config, logger } = this.options;
@@ -74,31 +64,19 @@ export class TlsPorts {
     });
   }
 
-  private make(
-    { connections }: Server,
-    mode: string,
-    port: string,
-    refusalText: (reason: string) => string,
+  /** `connections.surplus` is the number of connections above `maxclients`. */
+  forPort(
+    connections: { readonly surplus: number },
+    { name, clientsSetting, refusalText }: TlsPort,
   ): ServerTls {
     const { config, logger } = this.options;
     return new ServerTls({
       credentials: this.credentials,
-      clientCertificates: config.settings.watch(mode) as () => ClientCertificates,
+      clientCertificates: config.settings.watch(clientsSetting) as () => ClientCertificates,
       refusalText,
-      refusals: new RefusalLog(logger, port),
+      refusals: new RefusalLog(logger, name),
       // Clients above `maxclients` get an error that says so, so a few may complete the handshake.
       handshakesMax: () => limits.httpSpareConnections - connections.surplus,
     });
   }
-}
-
-function httpRefusal(reason: string): string {
-  const body = `${JSON.stringify({ error: reason })}\n`;
-  const lines = [
-    'HTTP/1.1 400 Bad Request',
-    'connection: close',
-    'content-type: application/json',
-    `content-length: ${Buffer.byteLength(body)}`,
-  ];
-  return `${lines.join('\r\n')}\r\n\r\n${body}`;
 }

@@ -19,10 +19,12 @@ export function subcommandsOf(spec: AnySpec): readonly AnySpec[] {
 }
 
 export class CommandTable {
-  private readonly slots: (AnySpec | null)[];
+  private slots: (AnySpec | null)[] = [null];
   private readonly byName = new Map<string, AnySpec>();
 
-  constructor(specs: readonly AnySpec[]) {
+  /** Called once. Commands use parts that use the table, so it exists before them. */
+  fill(specs: readonly AnySpec[]): void {
+    assert(this.byName.size === 0, 'the table of commands is filled twice');
     let slots = 64;
     while (slots < specs.length * 4) slots *= 2;
     this.slots = new Array<AnySpec | null>(slots).fill(null);

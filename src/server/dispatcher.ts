@@ -5,7 +5,6 @@
  */
 
 import { TgError } from '../errors.js';
-import type { WaitingClients } from '../features/waiting/waiting-clients.js';
 import type { Group, Refusal, SessionReadSpec } from '../group/group.js';
 import { seenBy } from '../group/nodes.js';
 import { noAuth, refusalText } from '../group/refusals.js';
@@ -22,6 +21,8 @@ import type { Maintenance } from './clients/maintenance.js';
 import type { Session } from './clients/session.js';
 import { hasLongKey, keyTooLong, resolve, unknownCommand } from './command-checks.js';
 import type { AnySpec, CommandTable } from './command-table.js';
+import type { BlockingWrites } from './extension.js';
+import type { Extensions } from './extensions.js';
 import type { Faults } from './faults.js';
 import type { LiveSettings } from './live-settings.js';
 import type { LocalSpec, Outcome } from './local-spec.js';
@@ -42,7 +43,7 @@ export interface DispatcherParts {
   readonly pause: ClientPause;
   readonly maintenance: Maintenance;
   readonly clientScheduler: ClientScheduler;
-  readonly waitingClients: WaitingClients;
+  readonly extensions: Extensions;
   readonly faults: Pick<Faults, 'report'>;
 }
 
@@ -107,13 +108,16 @@ const nothing = new Uint8Array(0);
 const queuedOverheadBytes = 200;
 
 export class Dispatcher {
-  private readonly once: AnySpec;
+  private once: AnySpec | null = null;
   /** The two parts of the current TGCACHE ONCE command. They are reused for each one. */
   private readonly attempt = new Args();
   private readonly command = new Args();
 
-  constructor(private readonly parts: DispatcherParts) {
-    this.once = parts.table.named('tgcache|once')!;
+  constructor(private readonly parts: DispatcherParts) {}
+
+  /** Called when the table has its commands. */
+  commandsAdded(): void {
+    this.once = this.parts.table.named('tgcache|once');
   }
 
   dispatch(client: Client, args: Args): Stall | null {
@@ -121,7 +125,7 @@ export class Dispatcher {
     if (named === null) return this.refuse(client, unknownCommand(args));
     const spec = resolve(named, args, client.session.queued !== null);
     if (typeof spec === 'string') return this.refuse(client, spec, named);
-    if (spec === this.once) return this.dispatchOnce(client, args);
+    if (spec === this.once) return this.dispatchOnce(client, spec, args);
     if (!client.isAuthenticated && !spec.flags.includes('no_auth')) {
       return this.refuse(client, noAuth, spec);
     }
@@ -161,8 +165,8 @@ export class Dispatcher {
   }
 
   /** Dispatches the command inside TGCACHE ONCE like any other, together with its attempt. */
-  private dispatchOnce(client: Client, args: Args): Stall | null {
-    if (args.attempt !== null) return this.refuse(client, alreadyOnce, this.once);
+  private dispatchOnce(client: Client, once: AnySpec, args: Args): Stall | null {
+    if (args.attempt !== null) return this.refuse(client, alreadyOnce, once);
     splitOnce(args, this.attempt, this.command);
     const stall = this.dispatch(client, this.command);
     // Releases the buffer, which may be large.
@@ -183,8 +187,9 @@ export class Dispatcher {
       const error = fault ?? spec.check(args, group.level);
       if (error !== null) return this.fail(client, error, spec);
       const { waiting } = spec;
-      const waits = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
-      if (waits) return this.runWaiting(client, spec, args);
+      const blocks = waiting !== undefined && waiting.reads?.timeoutMs(args) !== null;
+      const writes = blocks ? this.parts.extensions.blockingWrites : null;
+      if (writes !== null) return this.runBlocking(writes, client, spec, args);
       // MONITOR shows the command after it was accepted, so its bytes must still be available.
       if (this.parts.monitors.any) args.owner = null;
       const read =
@@ -218,10 +223,15 @@ export class Dispatcher {
   }
 
   /** Runs a command that waits for elements. It also waits while there is no leader. */
-  private runWaiting(client: Client, spec: WriteSpec, args: Args): Stall | null {
+  private runBlocking(
+    writes: BlockingWrites,
+    client: Client,
+    spec: WriteSpec,
+    args: Args,
+  ): Stall | null {
     const refusal = this.parts.group.writeRefusal(spec, args, client);
     if (refusal === null || transientRefusals.has(refusal)) {
-      return this.runLocal(client, this.parts.waitingClients.blocking(spec), args);
+      return this.runLocal(client, writes.blocking(spec), args);
     }
     this.parts.usage.rejected(spec);
     return this.replyError(client, this.textOf(refusal, client, spec, args));

@@ -1,12 +1,12 @@
 /** Stops the server so that clients lose nothing. */
 
-import type { WaitingClients } from '../features/waiting/waiting-clients.js';
 import type { Group } from '../group/group.js';
 import type { Clock } from '../ports.js';
 import type { Client } from './clients/client.js';
 import type { ClientScheduler } from './clients/client-scheduler.js';
 import type { Connections } from './clients/connections.js';
 import type { Maintenance } from './clients/maintenance.js';
+import type { Extensions } from './extensions.js';
 import type { ServerStats } from './metrics/stats.js';
 import type { PeriodicChecks } from './periodic-checks.js';
 import type { Tracking } from './pushes/tracking.js';
@@ -21,7 +21,7 @@ interface ShutdownParts {
   readonly stats: ServerStats;
   readonly tracking: Tracking;
   readonly clock: Clock;
-  readonly waitingClients: WaitingClients;
+  readonly extensions: Extensions;
 }
 
 /** A client that has had no command running for so long has probably finished its task. */
@@ -36,6 +36,7 @@ const busyMsMax = 500;
  */
 export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<void> {
   const { clients, connections, maintenance } = parts;
+  const { blockingWrites } = parts.extensions;
   await connections.leave();
   const closed = connections.close();
   // Commands that waited for another leader are answered, because there is one.
@@ -46,7 +47,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
     // A node that is still the leader has no other one to which a client could move.
     if (parts.group.isLeader || !maintenance.canLeave(client)) client.finish();
   };
-  await parts.waitingClients.dismissAll(dismiss, drainMs);
+  await blockingWrites?.dismissAll(dismiss, drainMs);
   await dismissAtPauses(parts, dismiss);
   await maintenance.drain();
   for (const client of clients.values()) client.finish();
@@ -55,7 +56,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
   });
   await closed;
   cancel();
-  await parts.waitingClients.settleAll(drainMs);
+  await blockingWrites?.settleAll(drainMs);
   // Until here the checks end waits, and log again what has failed.
   parts.checks.stop();
   parts.stats.loopDelay.watch(false);
@@ -66,7 +67,7 @@ export async function shutDown(parts: ShutdownParts, drainMs: number): Promise<v
  * Sidekiq, for example, loses a job if its connection ends while it moves the job to a queue.
  */
 async function dismissAtPauses(
-  { clients, clock, waitingClients }: ShutdownParts,
+  { clients, clock, extensions }: ShutdownParts,
   dismiss: (client: Client) => void,
 ): Promise<void> {
   const untilMs = clock.monotonicMs() + busyMsMax;
@@ -76,7 +77,7 @@ async function dismissAtPauses(
     const before = busy.map((client) => (client.pending > 0 ? null : client.commands));
     await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
     // A worker may have received another job meanwhile.
-    await waitingClients.dismissAll(dismiss, untilMs - clock.monotonicMs());
+    await extensions.blockingWrites?.dismissAll(dismiss, untilMs - clock.monotonicMs());
     // Timers run before sockets are read, so after a stall a command may still be waiting there.
     await new Promise<void>((resolve) => clock.nextIteration(resolve));
     const paused = new Set(busy.filter((client, at) => client.commands === before[at]));

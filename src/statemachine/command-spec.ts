@@ -183,6 +183,8 @@ export interface SpecBase {
   readonly complexity: string;
   /** The arguments as on redis.io, e.g. "key value [NX | XX]". COMMAND DOCS parses them. */
   readonly syntax: string;
+  /** Returns whether the slow log and MONITOR must hide an argument. */
+  readonly isSecret?: (args: Args, at: number) => boolean;
 }
 
 /** From this level on, members store the answers to attempts (once/sessions.ts). */

@@ -1,6 +1,6 @@
 /** A cluster whose clients use queues says when it evicts keys that may be jobs. */
 import { expect, it } from 'vitest';
-import type { Eviction } from '../../src/features/http/shapes/eviction.js';
+import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../scenario/index.js';
 
 const warningsOf = (node: ScenarioNode) =>

@@ -1,7 +1,7 @@
 /** The busiest keys, merged over three nodes, for those who may read them. */
 
 import { beforeAll, expect, it } from 'vitest';
-import type { BusiestKeyPage } from '../../src/features/http/shapes/busiest-keys.js';
+import type { BusiestKeyPage } from '../../src/features/inspection/shapes/busiest-keys.js';
 import { type Cluster, startCluster } from '../scenario/index.js';
 import { getJson, runAll } from './requests.js';
 

@@ -1,6 +1,6 @@
 /** The stream of changes means the same at every node, so it outlives the one that was read. */
 import { expect, it } from 'vitest';
-import type { ChangesPart } from '../../src/features/http/shapes/changes.js';
+import type { ChangesPart } from '../../src/features/changes/shapes/changes.js';
 import { type ScenarioNode, startCluster, until } from '../scenario/index.js';
 import { type EventSource, listen } from './events.js';
 

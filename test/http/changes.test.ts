@@ -1,6 +1,6 @@
 /** The stream of changes as events. */
 import { beforeEach, expect, it } from 'vitest';
-import type { ChangesPart } from '../../src/features/http/shapes/changes.js';
+import type { ChangesPart } from '../../src/features/changes/shapes/changes.js';
 import { limits } from '../../src/limits.js';
 import { type ScenarioNode, startNode, until } from '../scenario/index.js';
 import { type EventSource, listen } from './events.js';

@@ -1,6 +1,6 @@
 /** Clients and slow commands of all nodes, as /v1/clients and /v1/slow-commands tell them. */
 import { afterEach, beforeAll, expect, it, vi } from 'vitest';
-import type { ClientPage, SlowCommandPage } from '../../src/features/http/shapes/clients.js';
+import type { ClientPage, SlowCommandPage } from '../../src/features/inspection/shapes/clients.js';
 import {
   type Client,
   type Cluster,

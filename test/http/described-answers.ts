@@ -4,7 +4,7 @@ import { Ajv2020, type ValidateFunction } from 'ajv/dist/2020.js';
 import { expect } from 'vitest';
 import type { Schema } from '../../src/features/http/route.js';
 import { openApiOf } from '../../src/features/http/routes/openapi.js';
-import { routes } from '../../src/features/http/routes.js';
+import { routes } from './all-routes.js';
 
 export interface GivenAnswer {
   readonly status: number;

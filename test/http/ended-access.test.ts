@@ -5,7 +5,7 @@
 
 import type http from 'node:http';
 import { beforeAll, expect, it } from 'vitest';
-import type { Jobs } from '../../src/features/http/shapes/jobs.js';
+import type { Jobs } from '../../src/features/inspection/shapes/jobs.js';
 import { type Cluster, type Sent, startCluster, waitFor } from '../scenario/index.js';
 import { getJson, responseTo } from './requests.js';
 

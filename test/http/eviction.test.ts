@@ -1,6 +1,6 @@
 /** /v1/eviction: what leaves next, told to who may know. */
 import { beforeAll, expect, it } from 'vitest';
-import type { Eviction } from '../../src/features/http/shapes/eviction.js';
+import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
 import { type ScenarioNode, type Sent, startNode } from '../scenario/index.js';
 
 let node: ScenarioNode;

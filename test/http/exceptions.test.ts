@@ -1,9 +1,11 @@
 /** An exception in work that only reads ends that work alone, and the node logs it. */
+
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ChangeReader } from '../../src/features/changes/change-reader.js';
 import { FeedRead } from '../../src/features/changes/feed-read.js';
-import type { Jobs } from '../../src/features/http/shapes/jobs.js';
+import * as features from '../../src/features/features.js';
 import { KeyScan } from '../../src/features/inspection/key-scans/key-scans.js';
+import type { Jobs } from '../../src/features/inspection/shapes/jobs.js';
 import { faultLogText, internalError } from '../../src/server/faults.js';
 import type { ReadSpec } from '../../src/statemachine/command-spec.js';
 import { valueTypes } from '../../src/statemachine/commands/value-types.js';
@@ -125,7 +127,7 @@ it('in one of two streams of changes', async () => {
 
 it('in the timer of a stream of changes', async () => {
   const source = await listen(node, '/v1/changes?newest=10');
-  vi.spyOn(node.server.changes, 'positionOf').mockImplementation(fail);
+  vi.spyOn(node.use(features.changes).feed, 'positionOf').mockImplementation(fail);
   await node.command('SET', 'b', 'v');
   await until(() => source.isOver);
   expect([source.events.at(-1)!.name, faults()]).toEqual(['failed', ['a reader of changes']]);
@@ -153,15 +155,18 @@ it.each(['take', 'finish'] as const)(
 it('in the measurement of one queue, which is logged once a minute', async () => {
   await node.command('XGROUP', 'CREATE', 'stream', 'group', '$', 'MKSTREAM');
   await node.command('BLPOP', 'list', '0.01');
-  await until(() => [...node.server.queueWatch.all].length === 1);
-  node.server.queueWatch.watch(0, 'list');
+  await until(() => [...node.use(features.inspection).queueWatch.all].length === 1);
+  node.use(features.inspection).queueWatch.watch(0, 'list');
   vi.spyOn(
     typeNamed('stream') as Required<ReturnType<typeof typeNamed>>,
     'progress',
   ).mockImplementation(fail);
   await node.command('RPUSH', 'list', 'job');
   await pass(5000);
-  expect([...node.server.queueWatch.all].map(({ type }) => type)).toEqual(['stream', 'list']);
+  expect([...node.use(features.inspection).queueWatch.all].map(({ type }) => type)).toEqual([
+    'stream',
+    'list',
+  ]);
   expect(faults()).toEqual(['measuring a queue']);
   await pass(60_000);
   expect(faults()).toHaveLength(2);
@@ -169,13 +174,14 @@ it('in the measurement of one queue, which is logged once a minute', async () =>
 
 it('in each periodic measurement', async () => {
   const { server } = node;
-  for (const part of ['machineUsage', 'changeTimes', 'metricHistory', 'stats'] as const) {
-    vi.spyOn(server[part], 'sample').mockImplementation(fail);
+  const parts = node.use(features.inspection);
+  for (const part of [server.machineUsage, server.stats, parts.changeTimes, parts.metricHistory]) {
+    vi.spyOn(part, 'sample').mockImplementation(fail);
   }
   for (const part of ['evictedJobs', 'keyUses', 'queueWatch'] as const) {
-    vi.spyOn(server[part], 'tick').mockImplementation(fail);
+    vi.spyOn(parts[part], 'tick').mockImplementation(fail);
   }
-  vi.spyOn(server.senderExchange, 'tick').mockRejectedValue(new Error(planted));
+  vi.spyOn(parts.senderExchange, 'tick').mockRejectedValue(new Error(planted));
   await pass(3000);
   expect([faults().length, new Set(faults()).size]).toEqual([8, 8]);
 });
@@ -183,7 +189,7 @@ it('in each periodic measurement', async () => {
 it('in the answer to another node, which counts as silent', async () => {
   const cluster = await startCluster();
   const other = cluster.node('n2');
-  vi.spyOn(other.server.jobs, 'reports', 'get').mockImplementation(fail);
+  vi.spyOn(other.use(features.inspection).jobs, 'reports', 'get').mockImplementation(fail);
   expect(await getJson<Jobs>(cluster.leader, '/v1/jobs')).toMatchObject({ silent: ['n2'] });
   expect(faults(other)).toEqual(["the request 'jobs' of another node"]);
 });

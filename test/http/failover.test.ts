@@ -1,7 +1,7 @@
 /** Requests at the other nodes while the leader is killed, and while another one takes over. */
 
 import { beforeEach, expect, it } from 'vitest';
-import type { Jobs } from '../../src/features/http/shapes/jobs.js';
+import type { Jobs } from '../../src/features/inspection/shapes/jobs.js';
 import {
   type Cluster,
   type ScenarioNode,

@@ -1,6 +1,6 @@
 /** The metrics of the last hour, of one node and of all. */
 import { beforeEach, expect, it, vi } from 'vitest';
-import type { MetricHistoryResponse } from '../../src/features/http/shapes/metric-history.js';
+import type { MetricHistoryResponse } from '../../src/features/inspection/shapes/metric-history.js';
 import {
   type Client,
   type Cluster,

@@ -1,8 +1,9 @@
 /** What is done to many keys at once: the count before it, the job, and what it leaves alone. */
 
 import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Job, Jobs, KeyCount } from '../../src/features/http/shapes/jobs.js';
+import * as features from '../../src/features/features.js';
 import { changeKeys } from '../../src/features/inspection/jobs/key-changes.js';
+import type { Job, Jobs, KeyCount } from '../../src/features/inspection/shapes/jobs.js';
 import { generator } from '../raft/support.js';
 import {
   type Cluster,
@@ -147,7 +148,7 @@ describe('a job', () => {
     await cluster.ready();
     const job = await begin({ action: 'delete', match: 's:*' });
     cluster.isolate(node);
-    await until(() => node.server.jobs.reports.at(-1)!.state === 'waits');
+    await until(() => node.use(features.inspection).jobs.reports.at(-1)!.state === 'waits');
     cluster.heal();
     await cluster.changeLeader(node);
     expect(await ended(job)).toMatchObject({ state: 'done', done: 300 });
@@ -183,7 +184,7 @@ describe('the permissions of the user who started it', () => {
     await makeUser('cleaner', 'reset', 'on', '>pw', '+@all', '~*');
     for (const part of ['a', 'b', 'c', 'd']) await setMany(`s:${part}`, 1000);
     const job = await begin({ action: 'delete', match: 's:*' }, logIn('cleaner'));
-    await until(() => node.server.jobs.reports.at(-1)!.done > 0);
+    await until(() => node.use(features.inspection).jobs.reports.at(-1)!.done > 0);
     await makeUser('cleaner', ...rules);
     const last = await ended(job);
     expect(last).toMatchObject({ state: 'failed', why, keys: 4000 });
@@ -248,7 +249,7 @@ it('a job names the reason for which its transaction was refused', async () => {
 it('a job that scans keys for long is not idle', async () => {
   await run('CONFIG', 'SET', 'timeout', '1');
   await setMany('s:', 5);
-  const { keyScans } = node.server;
+  const { keyScans } = node.use(features.inspection);
   const look = keyScans.schedule.bind(keyScans);
   const spy = vi.spyOn(keyScans, 'schedule').mockImplementation(async (scan, isOver) => {
     const untilMs = now() + 2500;

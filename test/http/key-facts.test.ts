@@ -1,7 +1,7 @@
 /** What is told of a key beside its value. */
 import { beforeAll, expect, it } from 'vitest';
-import type { KeyFacts } from '../../src/features/http/shapes/key-facts.js';
-import type { WaitedKeyPage } from '../../src/features/http/shapes/waited-keys.js';
+import type { KeyFacts } from '../../src/features/inspection/shapes/key-facts.js';
+import type { WaitedKeyPage } from '../../src/features/waiting/shapes/waited-keys.js';
 import { type ScenarioNode, startNode, waitFor } from '../scenario/index.js';
 
 let node: ScenarioNode;

@@ -1,7 +1,7 @@
 /** Each node answers who changed a key, also if the client was that of another node. */
 
 import { expect, it } from 'vitest';
-import type { KeyHistoryPage } from '../../src/features/http/shapes/key-history.js';
+import type { KeyHistoryPage } from '../../src/features/inspection/shapes/key-history.js';
 import { pass, type ScenarioNode, startCluster } from '../scenario/index.js';
 import { getJson } from './requests.js';
 

@@ -1,6 +1,6 @@
 /** What happened to a key: the cause, the command and the client, also after the key is gone. */
 import { beforeAll, expect, it } from 'vitest';
-import type { KeyHistoryPage } from '../../src/features/http/shapes/key-history.js';
+import type { KeyHistoryPage } from '../../src/features/inspection/shapes/key-history.js';
 import { pass, type ScenarioNode, startNode } from '../scenario/index.js';
 
 let node: ScenarioNode;

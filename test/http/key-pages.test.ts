@@ -1,6 +1,7 @@
 /** Pages of sorted keys, and folders: what is told after a look at all keys. */
 
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import * as features from '../../src/features/features.js';
 import { decodePart } from '../../src/features/http/percent.js';
 import type { Folders, OrderedKeyPage } from '../../src/features/http/shapes/keys.js';
 import { limits } from '../../src/limits.js';
@@ -214,7 +215,7 @@ describe('who lacks a right that a page needs', () => {
 });
 
 it('a look at all keys ends with its request, and there are not too many at once', async () => {
-  const { keyScans } = node.server;
+  const { keyScans } = node.use(features.inspection);
   // Each scan takes one step in an iteration of the event loop, so it lasts long enough.
   onTestFinished(useLimits({ keyScanStepMs: 0 }));
   for (let at = 0; at < 20_000; at++) put(`slow:${at}`, 1, 0, 5);

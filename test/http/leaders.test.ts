@@ -1,8 +1,8 @@
 /** /v1/cluster/leaders: one story at all nodes, whatever ended a leader, and after restarts. */
 
 import { beforeEach, expect, it } from 'vitest';
-import type { Leaders, LeaderTerm } from '../../src/features/http/shapes/leaders.js';
-import type { ClusterNodes } from '../../src/features/http/shapes/nodes.js';
+import type { Leaders, LeaderTerm } from '../../src/features/inspection/shapes/leaders.js';
+import type { ClusterNodes } from '../../src/features/inspection/shapes/nodes.js';
 import { type Cluster, pass, type ScenarioNode, startCluster, waitFor } from '../scenario/index.js';
 import { getJson } from './requests.js';
 

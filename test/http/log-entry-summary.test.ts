@@ -4,7 +4,7 @@ import {
   CommandSearch,
   summaryOfEntry,
   summaryOfMilestone,
-} from '../../src/features/http/log-entry-summary.js';
+} from '../../src/features/inspection/log-entry-summary.js';
 import type { Configuration, Entry } from '../../src/raft/types.js';
 import type { Args } from '../../src/resp/args.js';
 import { BatchWriter, encodePulse, encodeSettings } from '../../src/statemachine/batch-format.js';

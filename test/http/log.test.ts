@@ -1,6 +1,6 @@
 /** The log as each of three nodes shows it, while nodes pause, end and come. */
 import { beforeAll, expect, it } from 'vitest';
-import type { LogEntry, LogPage } from '../../src/features/http/shapes/log.js';
+import type { LogEntry, LogPage } from '../../src/features/inspection/shapes/log.js';
 import { type Cluster, type Sent, startCluster, waitFor } from '../scenario/index.js';
 import { expectDescribed, operations } from './described-answers.js';
 

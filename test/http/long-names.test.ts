@@ -2,8 +2,8 @@
 import { beforeAll, expect, it } from 'vitest';
 import { jsonOfRows } from '../../src/features/http/long-json.js';
 import { decodePart } from '../../src/features/http/percent.js';
-import type { Eviction } from '../../src/features/http/shapes/eviction.js';
 import type { Folders, KeyPage } from '../../src/features/http/shapes/keys.js';
+import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
 import { limits } from '../../src/limits.js';
 import { ByteRange } from '../../src/statemachine/bytes/byte-ranges.js';
 import { type ScenarioNode, startNode } from '../scenario/index.js';

@@ -2,8 +2,8 @@
 import { createClient } from 'redis';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { replica } from '../../src/client/index.js';
-import type { KeyFacts } from '../../src/features/http/shapes/key-facts.js';
-import type { NearCaches } from '../../src/features/http/shapes/near-caches.js';
+import type { KeyFacts } from '../../src/features/inspection/shapes/key-facts.js';
+import type { NearCaches } from '../../src/features/inspection/shapes/near-caches.js';
 import { hostApplications } from '../scenario/applications.js';
 import {
   type Client,

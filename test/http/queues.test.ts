@@ -1,7 +1,9 @@
 /** What /v1/queues, the metrics and the list of clients report about queues. */
+
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { ClientPage } from '../../src/features/http/shapes/clients.js';
-import type { QueuePage } from '../../src/features/http/shapes/queues.js';
+import * as features from '../../src/features/features.js';
+import type { ClientPage } from '../../src/features/inspection/shapes/clients.js';
+import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../scenario/index.js';
 import { useLimits } from '../sim/profile.js';
 
@@ -217,7 +219,9 @@ describe('consumer groups', () => {
     await run(node, ...create(...'abcdefghij'), ...[...'abcdef'].flatMap((key) => left(key, 1)));
     await pass(stuckMs);
     expect(await pageOf(node)).toMatchObject({ total: 8, isPartial: true });
-    const watched = [...node.server.queueWatch.all].find(({ key }) => key === 's');
+    const watched = [...node.use(features.inspection).queueWatch.all].find(
+      ({ key }) => key === 's',
+    );
     expect(watched!.groups!.size).toBe(40);
   });
 });

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Route } from '../../src/features/http/route.js';
-import { routes } from '../../src/features/http/routes.js';
 import { type ScenarioNode, startNode } from '../scenario/index.js';
+import { routes } from './all-routes.js';
 
 let node: ScenarioNode;
 beforeAll(async () => {

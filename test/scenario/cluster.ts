@@ -1,5 +1,7 @@
 /** A cluster of whole nodes in a scenario, and the faults of its network. */
+
 import { onTestFinished, TestRunner } from 'vitest';
+import type { Feature } from '../../src/features/feature.js';
 import { defaultClientPort, peerPortOffset } from '../../src/settings/node-config.js';
 import { Links } from '../sim/links.js';
 import { stream } from '../sim/profile.js';
@@ -16,6 +18,8 @@ export interface ClusterOptions {
   readonly level?: number;
   /** Chooses other delays and random values. */
   readonly seed?: number;
+  /** The features of the nodes. The default is all. */
+  readonly features?: readonly Feature[];
 }
 
 /** The distance between the ports of two clusters. */
@@ -52,6 +56,7 @@ export class Cluster {
     const { set, level } = this.options;
     const id = `n${nodes.length + 1}`;
     const node = new ScenarioNode(id, {
+      features: this.options.features,
       ...{ scenario, links, seed, port: this.basePort + nodes.length },
       given: { ...(typeof set === 'function' ? set(id) : set), ...given },
     });

@@ -1,8 +1,8 @@
 /** A node in a scenario: a simulated machine, and what a test can do to it. */
-import type { Server } from 'node:http';
+
 import type { AssembledNode } from '../../src/assembly/start-node.js';
 import type { TgError } from '../../src/errors.js';
-import { HttpListener } from '../../src/features/http/http-listener.js';
+import type { Feature } from '../../src/features/feature.js';
 import { httpPortOffset, nodeConfig, peerPortOffset } from '../../src/settings/node-config.js';
 import type { Settings } from '../../src/settings/settings.js';
 import type { Links } from '../sim/links.js';
@@ -21,18 +21,7 @@ export interface ScenarioNodeOptions {
   readonly seed: number;
   readonly port: number;
   readonly given: Given;
-}
-
-/**
- * Ends the real timer with which node:http looks for slow requests. A node that is killed does not
- * end it, so it would keep all memory of that node.
- */
-class ScenarioHttp extends HttpListener {
-  override open(): Promise<void> {
-    const opened = super.open();
-    (this as unknown as { readonly http: Server }).http.close();
-    return opened;
-  }
+  readonly features: readonly Feature[] | undefined;
 }
 
 export class ScenarioNode extends TestNode {
@@ -49,7 +38,7 @@ export class ScenarioNode extends TestNode {
   readonly region: string;
   private readonly scenario: Scenario;
 
-  constructor(id: string, { scenario, links, seed, port, given }: ScenarioNodeOptions) {
+  constructor(id: string, { scenario, links, seed, port, given, features }: ScenarioNodeOptions) {
     super(id, port, port + httpPortOffset, (options) => scenario.network.connect(options));
     const { scheduler, wires } = scenario;
     this.scenario = scenario;
@@ -64,7 +53,8 @@ export class ScenarioNode extends TestNode {
     });
     this.sim = new SimNode(id, {
       ...{ scheduler, logger, network: links.network, rate: 1, diskMs: 1 },
-      ...{ clients: { wires, region: this.region }, Http: ScenarioHttp },
+      clients: { wires, region: this.region },
+      features,
       random: stream(seed, port),
       config: () => {
         const config = nodeConfig(asFlags(this.given));

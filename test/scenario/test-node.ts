@@ -5,6 +5,7 @@ import type { Socket, TcpNetConnectOpts } from 'node:net';
 import { AbstractConnector, Redis, type RedisOptions } from 'ioredis';
 import { parseInfo } from '../../src/admin/client/info.js';
 import type { AssembledNode } from '../../src/assembly/start-node.js';
+import type { FeatureHost } from '../../src/features/feature.js';
 import type { Logger } from '../../src/log.js';
 import type { NodeParts } from '../../src/node/node-parts.js';
 import { faultLogText } from '../../src/server/faults.js';
@@ -42,6 +43,11 @@ export abstract class TestNode {
 
   get server(): Server {
     return this.host.server.parts;
+  }
+
+  /** Returns the parts of a feature. */
+  get use(): FeatureHost['use'] {
+    return this.host.server.use;
   }
 
   get parts(): NodeParts {

@@ -4,7 +4,6 @@
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { answerOf } from '../../src/server/other-nodes.js';
 import { replicasWith } from '../../src/server/stored-writes.js';
 import {
   type Client,
@@ -222,9 +221,9 @@ describe('CLIENT UNBLOCK', () => {
     await client.call('SET', 'k', '1');
     await pass(200);
     const index = node.group.appliedIndex;
-    expect(await answerOf(node.server, replicasWith, index)).toBe(2);
-    expect(await answerOf(node.server, replicasWith, index + 1)).toBe(0);
-    expect(await answerOf(follower.server, replicasWith, index)).toBeUndefined();
+    expect(await node.server.requests.answer(replicasWith, index)).toBe(2);
+    expect(await node.server.requests.answer(replicasWith, index + 1)).toBe(0);
+    expect(await follower.server.requests.answer(replicasWith, index)).toBeUndefined();
     expect(await client.call('WAIT', 1, 0)).toBe(1);
     node.pause();
     expect(await client.call('WAIT', 2, 1)).toBe(1);

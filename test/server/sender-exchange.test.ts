@@ -1,5 +1,7 @@
 /** Nodes learn who changed a key, so that it is still known when the node of the client is lost. */
+
 import { beforeEach, expect, it, vi } from 'vitest';
+import * as features from '../../src/features/features.js';
 import { type Cluster, pass, type ScenarioNode, startCluster, until } from '../scenario/index.js';
 import { eventually } from './situations.js';
 
@@ -37,8 +39,9 @@ async function run(...lines: readonly string[]): Promise<void> {
 }
 
 const whoChanged = (key: string) =>
-  second.server.keyHistory
-    .answer({ key, database: 0, count: 10 })!
+  second
+    .use(features.inspection)
+    .keyHistory.answer({ key, database: 0, count: 10 })!
     .changes.map(({ event, sender, client }) => [event, sender?.[0], client?.name]);
 
 it('asks the other nodes once a second, while keys are changed', async () => {

@@ -4,10 +4,11 @@
  * dropped when it dies and wait while it is paused.
  */
 
+import type { Server as HttpServer } from 'node:http';
 import { type AssembledServer, createClientServer } from '../../src/assembly/client-server.js';
 import type { AssembledNode } from '../../src/assembly/start-node.js';
 import { TgError } from '../../src/errors.js';
-import type { HttpListener } from '../../src/features/http/http-listener.js';
+import type { Feature } from '../../src/features/feature.js';
 import type { Membership } from '../../src/group/membership.js';
 import { newestLevel } from '../../src/levels.js';
 import type { Logger } from '../../src/log.js';
@@ -42,8 +43,8 @@ export interface SimNodeOptions {
   readonly onStep: (node: SimNode) => void;
   /** The network of clients and the place of the node in it. */
   readonly clients: { readonly wires: Wires; readonly region: string };
-  /** Needed if the configuration has an HTTP port. */
-  readonly Http?: typeof HttpListener;
+  /** The default is all. */
+  readonly features?: readonly Feature[] | undefined;
   /** If absent, the log is ignored. */
   readonly logger?: Logger;
   /** Called when the process has ended by itself, after a fault of its disk or its removal. */
@@ -246,20 +247,24 @@ export class SimNode {
     services: NodeServices,
     machine: { readonly clock: Clock; readonly chance: Chance },
   ): AssembledServer {
-    const { clients, Http = null } = this.options;
+    const { clients, features } = this.options;
     const { wires, region } = clients;
     const { life, disk } = this;
     this.endpoint = { region, enter: (run) => life.enter(run) };
     wires.locate(formatHostPort(config.clientListen), region);
     if (config.httpListen !== null) wires.locate(formatHostPort(config.httpListen), region);
-    return createClientServer(config, hooks, services, {
-      ...{ ...machine, Http, ioProcesses: null },
+    const environment = {
+      ...machine,
+      ioProcesses: null,
       network: wires.networkOf(this.endpoint),
       changeFiles: new SimChangeFiles(disk, life),
       readDisk: async () => ({ freeBytes: 3 * 2 ** 30, totalBytes: 2 ** 32 }),
       tls: () => null,
       loadCredentials: () => Promise.reject(new Error('simulated nodes have no TLS')),
-    });
+    };
+    const server = createClientServer(config, hooks, services, environment, features);
+    endRealTimers(server.parts);
+    return server;
   }
 
   /** The server for clients. Null while the process does not run. */
@@ -431,3 +436,18 @@ const silent = (fail: (error: Error) => void) =>
     },
     debug: quiet,
   }) as unknown as Logger;
+
+/**
+ * Ends the real timer with which node:http looks for slow requests. A node that is killed does not
+ * end it, so it would keep all memory of that node.
+ */
+function endRealTimers({ extensions }: Server): void {
+  for (const listener of extensions.all.flatMap(({ listeners = [] }) => listeners)) {
+    const open = listener.open.bind(listener);
+    listener.open = () => {
+      const opened = open();
+      (listener as { readonly http?: HttpServer }).http?.close();
+      return opened;
+    };
+  }
+}

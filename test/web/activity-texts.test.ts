@@ -1,7 +1,10 @@
 /** The sentences about the history of a key, and about the busiest keys. */
 import { expect, it } from 'vitest';
-import type { BusiestKeyPage } from '../../src/features/http/shapes/busiest-keys.js';
-import type { KeyHistoryPage, PastKeyChange } from '../../src/features/http/shapes/key-history.js';
+import type { BusiestKeyPage } from '../../src/features/inspection/shapes/busiest-keys.js';
+import type {
+  KeyHistoryPage,
+  PastKeyChange,
+} from '../../src/features/inspection/shapes/key-history.js';
 import { rate } from '../../web/data/format.js';
 import { meaningOf, titleOf, withoutIdle } from '../../web/pages/busiest-keys/texts.js';
 import { meaning, title } from '../../web/pages/changes/history-texts.js';

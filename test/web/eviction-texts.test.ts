@@ -1,6 +1,6 @@
 /** The texts at the top of the page Eviction, for all states of the memory. */
 import { describe, expect, it } from 'vitest';
-import type { Eviction, EvictionRow } from '../../src/features/http/shapes/eviction.js';
+import type { Eviction, EvictionRow } from '../../src/features/inspection/shapes/eviction.js';
 import { bytesOfText } from '../../web/data/format.js';
 import { limitOf, meaning, reason, title } from '../../web/pages/eviction/texts.js';
 

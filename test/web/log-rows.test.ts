@@ -1,6 +1,10 @@
 /** The rows and texts of the page Log. */
 import { describe, expect, it } from 'vitest';
-import type { LogEntry, LogEntrySummary, LogPage } from '../../src/features/http/shapes/log.js';
+import type {
+  LogEntry,
+  LogEntrySummary,
+  LogPage,
+} from '../../src/features/inspection/shapes/log.js';
 import { joined, readable, rowsOf } from '../../web/pages/log/rows.js';
 import { sentence, whatItDid } from '../../web/pages/log/texts.js';
 

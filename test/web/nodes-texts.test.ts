@@ -1,14 +1,14 @@
 /** The texts at the top of the page Nodes, for nodes in different states. */
 import { expect, it } from 'vitest';
-import type { Eviction } from '../../src/features/http/shapes/eviction.js';
-import type { LinkStatus } from '../../src/features/http/shapes/links.js';
+import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
 import type {
   ClusterNodes,
   Follower,
   NodeFacts,
   NodeRow,
-} from '../../src/features/http/shapes/nodes.js';
-import type { QueuePage } from '../../src/features/http/shapes/queues.js';
+} from '../../src/features/inspection/shapes/nodes.js';
+import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
+import type { LinkStatus } from '../../src/features/links/shapes/links.js';
 import { whyNoLeader, whyNotLead } from '../../web/pages/nodes/health.js';
 import { sentenceOf } from '../../web/pages/nodes/sentence.js';
 

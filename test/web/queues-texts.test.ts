@@ -1,6 +1,6 @@
 /** What the console says about queues. */
 import { expect, it } from 'vitest';
-import type { GroupRow, QueuePage, QueueRow } from '../../src/features/http/shapes/queues.js';
+import type { GroupRow, QueuePage, QueueRow } from '../../src/features/inspection/shapes/queues.js';
 import { summaryOf } from '../../web/pages/queues/texts.js';
 import { distinctTitles } from '../../web/parts/name-parts.js';
 

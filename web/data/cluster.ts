@@ -3,7 +3,7 @@
  * while there is no leader. If no node responds, the last state stays, with its time.
  */
 import type { ClusterShape } from '../../src/features/http/shapes/cluster.js';
-import type { Candidacy, ClusterNodes } from '../../src/features/http/shapes/nodes.js';
+import type { Candidacy, ClusterNodes } from '../../src/features/inspection/shapes/nodes.js';
 import { ResponseError, readJson, readSoon, setOtherSites, soonMsMax } from './api.js';
 import { announceNewLeader } from './leaders.js';
 import { endSession } from './session.js';

@@ -1,5 +1,9 @@
 /** Texts about changes of the leader: the reason, and the impact on clients. */
-import type { LeaderReason, Leaders, LeaderTerm } from '../../src/features/http/shapes/leaders.js';
+import type {
+  LeaderReason,
+  Leaders,
+  LeaderTerm,
+} from '../../src/features/inspection/shapes/leaders.js';
 import { readJson } from './api.js';
 import { about, plural } from './format.js';
 import { showNote } from './notes.js';

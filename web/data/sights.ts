@@ -1,7 +1,7 @@
 /** Whether the pages Queues, Eviction and Near caches have something to show. */
-import type { Eviction } from '../../src/features/http/shapes/eviction.js';
-import type { NearCaches } from '../../src/features/http/shapes/near-caches.js';
-import type { QueuePage } from '../../src/features/http/shapes/queues.js';
+import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
+import type { NearCaches } from '../../src/features/inspection/shapes/near-caches.js';
+import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
 import { usePolled } from './poll.js';
 import { useRights } from './session.js';
 

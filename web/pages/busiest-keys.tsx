@@ -1,6 +1,6 @@
 /** The page Busiest keys: which keys clients read and write most, at all nodes. */
 import { useState } from 'preact/hooks';
-import type { BusiestKeyPage, BusyKey } from '../../src/features/http/shapes/busiest-keys.js';
+import type { BusiestKeyPage, BusyKey } from '../../src/features/inspection/shapes/busiest-keys.js';
 import { count, percent, rate } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { linkTo } from '../data/route.js';

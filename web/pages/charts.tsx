@@ -1,7 +1,7 @@
 /** The page Charts: the last hour in six charts, for one node or for all nodes together. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import type { Leaders, LeaderTerm } from '../../src/features/http/shapes/leaders.js';
-import type { MetricHistoryResponse } from '../../src/features/http/shapes/metric-history.js';
+import type { Leaders, LeaderTerm } from '../../src/features/inspection/shapes/leaders.js';
+import type { MetricHistoryResponse } from '../../src/features/inspection/shapes/metric-history.js';
 import { cluster } from '../data/cluster.js';
 import { clockMinutes } from '../data/format.js';
 import { leaderChangeReason } from '../data/leaders.js';

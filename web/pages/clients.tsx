@@ -1,7 +1,7 @@
 /** The page Clients: the clients of all nodes, and commands that were slow. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ClientPage, SlowCommandPage } from '../../src/features/http/shapes/clients.js';
+import type { ClientPage, SlowCommandPage } from '../../src/features/inspection/shapes/clients.js';
 import { count, plural, took } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { linkTo } from '../data/route.js';

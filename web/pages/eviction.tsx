@@ -1,6 +1,6 @@
 /** The page Eviction: which keys are evicted next and why, and the memory limit. */
 import { useState } from 'preact/hooks';
-import type { Eviction as View } from '../../src/features/http/shapes/eviction.js';
+import type { Eviction as View } from '../../src/features/inspection/shapes/eviction.js';
 import { clock } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { useRights } from '../data/session.js';

@@ -1,6 +1,6 @@
 /** The page Log: the newest entries, or those around one entry, and the nodes that have them. */
 import { useMemo, useRef, useState } from 'preact/hooks';
-import type { LogPage } from '../../src/features/http/shapes/log.js';
+import type { LogPage } from '../../src/features/inspection/shapes/log.js';
 import { useNow } from '../data/clock.js';
 import { count, plural } from '../data/format.js';
 import { useIsRead } from '../data/reading.js';

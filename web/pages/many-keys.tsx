@@ -4,7 +4,7 @@
  * link to it.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Jobs } from '../../src/features/http/shapes/jobs.js';
+import type { Jobs } from '../../src/features/inspection/shapes/jobs.js';
 import { ResponseError } from '../data/api.js';
 import { useNow } from '../data/clock.js';
 import { about, clock, count, plural } from '../data/format.js';

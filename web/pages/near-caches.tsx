@@ -6,7 +6,7 @@ import type { ComponentChildren } from 'preact';
 import type {
   NearCaches as All,
   NearApplication,
-} from '../../src/features/http/shapes/near-caches.js';
+} from '../../src/features/inspection/shapes/near-caches.js';
 import { clock, count, plural } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { Bar } from '../parts/bar.js';

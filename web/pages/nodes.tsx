@@ -3,11 +3,11 @@
  * members.
  */
 import { useState } from 'preact/hooks';
-import type { Eviction } from '../../src/features/http/shapes/eviction.js';
-import type { Leaders } from '../../src/features/http/shapes/leaders.js';
-import type { LinksReport } from '../../src/features/http/shapes/links.js';
-import type { ClusterNodes } from '../../src/features/http/shapes/nodes.js';
-import type { QueuePage } from '../../src/features/http/shapes/queues.js';
+import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
+import type { Leaders } from '../../src/features/inspection/shapes/leaders.js';
+import type { ClusterNodes } from '../../src/features/inspection/shapes/nodes.js';
+import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
+import type { LinksReport } from '../../src/features/links/shapes/links.js';
 import { useNow } from '../data/clock.js';
 import { cluster as clusterNow } from '../data/cluster.js';
 import { usePolled } from '../data/poll.js';

@@ -1,5 +1,5 @@
 /** The page Queues: which queues and consumer groups have jobs, and whether workers take them. */
-import type { GroupRow, QueuePage, QueueRow } from '../../src/features/http/shapes/queues.js';
+import type { GroupRow, QueuePage, QueueRow } from '../../src/features/inspection/shapes/queues.js';
 import { keyText } from '../data/bytes.js';
 import { about, count, plural } from '../data/format.js';
 import { usePolled } from '../data/poll.js';

@@ -6,7 +6,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { storageFault } from '../../errors.js';
-import { logNumber } from '../../features/changes/feed-id.js';
+import { logNumber } from '../../group/log-number.js';
 import { limits } from '../../limits.js';
 import { firstConfiguration } from '../../node/members/formation.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';

@@ -1,8 +1,9 @@
 /** Reads a backup, and makes a data directory from it with which a new cluster can begin. */
+
 import { TgError } from '../../errors.js';
-import { definitionText, linksIn } from '../../features/links/link-settings.js';
 import { finishRestore } from '../../node/snapshots/recovery.js';
 import { linkPrefix } from '../../statemachine/links/homes.js';
+import { jsonIn } from '../../statemachine/links/stored-texts.js';
 import { type StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
 import { type BackupHead, BackupReader } from '../../storage/backup-format.js';
 import type { DataDirectory } from '../../storage/data-directory.js';
@@ -56,11 +57,12 @@ export async function readBackup(
  * homes of keys in clusters that are in use. Returns the names of the links.
  */
 function pauseLinks(machine: StateMachine): readonly string[] {
-  const links = linksIn(machine);
-  for (const [name, link] of links) {
-    machine.links.set(linkPrefix + name, definitionText({ ...link, isPaused: true }));
-  }
-  return [...links.keys()];
+  return machine.clusterSettings(linkPrefix).flatMap(([setting, text]) => {
+    const link = jsonIn(text);
+    if (link === null) return [];
+    machine.links.set(setting, JSON.stringify({ ...link, isPaused: true }));
+    return [setting.slice(linkPrefix.length)];
+  });
 }
 
 /**

@@ -10,6 +10,7 @@
  */
 
 import type { Group, GroupReport } from '../../group/group.js';
+import { logNumber } from '../../group/log-number.js';
 import type { OtherNodes } from '../../group/membership.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
@@ -37,7 +38,7 @@ import {
 } from './change-reader.js';
 import { ChangeRing, type Cursor, type Mark, type RecordedChange } from './change-ring.js';
 import { FeedFollowers } from './feed-followers.js';
-import { type FeedPlace, fromBegin, logNumber, positionOf } from './feed-id.js';
+import { type FeedPlace, fromBegin, positionOf } from './feed-id.js';
 import { FeedRead, type FeedWanted } from './feed-read.js';
 
 /**

@@ -12,6 +12,7 @@
  * A reader that continues receives the changes after that position, then the keys in the remaining
  * slots.
  */
+import { logs } from '../../group/log-number.js';
 import type { Position } from './change.js';
 
 export interface FeedPlace {
@@ -29,14 +30,8 @@ const placeMax = 9_999_999;
 const allGiven = 920_000_000;
 /** Number of digits of the second number after the part for `due`. */
 const lowDigits = 10;
-const logs = 1000;
 
 export const fromBegin: FeedPlace = { index: 0, place: 0, due: 1 };
-
-/** Returns the number with which all IDs of a cluster end. */
-export function logNumber(clusterId: string | null): number {
-  return clusterId === null ? 0 : Number.parseInt(clusterId.slice(0, 8), 16) % logs;
-}
 
 export function feedId({ index, place, due }: FeedPlace, log: number): string {
   const low = String(place * logs + log);

@@ -1,5 +1,4 @@
 /** Collects what all nodes report, so that any of them can show the whole cluster. */
-import { askAllNodes, askNode } from '../../server/other-nodes.js';
 import type { Exchange } from './exchange.js';
 
 export interface Reports<T> {
@@ -22,8 +21,8 @@ export async function collect<T>(
   const members = server.group.nodes().map(({ id }) => id);
   const answers =
     node === null
-      ? await askAllNodes(server, about, details)
-      : new Map([[node, await askNode(server, node, about, details)]]);
+      ? await server.requests.askAll(about, details)
+      : new Map([[node, await server.requests.ask(node, about, details)]]);
   const byNode = new Map<string, T>();
   for (const [id, answer] of answers) {
     const report = parse(answer);

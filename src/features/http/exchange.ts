@@ -8,8 +8,10 @@ import type { Bodies } from './command.js';
 import { HttpError } from './http-error.js';
 import type { Query } from './percent.js';
 
-export interface Exchange {
+export interface Exchange<Parts = unknown> {
   readonly server: Server;
+  /** The parts of the feature that has added the route. */
+  readonly parts: Parts;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly bodies: Bodies;
@@ -22,6 +24,11 @@ export interface Exchange {
   /** The values of the path parameters, which the path of the route names in braces. */
   readonly named: Readonly<Record<string, Buffer>>;
   readonly query: Query;
+}
+
+/** Returns the exchange as another feature sees it. A copy would create the caller at once. */
+export function withParts<Parts>(exchange: Exchange, parts: Parts): Exchange<Parts> {
+  return Object.create(exchange, { parts: { value: parts } });
 }
 
 /**

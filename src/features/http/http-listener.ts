@@ -28,10 +28,9 @@ import { busy, HttpError } from './http-error.js';
 import { isConsoleRequest, memberOriginOf } from './member-origins.js';
 import { Query } from './percent.js';
 import { checkRequest } from './request-checks.js';
-import type { Method } from './route.js';
+import type { Method, Route } from './route.js';
 import { type Match, Router } from './router.js';
 import { prepareMetrics } from './routes/metrics.js';
-import { routes } from './routes.js';
 
 /** A node that stops keeps idle connections for this time, to answer what still comes. */
 const httpLeaveMsMax = 1000;
@@ -39,6 +38,7 @@ const httpLeaveMsMax = 1000;
 export interface HttpListenerOptions {
   /** If absent, the network of the machine is used. */
   readonly network?: Network;
+  readonly routes: readonly Route[];
   readonly host: string;
   /** The port to listen on. 0 means any free port, which HttpListener.port then returns. */
   readonly port: number;
@@ -81,7 +81,7 @@ export class HttpListener implements ClientListener {
   );
   private readonly listener: Listener;
   private readonly connections = new Map<Socket, Connection>();
-  private readonly router = new Router(routes);
+  private readonly router: Router;
   private readonly bodies: Bodies;
   private readonly access: Access;
   /** Requests that send their body only after the answer 100 Continue. */
@@ -97,6 +97,7 @@ export class HttpListener implements ClientListener {
     private readonly server: Server,
     private readonly options: HttpListenerOptions,
   ) {
+    this.router = new Router(options.routes);
     this.bodies = new Bodies(server.clock);
     this.access = new Access(server, new Set(options.names));
     this.http.on('checkContinue', (request, response) => {
@@ -245,6 +246,7 @@ export class HttpListener implements ClientListener {
     const own = route.hasOwnClient === true ? connection.newCaller() : null;
     let known = own;
     const exchange: Exchange = {
+      parts: null,
       ...{ server, request, response, bodies, access, named, query: Query.of(query) },
       get caller() {
         // One request uses one client to the end. Another client could have the permissions of

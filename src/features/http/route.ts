@@ -33,7 +33,7 @@ export interface Body {
   readonly isOptional?: true;
 }
 
-export interface Route {
+export interface Route<Parts = unknown> {
   readonly method: Method;
   /** `{name}` matches one segment of a path, and `{name...}` at the end matches the rest of it. */
   readonly path: string;
@@ -78,7 +78,7 @@ export interface Route {
   };
   /** The meaning of each status. That of 403 is added to routes with `rights`. */
   readonly answers: Readonly<Record<number, string>>;
-  readonly handle: (exchange: Exchange) => Promise<void> | void;
+  handle(exchange: Exchange<Parts>): Promise<void> | void;
 }
 
 /** Returns the names in braces in the path. */

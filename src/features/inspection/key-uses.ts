@@ -11,6 +11,7 @@ import type { Origin } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
+import type { CommandSampler } from '../../server/metrics/usage.js';
 import type { SpecBase } from '../../statemachine/command-spec.js';
 import { keyPositions, useOfKey } from '../../statemachine/key-arguments.js';
 
@@ -48,7 +49,7 @@ const usesIn = ({ reads, writes }: UseRates) => reads + writes;
 /** Returns false if the estimate is so uncertain that the key may have been met by accident. */
 const isCertain = (uses: Uses) => usesIn(uses) >= 2 * Math.sqrt(uses.variance);
 
-export class KeyUses {
+export class KeyUses implements CommandSampler {
   /** The first character of each name is the number of the database, the others are the key. */
   private readonly keys = new Map<string, Uses>();
   /** The uses of all keys, by database. */

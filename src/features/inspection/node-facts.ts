@@ -16,16 +16,15 @@ interface NodeFactsParts {
   readonly settings: SettingsAccess;
   readonly machineUsage: MachineUsage;
   readonly certificates: () => readonly CertificateFacts[];
-  readonly ownBackupAgeMs: () => number | null;
 }
 
-export function nodeFacts(parts: NodeFactsParts): NodeFacts {
+/** `backupAgeMs` is the age of the newest backup that this node wrote, or null if it writes none. */
+export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): NodeFacts {
   const { report, stats, clock, settings, machineUsage } = parts;
   const { keys, usedBytes } = report.keyspaceInfo();
   const readsOld = settings.redisValue('replica-reads') === 'local';
   const loading = report.loadingInfo();
   const upMs = clock.wallMs() - stats.startedAtMs;
-  const backupAgeMs = parts.ownBackupAgeMs();
   return {
     standing: report.memberStatus(),
     version,

@@ -7,8 +7,8 @@ import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { whileWaiting } from '../../server/clients/blocked.js';
 import type { Client } from '../../server/clients/client.js';
-import { whileWaiting } from '../../server/clients/waiting.js';
 import type { CommandTable } from '../../server/command-table.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
 import { DATABASES_MAX } from '../../statemachine/keyspace/databases.js';
@@ -44,6 +44,7 @@ export function linkCommands(parts: LinkCommandParts): LocalSpec[] {
         ...shared,
         acl: ['admin', 'slow', 'dangerous'],
         flags: ['admin', 'noscript', 'no_multi'],
+        isSecret: (args, at) => at >= 4 && args.is(at - 1, 'PASSWORD'),
         summary: 'Manages links, which copy keys from other clusters.',
         syntax:
           '<LIST | ADD name servers [AS own-name] PREFIX prefix [PREFIX prefix ...] [USER user] ' +

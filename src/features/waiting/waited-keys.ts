@@ -5,7 +5,7 @@
  * themselves.
  */
 
-import type { Group, Refusal } from '../../group/group.js';
+import type { Group } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import type { ClientWait } from '../../group/node-reports.js';
 import { limits } from '../../limits.js';
@@ -158,11 +158,5 @@ export class WaitedKeys {
       // If the log does not take them, the next wait tries again.
       void this.writer.write(keepSpec, keys);
     });
-  }
-
-  /** Returns why the cluster cannot keep keys yet: a member runs an older version. */
-  async refusal(): Promise<Refusal | null> {
-    const outcome = await this.writer.write(keepSpec, []);
-    return 'refusal' in outcome ? outcome.refusal : null;
   }
 }

@@ -11,8 +11,9 @@ import { limits } from '../../limits.js';
 import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { commandOfAll } from '../../resp/words.js';
+import { noLeaderInTime, replyNothing, whileWaiting } from '../../server/clients/blocked.js';
 import type { Client } from '../../server/clients/client.js';
-import { noLeaderInTime, replyNothing, whileWaiting } from '../../server/clients/waiting.js';
+import type { BlockingWrites } from '../../server/extension.js';
 import type { LocalSpec } from '../../server/local-spec.js';
 import type { UsageMeter } from '../../server/metrics/usage.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
@@ -113,7 +114,7 @@ function mayHaveMoved(waiting: WaitingClient): boolean {
   return messages > 0 && !isNumbered(waiting) && spec.waiting!.undoneBy(args) === null;
 }
 
-export class WaitingClients implements KeyListener {
+export class WaitingClients implements KeyListener, BlockingWrites {
   readonly queue: WaitQueue;
   /** The name of this process in the state. */
   private readonly owner: string;

@@ -46,6 +46,16 @@ interface Starting {
 
 const plainTextReason = 'this port accepts only TLS connections, and the client sent plain text';
 
+/** What differs between the ports that use TLS. */
+export interface TlsPort {
+  /** The name of the port in the log. */
+  readonly name: string;
+  /** The setting that says whether clients must show a certificate. */
+  readonly clientsSetting: string;
+  /** Returns what a refused client receives. */
+  readonly refusalText: (reason: string) => string;
+}
+
 export class ServerTls {
   /** By address and port of the other side. */
   private readonly starting = new Map<string, Starting>();

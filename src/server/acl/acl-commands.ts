@@ -46,9 +46,17 @@ export class AclCommands {
   private readonly byName = new Map<string, RuledCommand>();
   private readonly subcommands = new Map<string, RuledCommand[]>();
   /** The command whose rules apply, for each specification that was checked. */
-  private readonly ruledBy = new WeakMap<RuledCommand, RuledCommand>();
+  private ruledBy = new WeakMap<RuledCommand, RuledCommand>();
 
   constructor(specs: readonly ListedCommand[]) {
+    this.replace(specs);
+  }
+
+  /** Users that exist must be parsed again afterwards. */
+  replace(specs: readonly ListedCommand[]): void {
+    this.byName.clear();
+    this.subcommands.clear();
+    this.ruledBy = new WeakMap();
     for (const spec of specs) {
       const subcommands = [...(spec.subcommands?.values() ?? [])];
       for (const each of spec.oneCommand === true ? [spec] : [spec, ...subcommands]) {

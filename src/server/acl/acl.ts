@@ -111,6 +111,13 @@ export class Acl {
     });
   }
 
+  /** Called when the table has its commands. */
+  commandsAdded(): void {
+    this.commands.replace(this.parts.table.all);
+    this.known.clear();
+    this.follow(null);
+  }
+
   /**
    * Whether clients are authenticated as the default user without a login (Redis: authRequired).
    */

@@ -7,7 +7,7 @@ import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js'
 import { TransactionBuilder } from '../../statemachine/transaction.js';
 import type { Login } from '../acl/login.js';
 import type { User } from '../acl/user.js';
-import type { Wait } from './waiting.js';
+import type { Wait } from './blocked.js';
 
 /** A command that the server runs itself. LocalSpec adds what only COMMAND and ACL need. */
 export interface LocalCommand extends SpecBase {
@@ -87,10 +87,8 @@ export class Session {
   maintenance: MaintenanceMode | null = null;
   /** True after MONITOR. */
   monitors = false;
-  /** True if the client receives changes to keys (server/changes/). */
+  /** True if the client receives changes to keys without asking for each. */
   follows = false;
-  /** True if the client has read changes with XREAD. */
-  readsFeed = false;
   /** Set while a blocking command such as WAIT waits. */
   blocked: Wait | null = null;
   /** The commands queued since MULTI; null outside a transaction. */

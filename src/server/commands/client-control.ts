@@ -2,13 +2,13 @@
  * CLIENT KILL, PAUSE, UNPAUSE, REPLY and UNBLOCK, with which a client controls others of its node.
  */
 
-import type { WaitingClients } from '../../features/waiting/waiting-clients.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
+import type { Extensions } from '../extensions.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 
 /** The parts of the server that these commands use. */
@@ -17,7 +17,7 @@ export interface ClientControlParts {
   readonly clients: ReadonlyMap<number, Client>;
   readonly acl: Acl;
   readonly pause: ClientPause;
-  readonly waitingClients: WaitingClients;
+  readonly extensions: Extensions;
 }
 
 /** For subcommands of CLIENT that concern other clients. */
@@ -147,13 +147,14 @@ function close(
  * element that is added after the reply. Within a transaction, no command can wait.
  */
 function answerAfterWaits(
-  { waitingClients }: ClientControlParts,
+  { extensions }: ClientControlParts,
   own: Client,
   ended: readonly Client[],
   reply: ReplySink,
   answer: Answer,
 ): Outcome {
-  const dequeued = own.session.queued === null ? waitingClients.whenDequeued(ended) : null;
+  const blocking = own.session.queued === null ? extensions.blockingWrites : null;
+  const dequeued = blocking?.whenDequeued(ended) ?? null;
   return dequeued === null ? answer(reply) : dequeued.then(() => answer(own.reply));
 }
 

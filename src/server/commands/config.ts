@@ -1,10 +1,11 @@
 /** CONFIG, which reads and changes the settings of this node and those that all nodes share. */
 
-import type { WaitedKeys } from '../../features/waiting/waited-keys.js';
 import { matchesGlob } from '../../group/glob-names.js';
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import { LogWriter } from '../../group/log-writer.js';
 import { seenBy } from '../../group/nodes.js';
 import { changeRefusal, refusalText } from '../../group/refusals.js';
+import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -35,7 +36,7 @@ export interface ConfigCommandParts {
   readonly acl: Acl;
   readonly stats: ServerStats;
   readonly usage: UsageMeter;
-  readonly waitedKeys: WaitedKeys;
+  readonly clock: Clock;
 }
 
 const shared = {
@@ -219,16 +220,17 @@ async function share(
   changes: readonly Change[],
   args: Args,
 ): Promise<void> {
-  const { acl, settings, group, waitedKeys } = parts;
+  const { acl, settings, group, clock } = parts;
   // settings.set() has checked and normalized the values, for example "1gb" to a number of bytes.
   const valueIn = (name: string) => settings.redisValue(name) ?? '';
   const shared = changes.filter(({ name }) => isShared(parts, name));
   const keeps = shared.some(({ name }) => name === keepPrefixes && valueIn(name) !== '');
-  const refusal = keeps ? await waitedKeys.refusal() : null;
-  if (refusal !== null) {
+  // Keeping no key is refused if a member runs a version that cannot keep keys.
+  const kept = keeps ? await new LogWriter(group, clock).write(keepSpec, []) : null;
+  if (kept !== null && 'refusal' in kept) {
     revert(parts, changes);
     const spec = { keys: noKeys, name: keepPrefixes, level: keepSpec.level! };
-    return client.reply.error(refusalText(refusal, seenBy(client, group), spec, args));
+    return client.reply.error(refusalText(kept.refusal, seenBy(client, group), spec, args));
   }
   const outcome = await acl.change(client, args, () =>
     shared.flatMap(({ name }) =>

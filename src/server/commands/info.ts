@@ -1,9 +1,6 @@
 /** INFO. The sections and their fields have the order of Redis, followed by those of tgcache. */
+
 import { arch, platform, release, totalmem } from 'node:os';
-import { backupAgeMs, lastBackup } from '../../features/backups/last-backup.js';
-import type { LinkClients } from '../../features/links/link-status.js';
-import type { KeyWaits } from '../../features/waiting/key-waits.js';
-import type { WaitingClients } from '../../features/waiting/waiting-clients.js';
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import type { CertificateFacts } from '../../group/node-reports.js';
 import { leaderNode, redisNodeId, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
@@ -14,6 +11,8 @@ import { bytesOfSetting, type SettingsAccess } from '../../settings/settings-acc
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
+import type { InfoFields as Fields, InfoAddition } from '../extension.js';
+import type { Extensions } from '../extensions.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local } from '../local-spec.js';
 import type { MachineUsage } from '../metrics/machine-usage.js';
@@ -42,14 +41,10 @@ export interface InfoCommandParts {
   readonly usage: UsageMeter;
   readonly pause: ClientPause;
   readonly pubsub: PubSub;
-  readonly linkClients: LinkClients;
   readonly tracking: Tracking;
-  readonly waitingClients: WaitingClients;
-  readonly keyWaits: KeyWaits;
+  readonly extensions: Extensions;
   readonly certificates: () => readonly CertificateFacts[];
 }
-
-type Fields = Iterable<readonly [string, string | number]>;
 
 interface Section {
   readonly title: string;
@@ -62,7 +57,7 @@ function section(title: string, fields: Section['fields'], byDefault = true): Se
   return { title, byDefault, fields };
 }
 
-const sections: readonly Section[] = [
+const ownSections: readonly Section[] = [
   section('Server', server),
   section('Clients', clientStats),
   section('Memory', memory),
@@ -78,7 +73,6 @@ const sections: readonly Section[] = [
   section('Keyspace', keyspace),
   section('TLS', tls),
   section('Raft', (parts) => parts.report.raftInfo()),
-  section('Links', links),
 ];
 
 export function infoCommands(parts: InfoCommandParts): LocalSpec[] {
@@ -89,7 +83,24 @@ export function infoCommands(parts: InfoCommandParts): LocalSpec[] {
     summary: 'Returns information and statistics about the server.',
     syntax: '[section [section ...]]',
   } as const;
-  return [local('info', -1, described, (client, args, reply) => info(parts, client, args, reply))];
+  const sections = withAdditions(parts.extensions.all.flatMap(({ info = [] }) => info));
+  const run: LocalSpec['run'] = (client, args, reply) => info(parts, sections, client, args, reply);
+  return [local('info', -1, described, run)];
+}
+
+function withAdditions(additions: readonly InfoAddition[]): readonly Section[] {
+  const sections = new Map(ownSections.map((each) => [each.title, each]));
+  for (const { section: title, after, fields } of additions) {
+    const before = sections.get(title) ?? section(title, () => []);
+    const joined: Section['fields'] = (parts, client) => {
+      const all = [...before.fields(parts, client)];
+      const at = all.findIndex(([name]) => name === after);
+      all.splice(at < 0 ? all.length : at + 1, 0, ...fields());
+      return all;
+    };
+    sections.set(title, section(title, joined, before.byDefault));
+  }
+  return [...sections.values()];
 }
 
 /**
@@ -101,7 +112,13 @@ function isWanted({ title, byDefault }: Section, wanted: ReadonlySet<string>): b
   return byDefault && (wanted.size === 0 || wanted.has('default'));
 }
 
-function info(parts: InfoCommandParts, client: Client, args: Args, reply: ReplySink): void {
+function info(
+  parts: InfoCommandParts,
+  sections: readonly Section[],
+  client: Client,
+  args: Args,
+  reply: ReplySink,
+): void {
   const wanted = new Set<string>();
   for (let index = 1; index < args.count; index++) wanted.add(args.text(index).toLowerCase());
   const shown: string[] = [];
@@ -110,7 +127,7 @@ function info(parts: InfoCommandParts, client: Client, args: Args, reply: ReplyS
     const lines = [...each.fields(parts, client)].map(([field, value]) => `${field}:${value}\r\n`);
     const text = `# ${each.title}\r\n${lines.join('')}`;
     // Error codes are bytes that a script may have chosen. All other fields are text.
-    shown.push(each.fields === errorstats ? text : bytesOfSetting(text));
+    shown.push(each.title === 'Errorstats' ? text : bytesOfSetting(text));
   }
   reply.verbatim('txt', shown.join('\r\n'));
 }
@@ -153,7 +170,7 @@ function server(parts: InfoCommandParts): Fields {
 }
 
 function clientStats(parts: InfoCommandParts): Fields {
-  const { clients, live, tracking, pause, waitingClients, keyWaits } = parts;
+  const { clients, live, tracking, pause } = parts;
   let limited = 0;
   let blocked = 0;
   let watching = 0;
@@ -180,8 +197,6 @@ function clientStats(parts: InfoCommandParts): Fields {
     ['pubsub_clients', listening],
     ['watching_clients', watching],
     ['clients_in_timeout_table', limited],
-    ['total_blocking_keys', new Set([...waitingClients.keyNames(), ...keyWaits.names]).size],
-    ['total_blocking_keys_on_nokey', waitingClients.keyNames(true).size],
     ['paused_reason', pause.kind === null ? 'none' : 'client_pause'],
     ['paused_actions', pause.kind ?? 'none'],
     ['paused_timeout_milliseconds', pause.leftMs],
@@ -345,30 +360,12 @@ function persistence(parts: InfoCommandParts): Fields {
     ['aof_last_cow_size', 0],
     ['module_fork_in_progress', 0],
     ['module_fork_last_cow_size', 0],
-    // The newest backup of the cluster; 0 and -1 if there is none.
-    ['backup_last_time', Math.floor((lastBackup(parts.sharedSettings)?.takenAtMs ?? 0) / 1000)],
-    ['backup_age_seconds', backupAgeSeconds(parts)],
     ['storage', parts.settings.redisValue('storage') ?? ''],
     // 0 means that the file system does not report it.
     ['disk_free_bytes', parts.machineUsage.disk?.freeBytes ?? 0],
     ['disk_total_bytes', parts.machineUsage.disk?.totalBytes ?? 0],
     ...loading(parts),
   ];
-}
-
-function backupAgeSeconds({ sharedSettings, clock }: InfoCommandParts): number {
-  const ageMs = backupAgeMs(sharedSettings, clock.wallMs());
-  return Number.isFinite(ageMs) ? Math.floor(ageMs / 1000) : -1;
-}
-
-/** The links that bring keys from other clusters. Only the leader knows their state. */
-function links({ linkClients }: InfoCommandParts): Fields {
-  const seconds = (ms: number | null) => (ms === null ? -1 : Math.floor(ms / 1000));
-  return linkClients.statuses.map(({ name, state, behindMs, behindEntries, keys, copies }) => [
-    `link_${name}`,
-    `state=${state},behind_seconds=${seconds(behindMs)},behind_entries=${behindEntries ?? -1},` +
-      `keys=${keys},copies=${copies}`,
-  ]);
 }
 
 /** There is only one process, and its main thread is not measured separately. */

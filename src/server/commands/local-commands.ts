@@ -20,7 +20,7 @@ import { scriptingCommands } from './scripting.js';
 import { type SentinelCommandParts, sentinelCommands } from './sentinel.js';
 import { type ServerCommandParts, serverCommands } from './server.js';
 import { type SlowLogCommandParts, slowLogCommands } from './slowlog.js';
-import { type StreamCommandParts, streamCommands } from './streams.js';
+import { streamCommands } from './streams.js';
 import { type TransactionCommandParts, transactionCommands } from './transactions.js';
 import { waitCommands } from './wait.js';
 
@@ -41,7 +41,6 @@ type LocalCommandParts = AclCommandParts &
   SentinelCommandParts &
   ServerCommandParts &
   SlowLogCommandParts &
-  StreamCommandParts &
   TransactionCommandParts &
   StoredWritesParts;
 
@@ -66,7 +65,7 @@ export function localCommands(parts: LocalCommandParts): (LocalSpec | SessionRea
     ...clusterCommands(parts),
     ...pubsubCommands(parts),
     ...sentinelCommands(parts),
-    ...streamCommands(parts),
+    ...streamCommands,
     ...transactionCommands(parts),
   ];
 }

@@ -1,9 +1,5 @@
 /** TIME, ROLE, LOLWUT, SHUTDOWN, TGCACHE and MODULE. */
 
-import { type BackupCommandParts, backupCommand } from '../../features/backups/backup-command.js';
-import { type NearCommandParts, nearCommand } from '../../features/changes/near-command.js';
-import { type PlacedGetParts, placedGet } from '../../features/changes/placed-get.js';
-import { type LinkCommandParts, linkCommands } from '../../features/links/link-commands.js';
 import type { Group, GroupReport } from '../../group/group.js';
 import { type GroupView, leaderNode, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
 import type { Clock } from '../../ports.js';
@@ -12,6 +8,7 @@ import { writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { raiseLevelSpec } from '../../statemachine/raise-level.js';
 import type { Client } from '../clients/client.js';
+import type { Extensions } from '../extensions.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { redisVersion } from './info.js';
 import { type MemberCommandParts, memberCommands } from './member.js';
@@ -20,13 +17,10 @@ import { type TokenCommandParts, tokenCommands } from './token.js';
 
 /** The parts of the server that these commands use. */
 export interface ServerCommandParts
-  extends BackupCommandParts,
-    LinkCommandParts,
-    MemberCommandParts,
-    NearCommandParts,
+  extends MemberCommandParts,
     OnceCommandParts,
-    PlacedGetParts,
     TokenCommandParts {
+  readonly extensions: Extensions;
   readonly onShutdown: () => void;
   readonly group: Group;
   readonly report: GroupReport;
@@ -157,15 +151,12 @@ function stateCommands(parts: ServerCommandParts): LocalSpec[] {
           client.reply.text(digest);
         },
       ),
-      placedGet(parts),
-      nearCommand(parts),
       ...onceCommands(parts),
       forward,
       ...memberCommands(parts),
       raiseLevelSpec,
       ...tokenCommands(parts),
-      backupCommand(parts),
-      ...linkCommands(parts),
+      ...parts.extensions.all.flatMap(({ subcommands = [] }) => subcommands),
     ]),
   ];
 }

@@ -1,8 +1,8 @@
 /** WAIT and WAITAOF, which wait until the writes of a client are stored on more nodes. */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { whileWaiting } from '../clients/blocked.js';
 import type { Client } from '../clients/client.js';
-import { whileWaiting } from '../clients/waiting.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import { type StoredWritesParts, storedWrites } from '../stored-writes.js';
 

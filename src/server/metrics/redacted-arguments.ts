@@ -15,8 +15,8 @@ export const logBytesMax = 128;
 const bytesOfArgument = 16;
 
 /** Returns whether argument `at` may contain a secret. */
-function isSecret(name: string, args: Args, at: number): boolean {
-  switch (name) {
+function isSecret(spec: SpecBase, args: Args, at: number): boolean {
+  switch (fullName(spec)) {
     case 'auth':
       return true;
     case 'hello':
@@ -26,12 +26,8 @@ function isSecret(name: string, args: Args, at: number): boolean {
     case 'acl|setuser':
     case 'tgcache|session':
       return at >= 2;
-    case 'tgcache|link':
-      return at >= 4 && args.is(at - 1, 'PASSWORD');
-    case 'tgcache|link-set':
-      return at >= 1;
     default:
-      return false;
+      return spec.isSecret?.(args, at) === true;
   }
 }
 
@@ -42,7 +38,7 @@ function isSecret(name: string, args: Args, at: number): boolean {
 function shown(spec: SpecBase, args: Args, at: number, bytesMax: number): string {
   // The log of the cluster does not store command names.
   if (at === 0 && args.length(0) === 0) return spec.container ?? spec.name;
-  if (at > 0 && isSecret(fullName(spec), args, at)) return hidden;
+  if (at > 0 && isSecret(spec, args, at)) return hidden;
   const more = args.length(at) - bytesMax;
   const { buffer, byteOffset } = args.bytes;
   const kept = Buffer.from(

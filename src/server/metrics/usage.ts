@@ -5,7 +5,6 @@
  * sixteen is measured and represents the others.
  */
 
-import type { KeyUses } from '../../features/inspection/key-uses.js';
 import type { ExecutionMeter, Group, Origin } from '../../group/group.js';
 import { LatencyHistogram } from '../../group/latency-histogram.js';
 import type { Clock } from '../../ports.js';
@@ -71,7 +70,6 @@ export class CommandUsage {
 
 export interface UsageParts {
   readonly stats: ServerStats;
-  readonly keyUses: KeyUses;
   readonly live: LiveSettings;
   readonly slowLog: SlowLog;
   readonly latency: LatencyEvents;
@@ -79,7 +77,15 @@ export interface UsageParts {
   readonly group: Group;
 }
 
+/** Looks at some of the commands that ran. */
+export interface CommandSampler {
+  /** Called once for each command. Returns whether to pass it to add(). */
+  isSampled(): boolean;
+  add(origin: Origin, spec: SpecBase, args: Args, database: number): void;
+}
+
 export class UsageMeter implements ExecutionMeter {
+  sampler: CommandSampler | null = null;
   private bySpec = new Map<SpecBase, CommandUsage>();
   /** EXEC has two specifications, one for the client and one for the log. */
   private byName = new Map<string, CommandUsage>();
@@ -90,12 +96,10 @@ export class UsageMeter implements ExecutionMeter {
   private errorsBefore = 0;
 
   private readonly stats: ServerStats;
-  private readonly keyUses: KeyUses;
   private readonly live: LiveSettings;
 
   constructor(private readonly parts: UsageParts) {
     this.stats = parts.stats;
-    this.keyUses = parts.keyUses;
     this.live = parts.live;
   }
 
@@ -136,10 +140,10 @@ export class UsageMeter implements ExecutionMeter {
   }
 
   end(origin: Origin, spec: SpecBase, args: Args, begun: number): void {
-    const { live, keyUses } = this;
+    const { live, sampler } = this;
     if (this.stats.errors !== this.errorsBefore) this.current.failed++;
     if (isExec(spec)) this.countQueued(origin, args);
-    else if (keyUses.isSampled()) keyUses.add(origin, spec, args, origin.database);
+    else if (sampler?.isSampled()) sampler.add(origin, spec, args, origin.database);
     if (begun === untimed) return;
     if (!this.bySpec.has(spec)) this.countAgain(spec);
     const ms = this.parts.clock.monotonicMs() - begun;
@@ -228,11 +232,11 @@ export class UsageMeter implements ExecutionMeter {
   }
 
   private countQueued(origin: Origin, args: Args): void {
-    const { keyUses } = this;
+    const { sampler } = this;
     forEachQueued(args, (opcode, queued, database) => {
       const spec = specByOpcode(opcode);
       this.of(spec).calls++;
-      if (keyUses.isSampled()) keyUses.add(origin, spec, queued, database);
+      if (sampler?.isSampled()) sampler.add(origin, spec, queued, database);
     });
   }
 }

@@ -21,7 +21,7 @@ export class KeyListeners {
   }
 }
 
-/** Only the recorder of changes for links uses `regrouped`, `lacked` and `members`. */
+/** At most one of the listeners has `members`. */
 function all(listeners: readonly KeyListener[]): KeyListener {
   const { members } = listeners.find((listener) => listener.members !== undefined) ?? {};
   return {

@@ -170,6 +170,7 @@ export const linkSetSpec: WriteSpec = {
     set,
   ),
   container: 'tgcache',
+  isSecret: () => true,
 };
 
 /** Returns whether the batch writes keys, and does not only delete some. */

@@ -1,6 +1,8 @@
 /** XREAD of the changes to keys, as Redis clients send it. */
+
 import type { Redis } from 'ioredis';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import { limits } from '../../../src/limits.js';
 import { type ScenarioNode, startCluster, startNode, until } from '../../scenario/index.js';
 import { blockedAt, cutOff } from '../situations.js';
@@ -267,7 +269,7 @@ describe('a feed ends', () => {
     await tooOld(`${Number(index) + 1}-${second}`);
     await tooOld('1');
     await redis.set('n:1', 'x');
-    node.server.changes.replaced();
+    node.use(features.changes).feed.replaced();
     await tooOld(from);
   });
 

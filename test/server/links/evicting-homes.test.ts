@@ -1,11 +1,13 @@
 /** A home moves between clusters that evict keys, each by its own limits. */
+
 import { beforeEach, expect, it } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import { pass, type ScenarioNode, startNode, until } from '../../scenario/index.js';
 
 let eu: ScenarioNode;
 let us: ScenarioNode;
 
-const statusAt = (node: ScenarioNode) => node.server.linkClients.statuses[0]!;
+const statusAt = (node: ScenarioNode) => node.use(features.links).linkClients.statuses[0]!;
 
 async function link(to: ScenarioNode, from: ScenarioNode, ...words: string[]): Promise<void> {
   const [name, ...more] = words;

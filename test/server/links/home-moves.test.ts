@@ -2,6 +2,7 @@
 
 import type { Redis } from 'ioredis';
 import { beforeAll, expect, it, vi } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
 import type { WriteSpec } from '../../../src/statemachine/command-spec.js';
 import { linkApplySpec, specByName } from '../../../src/statemachine/keyspace-commands.js';
@@ -18,7 +19,7 @@ async function start(): Promise<Place> {
   return { node, redis: node.ioredis() };
 }
 
-const statusAt = ({ node }: Place) => node.server.linkClients.statuses[0]!;
+const statusAt = ({ node }: Place) => node.use(features.links).linkClients.statuses[0]!;
 
 let eu: Place;
 let us: Place;

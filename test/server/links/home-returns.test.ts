@@ -1,11 +1,13 @@
 /** A home moves away and back at once, while clients write in both clusters. */
+
 import { expect, it } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import type { LinkRequest } from '../../../src/features/links/link-messages.js';
 import { howMany } from '../../full.js';
 import { pass, type ScenarioNode, scenario, startNode, until } from '../../scenario/index.js';
 import { FakeHome } from './fake-home.js';
 
-const statusAt = (node: ScenarioNode) => node.server.linkClients.statuses[0]!;
+const statusAt = (node: ScenarioNode) => node.use(features.links).linkClients.statuses[0]!;
 const isHome = (node: ScenarioNode) => node.machine.homes.here.length === 1;
 
 async function link(to: ScenarioNode, name: string, port: number, own: string): Promise<void> {

@@ -1,6 +1,8 @@
 /** What a link does with the answers of the other cluster, also with wrong ones. */
+
 import type { Redis } from 'ioredis';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import { faultIn } from '../../../src/features/links/copied-batch.js';
 import { LinkConnection } from '../../../src/features/links/link-connection.js';
 import { batchHeadIn } from '../../../src/features/links/link-messages.js';
@@ -30,7 +32,7 @@ async function start(): Promise<void> {
 /** Waits until the link has applied this number of batches of the connection. */
 const requests = (batches: number) =>
   eventually(() => home.nexts.length, limits.linkBatchesInFlight + batches);
-const links = () => node.server.linkClients;
+const links = () => node.use(features.links).linkClients;
 const error = () => links().statuses[0]!.error;
 const position = () => positionOf(node.parts.sharedSettings, 'eu');
 

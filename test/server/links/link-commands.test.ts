@@ -1,6 +1,8 @@
 /** TGCACHE LINK and LINK-READ, as operators and other clusters send them. */
+
 import type { Redis } from 'ioredis';
 import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import type { BatchHead, LinkRequest } from '../../../src/features/links/link-messages.js';
 import { NoAnswer } from '../../../src/features/links/link-status.js';
 import { limits } from '../../../src/limits.js';
@@ -335,7 +337,7 @@ it('says whether a home may move that has not answered', async () => {
   const homes = { 'i:': { home: 'sa', epoch: 9, via: [] } };
   await link('ADD', 'sa', 'host:1', 'PREFIX', 'i:');
   await open({ linked: ['i:'], prefixes: ['i:'], homes });
-  const ask = vi.spyOn(node.server.linkClients, 'ask');
+  const ask = vi.spyOn(node.use(features.links).linkClients, 'ask');
   onTestFinished(() => ask.mockRestore());
   for (const [answer, shown] of [
     [
@@ -360,7 +362,7 @@ it('replaces copies by those from the same home without a question', async () =>
   expect(
     JSON.parse(String(await reader.call('TGCACHE', 'LINK-READ', 'HOMES', 'j:', 'k:'))),
   ).toEqual({ homes: { 'j:': known } });
-  const ask = vi.spyOn(node.server.linkClients, 'ask');
+  const ask = vi.spyOn(node.use(features.links).linkClients, 'ask');
   onTestFinished(() => ask.mockRestore());
   const add = () => link('ADD', 'oc', 'host:1', 'PREFIX', 'j:');
   for (const answer of [

@@ -2,8 +2,10 @@
  * Random changes of all types in one cluster arrive in another, whatever happens to the connection,
  * and although keys are evicted there.
  */
+
 import type { Redis } from 'ioredis';
 import { beforeAll, expect, it } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import { Prng } from '../../../src/statemachine/prng.js';
 import { howMany } from '../../full.js';
 import { type ScenarioNode, startNode } from '../../scenario/index.js';
@@ -108,7 +110,7 @@ function evict(): void {
 
 function disconnect(): void {
   for (const client of home.server.clients.values()) {
-    if (home.server.linkReaders.find(client) !== null) client.close();
+    if (home.use(features.links).linkReaders.find(client) !== null) client.close();
   }
 }
 

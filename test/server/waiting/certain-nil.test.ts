@@ -1,5 +1,7 @@
 /** Nil means that a waiting command has taken nothing, and that there was nothing to take. */
+
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import { limits } from '../../../src/limits.js';
 import {
   type Cluster,
@@ -102,7 +104,7 @@ describe('in a cluster', () => {
       await pass(20);
       await cutOff(cluster, follower);
       cluster.links.disconnect(leader.id, follower.id);
-      await until(() => [...leader.server.waitingClients.queue.owners].length === 0);
+      await until(() => [...leader.use(features.waiting).waitingClients.queue.owners].length === 0);
       await addJobs();
       blockedAt(follower)[0]!.close();
       expect(await replied).toBe('closed');

@@ -1,5 +1,7 @@
 /** A wait that has ended, for example by CLIENT KILL, takes nothing that is added afterwards. */
+
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import type { WaitChanges } from '../../../src/features/waiting/messages.js';
 import { limits } from '../../../src/limits.js';
 import { type Cluster, encode, now, pass, startCluster, until } from '../../scenario/index.js';
@@ -145,7 +147,7 @@ describe('after a short break between a node and the leader', () => {
 
 it('a client of a node of 0.4.0 that has lost its rights moves no later job', async () => {
   const { leader } = cluster;
-  const { queue } = leader.server.waitingClients;
+  const { queue } = leader.use(features.waiting).waitingClients;
   const change = queue.change.bind(queue);
   vi.spyOn(queue, 'change').mockImplementation((details) => {
     const { owner, begun, ended } = details as WaitChanges;

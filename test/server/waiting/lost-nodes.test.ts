@@ -1,7 +1,8 @@
 /** Clients that wait for elements at a follower, which is lost, cut off or started again. */
+
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import { waitingClients } from '../../../src/features/waiting/messages.js';
-import { answerOf } from '../../../src/server/other-nodes.js';
 import { noAttempt } from '../../../src/statemachine/handed-out/hand-out-commands.js';
 import { handOutSpec } from '../../../src/statemachine/keyspace-commands.js';
 import { howMany } from '../../full.js';
@@ -114,7 +115,7 @@ describe('a client of a node that was cut off', () => {
     await pass(200);
     await push('job');
     expect(await jobs()).toBe(1);
-    expect([...leader.server.waitingClients.queue.owners]).toHaveLength(1);
+    expect([...leader.use(features.waiting).waitingClients.queue.owners]).toHaveLength(1);
     cluster.heal();
     await expectReply(worker, ...job);
   });
@@ -145,7 +146,7 @@ describe('an element of a lost node', () => {
     const worker = await workers(leader, [...once, ...pop]);
     await push('job', 'next');
     await expectReply(worker, ...job);
-    await until(() => [...leader.server.waitingClients.queue.owners].length === 0);
+    await until(() => [...leader.use(features.waiting).waitingClients.queue.owners].length === 0);
     expect(await jobs()).toBe(1);
   });
 });
@@ -198,7 +199,7 @@ describe('the clients of a lost node', () => {
     const words = ['brpoplpush', 'k', 'active', '0'];
     const wait = { wait: 0, database: 0, words, attempt: noAttempt, waitedMs: 0, usersMark: 0 };
     const changes = { owner: 'n2/a', begun: [{ ...wait, isNew: true }], ended: [] };
-    expect(await answerOf(leader.server, waitingClients, changes)).toEqual({
+    expect(await leader.server.requests.answer(waitingClients, changes)).toEqual({
       ended: [],
       refused: [],
     });

@@ -1,5 +1,7 @@
 /** Keys that are never evicted because clients have waited for them, and `keep-prefixes`. */
+
 import { beforeEach, expect, it } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import type { RespPipe } from '../../conformance/resp-pipe.js';
 import { pass, type ScenarioNode, startNode, until } from '../../scenario/index.js';
 import { ask } from '../../scenario/users.js';
@@ -57,10 +59,12 @@ it('the history of a key names the client that got an element, and its command',
   const worker = await node.pipe();
   await ask(worker, 'CLIENT SETNAME worker');
   const job = ask(worker, 'BLPOP jobs 0');
-  await until(() => node.server.waitedKeys.report.total === 1);
+  await until(() => node.use(features.waiting).waitedKeys.report.total === 1);
   await ask(client, 'RPUSH jobs a b');
   await job;
-  const { changes } = node.server.keyHistory.answer({ key: 'jobs', database: 0, count: 9 })!;
+  const { changes } = node
+    .use(features.inspection)
+    .keyHistory.answer({ key: 'jobs', database: 0, count: 9 })!;
   const named = changes.map(({ event, command, client: by }) => [event, command, by?.name]);
   expect(named).toEqual([
     ['lpop', 'blpop', 'worker'],

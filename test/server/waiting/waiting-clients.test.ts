@@ -1,13 +1,13 @@
 /** Clients that wait for elements at a single node, and elements whose clients are lost. */
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import {
   keyHistory,
   type PastChanges,
 } from '../../../src/features/inspection/key-history/key-history.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
 import { limits } from '../../../src/limits.js';
-import { answerOf } from '../../../src/server/other-nodes.js';
 import { handOutSpec, settleSpec } from '../../../src/statemachine/keyspace-commands.js';
 import {
   type Client,
@@ -234,7 +234,7 @@ it('the history of a key names the client that waited, and its command', async (
   await ask('RPUSH', 'k', 'job', 'next');
   await worker.take(job.length);
   const asked = { key: 'k', database: 0, count: 1 };
-  const { changes } = (await answerOf(node.server, keyHistory, asked)) as PastChanges;
+  const { changes } = (await node.server.requests.answer(keyHistory, asked)) as PastChanges;
   expect(changes).toMatchObject([{ event: 'lpop', command: 'blpop', client: { id } }]);
 });
 
@@ -440,7 +440,7 @@ describe('what no node can take back', () => {
 
   it('is not given to a client that has left', async () => {
     await block('XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '60000', 'STREAMS', 's', '>');
-    await until(() => [...node.server.waitingClients.queue.owners].length === 1);
+    await until(() => [...node.use(features.waiting).waitingClients.queue.owners].length === 1);
     blocked()[0]!.close();
     await pass(5);
     await ask('XADD', 's', '1-0', 'a', 'job');
@@ -495,7 +495,7 @@ describe('TGCACHE ONCE with a command that waits', () => {
 
 it('a client waits again when the leader has given up its node', async () => {
   await block('BLPOP', 'k', '0');
-  const { queue } = node.server.waitingClients;
+  const { queue } = node.use(features.waiting).waitingClients;
   await until(() => [...queue.owners].length === 1);
   const [owner] = queue.owners;
   await new LogWriter(node.group, node.server.clock).write(settleSpec, ['return', owner!]);

@@ -1,4 +1,5 @@
 /** One of several linked clusters: its nodes, the network between them, and what they agree on. */
+import * as features from '../../../src/features/features.js';
 import { digestOf, type PrefixDigest } from '../../../src/features/links/prefix-digest.js';
 import {
   decodePrefix,
@@ -124,7 +125,7 @@ export class Region {
     const machine = this.nodes.map((node) => node.parts?.state.machine).find((each) => each);
     const settings = machine?.clusterSettings('link').map((pair) => pair.join('=')) ?? [];
     const statuses = this.nodes
-      .flatMap(({ server }) => server?.linkClients.statuses ?? [])
+      .flatMap(({ host }) => host?.server.use(features.links).linkClients.statuses ?? [])
       .map((status) => JSON.stringify(status));
     return [this.name, ...settings.sort(), ...statuses].join('\n  ');
   }

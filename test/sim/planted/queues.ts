@@ -4,7 +4,7 @@ import { LostNodes } from '../../../src/features/waiting/lost-nodes.js';
 import { WaitQueue } from '../../../src/features/waiting/wait-queue.js';
 import { WaitingClients } from '../../../src/features/waiting/waiting-clients.js';
 import { commandOfAll } from '../../../src/resp/words.js';
-import { Wait } from '../../../src/server/clients/waiting.js';
+import { Wait } from '../../../src/server/clients/blocked.js';
 import { Settings } from '../../../src/settings/settings.js';
 import { HandedOut } from '../../../src/statemachine/handed-out/handed-out.js';
 import { Sessions } from '../../../src/statemachine/once/sessions.js';

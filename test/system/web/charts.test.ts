@@ -2,11 +2,11 @@
 import net from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { LeaderTerm } from '../../../src/features/http/shapes/leaders.js';
+import type { LeaderTerm } from '../../../src/features/inspection/shapes/leaders.js';
 import type {
   FigureName,
   MetricHistoryResponse,
-} from '../../../src/features/http/shapes/metric-history.js';
+} from '../../../src/features/inspection/shapes/metric-history.js';
 import { summaryOf } from '../../../web/pages/charts/summary.js';
 import { Client, encode } from '../../scenario/client.js';
 import { closePages, startBrowser } from '../browser.js';

@@ -6,6 +6,7 @@
 import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import * as features from '../../../src/features/features.js';
 import { expiry, moduleValue, rdb, string } from '../../rdb/made-files.js';
 import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { closePages, startBrowser } from '../browser.js';
@@ -220,7 +221,7 @@ describe('many keys', () => {
   /** Removes the leader when the job starts, before it can finish. The result elects one. */
   function loseLeaderOnceBegun(): () => void {
     let elect: () => void;
-    const { jobs } = node.server;
+    const { jobs } = node.use(features.inspection);
     const beginJob = jobs.begin.bind(jobs);
     vi.spyOn(jobs, 'begin').mockImplementationOnce((order, worker) => {
       const report = beginJob(order, worker);

@@ -1,7 +1,7 @@
 /** The page Nodes, while a node joins, leads and is removed, and leaders are killed and paused. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ClusterNodes } from '../../../src/features/http/shapes/nodes.js';
+import type { ClusterNodes } from '../../../src/features/inspection/shapes/nodes.js';
 import { closePages, startBrowser } from '../browser.js';
 import { defaultElections, waitFor } from '../harness.js';
 import { type HttpCluster, startHttpCluster } from '../http-cluster.js';

@@ -1,5 +1,5 @@
 /** Texts for the page Busiest keys. */
-import type { BusiestKeyPage } from '../../../src/features/http/shapes/busiest-keys.js';
+import type { BusiestKeyPage } from '../../../src/features/inspection/shapes/busiest-keys.js';
 import { keyTitle } from '../../data/bytes.js';
 import { joined, percent, rate } from '../../data/format.js';
 

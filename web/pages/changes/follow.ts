@@ -1,5 +1,5 @@
 /** Follows the changes of keys without gaps, also when another node has to take over. */
-import type { ChangesPart } from '../../../src/features/http/shapes/changes.js';
+import type { ChangesPart } from '../../../src/features/changes/shapes/changes.js';
 import { currentSite, ResponseError, read } from '../../data/api.js';
 import { eventsIn } from '../../data/events.js';
 

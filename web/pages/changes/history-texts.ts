@@ -2,7 +2,7 @@
 import type {
   KeyHistoryPage,
   PastKeyChange,
-} from '../../../src/features/http/shapes/key-history.js';
+} from '../../../src/features/inspection/shapes/key-history.js';
 import { about, moment } from '../../data/format.js';
 
 const causes: Readonly<Record<PastKeyChange['cause'], readonly [icon: string, text: string]>> = {

@@ -5,7 +5,7 @@
 import type {
   KeyHistoryPage,
   PastKeyChange,
-} from '../../../src/features/http/shapes/key-history.js';
+} from '../../../src/features/inspection/shapes/key-history.js';
 import { type KeyId, keyOfText, keyText, keyTitle } from '../../data/bytes.js';
 import { clock, moment } from '../../data/format.js';
 import { usePolled } from '../../data/poll.js';

@@ -2,7 +2,7 @@
  * The newest changes, and those that wait while the list is paused: a few hundred of each. Omitted
  * changes are counted in a row of their own, so that the list never looks complete when it is not.
  */
-import type { ChangesPart, ShownChange } from '../../../src/features/http/shapes/changes.js';
+import type { ChangesPart, ShownChange } from '../../../src/features/changes/shapes/changes.js';
 import { Store } from '../../data/store.js';
 
 export type Row =

@@ -1,5 +1,5 @@
 /** Texts and icons for changes of keys. */
-import type { ShownChange } from '../../../src/features/http/shapes/changes.js';
+import type { ShownChange } from '../../../src/features/changes/shapes/changes.js';
 import { size, span } from '../../data/format.js';
 
 const words: Readonly<Record<string, readonly [icon: string, word: string]>> = {

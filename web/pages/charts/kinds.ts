@@ -2,7 +2,7 @@
 import type {
   FigureColumn,
   MetricHistoryResponse,
-} from '../../../src/features/http/shapes/metric-history.js';
+} from '../../../src/features/inspection/shapes/metric-history.js';
 import { count, size, took } from '../../data/format.js';
 
 /** The class of a line in style.css. */

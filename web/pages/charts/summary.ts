@@ -1,10 +1,10 @@
 /** Summarizes the problems of a period in one sentence. */
 
-import type { LeaderTerm } from '../../../src/features/http/shapes/leaders.js';
+import type { LeaderTerm } from '../../../src/features/inspection/shapes/leaders.js';
 import type {
   FigureColumn,
   MetricHistoryResponse,
-} from '../../../src/features/http/shapes/metric-history.js';
+} from '../../../src/features/inspection/shapes/metric-history.js';
 import { about, clockMinutes, plural, took } from '../../data/format.js';
 
 export type Minutes = 5 | 15 | 60;

@@ -1,6 +1,6 @@
 /** The busiest clients of all nodes, with a button to disconnect each of them. */
 import { useState } from 'preact/hooks';
-import type { ClientPage, ClientRow } from '../../../src/features/http/shapes/clients.js';
+import type { ClientPage, ClientRow } from '../../../src/features/inspection/shapes/clients.js';
 import { change } from '../../data/api.js';
 import { keyText } from '../../data/bytes.js';
 import { useNow } from '../../data/clock.js';

@@ -1,6 +1,9 @@
 /** Commands that were slow, with the reason if it is certain. */
 import { useState } from 'preact/hooks';
-import type { SlowCommandPage, SlowCommandRow } from '../../../src/features/http/shapes/clients.js';
+import type {
+  SlowCommandPage,
+  SlowCommandRow,
+} from '../../../src/features/inspection/shapes/clients.js';
 import { keyText } from '../../data/bytes.js';
 import { clock, count, size, took } from '../../data/format.js';
 import { Segments } from '../../parts/segments.js';

@@ -1,6 +1,6 @@
 /** The dialog that sets the memory limit on all nodes, and which keys are never evicted. */
 import { useState } from 'preact/hooks';
-import type { Eviction } from '../../../src/features/http/shapes/eviction.js';
+import type { Eviction } from '../../../src/features/inspection/shapes/eviction.js';
 import { changeJson } from '../../data/api.js';
 import { bytesOfText, plural, size } from '../../data/format.js';
 import { reportOutcome } from '../../data/notes.js';

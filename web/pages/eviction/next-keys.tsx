@@ -2,7 +2,7 @@
  * The keys that are evicted next. The list is only updated by its button, so that it can be read.
  */
 import { useEffect, useState } from 'preact/hooks';
-import type { Eviction, EvictionRow } from '../../../src/features/http/shapes/eviction.js';
+import type { Eviction, EvictionRow } from '../../../src/features/inspection/shapes/eviction.js';
 import { ResponseError, readJson } from '../../data/api.js';
 import { clock, plural, size } from '../../data/format.js';
 import { linkTo } from '../../data/route.js';

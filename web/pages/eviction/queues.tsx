@@ -2,7 +2,7 @@
  * The queues of the eviction policy, how often their keys are used, and from which queue the next
  * key is evicted.
  */
-import type { Eviction, EvictionQueue } from '../../../src/features/http/shapes/eviction.js';
+import type { Eviction, EvictionQueue } from '../../../src/features/inspection/shapes/eviction.js';
 import { count, percent, plural } from '../../data/format.js';
 import { Bar, type BarPart } from '../../parts/bar.js';
 import { Icon } from '../../parts/icon.js';

@@ -1,5 +1,5 @@
 /** Texts for the page Eviction. */
-import type { Eviction, EvictionRow } from '../../../src/features/http/shapes/eviction.js';
+import type { Eviction, EvictionRow } from '../../../src/features/inspection/shapes/eviction.js';
 import { about, count, percent, plural, size } from '../../data/format.js';
 
 export interface Limit {

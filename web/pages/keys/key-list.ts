@@ -1,7 +1,7 @@
 /** The keys that match a search. They are loaded page by page while the user scrolls. */
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import type { KeyFacts } from '../../../src/features/http/shapes/key-facts.js';
 import type { KeyRow, OrderedKeyPage } from '../../../src/features/http/shapes/keys.js';
+import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
 import { ResponseError, readJson } from '../../data/api.js';
 import { cluster } from '../../data/cluster.js';
 import { Store, useStore } from '../../data/store.js';

@@ -1,6 +1,6 @@
 /** The value of the open key. It is read again every two seconds. */
 import { useEffect, useMemo } from 'preact/hooks';
-import type { KeyFacts } from '../../../src/features/http/shapes/key-facts.js';
+import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
 import { ResponseError, readJson } from '../../data/api.js';
 import { textOf } from '../../data/bytes.js';
 import { Store, useStore } from '../../data/store.js';

@@ -1,6 +1,6 @@
 /** The open key: its value, its TTL, and other facts. */
 import { useMemo, useState } from 'preact/hooks';
-import type { KeyFacts } from '../../../src/features/http/shapes/key-facts.js';
+import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
 import { currentSite } from '../../data/api.js';
 import { keyText, keyTitle } from '../../data/bytes.js';
 import { useNow } from '../../data/clock.js';

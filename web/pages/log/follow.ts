@@ -1,6 +1,6 @@
 /** Requests the log twice a second while the page is visible. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { LogPage } from '../../../src/features/http/shapes/log.js';
+import type { LogPage } from '../../../src/features/inspection/shapes/log.js';
 import { ResponseError, readJson } from '../../data/api.js';
 import { patternOf } from '../keys/pattern.js';
 import { joined, readable } from './rows.js';

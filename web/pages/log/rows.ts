@@ -2,7 +2,7 @@
  * The rows of the log, newest first: entries, a line between uncommitted and committed ones, and
  * gaps for entries that are not shown.
  */
-import type { LogEntry, LogPage } from '../../../src/features/http/shapes/log.js';
+import type { LogEntry, LogPage } from '../../../src/features/inspection/shapes/log.js';
 
 export type Row =
   | { readonly kind: 'entry'; readonly entry: LogEntry; readonly isOpen: boolean }

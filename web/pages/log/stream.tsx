@@ -5,7 +5,7 @@ import type {
   LogDisk,
   LogEntry,
   LogPage,
-} from '../../../src/features/http/shapes/log.js';
+} from '../../../src/features/inspection/shapes/log.js';
 import { keyText } from '../../data/bytes.js';
 import { shortNames } from '../../data/cluster.js';
 import { about, clock, plural, took } from '../../data/format.js';

@@ -1,5 +1,9 @@
 /** Texts for the page Log: what entries did, and the state of the log. */
-import type { LogEntry, LogPage, MemberChange } from '../../../src/features/http/shapes/log.js';
+import type {
+  LogEntry,
+  LogPage,
+  MemberChange,
+} from '../../../src/features/inspection/shapes/log.js';
 import { about, count, plural, size, took } from '../../data/format.js';
 import { perSecond } from './rows.js';
 

@@ -1,5 +1,5 @@
 /** The bulk actions, with their texts. */
-import type { Job, JobAction } from '../../../src/features/http/shapes/jobs.js';
+import type { Job, JobAction } from '../../../src/features/inspection/shapes/jobs.js';
 import { keyText } from '../../data/bytes.js';
 import { about } from '../../data/format.js';
 import type { Rights } from '../../data/session.js';

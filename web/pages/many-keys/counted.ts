@@ -1,6 +1,6 @@
 /** Counts the keys for a bulk action. */
-import type { KeyCount } from '../../../src/features/http/shapes/jobs.js';
-import type { NearCaches } from '../../../src/features/http/shapes/near-caches.js';
+import type { KeyCount } from '../../../src/features/inspection/shapes/jobs.js';
+import type { NearCaches } from '../../../src/features/inspection/shapes/near-caches.js';
 import { readJson } from '../../data/api.js';
 import { keyText } from '../../data/bytes.js';
 

@@ -1,6 +1,6 @@
 /** The form for a bulk action: the keys, the action, their number, and the confirmation. */
 import { useEffect, useState } from 'preact/hooks';
-import type { JobAction } from '../../../src/features/http/shapes/jobs.js';
+import type { JobAction } from '../../../src/features/inspection/shapes/jobs.js';
 import { changeJson } from '../../data/api.js';
 import { keyOfText } from '../../data/bytes.js';
 import { cluster } from '../../data/cluster.js';

@@ -1,5 +1,5 @@
 /** What an import has done, with the reason for each refused line. */
-import type { Imported, Refusal } from '../../../src/features/http/shapes/jobs.js';
+import type { Imported, Refusal } from '../../../src/features/http/shapes/imported.js';
 import { count, plural } from '../../data/format.js';
 import { Icon } from '../../parts/icon.js';
 

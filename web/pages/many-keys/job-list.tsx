@@ -1,5 +1,5 @@
 /** The jobs of all nodes: the progress of running jobs, and the results of earlier ones. */
-import type { Job, Jobs } from '../../../src/features/http/shapes/jobs.js';
+import type { Job, Jobs } from '../../../src/features/inspection/shapes/jobs.js';
 import { change } from '../../data/api.js';
 import { clock, count, span } from '../../data/format.js';
 import { reportOutcome } from '../../data/notes.js';

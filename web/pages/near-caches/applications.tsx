@@ -1,5 +1,8 @@
 /** A row for each application: its hit ratio, its keys, and how soon it is notified of changes. */
-import type { NearApplication, NearCaches } from '../../../src/features/http/shapes/near-caches.js';
+import type {
+  NearApplication,
+  NearCaches,
+} from '../../../src/features/inspection/shapes/near-caches.js';
 import { shortNames } from '../../data/cluster.js';
 import { about, plural } from '../../data/format.js';
 import { linkTo, usePlace } from '../../data/route.js';

@@ -1,5 +1,8 @@
 /** One application: what it reports, which keys it holds, and its last notifications. */
-import type { NearApplication, ToldKey } from '../../../src/features/http/shapes/near-caches.js';
+import type {
+  NearApplication,
+  ToldKey,
+} from '../../../src/features/inspection/shapes/near-caches.js';
 import { clock, count, plural, size } from '../../data/format.js';
 import { Bar } from '../../parts/bar.js';
 import { DistinctNames } from '../../parts/distinct-names.js';

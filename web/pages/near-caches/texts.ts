@@ -1,5 +1,8 @@
 /** Texts for applications with near caches, and for their statistics. */
-import type { NearApplication, NearReads } from '../../../src/features/http/shapes/near-caches.js';
+import type {
+  NearApplication,
+  NearReads,
+} from '../../../src/features/inspection/shapes/near-caches.js';
 import { keyText } from '../../data/bytes.js';
 import { count, plural } from '../../data/format.js';
 

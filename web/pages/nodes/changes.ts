@@ -1,7 +1,7 @@
 /**
  * Changes of the members and the leader. If the result is unknown, the cluster is checked for it.
  */
-import type { ClusterNodes } from '../../../src/features/http/shapes/nodes.js';
+import type { ClusterNodes } from '../../../src/features/inspection/shapes/nodes.js';
 import { type Outcome, readJson } from '../../data/api.js';
 import { reportOutcome, showNote } from '../../data/notes.js';
 

@@ -1,6 +1,6 @@
 /** Dialogs that change the members or the leader. */
 import { useState } from 'preact/hooks';
-import type { ClusterNodes, NodeRow } from '../../../src/features/http/shapes/nodes.js';
+import type { ClusterNodes, NodeRow } from '../../../src/features/inspection/shapes/nodes.js';
 import { change, changeJson } from '../../data/api.js';
 import { joined } from '../../data/format.js';
 import { Dialog } from '../../parts/dialog.js';

@@ -1,7 +1,11 @@
 /**
  * The health of the nodes, and what follows from it: which of them can fail, and which can lead.
  */
-import type { ClusterNodes, DiskSpace, NodeRow } from '../../../src/features/http/shapes/nodes.js';
+import type {
+  ClusterNodes,
+  DiskSpace,
+  NodeRow,
+} from '../../../src/features/inspection/shapes/nodes.js';
 import { joined } from '../../data/format.js';
 
 export type Health = 'ok' | 'behind' | 'silent' | 'new';

@@ -1,5 +1,5 @@
 /** What clients would notice if one of the nodes failed now. */
-import type { ClusterNodes, NodeRow } from '../../../src/features/http/shapes/nodes.js';
+import type { ClusterNodes, NodeRow } from '../../../src/features/inspection/shapes/nodes.js';
 import { Icon } from '../../parts/icon.js';
 import { healthOf, votesOf } from './health.js';
 

@@ -1,5 +1,5 @@
 /** The last leaders, with the reason for each change. */
-import type { Leaders, LeaderTerm } from '../../../src/features/http/shapes/leaders.js';
+import type { Leaders, LeaderTerm } from '../../../src/features/inspection/shapes/leaders.js';
 import { cluster } from '../../data/cluster.js';
 import { about, joined, moment } from '../../data/format.js';
 import { leaderChangeImpact, leaderChangeReason } from '../../data/leaders.js';

@@ -1,5 +1,5 @@
 /** The links that copy keys from other clusters. Nothing is shown if there are none. */
-import type { LinkStatus, LinksReport } from '../../../src/features/http/shapes/links.js';
+import type { LinkStatus, LinksReport } from '../../../src/features/links/shapes/links.js';
 import { about } from '../../data/format.js';
 
 /** A link that was complete more recently is not behind. */

@@ -1,6 +1,6 @@
 /** Shows how much of the log a node has, and when it will have caught up. */
 import { useRef } from 'preact/hooks';
-import type { ClusterNodes, NodeRow } from '../../../src/features/http/shapes/nodes.js';
+import type { ClusterNodes, NodeRow } from '../../../src/features/inspection/shapes/nodes.js';
 import { about, clock, plural, size } from '../../data/format.js';
 import { Bar } from '../../parts/bar.js';
 import { healthOf, lastContactOf } from './health.js';

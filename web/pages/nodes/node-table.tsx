@@ -1,5 +1,5 @@
 /** The table of nodes, with the role, the progress, the address and the actions of each. */
-import type { ClusterNodes, NodeRow } from '../../../src/features/http/shapes/nodes.js';
+import type { ClusterNodes, NodeRow } from '../../../src/features/inspection/shapes/nodes.js';
 import { change } from '../../data/api.js';
 import { about, size, took } from '../../data/format.js';
 import { useRights } from '../../data/session.js';

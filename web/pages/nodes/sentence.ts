@@ -1,8 +1,8 @@
 /** The sentence at the top of the page Nodes, which names what is wrong first. */
-import type { Eviction } from '../../../src/features/http/shapes/eviction.js';
-import type { LinkStatus } from '../../../src/features/http/shapes/links.js';
-import type { ClusterNodes, NodeRow } from '../../../src/features/http/shapes/nodes.js';
-import type { QueuePage } from '../../../src/features/http/shapes/queues.js';
+import type { Eviction } from '../../../src/features/inspection/shapes/eviction.js';
+import type { ClusterNodes, NodeRow } from '../../../src/features/inspection/shapes/nodes.js';
+import type { QueuePage } from '../../../src/features/inspection/shapes/queues.js';
+import type { LinkStatus } from '../../../src/features/links/shapes/links.js';
 import { about, joined, size } from '../../data/format.js';
 import { evictedJobs, evictedJobsAdvice, whyRejected } from '../eviction/texts.js';
 import { sentencesOf } from '../queues/texts.js';

@@ -1,5 +1,5 @@
 /** The command that starts a new node. */
-import type { ClusterNodes } from '../../../src/features/http/shapes/nodes.js';
+import type { ClusterNodes } from '../../../src/features/inspection/shapes/nodes.js';
 
 /** By default, the peer port of a node is its client port plus this number. */
 const peerPortAbove = 10_000;

@@ -1,6 +1,6 @@
 /** Facts about the cluster as a whole. */
-import type { LeaderTerm } from '../../../src/features/http/shapes/leaders.js';
-import type { ClusterNodes, NodeFacts } from '../../../src/features/http/shapes/nodes.js';
+import type { LeaderTerm } from '../../../src/features/inspection/shapes/leaders.js';
+import type { ClusterNodes, NodeFacts } from '../../../src/features/inspection/shapes/nodes.js';
 import { useNow } from '../../data/clock.js';
 import { about, count, joined, moment, size } from '../../data/format.js';
 import { votesOf } from './health.js';

@@ -1,6 +1,10 @@
 /** The cells that the tables of queues and of consumer groups have in common. */
 import type { ComponentChildren } from 'preact';
-import type { QueueRow, QueueState, QueueTrend } from '../../../src/features/http/shapes/queues.js';
+import type {
+  QueueRow,
+  QueueState,
+  QueueTrend,
+} from '../../../src/features/inspection/shapes/queues.js';
 import { linkTo } from '../../data/route.js';
 import { Icon } from '../../parts/icon.js';
 import { KeyLink } from '../../parts/key-name.js';

@@ -4,7 +4,7 @@ import type {
   QueuePage,
   QueueRow,
   QueueState,
-} from '../../../src/features/http/shapes/queues.js';
+} from '../../../src/features/inspection/shapes/queues.js';
 import { keyTitle } from '../../data/bytes.js';
 import { about, count, joined, plural } from '../../data/format.js';
 

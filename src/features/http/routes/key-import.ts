@@ -10,7 +10,7 @@ import { commandOf } from '../../../resp/words.js';
 import { type Exchange, sendJson } from '../exchange.js';
 import { HttpError } from '../http-error.js';
 import type { Route } from '../route.js';
-import type { Imported } from '../shapes/jobs.js';
+import type { Imported } from '../shapes/imported.js';
 import { conditionFailed, databaseParameter, select } from './keys.js';
 
 const keysAtOnce = 100;

@@ -4,10 +4,10 @@
  * because the leader may have changed.
  */
 import type { ClusterNode } from '../../../group/group.js';
-import { type MemberRequest, sendMemberRequest } from '../../inspection/member-requests.js';
 import { ask } from '../ask.js';
 import { type Exchange, parseJsonObject, sendNoContent } from '../exchange.js';
 import { busy, errorOfReply, HttpError } from '../http-error.js';
+import { type MemberRequest, sendMemberRequest } from '../member-requests.js';
 import type { Route } from '../route.js';
 
 /** How long requests are retried, in ms. By then a new leader knows which voters it reaches. */

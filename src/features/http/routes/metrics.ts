@@ -1,75 +1,58 @@
 /**
  * Serves /metrics for Prometheus. All values are counted anyway, and a scrape does no work that
- * grows with the number of keys. If there are queues, it asks the other nodes for their workers.
+ * grows with the number of keys. Other features add their own metrics.
  */
 // The rest of the package takes long to load, and only collects metrics in other ways.
+
 import Registry from 'prom-client/lib/registry.js';
 import type { KeyspaceInfo } from '../../../group/group.js';
 import { LatencyHistogram } from '../../../group/latency-histogram.js';
-import type { DiskSpace, LinkStatus } from '../../../group/node-reports.js';
+import type { DiskSpace } from '../../../group/node-reports.js';
 import { parseSpareNodes, spareNodesSetting } from '../../../group/spare-nodes.js';
-import { limits } from '../../../limits.js';
 import { residentBytes } from '../../../server/metrics/memory.js';
 import type { Server } from '../../../server/server.js';
-import { backupAgeMs } from '../../backups/last-backup.js';
 import { type Exchange, sendText } from '../exchange.js';
-import { type Labels, queueGauges, returnedJobs, type Sample } from '../queue-metrics.js';
-import { noQueues, type QueueReport, reportQueues } from '../queue-report.js';
+import type { Labels, Metric, Sample, Samples } from '../metric.js';
+import * as metric from '../metric.js';
 import type { Route } from '../route.js';
 
-interface Family {
-  readonly name: string;
-  readonly help: string;
-  readonly type: 'counter' | 'gauge';
-  /** A number is the only sample. A metric without a sample, or with null, is omitted. */
-  readonly samples: (server: Server, queues: QueueReport) => number | null | readonly Sample[];
-}
+/** Returns the metrics of another feature. */
+export type MetricSource = (exchange: Exchange) => readonly Metric[] | Promise<readonly Metric[]>;
 
-const secondsOf = (ms: number | null) => (ms === null ? null : ms / 1000);
+type Reader = (server: Server) => Samples;
+type Family = (server: Server) => Metric;
+
 const spareNodesOf = ({ sharedSettings }: Server) =>
   parseSpareNodes(sharedSettings.clusterSetting(spareNodesSetting));
 const raft =
-  (field: string): Family['samples'] =>
+  (field: string): Reader =>
   ({ report }) =>
     Number(report.raftInfo().get(field));
 const reads =
-  (field: 'hits' | 'misses'): Family['samples'] =>
+  (field: 'hits' | 'misses'): Reader =>
   ({ report }) =>
     report.keyspaceInfo()[field];
 
-/**
- * Omits a metric until the node has caught up after its start. Prometheus would take a smaller
- * value for a counter reset, and then count everything twice.
- */
-function ofState(samples: Family['samples']): Family['samples'] {
-  return (server, queues) =>
-    server.sharedSettings.settingsKnown === 'current' ? samples(server, queues) : null;
-}
+const ofState =
+  (read: Reader): Reader =>
+  (server) =>
+    metric.ofState(server, read(server));
 
 const keyspace = (field: keyof Omit<KeyspaceInfo, 'databases'>) =>
   ofState(({ report }) => report.keyspaceInfo()[field]);
 
-/** Links that bring keys from other clusters; null values are omitted. Only the leader has them. */
-const links =
-  (read: (link: LinkStatus) => number | null): Family['samples'] =>
-  ({ linkClients }) =>
-    linkClients.statuses.flatMap((link): Sample[] => {
-      const value = read(link);
-      return value === null ? [] : [[value, { link: link.name }]];
-    });
-
 /** Omitted if the file system does not report it. */
 const disk =
-  (field: keyof DiskSpace): Family['samples'] =>
+  (field: keyof DiskSpace): Reader =>
   ({ machineUsage }) =>
     machineUsage.disk?.[field] ?? null;
 
-function gauge(name: string, help: string, samples: Family['samples']): Family {
-  return { name: `tgcache_${name}`, help, type: 'gauge', samples };
+function gauge(name: string, help: string, read: Reader): Family {
+  return (server) => metric.gauge(name, help, read(server));
 }
 
-function counter(name: string, help: string, samples: Family['samples']): Family {
-  return { name: `tgcache_${name}_total`, help, type: 'counter', samples };
+function counter(name: string, help: string, read: Reader): Family {
+  return (server) => metric.counter(name, help, read(server));
 }
 
 const families: readonly Family[] = [
@@ -216,65 +199,8 @@ const families: readonly Family[] = [
     ({ stats }) => stats.loopDelay.late.p99 / 1000,
   ),
   gauge('process_resident_bytes', 'Resident memory of the process.', () => residentBytes()),
-  gauge(
-    'link_connected',
-    'Whether the link receives changes from the other cluster.',
-    links(({ state }) => (state === 'waits' || state === 'paused' ? 0 : 1)),
-  ),
-  gauge(
-    'link_behind_seconds',
-    'Time since this cluster had all changes of the other one.',
-    links(({ behindMs }) => secondsOf(behindMs)),
-  ),
-  gauge(
-    'link_behind_entries',
-    'Log entries of the other cluster whose changes are not here yet.',
-    links(({ behindEntries }) => behindEntries),
-  ),
-  counter(
-    'link_keys',
-    'Keys that the link has written.',
-    links(({ keys }) => keys),
-  ),
-  counter(
-    'link_bytes',
-    'Bytes that the link has received.',
-    links(({ bytes }) => bytes),
-  ),
-  counter(
-    'link_copies',
-    'Times that the link has copied all keys.',
-    links(({ copies }) => copies),
-  ),
-  ...queueGauges.map(([name, help, read]) =>
-    gauge(
-      name,
-      help,
-      ofState((_, queues) => read(queues)),
-    ),
-  ),
-  counter(
-    'queue_returned_jobs',
-    'Jobs that returned to the queue because their workers did not get them.',
-    ofState((_, queues) => returnedJobs(queues)),
-  ),
-  counter(
-    'returned_jobs',
-    'Jobs that returned to any queue.',
-    ofState(({ queueWatch }) => queueWatch.returnedInAll),
-  ),
   gauge('disk_free_bytes', 'Free space on the disk with the data.', disk('freeBytes')),
   gauge('disk_total_bytes', 'Size of the disk with the data.', disk('totalBytes')),
-  gauge(
-    'backup_age_seconds',
-    'Age of the newest backup of the cluster. +Inf if there is none.',
-    ofState(({ sharedSettings, clock }) => backupAgeMs(sharedSettings, clock.wallMs()) / 1000),
-  ),
-  gauge(
-    'node_backup_age_seconds',
-    'Age of the newest backup that this node wrote to backup-dir. +Inf if there is none.',
-    ({ ownBackupAgeMs }) => secondsOf(ownBackupAgeMs()),
-  ),
   counter('process_cpu_seconds', 'CPU time of the process.', () => {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1e6;
@@ -344,15 +270,18 @@ function bucketsOf(name: string, [histogram, labels = {}]: Timed) {
 }
 
 /** Each scrape has its own registry, because the names of queues depend on its user. */
-function registryOf(server: Server, queues: QueueReport): Registry {
+function registryOf(server: Server, added: readonly Metric[]): Registry {
   const registry = new Registry();
   const register = (name: string, help: string, type: string, values: () => readonly object[]) => {
     const get = async () => ({ name, help, type, values: values(), aggregator: 'sum' });
     registry.registerMetric({ name, get } as unknown as Parameters<Registry['registerMetric']>[0]);
   };
-  for (const { name, help, type, samples } of families) {
+  for (const { name, help, type, samples } of [
+    ...families.map((family) => family(server)),
+    ...added,
+  ]) {
     register(name, help, type, () => {
-      const found = samples(server, queues) ?? [];
+      const found = samples ?? [];
       const all: readonly Sample[] = typeof found === 'number' ? [[found]] : found;
       return all.map(([value, labels = {}]) => ({ value, labels }));
     });
@@ -363,12 +292,10 @@ function registryOf(server: Server, queues: QueueReport): Registry {
   return registry;
 }
 
-async function sendMetrics(exchange: Exchange): Promise<void> {
+async function sendMetrics(exchange: Exchange, sources: readonly MetricSource[]): Promise<void> {
   const { response, server } = exchange;
-  const queues = server.queueWatch.mayHaveQueues
-    ? await reportQueues(exchange, limits.queueSeriesMax)
-    : noQueues;
-  const registry = registryOf(server, queues);
+  const added = await Promise.all(sources.map(async (source) => source(exchange)));
+  const registry = registryOf(server, added.flat());
   sendText(response, 200, registry.contentType, await registry.metrics());
 }
 
@@ -376,11 +303,11 @@ async function sendMetrics(exchange: Exchange): Promise<void> {
  * Renders the metrics once before the node serves requests, because the first time takes longest.
  */
 export async function prepareMetrics(server: Server): Promise<void> {
-  await registryOf(server, noQueues).metrics();
+  await registryOf(server, []).metrics();
 }
 
-export const metricsRoutes: readonly Route[] = [
-  {
+export function metricsRoute(sources: readonly MetricSource[]): Route {
+  return {
     method: 'GET',
     path: '/metrics',
     operation: 'getMetrics',
@@ -392,6 +319,6 @@ export const metricsRoutes: readonly Route[] = [
     answers: {
       200: 'The metrics.',
     },
-    handle: sendMetrics,
-  },
-];
+    handle: (exchange) => sendMetrics(exchange, sources),
+  };
+}

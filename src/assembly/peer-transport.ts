@@ -1,0 +1,55 @@
+/** Creates the real connections with peers, and their TLS, from the settings of a node. */
+import type { Logger } from '../log.js';
+import type { HostPort } from '../net/host-port.js';
+import type { Clock } from '../ports.js';
+import type { NodeConfig } from '../settings/node-config.js';
+import { usesTls } from '../settings/settings-table.js';
+import type { PeerTls } from '../transport/peer-tls.js';
+import { TcpTransport, type TransportLogger } from '../transport/tcp-transport.js';
+import type { TlsPorts } from './tls-ports.js';
+
+const silenceMsMin = 3000;
+
+/**
+ * Time without data after which a peer connection is closed. Long enough for a leader that is only
+ * slow to keep its followers.
+ */
+function silenceMsOf({ settings }: NodeConfig): number {
+  return Math.max(silenceMsMin, 3 * settings.number('election-timeout-ms'));
+}
+
+/** Null if no port uses TLS. */
+export async function makeTlsPorts(
+  config: NodeConfig,
+  logger: Pick<Logger, 'info' | 'warn'>,
+  clock: Clock,
+): Promise<TlsPorts | null> {
+  if (!usesTls((name) => config.settings.get(name))) return null;
+  const { TlsPorts } = await import('./tls-ports.js');
+  return new TlsPorts({ config, logger, clock });
+}
+
+interface PeerTransportOptions {
+  readonly listen: HostPort;
+  /** Null if connections with peers are plain text. */
+  readonly tls: PeerTls | null;
+  readonly logger?: TransportLogger;
+}
+
+/** Returns a transport with the settings of this node for connections with peers. */
+export function peerTransport(
+  config: NodeConfig,
+  clock: Clock,
+  { listen, tls, logger }: PeerTransportOptions,
+): TcpTransport {
+  return new TcpTransport({
+    nodeId: config.id,
+    listenHost: listen.host,
+    listenPort: listen.port,
+    silenceMs: silenceMsOf(config),
+    clock,
+    secret: config.settings.get('cluster-secret'),
+    tls,
+    ...(logger === undefined ? {} : { logger }),
+  });
+}

@@ -1,0 +1,32 @@
+/** The stream of all changes to keys, for near caches, replicas and other readers. */
+import type { Extension } from '../../server/extension.js';
+import type { FeatureHost } from '../feature.js';
+import type { HttpFeature } from '../http/http-feature.js';
+import { ChangeFeed, holdChanges } from './change-feed.js';
+import { FeedReaders } from './feed-readers.js';
+import { nearCommand } from './near-command.js';
+import { placedGet } from './placed-get.js';
+import { changeRoutes } from './routes.js';
+import { feedXread } from './xread.js';
+
+export interface Changes extends Extension {
+  readonly feed: ChangeFeed;
+  readonly feedReaders: FeedReaders;
+}
+
+export const changes: HttpFeature<Changes> = { create, routes: changeRoutes };
+
+function create({ server }: FeatureHost): Changes {
+  const { group, report, clock, others, listeners, acl, table, faults } = server;
+  const feed = new ChangeFeed({ group, report, clock, others, listeners, acl, table, faults });
+  const feedReaders = new FeedReaders(clock);
+  return {
+    feed,
+    feedReaders,
+    subcommands: [placedGet({ group }), nearCommand({ feedReaders })],
+    variants: [feedXread({ clock, table, acl, feed, feedReaders })],
+    answers: { [holdChanges]: (details) => feed.holdForOthers(details) },
+    checks: [() => feed.tick()],
+    forget: (client) => feedReaders.forget(client),
+  };
+}

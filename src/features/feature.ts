@@ -1,0 +1,47 @@
+/**
+ * What a feature is. The core (node/ and server/) knows none of them: a node creates those in
+ * features.ts, and adds them to its server. See README.md for how to write one.
+ */
+
+import type { Logger } from '../log.js';
+import type { Network } from '../net/sockets.js';
+import type { Credentials } from '../net/tls/credentials.js';
+import type { ServerTls, TlsPort } from '../net/tls/server-tls.js';
+import type { NodeServices } from '../node/node-ports.js';
+import type { ChangeFiles } from '../ports.js';
+import type { Extension } from '../server/extension.js';
+import type { Server } from '../server/server.js';
+import type { NodeConfig } from '../settings/node-config.js';
+
+export interface Feature<Parts extends Extension = Extension> {
+  /**
+   * Called once for each node, before it starts. Returns what the feature adds to the server,
+   * together with the parts that dependent features may use. The table of commands is still empty.
+   */
+  create(host: FeatureHost): Parts;
+}
+
+/** What features use of the machine. Simulated nodes have their own. */
+export interface Machine {
+  readonly network: Network;
+  readonly changeFiles: ChangeFiles;
+  /** Returns the certificates of this node, also if none of its ports uses TLS. */
+  readonly loadCredentials: () => Promise<Credentials>;
+  /** Returns null if the settings of this node turn TLS on for no port. */
+  readonly tlsFor: (port: TlsPort) => ServerTls | null;
+}
+
+export interface FeatureHost {
+  readonly server: Server;
+  readonly homeCheck: NodeServices['homeCheck'];
+  readonly config: NodeConfig;
+  readonly logger: Logger;
+  readonly machine: Machine;
+  /** All features of this node. */
+  readonly features: readonly Feature[];
+  /**
+   * Returns the parts of a feature, and creates them at the first call. The tsconfig.json of the
+   * caller must name the folder of that feature.
+   */
+  readonly use: <Parts extends Extension>(feature: Feature<Parts>) => Parts;
+}

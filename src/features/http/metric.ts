@@ -1,0 +1,32 @@
+/** A metric for Prometheus with its present values, as features give it to /metrics. */
+import type { SharedSettings } from '../../group/group.js';
+
+export type Labels = Readonly<Record<string, string | number>>;
+export type Sample = readonly [value: number, labels?: Labels];
+/** A number is the only sample. Null means that there is none. */
+export type Samples = number | null | readonly Sample[];
+
+export interface Metric {
+  readonly name: string;
+  readonly help: string;
+  readonly type: 'counter' | 'gauge';
+  readonly samples: Samples;
+}
+
+export function gauge(name: string, help: string, samples: Samples): Metric {
+  return { name: `tgcache_${name}`, help, type: 'gauge', samples };
+}
+
+export function counter(name: string, help: string, samples: Samples): Metric {
+  return { name: `tgcache_${name}_total`, help, type: 'counter', samples };
+}
+
+/**
+ * Omits samples until the node has caught up after its start. Prometheus would take a smaller value
+ * for a counter reset, and then count everything twice.
+ */
+export function ofState(server: { sharedSettings: SharedSettings }, samples: Samples): Samples {
+  return server.sharedSettings.settingsKnown === 'current' ? samples : null;
+}
+
+export const secondsOf = (ms: number | null) => (ms === null ? null : ms / 1000);

@@ -1,0 +1,103 @@
+/**
+ * What the console and operators see of keys, queues, clients and nodes, and the jobs that they
+ * start. No command of a client depends on it.
+ */
+import { leadersLog } from '../../group/log-report.js';
+import { sendersByNumber } from '../../server/clients/senders.js';
+import type { Extension } from '../../server/extension.js';
+import { slowCommandsFor } from '../../server/metrics/slow-log.js';
+import type { Server } from '../../server/server.js';
+import { backups } from '../backups/feature.js';
+import { changes } from '../changes/feature.js';
+import type { FeatureHost } from '../feature.js';
+import type { HttpFeature } from '../http/http-feature.js';
+import { waiting } from '../waiting/feature.js';
+import { ClientRates, clientsFor, endClient } from './busiest-clients.js';
+import { ChangeTimes } from './change-times.js';
+import { Jobs } from './jobs/jobs.js';
+import { keyHistory as historyRequest, KeyHistory } from './key-history/key-history.js';
+import { changeSenders, SenderExchange } from './key-history/sender-exchange.js';
+import { KeyScanScheduler } from './key-scans/key-scans.js';
+import { busiestKeys, KeyUses } from './key-uses.js';
+import { MetricHistory, rowsFor } from './metric-history.js';
+import { holdersOfKey, nearCaches, nearCachesFor } from './near-caches.js';
+import { nodeFacts } from './node-facts.js';
+import { EvictedJobs } from './queues/evicted-jobs.js';
+import { queueMetrics } from './queues/queue-metrics.js';
+import { QueueWatch } from './queues/queue-watch.js';
+import { inspectionRoutes } from './routes.js';
+
+type Parts = ReturnType<typeof createParts>;
+export interface Inspection extends Extension, Parts {}
+
+export const inspection: HttpFeature<Inspection> = {
+  create(host) {
+    const parts = createParts(host);
+    return { ...parts, answers: answersOf(host, parts), checks: checksOf(host.server, parts) };
+  },
+  routes: inspectionRoutes,
+  metrics: queueMetrics,
+};
+
+const jobsEvicted =
+  'keys without a TTL were evicted while clients use queues, so jobs may be lost: set ' +
+  'maxmemory-policy to volatile-tlru, without default-ttl and max-ttl';
+
+function createParts({ server, logger, use }: FeatureHost) {
+  const { nodeId, group, sharedSettings, report, clock, chance, others, table, faults } = server;
+  const { clients, senders, listeners, stats, usage, answerTimes } = server;
+  const { waitingClients } = use(waiting);
+  const keyHistory = new KeyHistory({ nodeId, group, listeners, senders, waitingClients });
+  const keyScans = new KeyScanScheduler({ group, clock, table });
+  const keyUses = new KeyUses(clock, () => chance.below(2 ** 32) / 2 ** 32);
+  usage.sampler = keyUses;
+  const onJobsEvicted = (keys: number) => logger.warn({ keys }, jobsEvicted);
+  return {
+    keyHistory,
+    keyScans,
+    keyUses,
+    senderExchange: new SenderExchange({ nodeId, others, clock, senders, keyHistory }),
+    jobs: new Jobs({ nodeId, group, clock, table, faults, keyScans }),
+    queueWatch: new QueueWatch({ group, clock, listeners, faults }),
+    evictedJobs: new EvictedJobs({ group, report, clock, onJobsEvicted }),
+    metricHistory: new MetricHistory({ group, report, clock, stats, usage, clients, answerTimes }),
+    changeTimes: new ChangeTimes({ group, report, sharedSettings, clock }),
+    clientRates: new ClientRates({ clients, clock }),
+  };
+}
+
+function answersOf({ server, use }: FeatureHost, parts: Parts): NonNullable<Extension['answers']> {
+  const { clients, clock, acl, table, tracking, senders } = server;
+  const { keyHistory, keyUses, metricHistory, clientRates, jobs } = parts;
+  const { waitedKeys, waitingClients } = use(waiting);
+  const { feedReaders } = use(changes);
+  const { schedule } = use(backups);
+  return {
+    node: () => nodeFacts(server, schedule.ageMs),
+    log: (indexes) => leadersLog(server, indexes),
+    'last-hour': (rows) => rowsFor(metricHistory, rows),
+    'slow-commands': (details) => slowCommandsFor(server, details),
+    clients: (details) =>
+      clientsFor({ clients, clock, tracking, feedReaders, waitedKeys, clientRates }, details),
+    'end-client': (id) => endClient({ clients, waitingClients }, id),
+    jobs: () => jobs.reports,
+    'stop-job': (id) => jobs.stop(id),
+    [nearCaches]: (user) => nearCachesFor({ acl, clock, table, tracking, feedReaders }, user),
+    [holdersOfKey]: (key) => tracking.holdersOf(String(key)),
+    [historyRequest]: (details) => keyHistory.answer(details),
+    [changeSenders]: (after) => keyHistory.sendersAfter(Number(after)),
+    [sendersByNumber]: (numbers) => senders.answer(numbers),
+    [busiestKeys]: (database) => keyUses.answer(database),
+  };
+}
+
+function checksOf({ faults }: Server, parts: Parts): readonly (() => void)[] {
+  return [
+    faults.guarded('recording the times of changes', () => parts.changeTimes.sample()),
+    faults.guarded('recording the history of metrics', () => parts.metricHistory.sample()),
+    faults.guarded('looking for evicted jobs', () => parts.evictedJobs.tick()),
+    faults.guarded('counting the uses of keys', () => parts.keyUses.tick()),
+    faults.guarded('looking for queues', () => parts.queueWatch.tick()),
+    faults.guarded('asking who has changed keys', () => parts.senderExchange.tick()),
+  ];
+}

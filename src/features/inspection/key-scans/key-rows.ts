@@ -1,0 +1,45 @@
+/** Describes keys in lists. */
+import { limits } from '../../../limits.js';
+import { ReadableKeys } from '../../../server/acl/readable-keys.js';
+import { remainingTtlMs } from '../../../server/remaining-ttl.js';
+import { typeOfValue } from '../../../statemachine/commands/value-types.js';
+import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import type { Exchange } from '../../http/exchange.js';
+import type { NamedRow } from '../../http/long-json.js';
+import type { KeyRow } from '../../http/shapes/keys.js';
+import { keyOf } from './key-stats.js';
+
+/** Describes keys as far as the user may see them. */
+export class KeyRows {
+  readonly all: NamedRow<Omit<KeyRow, 'key'>>[] = [];
+  private nameBytes = 0;
+  private readonly timed: ReadableKeys;
+  private readonly measured: ReadableKeys;
+
+  constructor(private readonly exchange: Pick<Exchange, 'caller' | 'server'>) {
+    const { caller, server } = exchange;
+    const { user } = caller.client.session;
+    this.timed = new ReadableKeys(user, server.table.named('pttl')!);
+    this.measured = new ReadableKeys(user, server.table.named('memory|usage')!);
+  }
+
+  /** Whether the names are so long that the list must end here. */
+  get isFull(): boolean {
+    return this.nameBytes >= limits.httpPageNameBytesMax;
+  }
+
+  add(keyspace: StreamedView, slot: number): void {
+    const key = keyOf(keyspace, slot);
+    const mayTime = this.timed.has(key, 0, key.length);
+    const mayMeasure = this.measured.has(key, 0, key.length);
+    this.all.push({
+      key,
+      fields: {
+        type: typeOfValue(keyspace, slot).name,
+        ...(mayTime ? { ttlMs: remainingTtlMs(this.exchange.server.group, slot) } : {}),
+        bytes: mayMeasure ? keyspace.charge(slot) : null,
+      },
+    });
+    this.nameBytes += key.length;
+  }
+}

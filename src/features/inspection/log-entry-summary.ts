@@ -1,0 +1,207 @@
+/**
+ * Summarizes a log entry as far as the user may see it: the first command with a key that the user
+ * may read, and the number of other commands. Values are never read.
+ */
+
+import { leadershipHistorySetting } from '../../group/leadership-history.js';
+import type { LogMilestone } from '../../group/log-report.js';
+import { limits } from '../../limits.js';
+import type { Configuration, Entry, Member } from '../../raft/types.js';
+import { Args } from '../../resp/args.js';
+import {
+  databaseOf,
+  decodeSettings,
+  opcodeOf,
+  PayloadKind,
+  PayloadReader,
+  payloadHeaderBytes,
+  stampPlace,
+} from '../../statemachine/batch-format.js';
+import { globMatchesRange } from '../../statemachine/bytes/glob.js';
+import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
+import { keyCount, keyPositions } from '../../statemachine/key-arguments.js';
+import { findSpec, isExec } from '../../statemachine/keyspace-commands.js';
+import { forEachQueued } from '../../statemachine/transaction.js';
+import { encodePart } from '../http/percent.js';
+import type { LogCommand, LogEntrySummary, MemberChange } from './shapes/log.js';
+
+/** Number of commands of an entry that are searched for one with a key that the user may read. */
+const logCommandsMax = 50;
+
+/** Selects the keys that a search may return. */
+export interface KeyFilter {
+  readonly mayRead: (args: Args, index: number) => boolean;
+  /** Null if any key matches. */
+  readonly pattern: Uint8Array | null;
+}
+
+/** Searches the commands of an entry, in small steps, for the first one that matches. */
+export class CommandSearch {
+  private readonly reader = new PayloadReader();
+  private readonly args = new Args();
+  private left = 0;
+  private found: LogCommand | null = null;
+  /** The number of commands in the transaction that was inspected last. */
+  private queued = 0;
+
+  constructor(private readonly filter: KeyFilter) {}
+
+  open({ kind, data }: Entry): void {
+    this.found = null;
+    this.queued = 0;
+    this.left = 0;
+    if (kind !== 'command') return;
+    this.reader.open(data);
+    if (this.reader.kind === PayloadKind.batch) this.left = this.reader.count;
+  }
+
+  /**
+   * Inspects at most `most` further commands. Returns true if it has found one or no commands are
+   * left.
+   */
+  searchNext(most: number): boolean {
+    for (let count = 0; count < most && this.left > 0 && this.found === null; count++) {
+      this.left--;
+      this.inspectNext();
+    }
+    return this.found !== null || this.left === 0;
+  }
+
+  private inspectNext(): void {
+    const { reader, args } = this;
+    const { code, count } = reader.peekCommand(args, limits.logArgumentsMax);
+    const spec = findSpec(opcodeOf(code));
+    if (spec !== undefined && isExec(spec)) {
+      this.queued = 0;
+      forEachQueued(args, (opcode, queued, database) => {
+        this.queued++;
+        this.found ??= this.commandOf(findSpec(opcode), queued, queued.count, database);
+      });
+    } else this.found = this.commandOf(spec, args, count, databaseOf(code));
+    reader.skipCommand();
+  }
+
+  /**
+   * Returns null if the command does not match. `count` is the number of all its arguments, of
+   * which `args` contains only the first ones.
+   */
+  private commandOf(
+    spec: KeyspaceSpec | undefined,
+    args: Args,
+    count: number,
+    db: number,
+  ): LogCommand | null {
+    const { mayRead, pattern } = this.filter;
+    if (spec === undefined) return null;
+    const name = spec.name.toUpperCase();
+    if (spec.keys.first === 0) {
+      return pattern === null ? { name, key: null, isCut: false, moreKeys: 0, db } : null;
+    }
+    const at = keyPositions(spec, args).find(
+      (index) =>
+        mayRead(args, index) &&
+        (pattern === null ||
+          globMatchesRange(pattern, args.bytes, args.start(index), args.end(index))),
+    );
+    if (at === undefined) return null;
+    const key = args.view(at);
+    return {
+      name,
+      key: encodePart(key.subarray(0, limits.logKeyBytesMax)),
+      isCut: key.length > limits.logKeyBytesMax,
+      moreKeys: keyCount(spec, args, count) - 1,
+      db,
+    };
+  }
+
+  get hasFound(): boolean {
+    return this.found !== null;
+  }
+
+  get summary(): LogEntrySummary {
+    const { count } = this.reader;
+    const isTransaction = this.queued > 0 && count === 1;
+    return {
+      kind: 'commands',
+      first: this.found,
+      commands: isTransaction ? this.queued : count,
+      isTransaction,
+    };
+  }
+}
+
+const others: Readonly<Record<number, LogEntrySummary>> = {
+  [PayloadKind.pulse]: { kind: 'time' },
+  [PayloadKind.wallClock]: { kind: 'time' },
+  [PayloadKind.touches]: { kind: 'reads' },
+  [PayloadKind.level]: { kind: 'level' },
+};
+
+/**
+ * Names of users and tokens are left out, because only users with the right to run ACL may see
+ * them. An entry without settings only updates the clock.
+ */
+function summaryOfSettings(data: Uint8Array): LogEntrySummary {
+  const names = decodeSettings(data.subarray(payloadHeaderBytes)).map(([name]) => name);
+  if (names.length === 0) return { kind: 'time' };
+  const isLeadershipHistory = names.every((name) => name === leadershipHistorySetting);
+  if (isLeadershipHistory) return { kind: 'settings', about: 'leaders', names: [] };
+  const ofUsers = names.some((name) => name.includes(':'));
+  return { kind: 'settings', about: ofUsers ? 'users' : 'settings', names: ofUsers ? [] : names };
+}
+
+/** Summarizes an entry with a payload. `search` must accept any key. */
+export function summaryOfEntry(entry: Entry, search: CommandSearch): LogEntrySummary {
+  const kind = entry.data[1]!;
+  if (kind === PayloadKind.settings) return summaryOfSettings(entry.data);
+  if (kind !== PayloadKind.batch) return others[kind] ?? { kind: 'unknown' };
+  search.open(entry);
+  search.searchNext(logCommandsMax);
+  return search.summary;
+}
+
+export function isTime({ kind, data }: Entry): boolean {
+  if (kind !== 'command') return false;
+  // A settings entry that has only a header and no names only updates the clock.
+  if (data[1] === PayloadKind.settings) return data.length === payloadHeaderBytes;
+  return others[data[1]!]?.kind === 'time';
+}
+
+/**
+ * Returns the time of the entry by the clock of the log, as Unix time in ms, or null if it has
+ * none.
+ */
+export function stampOf({ kind, data }: Entry): number | null {
+  if (kind !== 'command' || data.length < payloadHeaderBytes) return null;
+  return new DataView(data.buffer, data.byteOffset).getFloat64(stampPlace, true);
+}
+
+export function summaryOfMilestone({ entry, leader, before }: LogMilestone): LogEntrySummary {
+  if (entry.configuration === null) return { kind: 'term', leader };
+  return { kind: 'members', changes: changesOf(before, entry.configuration) };
+}
+
+type Part = 'votes' | 'learns' | 'left';
+
+function partOf(configuration: Configuration | null, id: string): Part {
+  if (configuration === null) return 'left';
+  const { voters, outgoing, learners } = configuration;
+  if (voters.includes(id) || outgoing.includes(id)) return 'votes';
+  return learners.includes(id) ? 'learns' : 'left';
+}
+
+function changesOf(before: Configuration | null, after: Configuration): MemberChange[] {
+  const known = new Map((before?.members ?? []).map((member) => [member.id, member]));
+  const members = new Map([...known, ...after.members.map((each) => [each.id, each] as const)]);
+  return [...members.values()].flatMap((member): MemberChange[] => {
+    const { id: node } = member;
+    const isKnown = known.has(node);
+    const now = partOf(after, node);
+    if (now !== partOf(before, node)) return [{ node, now, isKnown }];
+    return hasMoved(known.get(node), member) ? [{ node, now: 'moved', isKnown }] : [];
+  });
+}
+
+function hasMoved(before: Member | undefined, { peerAddress, incarnation }: Member): boolean {
+  return before?.peerAddress !== peerAddress || before.incarnation !== incarnation;
+}

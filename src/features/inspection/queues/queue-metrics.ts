@@ -1,0 +1,156 @@
+/**
+ * The metrics of queues and consumer groups. Only those in the worst state and the longest ones
+ * have series of their own. One series without labels has the sum of all others, and of those whose
+ * names the user may not read.
+ */
+import { limits } from '../../../limits.js';
+import type { Exchange } from '../../http/exchange.js';
+import {
+  counter,
+  gauge,
+  type Labels,
+  type Metric,
+  ofState,
+  type Sample,
+} from '../../http/metric.js';
+import type { GroupRow, QueueRow, QueueState } from '../shapes/queues.js';
+import { labelOf } from './queue-names.js';
+import {
+  countInState,
+  type JudgedGroup,
+  noQueues,
+  type QueueParts,
+  type QueueReport,
+  reportQueues,
+} from './queue-report.js';
+
+const labelsOf = ({ db, key }: QueueRow): Labels => ({ db, key: labelOf(key) });
+const sumOf = (values: readonly number[]) => values.reduce((sum, value) => sum + value, 0);
+
+/** Null values are omitted. */
+function ofQueues({ rows }: QueueReport, read: (row: QueueRow) => number | null): Sample[] {
+  return rows.flatMap((row): Sample[] => {
+    const value = read(row);
+    return value === null ? [] : [[value, labelsOf(row)]];
+  });
+}
+
+function ofGroups({ rows }: QueueReport, read: (group: GroupRow) => number | null): Sample[] {
+  return rows.flatMap((row) =>
+    row.groups.flatMap((group): Sample[] => {
+      const value = read(group);
+      return value === null ? [] : [[value, { ...labelsOf(row), group: labelOf(group.name) }]];
+    }),
+  );
+}
+
+/** Adds the series for what is missing to `total`. */
+function withRest({ all }: QueueReport, samples: readonly Sample[], total: number): Sample[] {
+  return all.length === 0 ? [] : [...samples, [total - sumOf(samples.map(([value]) => value))]];
+}
+
+function sumOfGroups({ all }: QueueReport, read: (group: JudgedGroup) => number): number {
+  return sumOf(all.map(({ groups }) => sumOf(groups.map(read))));
+}
+
+/** A stream has no state of its own. So an empty name of a group is not taken for its stream. */
+function inState(report: QueueReport, wanted: QueueState): Sample[] {
+  const read = ({ state }: QueueRow | GroupRow) => (state === wanted ? 1 : 0);
+  const ofKey = (row: QueueRow) =>
+    row.type === 'stream' || row.groups.length > 0 ? null : read(row);
+  const samples = [...ofQueues(report, ofKey), ...ofGroups(report, read)];
+  return withRest(report, samples, countInState(report, wanted));
+}
+
+type Gauge = readonly [name: string, help: string, samples: (report: QueueReport) => Sample[]];
+
+const queueGauges: readonly Gauge[] = [
+  ['queues', 'Queues that this node measures.', ({ all }) => [[all.length]]],
+  [
+    'queue_stuck',
+    'Queues and groups with jobs and without a worker for queue-stuck-ms.',
+    (report) => inState(report, 'stuck'),
+  ],
+  [
+    'queue_growing',
+    'Queues and groups with workers that have more jobs than in the minutes before.',
+    (report) => inState(report, 'grows'),
+  ],
+  [
+    'queue_length',
+    'Elements of a list or sorted set that is a queue, or entries of a stream.',
+    (report) => {
+      const total = sumOf(report.all.map(({ backlog }) => backlog.jobs));
+      return withRest(
+        report,
+        ofQueues(report, (row) => row.length),
+        total,
+      );
+    },
+  ],
+  [
+    'queue_waiting_workers',
+    'Clients of all nodes that wait for the queue.',
+    (report) => {
+      const total = sumOf(report.all.map(({ waiting }) => waiting));
+      return withRest(
+        report,
+        ofQueues(report, (row) => row.waiting),
+        total,
+      );
+    },
+  ],
+  [
+    'queue_oldest_entry_age_seconds',
+    'Age of the oldest entry of a stream.',
+    (report) => ofQueues(report, ({ oldestMs }) => (oldestMs === null ? null : oldestMs / 1000)),
+  ],
+  [
+    'queue_group_lag',
+    'Entries that are not delivered to a consumer group yet.',
+    (report) => {
+      const total = sumOfGroups(report, ({ watched }) => watched.progress.lag ?? 0);
+      return withRest(
+        report,
+        ofGroups(report, (group) => group.lag),
+        total,
+      );
+    },
+  ],
+  [
+    'queue_group_pending',
+    'Entries that a consumer group has got and not acknowledged.',
+    (report) => {
+      const total = sumOfGroups(report, ({ watched }) => watched.progress.pending);
+      return withRest(
+        report,
+        ofGroups(report, (group) => group.pending),
+        total,
+      );
+    },
+  ],
+];
+
+/** If there are queues, this asks the other nodes for their workers. */
+export async function queueMetrics(exchange: Exchange<QueueParts>): Promise<Metric[]> {
+  const { server } = exchange;
+  const { queueWatch } = exchange.parts;
+  const report = queueWatch.mayHaveQueues
+    ? await reportQueues(exchange, limits.queueSeriesMax)
+    : noQueues;
+  // The sum of the other queues would fall when one is forgotten, so there is no such series.
+  const returned = ofQueues(report, (row) => row.returned);
+  return [
+    ...queueGauges.map(([name, help, read]) => gauge(name, help, ofState(server, read(report)))),
+    counter(
+      'queue_returned_jobs',
+      'Jobs that returned to the queue because their workers did not get them.',
+      ofState(server, returned),
+    ),
+    counter(
+      'returned_jobs',
+      'Jobs that returned to any queue.',
+      ofState(server, queueWatch.returnedInAll),
+    ),
+  ];
+}

@@ -1,0 +1,41 @@
+/** The names of queues and consumer groups, which nodes keep as latin1: who sees them, and how. */
+
+import { utf8TextOf } from '../../../move/json/utf8-text.js';
+import { ReadableKeys } from '../../../server/acl/readable-keys.js';
+import type { Exchange } from '../../http/exchange.js';
+import { decodePart, encodePart } from '../../http/percent.js';
+
+const bytesOf = (name: string) => Buffer.from(name, 'latin1');
+
+export const encodeName = (name: string) => encodePart(bytesOf(name));
+
+/**
+ * Returns a percent-encoded name as the value of a label. Only `%`, invisible characters, and the
+ * high bytes of a name that is not UTF-8 stay encoded, so different names have different labels.
+ */
+export function labelOf(encoded: string): string {
+  const bytes = decodePart(encoded);
+  const text = utf8TextOf(bytes);
+  if (text === null) return bytes.toString('latin1').replace(/[^ -$&-~]/g, encodeName);
+  return text.replace(/[%\p{C}]/gu, (char) => encodePart(Buffer.from(char)));
+}
+
+/** What the user of a request may learn about queues. */
+export class QueueRights {
+  private readonly keys: ReadableKeys;
+  private readonly groups: ReadableKeys;
+
+  constructor({ caller, server }: Pick<Exchange, 'caller' | 'server'>) {
+    const { user } = caller.client.session;
+    this.keys = new ReadableKeys(user, server.table.named('type')!);
+    this.groups = new ReadableKeys(user, server.table.named('xinfo|groups')!);
+  }
+
+  maySee(key: string): boolean {
+    return this.keys.has(bytesOf(key), 0, key.length);
+  }
+
+  maySeeGroups(key: string): boolean {
+    return this.groups.has(bytesOf(key), 0, key.length);
+  }
+}

@@ -1,0 +1,199 @@
+/**
+ * Joins the queues that this node has measured with the clients that wait at all nodes, and judges
+ * them. The page Queues and the metrics show the same result.
+ */
+import type { Server } from '../../../server/server.js';
+import type { Exchange } from '../../http/exchange.js';
+import { parseWaitedKeys, waitedKeys } from '../../waiting/waited-keys.js';
+import type { GroupRow, QueueRow, QueueState, QueueTrend } from '../shapes/queues.js';
+import { type Backlog, fewJobs } from './backlog.js';
+import { encodeName, QueueRights } from './queue-names.js';
+import type { QueueWatch, WatchedGroup, WatchedQueue } from './queue-watch.js';
+
+/** A node that hangs must not delay a scrape for long. */
+const askMsMax = 500;
+
+/** The clients that wait at all nodes. */
+class Waiters {
+  readonly silent: string[] = [];
+  private readonly keys = new Map<string, number>();
+  private readonly groups = new Map<string, number>();
+  /** Keys with clients whose groups are not known. */
+  private readonly ungrouped = new Set<string>();
+  /** False if a node has too many keys to report all. */
+  private isComplete = true;
+
+  constructor({ group }: Server, queueWatch: QueueWatch, answers: ReadonlyMap<string, unknown>) {
+    const add = (counts: Map<string, number>, name: string, more: number) =>
+      counts.set(name, (counts.get(name) ?? 0) + more);
+    for (const { id } of group.nodes()) {
+      const report = parseWaitedKeys(answers.get(id));
+      if (report === null) this.silent.push(id);
+      else if (report.total > report.keys.length) this.isComplete = false;
+      for (const { db, key, clients, groups } of report?.keys ?? []) {
+        // A queue without jobs has no key, so only its workers show that it exists.
+        queueWatch.watch(db, key);
+        add(this.keys, `${db} ${key}`, clients);
+        if (groups === undefined) this.ungrouped.add(`${db} ${key}`);
+        for (const [name, count] of groups ?? []) add(this.groups, groupId(db, key, name), count);
+      }
+    }
+  }
+
+  forKey({ db, key }: WatchedQueue): number {
+    return this.keys.get(`${db} ${key}`) ?? 0;
+  }
+
+  inGroup({ db, key }: WatchedQueue, name: string): number {
+    return this.groups.size === 0 ? 0 : (this.groups.get(groupId(db, key, name)) ?? 0);
+  }
+
+  /** Returns true if the groups of all clients that wait for this key are known. */
+  knowsGroups({ db, key }: WatchedQueue): boolean {
+    return this.isComplete && !this.ungrouped.has(`${db} ${key}`);
+  }
+}
+
+const groupId = (db: number, key: string, name: string) => `${db} ${key.length} ${key}${name}`;
+
+/** A queue or group with its state. */
+export interface Judged {
+  readonly backlog: Backlog;
+  readonly state: QueueState;
+  readonly stuckMs: number | null;
+  readonly waiting: number;
+}
+
+export interface JudgedGroup extends Judged {
+  readonly watched: WatchedGroup;
+  readonly seenMs: number | null;
+}
+
+export interface JudgedQueue extends Judged {
+  readonly watched: WatchedQueue;
+  /** Those in the worst state come first. */
+  readonly groups: readonly JudgedGroup[];
+}
+
+const ranks: Readonly<Record<QueueState, number>> = { stuck: 2, grows: 1, ok: 0 };
+const rankOf = ({ state, groups }: Judged & Partial<JudgedQueue>) =>
+  Math.max(ranks[state], ranks[groups?.[0]?.state ?? 'ok']);
+const worstFirst = (one: Judged, other: Judged) =>
+  rankOf(other) - rankOf(one) || other.backlog.jobs - one.backlog.jobs;
+
+class Judge {
+  private readonly nowMs: number;
+  private readonly clockMs: number;
+  private readonly stuckAfterMs: number;
+
+  constructor(
+    { clock, group, settings }: Server,
+    private readonly waiters: Waiters,
+  ) {
+    this.nowMs = clock.monotonicMs();
+    this.clockMs = group.clockMs;
+    this.stuckAfterMs = Number(settings.redisValue('queue-stuck-ms'));
+  }
+
+  queue(watched: WatchedQueue): JudgedQueue {
+    const { backlog, type, role, hasTtl, isCopy } = watched;
+    const waiting = this.waiters.forKey(watched);
+    const groups = [...(watched.groups?.values() ?? [])].map((each) => this.group(watched, each));
+    groups.sort(worstFirst);
+    // A short list with a TTL is probably a reply whose client has left.
+    const needsWorker = backlog.jobs >= (hasTtl ? fewJobs : 1) && role !== 'destination';
+    const quietMs = needsWorker && waiting === 0 ? backlog.quietMs : null;
+    const { state, stuckMs } = this.stateOf(backlog, quietMs, type !== 'stream' && !isCopy);
+    return { watched, backlog, waiting, groups, state, stuckMs };
+  }
+
+  private group(queue: WatchedQueue, watched: WatchedGroup): JudgedGroup {
+    const { backlog, progress } = watched;
+    const waiting = this.waiters.inGroup(queue, progress.name);
+    const seenMs = progress.seenMs ? Math.max(0, Math.round(this.clockMs - progress.seenMs)) : null;
+    // A worker that waits or polls would have got an undelivered entry. Otherwise it must be
+    // certain that there is none.
+    const isKnown = this.waiters.knowsGroups(queue) && progress.seenMs !== null;
+    const needsWorker = progress.hasUndelivered || (progress.pending > 0 && isKnown);
+    const unseenMs = (seenMs ?? Number.POSITIVE_INFINITY) - (this.nowMs - backlog.measuredMs);
+    const quietMs = Math.min(backlog.quietMs, unseenMs);
+    const isLeft = needsWorker && waiting === 0;
+    const { state, stuckMs } = this.stateOf(backlog, isLeft ? quietMs : null, !queue.isCopy);
+    return { watched, backlog, waiting, seenMs, state, stuckMs };
+  }
+
+  /** `quietMs` is the time for which jobs have had no worker, or null. */
+  private stateOf(backlog: Backlog, quietMs: number | null, isJudged: boolean) {
+    if (isJudged && quietMs !== null && quietMs >= this.stuckAfterMs) {
+      return { state: 'stuck', stuckMs: Math.round(quietMs) } as const;
+    }
+    return { state: isJudged && backlog.isGrowing ? 'grows' : 'ok', stuckMs: null } as const;
+  }
+}
+
+export interface QueueReport {
+  /** All queues, also those that the user may not read. */
+  readonly all: readonly JudgedQueue[];
+  /** The first queues that the user may read, with the first groups. */
+  readonly rows: readonly QueueRow[];
+  readonly readable: number;
+  readonly silent: readonly string[];
+}
+
+export const noQueues: QueueReport = { all: [], rows: [], readable: 0, silent: [] };
+
+export interface QueueParts {
+  readonly queueWatch: QueueWatch;
+}
+
+/** Returns rows for at most `most` queues, and as many groups. */
+export async function reportQueues(
+  exchange: Exchange<QueueParts>,
+  most: number,
+): Promise<QueueReport> {
+  const { server, parts } = exchange;
+  const answers = await server.requests.askAll(waitedKeys, null, askMsMax);
+  const waiters = new Waiters(server, parts.queueWatch, answers);
+  const judge = new Judge(server, waiters);
+  const all = [...parts.queueWatch.all].map((queue) => judge.queue(queue)).sort(worstFirst);
+  const rights = new QueueRights(exchange);
+  const readable = all.filter(({ watched }) => rights.maySee(watched.key));
+  const shown = readable.slice(0, most);
+  const visible = shown.flatMap(({ watched, groups }) =>
+    groups.length > 0 && rights.maySeeGroups(watched.key) ? groups : [],
+  );
+  const shownGroups = new Set(visible.sort(worstFirst).slice(0, most));
+  const nowMs = server.clock.wallMs();
+  const rows = shown.map((queue) => queueRow(queue, shownGroups, nowMs));
+  return { all, rows, readable: readable.length, silent: waiters.silent };
+}
+
+function trendOf({ backlog, state, stuckMs, waiting }: Judged): QueueTrend {
+  return { state, stuckMs, waiting, history: backlog.history, change: backlog.change };
+}
+
+function queueRow(queue: JudgedQueue, shown: ReadonlySet<JudgedGroup>, nowMs: number): QueueRow {
+  const { key, db, type, backlog, oldestMs, returned, groupCount } = queue.watched;
+  const groups = queue.groups.filter((group) => shown.has(group)).map(groupRow);
+  return {
+    ...{ key: encodeName(key), db, type, length: backlog.jobs, ...trendOf(queue) },
+    oldestMs: oldestMs === null ? null : Math.max(0, Math.round(nowMs - oldestMs)),
+    ...{ returned, groups, moreGroups: Math.max(0, groupCount - groups.length) },
+  };
+}
+
+function groupRow(group: JudgedGroup): GroupRow {
+  const { name, lag, pending, consumers } = group.watched.progress;
+  const { seenMs } = group;
+  return { name: encodeName(name), lag, pending, consumers, seenMs, ...trendOf(group) };
+}
+
+/** Returns the number of queues and groups in this state. */
+export function countInState({ all }: QueueReport, state: QueueState): number {
+  let count = 0;
+  for (const queue of all) {
+    if (queue.state === state) count++;
+    for (const group of queue.groups) if (group.state === state) count++;
+  }
+  return count;
+}

@@ -1,0 +1,167 @@
+/** Shows which keys would be evicted next, and why. */
+
+import { limits } from '../../../limits.js';
+import { ReadableKeys } from '../../../server/acl/readable-keys.js';
+import { remainingTtlMs } from '../../../server/remaining-ttl.js';
+import type { Server } from '../../../server/server.js';
+import type { NextKey } from '../../../statemachine/eviction/eviction-preview.js';
+import type { Exchange } from '../../http/exchange.js';
+import { jsonOfRows, type NamedRow, sendJsonPieces } from '../../http/long-json.js';
+import type { Route } from '../../http/route.js';
+import type { ChangeTimes } from '../change-times.js';
+import type { KeyScanScheduler } from '../key-scans/key-scans.js';
+import { keyOf } from '../key-scans/key-stats.js';
+import type { MetricHistory as History } from '../metric-history.js';
+import { type MetricColumn, rowMs } from '../metric-history.js';
+import type { EvictedJobs } from '../queues/evicted-jobs.js';
+import type { Eviction, EvictionRow } from '../shapes/eviction.js';
+
+interface Parts {
+  readonly keyScans: KeyScanScheduler;
+  readonly metricHistory: History;
+  readonly changeTimes: ChangeTimes;
+  readonly evictedJobs: EvictedJobs;
+}
+
+const hourRows = 3_600_000 / rowMs;
+/** The number of rows of the metric history in one minute. */
+const recentRows = 60_000 / rowMs;
+
+const fromOf: Readonly<Partial<Record<EvictionRow['why'], Eviction['nextFrom']>>> = {
+  unproven: 'probation',
+  unpaid: 'main',
+  'rounds-given': 'main',
+  'ends-first': 'heap',
+  'idle-longest': 'main',
+};
+
+/** Summarizes the recent evictions: over the last hour, and growth per minute. */
+function latelyOf({ metricHistory }: Parts): Eviction['lately'] {
+  const { columns } = metricHistory.take(hourRows);
+  const known = (column: MetricColumn) => column.filter((value) => value !== null);
+  const [evicted, returned] = [known(columns.evicted), known(columns.returned)];
+  const sum = (perSecond: readonly number[]) =>
+    (perSecond.reduce((total, each) => total + each, 0) * rowMs) / 1000;
+  const minutes = (rows: number) => (Math.max(1, rows) * rowMs) / 60_000;
+  const growth = (column: MetricColumn) => {
+    const held = known(column);
+    return ((held.at(-1) ?? 0) - (held[0] ?? 0)) / minutes(held.length - 1);
+  };
+  const recent = evicted.slice(-recentRows);
+  return {
+    overMs: evicted.length * rowMs,
+    evicted: Math.round(sum(evicted)),
+    returned: Math.round(sum(returned)),
+    hits: Math.round(sum(known(columns.hits))),
+    misses: Math.round(sum(known(columns.misses))),
+    evictedPerMinute: Math.round(sum(recent) / minutes(recent.length)),
+    bytesPerMinute: Math.round(growth(columns.memoryBytes)),
+    keysPerMinute: Math.round(growth(columns.keys)),
+  };
+}
+
+function changedMsAgo(
+  changeTimes: ChangeTimes,
+  { clock }: Pick<Server, 'clock'>,
+  version: number,
+): number | null {
+  const changed = changeTimes.of(version);
+  return changed && Math.max(0, Math.round(clock.wallMs() - changed.unixMs));
+}
+
+/**
+ * Returns the rows of the keys that the user may read, in one database or in all, fewer if their
+ * names are very long.
+ */
+function rowsOf(
+  { caller, server, parts }: Exchange<Parts>,
+  next: readonly NextKey[],
+  database: number | null,
+): readonly NamedRow<Omit<EvictionRow, 'key'>>[] {
+  const keyspace = server.group.keyspace();
+  const readable = new ReadableKeys(caller.client.session.user, server.table.named('get')!);
+  const rows: NamedRow<Omit<EvictionRow, 'key'>>[] = [];
+  let [place, nameBytes] = [0, 0];
+  for (const { slot, leaves, why, uses, usesForSize, alsoStay } of next) {
+    if (leaves) place++;
+    const db = keyspace.databaseOf(slot);
+    const start = keyspace.keyStart(slot);
+    const end = start + keyspace.keyLength(slot);
+    if (database !== null && db !== database) continue;
+    if (!readable.has(keyspace.keyBuffer(slot), start, end)) continue;
+    if (nameBytes >= limits.httpPageNameBytesMax) break;
+    nameBytes += end - start;
+    const fields = {
+      db,
+      place: leaves ? place : null,
+      why,
+      uses,
+      usesForSize,
+      bytes: keyspace.charge(slot),
+      ttlMs: remainingTtlMs(server.group, slot),
+      changedMsAgo: changedMsAgo(parts.changeTimes, server, keyspace.version(slot)),
+      alsoStay,
+    };
+    rows.push({ key: keyOf(keyspace, slot), fields });
+  }
+  return rows;
+}
+
+async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
+  const { query, response, server, parts } = exchange;
+  const database = query.number('db');
+  const count = query.number('count') ?? 20;
+  const keyspace = server.group.keyspace();
+  const { outlook, maxmemory, maxkeys, policy, usedBytes, size, keptKeys, keptBytes } = keyspace;
+  const next = outlook.next(count);
+  const rows = rowsOf(exchange, next, database);
+  const { nextToLeave } = outlook;
+  const shape: Omit<Eviction, 'next'> = {
+    policy,
+    maxmemory,
+    maxkeys,
+    usedBytes,
+    keys: size,
+    queues: outlook.queues(),
+    kept: {
+      keys: keptKeys,
+      bytes: keptBytes,
+      prefixes: server.sharedSettings.clusterSetting('keep-prefixes') ?? '',
+    },
+    evictedWithoutTtlMsAgo: parts.evictedJobs.msAgo,
+    nextFrom: nextToLeave && (fromOf[nextToLeave.why] ?? null),
+    seesLoop: outlook.seesLoop,
+    hidden: next.length - rows.length,
+    lately: latelyOf(parts),
+  };
+  await sendJsonPieces(response, server.clock, jsonOfRows('next', rows, shape));
+}
+
+export const evictionRoutes: readonly Route<Parts>[] = [
+  {
+    method: 'GET',
+    path: '/v1/eviction',
+    operation: 'getEviction',
+    gives: { shape: 'Eviction' },
+    about:
+      'Which keys are evicted next when memory is needed, and why: the limits, the queues, and ' +
+      'the next keys in their order.',
+    access: 'user',
+    rights: ['info'],
+    parameters: [
+      { name: 'db', type: 'integer', most: 15, about: 'Only keys of this database get a row.' },
+      {
+        name: 'count',
+        type: 'integer',
+        most: limits.previewKeysMax,
+        about: 'The number of keys to inspect, up to 100. The default is 20.',
+      },
+    ],
+    answers: {
+      200:
+        'The eviction order, which is the same on all nodes. `hidden` counts the keys without ' +
+        'a row.',
+    },
+    handle: giveEviction,
+  },
+];

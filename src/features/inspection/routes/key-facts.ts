@@ -1,0 +1,98 @@
+/** Describes a key apart from its value: when it was changed and how often it is read. */
+
+import { ABSENT, Kept } from '../../../statemachine/keyspace/keyspace-view.js';
+import { collect } from '../../http/all-nodes.js';
+import { ask, askIfAllowed } from '../../http/ask.js';
+import { type Exchange, sendJson } from '../../http/exchange.js';
+import { encodePart } from '../../http/percent.js';
+import type { Route } from '../../http/route.js';
+import {
+  conditionFailed,
+  databaseParameter,
+  noSuchKey,
+  select,
+  versionOf,
+} from '../../http/routes/keys.js';
+import { waitsForKey } from '../../waiting/waited-keys.js';
+import type { ChangeTimes } from '../change-times.js';
+import { KeyRows } from '../key-scans/key-rows.js';
+import { holdersOfKey } from '../near-caches.js';
+import type { KeyFacts } from '../shapes/key-facts.js';
+
+interface Parts {
+  readonly changeTimes: ChangeTimes;
+}
+
+const countIn = (answer: unknown) => (typeof answer === 'number' ? answer : null);
+
+const reasons: Readonly<Record<number, KeyFacts['kept']>> = {
+  [Kept.waitedFor]: 'waited-for',
+  [Kept.byPrefix]: 'prefix',
+  [Kept.byValue]: 'groups',
+};
+
+/** Adds what all nodes count. Returns null if a node did not answer. */
+async function countAll(
+  server: Exchange['server'],
+  about: string,
+  details: unknown,
+): Promise<number | null> {
+  const { byNode, silent } = await collect(server, about, details, countIn);
+  if (silent.length > 0) return null;
+  return [...byNode.values()].reduce((sum, count) => sum + count, 0);
+}
+
+async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
+  const { caller, response, named, server, parts } = exchange;
+  await select(exchange);
+  const key = named.key!;
+  // This fails for a user who may not read the key.
+  await ask(caller, 'TYPE', key);
+  const version = await versionOf(caller, askIfAllowed(exchange, 'watch', key), key);
+  const changed = version === null ? null : parts.changeTimes.of(version);
+  const keyspace = server.group.keyspace();
+  const slot = keyspace.find(key, 0, key.length, caller.client.database);
+  if (version === 0 || slot === ABSENT) throw noSuchKey();
+  const rows = new KeyRows(exchange);
+  rows.add(keyspace, slot);
+  const kept = reasons[keyspace.kept(slot)] ?? null;
+  const uses = keyspace.useCount(slot);
+  const name = key.toString('latin1');
+  const [holders, waiting] = await Promise.all([
+    countAll(server, holdersOfKey, name),
+    countAll(server, waitsForKey, { db: caller.client.database, key: name }),
+  ]);
+  const facts: KeyFacts = {
+    key: encodePart(key),
+    ...rows.all[0]!.fields,
+    changed: changed && {
+      agoMs: Math.max(0, Math.round(server.clock.wallMs() - changed.unixMs)),
+      entry: changed.entry,
+    },
+    ...{ uses, holders, waiting, kept },
+  };
+  sendJson(response, 200, facts);
+}
+
+export const keyFactRoutes: readonly Route<Parts>[] = [
+  {
+    method: 'GET',
+    path: '/v1/key-facts/{key}',
+    operation: 'getKeyFacts',
+    gives: { shape: 'KeyFacts' },
+    about:
+      'When the key was changed, how often it is read, how many clients keep a copy of it or ' +
+      'wait for it, and whether it may be evicted.',
+    access: 'user',
+    rights: ['type'],
+    parameters: [databaseParameter],
+    answers: {
+      200:
+        'The row of the key in the list of keys, and more details. Details that this node does ' +
+        'not know are null.',
+      404: 'There is no such key.',
+      ...conditionFailed,
+    },
+    handle: giveFacts,
+  },
+];

@@ -1,0 +1,226 @@
+/**
+ * Lists many keys at once: pages of keys, optionally sorted, and the folders that their names form.
+ * Whatever needs all keys is a key scan (server/key-scans).
+ */
+
+import { limits } from '../../../limits.js';
+import { invalidCursor, parseCursor } from '../../../statemachine/commands/scan-options.js';
+import { ask } from '../../http/ask.js';
+import type { Caller } from '../../http/caller.js';
+import { type Exchange, sendJson } from '../../http/exchange.js';
+import { busy, HttpError } from '../../http/http-error.js';
+import { jsonOfRows, sendJsonPieces } from '../../http/long-json.js';
+import { decodePart, encodePart } from '../../http/percent.js';
+import type { Route } from '../../http/route.js';
+import { conditionFailed, databaseParameter, select } from '../../http/routes/keys.js';
+import type { Folders, KeyPage, OrderedKeyPage } from '../../http/shapes/keys.js';
+import { isStillAt, orders, type Ranked, TopKeys } from '../key-scans/first-keys.js';
+import { FolderCount } from '../key-scans/folder-count.js';
+import { KeyRows } from '../key-scans/key-rows.js';
+import type { KeyScan, KeyScanScheduler, KeyVisitor } from '../key-scans/key-scans.js';
+
+export interface ScanParts {
+  readonly keyScans: KeyScanScheduler;
+}
+
+/** The number of slots that an unsorted page visits for each of its keys. */
+const slotsPerKey = 10;
+
+async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
+  const { query, response, server } = exchange;
+  const count = query.number('count') ?? 100;
+  await select(exchange);
+  if (query.has('order')) return listInOrder(exchange, count);
+  const from = parseCursor(query.text('cursor') ?? '0');
+  if (from === null) throw new HttpError(400, invalidCursor);
+  const rows = new KeyRows(exchange);
+  const visit: KeyVisitor = (keyspace, slot) => {
+    rows.add(keyspace, slot);
+    if (rows.all.length === count || rows.isFull) scan.rest();
+  };
+  const scan = await keyScanFor(exchange, visit, 'type', from);
+  const keyspace = server.group.keyspace();
+  scan.step(keyspace, count * slotsPerKey);
+  const page: Omit<KeyPage, 'keys'> = { cursor: scan.isWhole ? null : String(scan.slot) };
+  await sendJsonPieces(response, server.clock, jsonOfRows('keys', rows.all, page));
+}
+
+/** Without these commands a scan finds no keys. */
+export const neededForScan = ['type', 'scan'];
+
+/**
+ * Resolves when all writes that were acknowledged before are applied here. Throws HttpError without
+ * a leader, or if the user may not run SCAN.
+ */
+export async function catchUp(caller: Caller): Promise<void> {
+  // An empty pattern does not match long names, which would have to be copied.
+  await ask(caller, 'SCAN', '0', 'COUNT', '1', 'MATCH', '');
+}
+
+/**
+ * Creates a scan of the keys that the query selects, from a slot on. `reading` is a command that
+ * reveals the same information about a key. Throws HttpError while there is no leader.
+ */
+async function keyScanFor(
+  { caller, query, parts }: Exchange<ScanParts>,
+  visit: KeyVisitor,
+  reading: string,
+  from: number,
+): Promise<KeyScan> {
+  await catchUp(caller);
+  const { database, user } = caller.client;
+  const wanted = { user, database, match: query.bytes('match'), type: query.text('type') };
+  return parts.keyScans.begin(wanted, visit, reading, from);
+}
+
+/** Creates a scan of all keys that the query selects. Throws HttpError if there are too many. */
+export async function startKeyScan(
+  exchange: Exchange<ScanParts>,
+  visit: KeyVisitor,
+  reading = 'type',
+): Promise<KeyScan> {
+  const scan = await keyScanFor(exchange, visit, reading, 0);
+  if (exchange.parts.keyScans.isFull) throw busy('too many key scans are running');
+  return scan;
+}
+
+/**
+ * Runs a scan to its end. Returns null if the client has disconnected. Throws the same errors as
+ * startKeyScan().
+ */
+export async function runKeyScan(
+  exchange: Exchange<ScanParts>,
+  visit: KeyVisitor,
+): Promise<KeyScan | null> {
+  const { request, parts } = exchange;
+  const begun = await startKeyScan(exchange, visit);
+  return (await parts.keyScans.schedule(begun, () => request.socket.destroyed)) ? begun : null;
+}
+
+/**
+ * Returns a cursor that names the last row of a page. The next page begins after that row, even if
+ * keys have changed in between.
+ */
+function cursorOf({ rank, head, hash }: Ranked): string {
+  return `${rank}/${encodePart(head)}${hash === null ? '' : `/${hash}`}`;
+}
+
+function rowAt(cursor: string | null): Ranked | null {
+  if (cursor === null) return null;
+  const [, rank, head, hash] = /^(\d+|Infinity)\/([^/]*)(?:\/(-?\d{1,10}))?$/.exec(cursor) ?? [];
+  if (rank === undefined) throw new HttpError(400, 'invalid cursor for a sorted page');
+  return {
+    rank: Number(rank),
+    head: decodePart(head!),
+    hash: hash === undefined ? null : Number(hash),
+  };
+}
+
+async function listInOrder(exchange: Exchange<ScanParts>, count: number): Promise<void> {
+  const { caller, query, response, server } = exchange;
+  const order = query.choice('order', orders)!;
+  const first = new TopKeys(order, count, rowAt(query.text('cursor')));
+  const begun = await runKeyScan(exchange, (keyspace, slot) => first.add(keyspace, slot));
+  if (begun === null) return;
+  const keyspace = server.group.keyspace();
+  const rows = new KeyRows(exchange);
+  const found = first.best();
+  let shown = 0;
+  for (; shown < found.length && !rows.isFull; shown++) {
+    const { slot } = found[shown]!;
+    if (isStillAt(keyspace, found[shown]!, caller.client.database)) rows.add(keyspace, slot);
+  }
+  const page: Omit<OrderedKeyPage, 'keys'> = {
+    cursor: first.behind > shown ? cursorOf(found[shown - 1]!) : null,
+    found: first.found,
+    looked: begun.looked,
+  };
+  await sendJsonPieces(response, server.clock, jsonOfRows('keys', rows.all, page));
+}
+
+async function listFolders(exchange: Exchange<ScanParts>): Promise<void> {
+  const { query, response } = exchange;
+  const separator = query.bytes('separator') ?? Buffer.from(':');
+  await select(exchange);
+  const count = new FolderCount(query.bytes('prefix') ?? Buffer.alloc(0), separator);
+  const scan = () => runKeyScan(exchange, (keyspace, slot) => count.add(keyspace, slot));
+  if ((await scan()) === null) return;
+  if (count.isRough) {
+    count.recountShown();
+    if ((await scan()) === null) return;
+  }
+  const { folders, ...more } = count.result;
+  const shape: Folders = {
+    ...more,
+    folders: folders.map((folder) => ({ ...folder, name: encodePart(folder.name) })),
+  };
+  sendJson(response, 200, shape);
+}
+
+export const keyPageRoutes: readonly Route<ScanParts>[] = [
+  {
+    method: 'GET',
+    path: '/v1/keys',
+    operation: 'listKeys',
+    gives: { shape: 'ListedKeys' },
+    about:
+      'A page of keys, each percent-encoded as in a path. Without `order` a page may be empty ' +
+      'although more keys follow. With `order` each page needs a scan of all keys.',
+    access: 'user',
+    rights: ['type'],
+    parameters: [
+      { name: 'match', type: 'string', about: 'Only keys that match this pattern, as in KEYS.' },
+      { name: 'type', type: 'string', about: 'Only values of this type.' },
+      {
+        name: 'order',
+        type: 'string',
+        values: orders,
+        about: 'Sorts by key, bytes or ttl, or in reverse by -key, -bytes or -ttl.',
+      },
+      {
+        name: 'count',
+        type: 'integer',
+        least: 1,
+        most: limits.httpPageKeysMax,
+        about: 'The approximate number of keys. The default is 100.',
+      },
+      { name: 'cursor', type: 'string', about: 'The cursor that the previous page returned.' },
+      databaseParameter,
+    ],
+    answers: {
+      200: 'The page. `cursor` is null on the last one.',
+      ...conditionFailed,
+    },
+    handle: listKeys,
+  },
+  {
+    method: 'GET',
+    path: '/v1/folders',
+    operation: 'listFolders',
+    gives: { shape: 'Folders' },
+    about:
+      'The folders that the names of keys form below a prefix: the 200 largest ones, and the ' +
+      'totals of all others. If there are very many folders, their number is an estimate.',
+    access: 'user',
+    rights: neededForScan,
+    parameters: [
+      {
+        name: 'prefix',
+        type: 'string',
+        about: 'The prefix with the separator at its end. The default is all keys.',
+      },
+      {
+        name: 'separator',
+        type: 'string',
+        fault: (text) => (text === '' ? 'separator cannot be empty' : null),
+        about: 'The text that ends the name of a folder. The default is a colon.',
+      },
+      databaseParameter,
+    ],
+    answers: {
+      200: 'The folders, sorted by name.',
+      ...conditionFailed,
+    },
+    handle: listFolders,
+  },
+];

@@ -1,0 +1,139 @@
+/** Shows each node in detail and the leadership history, for people who operate a cluster. */
+import type { ClusterNode } from '../../../group/group.js';
+import {
+  countUncertainWrites,
+  leadershipHistorySetting,
+  parseLeadershipHistory,
+} from '../../../group/leadership-history.js';
+import type { MemberRow } from '../../../group/membership.js';
+import { parseSpareNodes, spareNodesSetting } from '../../../group/spare-nodes.js';
+import { lastBackup } from '../../backups/last-backup.js';
+import { type Exchange, sendJson } from '../../http/exchange.js';
+import type { Route } from '../../http/route.js';
+import type { Leaders } from '../shapes/leaders.js';
+import type { ClusterNodes, MemberStatus, NodeFacts, NodeRow } from '../shapes/nodes.js';
+
+/**
+ * Maximum time to wait for the answers of other nodes, in ms. A node that is down must not delay
+ * the page.
+ */
+const answerMsMax = 500;
+
+type Said = ReadonlyMap<string, NodeFacts | undefined>;
+
+async function giveNodes({ response, server }: Exchange): Promise<void> {
+  const said = (await server.requests.askAll('node', null, answerMsMax)) as Said;
+  const standings = [...said.values()].flatMap((facts) => facts?.standing ?? []);
+  const leads = newest(standings.filter(({ role }) => role === 'leader'));
+  const newestSaid = newest(standings);
+  const known = new Map(server.group.nodes().map((node) => [node.id, node]));
+  const rows = server.membership.list(true);
+  const now = server.clock.wallMs();
+  const shape: ClusterNodes = {
+    node: server.nodeId,
+    leader: leads?.leader ?? null,
+    term: newestSaid?.term ?? 0,
+    voters: (leads ?? newestSaid)?.voters ?? [],
+    nodes: (typeof rows === 'string' ? [] : rows).map((row) => {
+      const node = known.get(row.id);
+      const isHere = server.others.canAsk(row.id) || row.id === server.nodeId;
+      const isSilent = isHere ? said.get(row.id) === undefined : node?.connected !== true;
+      const silentSince = isSilent ? lastContact(row.id, node, standings, now) : null;
+      return { ...rowOf(row, node, said, leads), silentSince };
+    }),
+    replaced: parseSpareNodes(server.sharedSettings.clusterSetting(spareNodesSetting)).replaced,
+    backupAt: lastBackup(server.sharedSettings)?.takenAtMs ?? null,
+  };
+  sendJson(response, 200, shape);
+}
+
+function newest(standings: readonly MemberStatus[]): MemberStatus | undefined {
+  return [...standings].sort((a, b) => b.term - a.term)[0];
+}
+
+function rowOf(
+  row: MemberRow,
+  node: ClusterNode | undefined,
+  said: Said,
+  leads: MemberStatus | undefined,
+): Omit<NodeRow, 'silentSince'> {
+  const { id, staysLearner, isSpare, peerAddress, clientAddress } = row;
+  const says = said.get(id) ?? null;
+  const role = leads?.leader === id ? 'leader' : row.role === 'learner' ? 'learner' : 'follower';
+  const whole = said.get(leads?.leader ?? '')?.usedBytes ?? 0;
+  const received = says?.receivedBytes ?? null;
+  return {
+    ...{ id, role, staysLearner, isSpare, peerAddress, clientAddress, says },
+    httpAddress: node?.httpAddress ?? null,
+    zone: node?.zone ?? null,
+    follows: leads?.followers.find((each) => each.node === id) ?? null,
+    snapshot: received === null ? null : Math.min(0.99, received / Math.max(whole, received, 1)),
+  };
+}
+
+/**
+ * Returns when any node last received something from this one, as Unix time in ms. Returns 0 if it
+ * was added but never connected, and 1 if the time is not known.
+ */
+function lastContact(
+  id: string,
+  node: ClusterNode | undefined,
+  standings: readonly MemberStatus[],
+  now: number,
+): number {
+  if (node === undefined) return 0;
+  const heard = standings.flatMap(({ heard: leader, followers, lastIndex }) => [
+    ...(leader?.node === id ? [now - leader.msAgo] : []),
+    // For a follower that has confirmed no entry, a leader reports the time of its own election.
+    ...followers
+      .filter((each) => each.node === id && each.lacksEntries < lastIndex)
+      .map((each) => now - each.heardMsAgo),
+  ]);
+  return Math.max(node.lostAt ?? 1, ...heard);
+}
+
+async function giveLeaders({ response, server }: Exchange): Promise<void> {
+  const history = parseLeadershipHistory(
+    server.sharedSettings.clusterSetting(leadershipHistorySetting),
+  );
+  const answers = await server.requests.askAll('lost-writes', null, answerMsMax);
+  const leaders: Leaders = {
+    terms: history.map((row, at) => {
+      const before = history[at + 1];
+      // The recorded number may be outdated, but it survives the nodes that knew it.
+      const now = before === undefined ? null : countUncertainWrites(before, row, answers);
+      return { ...row, notKnown: now ?? row.notKnown };
+    }),
+  };
+  sendJson(response, 200, leaders);
+}
+
+/** The fields that both routes share. */
+const shared = { access: 'user', rights: ['cluster|nodes'], parameters: [] } as const;
+
+export const nodeRoutes: readonly Route[] = [
+  {
+    method: 'GET',
+    path: '/v1/cluster/nodes',
+    operation: 'listNodes',
+    gives: { shape: 'ClusterNodes' },
+    about:
+      'The state that each node reports: its vote, log and memory, and since when it does not ' +
+      'answer.',
+    ...shared,
+    answers: { 200: 'The nodes.' },
+    handle: giveNodes,
+  },
+  {
+    method: 'GET',
+    path: '/v1/cluster/leaders',
+    operation: 'listLeaders',
+    gives: { shape: 'Leaders' },
+    about:
+      'The last 20 leaders, the newest first: when and why the leader changed, and how this ' +
+      'affected clients.',
+    ...shared,
+    answers: { 200: 'The leaders.' },
+    handle: giveLeaders,
+  },
+];

@@ -1,0 +1,84 @@
+/** Links between clusters: what this one copies from others, and what others copy from it. */
+import { LogWriter } from '../../group/log-writer.js';
+import type { Extension } from '../../server/extension.js';
+import type { FeatureHost } from '../feature.js';
+import type { HttpFeature } from '../http/http-feature.js';
+import { ChangeRecorder } from './change-recorder.js';
+import { KeyLog } from './key-log.js';
+import { LinkChanges } from './link-changes.js';
+import { RunningLinks } from './link-clients.js';
+import { linkCommands } from './link-commands.js';
+import { linkInfo, linkMetrics } from './link-metrics.js';
+import { LinkReaders, linkReaders as readersRequest } from './link-readers.js';
+import { linkStatuses } from './link-status.js';
+import { Links } from './links.js';
+import { linkRoutes } from './routes.js';
+
+export interface LinkParts extends Extension {
+  readonly links: Links;
+  readonly linkClients: RunningLinks;
+  readonly linkReaders: LinkReaders;
+}
+
+export const links: HttpFeature<LinkParts> = {
+  create,
+  routes: linkRoutes,
+  metrics: ({ parts }) => linkMetrics(parts.linkClients.statuses),
+};
+
+const memoryOnly = 'the changes for links are only kept in memory, as their files cannot be used';
+
+function create({ server, homeCheck, machine, logger }: FeatureHost): LinkParts {
+  const { nodeId, group, sharedSettings, report, clock, others, listeners, table } = server;
+  const linkClients = new RunningLinks({
+    group,
+    sharedSettings,
+    report,
+    clock,
+    logger,
+    homeCheck,
+    loadCredentials: machine.loadCredentials,
+    connect: machine.network.connect,
+  });
+  const keyLog = new KeyLog(machine.changeFiles, (error) =>
+    logger.warn({ error: String(error) }, memoryOnly),
+  );
+  const changeRecorder = new ChangeRecorder({ group, sharedSettings, listeners, clock, keyLog });
+  const logWriter = new LogWriter(group, clock);
+  const linkChanges = new LinkChanges({ group, sharedSettings, logWriter });
+  const linkReaders = new LinkReaders({
+    group,
+    sharedSettings,
+    report,
+    clock,
+    others,
+    keyLog,
+    changeRecorder,
+    linkChanges,
+  });
+  const links = new Links({
+    nodeId,
+    group,
+    sharedSettings,
+    clock,
+    others,
+    linkChanges,
+    linkClients,
+    linkReaders,
+  });
+  return {
+    links,
+    linkClients,
+    linkReaders,
+    subcommands: linkCommands({ group, report, sharedSettings, clock, table, links, linkReaders }),
+    answers: {
+      [readersRequest]: (upTo) => linkReaders.answer(upTo),
+      [linkStatuses]: () => linkClients.statuses,
+    },
+    info: [{ section: 'Links', fields: () => linkInfo(linkClients.statuses) }],
+    checks: [() => changeRecorder.tick()],
+    forget: (client) => linkReaders.forget(client),
+    start: () => keyLog.open(),
+    stop: () => linkClients.stop(),
+  };
+}

@@ -1,0 +1,53 @@
+/** Shows the links that bring keys in INFO and in the metrics. Only the leader knows their state. */
+import type { LinkStatus } from '../../group/node-reports.js';
+import type { InfoFields } from '../../server/extension.js';
+import { counter, gauge, type Metric, type Sample, secondsOf } from '../http/metric.js';
+
+export function linkInfo(statuses: readonly LinkStatus[]): InfoFields {
+  const seconds = (ms: number | null) => (ms === null ? -1 : Math.floor(ms / 1000));
+  return statuses.map(({ name, state, behindMs, behindEntries, keys, copies }) => [
+    `link_${name}`,
+    `state=${state},behind_seconds=${seconds(behindMs)},behind_entries=${behindEntries ?? -1},` +
+      `keys=${keys},copies=${copies}`,
+  ]);
+}
+
+export function linkMetrics(statuses: readonly LinkStatus[]): Metric[] {
+  const ofEach = (read: (link: LinkStatus) => number | null) =>
+    statuses.flatMap((link): Sample[] => {
+      const value = read(link);
+      return value === null ? [] : [[value, { link: link.name }]];
+    });
+  return [
+    gauge(
+      'link_connected',
+      'Whether the link receives changes from the other cluster.',
+      ofEach(({ state }) => (state === 'waits' || state === 'paused' ? 0 : 1)),
+    ),
+    gauge(
+      'link_behind_seconds',
+      'Time since this cluster had all changes of the other one.',
+      ofEach(({ behindMs }) => secondsOf(behindMs)),
+    ),
+    gauge(
+      'link_behind_entries',
+      'Log entries of the other cluster whose changes are not here yet.',
+      ofEach(({ behindEntries }) => behindEntries),
+    ),
+    counter(
+      'link_keys',
+      'Keys that the link has written.',
+      ofEach(({ keys }) => keys),
+    ),
+    counter(
+      'link_bytes',
+      'Bytes that the link has received.',
+      ofEach(({ bytes }) => bytes),
+    ),
+    counter(
+      'link_copies',
+      'Times that the link has copied all keys.',
+      ofEach(({ copies }) => copies),
+    ),
+  ];
+}

@@ -1,0 +1,142 @@
+/** XREAD with BLOCK. The client waits at its own node, which applies all changes to streams. */
+import type { Group } from '../../group/group.js';
+import { olderNodes, refusalText } from '../../group/refusals.js';
+import { limits } from '../../limits.js';
+import type { Clock } from '../../ports.js';
+import type { Args } from '../../resp/args.js';
+import {
+  noLeaderInTime,
+  replyNothing,
+  type Wait,
+  whileWaiting,
+} from '../../server/clients/blocked.js';
+import type { Client } from '../../server/clients/client.js';
+import type { CommandVariant } from '../../server/extension.js';
+import { neededLevel } from '../../statemachine/command-spec.js';
+import {
+  isFeed,
+  type ReadOptions,
+  readOptionsIn,
+} from '../../statemachine/commands/streams/read-options.js';
+import { replyNews, startOfRead } from '../../statemachine/commands/streams/stream-reads.js';
+import { keyPositions } from '../../statemachine/key-arguments.js';
+import { specByName } from '../../statemachine/keyspace-commands.js';
+import type { KeyWaits } from './key-waits.js';
+import type { WaitedKeys } from './waited-keys.js';
+
+/** After this time a reader that waits for a leader asks again. */
+const retryMs = 50;
+
+interface XreadParts {
+  readonly clock: Clock;
+  readonly group: Group;
+  readonly keyWaits: KeyWaits;
+  readonly waitedKeys: WaitedKeys;
+}
+
+export function blockingXread(parts: XreadParts): CommandVariant {
+  const spec = specByName('xread')!;
+  return {
+    of: spec.name,
+    // A feed is no stream of the keyspace.
+    applies: (args, isQueued) =>
+      !isQueued && waits(args) && !keyPositions(spec, args).some((key) => isFeed(args, key)),
+    run(client, args, reply) {
+      const options = readOptionsIn(args, false);
+      if (typeof options === 'string') return reply.error(options);
+      return waitForEntries(parts, client, args.clone(), options);
+    },
+  };
+}
+
+/** Returns true if the client wants to wait for entries. */
+function waits(args: Args): boolean {
+  for (let at = 1; at < args.count && !args.is(at, 'STREAMS'); at++) {
+    if (args.is(at, 'BLOCK')) return true;
+  }
+  return false;
+}
+
+/** Reads streams at this node, which has everything that was acknowledged before the command. */
+async function waitForEntries(
+  { group, clock, keyWaits, waitedKeys }: XreadParts,
+  client: Client,
+  args: Args,
+  options: ReadOptions,
+): Promise<void> {
+  const spec = specByName('xread')!;
+  const { database } = client;
+  if (group.level < neededLevel(spec, args) && olderNodes(group, spec, args).length > 0) {
+    return client.reply.error(refusalText('older-member', group, spec, args));
+  }
+  const slotOf = (key: number) =>
+    group.keyspace().find(args.bytes, args.start(key), args.end(key), database);
+  return whileWaiting(client, { clock, ms: options.blockMs ?? 0 }, async (wait) => {
+    if (!(await caughtUp({ group, clock }, client, wait))) return;
+    const ids = startOfRead(group.keyspace(), slotOf, args, options);
+    if (typeof ids === 'string') return client.reply.error(ids);
+    const replied = (isOver: boolean): boolean => {
+      const { reply } = client;
+      const denial = client.denied(spec, args);
+      if (denial !== null) reply.error(denial);
+      else if (replyNews(group.keyspace(), slotOf, args, options, ids, reply)) return true;
+      else if (isOver) replyNothing(client, wait);
+      else {
+        // Nothing was written, so push messages need not wait for the reply.
+        client.replies.end();
+        return false;
+      }
+      return true;
+    };
+    const repliedLater = (isOver: boolean): boolean => {
+      try {
+        return client.hadException || replied(isOver);
+      } catch (error) {
+        client.fail('the command xread', error);
+        return true;
+      }
+    };
+    if (replied(false)) return;
+    const keys = keyPositions(spec, args).map((key) => args.view(key));
+    const endWait = waitedKeys.begin(client, spec, args);
+    await new Promise<void>((resolve) => {
+      const stop = keyWaits.add(database, keys, ids, () => {
+        if (!wait.isOver && repliedLater(false)) end();
+      });
+      const end = () => {
+        stop();
+        resolve();
+      };
+      wait.onEnd(() => {
+        if (!wait.hasFailed(client.reply)) repliedLater(true);
+        end();
+      });
+    });
+    endWait();
+  });
+}
+
+/**
+ * Resolves to true when the state of this node is current, and to false after a reply. Many
+ * libraries stop reading after an error, so the client also waits for a leader.
+ */
+async function caughtUp(
+  { group, clock }: Pick<XreadParts, 'group' | 'clock'>,
+  client: Client,
+  wait: Wait,
+): Promise<boolean> {
+  let untilMs = Number.POSITIVE_INFINITY;
+  wait.onEnd(() => {
+    untilMs = clock.monotonicMs() + (wait.isCutShort ? 0 : limits.endedWaitMsMax);
+  });
+  while (!(await group.catchUp())) {
+    if (client.closed || wait.hasFailed(client.reply)) return false;
+    if (clock.monotonicMs() >= untilMs) {
+      if (client.hasLeft || client.isEnding) client.finish();
+      else client.reply.error(noLeaderInTime);
+      return false;
+    }
+    await new Promise<void>((resolve) => clock.after(retryMs, resolve));
+  }
+  return true;
+}

@@ -1,0 +1,54 @@
+/** Clients that wait for elements, as with BLPOP, or for entries of streams. */
+import type { Extension } from '../../server/extension.js';
+import type { FeatureHost } from '../feature.js';
+import type { HttpFeature } from '../http/http-feature.js';
+import { blockingXread } from './blocking-xread.js';
+import { KeyWaits } from './key-waits.js';
+import * as messages from './messages.js';
+import { waitedKeyRoutes } from './routes.js';
+import { WaitedKeys, waitedKeys as waitedKeysRequest, waitsForKey } from './waited-keys.js';
+import { WaitingClients } from './waiting-clients.js';
+
+export interface Waiting extends Extension {
+  readonly waitedKeys: WaitedKeys;
+  readonly waitingClients: WaitingClients;
+}
+
+export const waiting: HttpFeature<Waiting> = { create, routes: waitedKeyRoutes };
+
+function create({ server }: FeatureHost): Waiting {
+  const { nodeId, group, report, clock, chance, settings, listeners, others, usage } = server;
+  const waitedKeys = new WaitedKeys({ group, clock });
+  const keyWaits = new KeyWaits({ group, clock, listeners });
+  const waitingClients = new WaitingClients({
+    nodeId,
+    group,
+    report,
+    clock,
+    chance,
+    settings,
+    listeners,
+    others,
+    usage,
+    waitedKeys,
+  });
+  const blockingKeys = () =>
+    [
+      ['total_blocking_keys', new Set([...waitingClients.keyNames(), ...keyWaits.names]).size],
+      ['total_blocking_keys_on_nokey', waitingClients.keyNames(true).size],
+    ] as const;
+  return {
+    waitedKeys,
+    waitingClients,
+    blockingWrites: waitingClients,
+    variants: [blockingXread({ group, clock, keyWaits, waitedKeys })],
+    answers: {
+      [messages.waitingClients]: (changes) => waitingClients.queue.change(changes),
+      [waitedKeysRequest]: () => waitedKeys.report,
+      [waitsForKey]: (details) => waitedKeys.countFor(details),
+    },
+    info: [{ section: 'Clients', after: 'clients_in_timeout_table', fields: blockingKeys }],
+    checks: [() => waitingClients.tick()],
+    forget: (client) => waitingClients.forget(client),
+  };
+}

@@ -1,0 +1,38 @@
+/** Joins a command of the keyspace and its variants (extension.ts) to one local command. */
+import { firstLevel } from '../levels.js';
+import type { Args } from '../resp/args.js';
+import type { KeyspaceSpec } from '../statemachine/command-spec.js';
+import type { CommandVariant } from './extension.js';
+import { type LocalSpec, local } from './local-spec.js';
+
+/** Returns the command itself if none of the variants is one of it. */
+export function withVariants(
+  spec: KeyspaceSpec,
+  all: readonly CommandVariant[],
+): KeyspaceSpec | LocalSpec {
+  const variants = all.filter(({ of }) => of === spec.name);
+  if (variants.length === 0) return spec;
+  const variantFor = (args: Args, isQueued: boolean) =>
+    variants.find((variant) => variant.applies(args, isQueued));
+  const isFree = (args: Args, key: number) =>
+    variants.some(({ isFreeKey }) => isFreeKey?.(args, key) === true);
+  const { name, arity, flags, acl, keys, group, since, summary, complexity, syntax } = spec;
+  return local(
+    name,
+    arity,
+    {
+      acl,
+      group,
+      since,
+      summary,
+      complexity,
+      syntax,
+      // Variants run at this node, so they need no level of the log.
+      level: firstLevel,
+      keys: { ...keys, isFree },
+      flags: [...flags, 'no_multi'],
+      keyspaceSpec: (args, isQueued) => (variantFor(args, isQueued) === undefined ? spec : null),
+    },
+    (client, args, reply) => variantFor(args, false)!.run(client, args, reply),
+  );
+}

@@ -1,0 +1,71 @@
+/**
+ * What code outside of the server can add to it. The server calls these members, and knows nothing
+ * else about its extensions. All members are optional.
+ */
+import type { SessionReadSpec } from '../group/group.js';
+import type { Args } from '../resp/args.js';
+import type { KeySpec, WriteSpec } from '../statemachine/command-spec.js';
+import type { Client } from './clients/client.js';
+import type { ClientListener } from './clients/connections.js';
+import type { LocalSpec } from './local-spec.js';
+
+/** Another way to run an existing command, for some of its arguments. */
+export interface CommandVariant {
+  /** The name of the command, in lower case. */
+  readonly of: string;
+  /** `isQueued` is true inside MULTI, where a variant that applies is refused. */
+  applies(args: Args, isQueued: boolean): boolean;
+  /** Tells which keys of the command need no permission. */
+  readonly isFreeKey?: KeySpec['isFree'];
+  readonly run: LocalSpec['run'];
+}
+
+export type InfoFields = Iterable<readonly [string, string | number]>;
+
+/** Fields of INFO. A section that the server does not have is added at the end. */
+export interface InfoAddition {
+  readonly section: string;
+  /** The field after which these stand. By default they are the last ones of the section. */
+  readonly after?: string;
+  fields(): InfoFields;
+}
+
+/**
+ * Answers a request of another node, which may run another version. So it must validate the
+ * details. Both they and the answer are JSON.
+ */
+export type Answerer = (details: unknown) => unknown;
+
+/** Runs the write commands that may block. Without it they return at once, as inside MULTI. */
+export interface BlockingWrites {
+  /** Returns the command as clients run it outside of transactions. */
+  blocking(spec: WriteSpec): LocalSpec;
+  /** Resolves when these unblocked clients can take nothing any more. Null if that is so now. */
+  whenDequeued(clients: readonly Client[]): Promise<void> | null;
+  /** Called when the node stops. Unblocks all clients within `ms`, and passes them to `dismiss`. */
+  dismissAll(dismiss: (client: Client) => void, ms: number): Promise<void>;
+  /** Called after the last client. Logs within `ms` what has become of their replies. */
+  settleAll(ms: number): Promise<void>;
+}
+
+export interface Extension {
+  readonly commands?: readonly LocalSpec[];
+  /** Subcommands of TGCACHE. */
+  readonly subcommands?: readonly (LocalSpec | SessionReadSpec)[];
+  readonly variants?: readonly CommandVariant[];
+  /** At most one extension has this. */
+  readonly blockingWrites?: BlockingWrites;
+  /** The requests of other nodes that it answers, by their names (other-nodes.ts). */
+  readonly answers?: Readonly<Record<string, Answerer>>;
+  readonly info?: readonly InfoAddition[];
+  /** Further sources of clients. */
+  readonly listeners?: readonly ClientListener[];
+  /** Periodic work (periodic-checks.ts). An exception ends the node, unless Faults guards it. */
+  readonly checks?: readonly (() => void)[];
+  /** Called when a client is closed. */
+  forget?(client: Client): void;
+  /** Called before clients can connect. */
+  start?(): void | Promise<void>;
+  /** Called when the node begins to stop. The node waits for it. */
+  stop?(): void | Promise<void>;
+}

@@ -1,0 +1,21 @@
+/** The extensions of one server, and what they have added together. */
+
+import { assert } from '../errors.js';
+import type { Client } from './clients/client.js';
+import type { BlockingWrites, Extension } from './extension.js';
+
+export class Extensions {
+  all: readonly Extension[] = [];
+  blockingWrites: BlockingWrites | null = null;
+
+  set(extensions: readonly Extension[]): void {
+    const [first = null, second] = extensions.flatMap((each) => each.blockingWrites ?? []);
+    assert(second === undefined, 'two extensions run the blocking writes');
+    this.all = extensions;
+    this.blockingWrites = first;
+  }
+
+  forget(client: Client): void {
+    for (const extension of this.all) extension.forget?.(client);
+  }
+}
