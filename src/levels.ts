@@ -65,6 +65,12 @@ export const levels: readonly Level[] = [
 
 export const firstLevel = 1;
 
+/**
+ * The oldest release whose nodes can be in one cluster with this build. The data of all releases
+ * can be read, so the cluster may still work at a lower level.
+ */
+export const oldestPeer = { release: '0.4.0', level: 5 } as const;
+
 /** Returns the level of this build. */
 export function newestLevel(): number {
   return levels.length;

@@ -161,12 +161,8 @@ export interface TransportHandler {
   /** Returns true while peers may be busy with a long entry. Silent connections are then kept. */
   peersMayBeBusy(): boolean;
   onMessages(from: NodeId, messages: readonly Message[]): void;
-  /**
-   * Receives a message of the layer above Raft, such as forwarded commands or touches. `isOld`
-   * means that the peer may have sent it before it noticed the end of a connection that onPeerDown
-   * has already reported here.
-   */
-  onApplication(from: NodeId, group: GroupId, payload: Uint8Array, isOld?: boolean): void;
+  /** Receives a message of the layer above Raft, such as forwarded commands or touches. */
+  onApplication(from: NodeId, group: GroupId, payload: Uint8Array): void;
   /** Receives a snapshot, one at a time. Resolves when it is durable and rejects to refuse it. */
   onSnapshot(
     from: NodeId,

@@ -3,7 +3,7 @@
  * has the real adapters. The simulator has its own, and both run the same NodeHost.
  */
 import { randomBytes, randomInt } from 'node:crypto';
-import { newestLevel } from '../levels.js';
+import { newestLevel, oldestPeer } from '../levels.js';
 import type { Logger } from '../log.js';
 import type { IoProcesses } from '../net/io/io-processes.js';
 import { systemNetwork } from '../net/sockets.js';
@@ -61,5 +61,5 @@ export async function realAdapters(
       changeFiles: new ChangeFolder(dataDir),
       readDisk: () => diskSpace(dataDir),
     });
-  return { clock, chance, level: newestLevel(), directory, transport, server };
+  return { clock, chance, level: newestLevel(), oldestPeer, directory, transport, server };
 }

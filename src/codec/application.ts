@@ -6,18 +6,11 @@
 import type { GroupId } from '../raft/types.js';
 import { ByteReader, GrowingWriter } from './byte-cursor.js';
 
+/** The numbers 2, 3 and 5 belonged to releases up to 0.3.0. */
 export const ApplicationKind = {
   touches: 1,
-  /** Sent by nodes of release 0.3.0 and older (older-followers.ts), and the replies for them. */
-  forward: 2,
-  forwardReply: 3,
   publish: 4,
-  /** Sent by nodes of release 0.3.0 and older. It is ignored. */
-  clusterClients: 5,
   wallClock: 6,
-  /**
-   * This kind and the following ones are sent only to nodes whose hello says that they know them.
-   */
   listeners: 7,
   sharedChange: 8,
   sharedChanged: 9,

@@ -27,13 +27,6 @@ export class ByteReader {
     return this.#bytes.readUInt32BE(this.#advance(4));
   }
 
-  /** Returns the result of the next u32() without moving forward. */
-  peekU32(): number {
-    const value = this.u32();
-    this.#at -= 4;
-    return value;
-  }
-
   /** Returns a whole number from `lowest` to 2^53 - 1. */
   integer(lowest: 0 | -1 = 0): number {
     const value = this.#bytes.readDoubleBE(this.#advance(8));

@@ -51,11 +51,9 @@ export interface Membership {
   transferLeadership(to: string | null): Promise<MemberOutcome>;
 }
 
-/** The other members, as far as they are connected and support requests. */
+/** The other members, as far as they are connected. */
 export interface OtherNodes {
-  /**
-   * Returns false if the node is not connected or runs a version that does not support requests.
-   */
+  /** Returns false if the node is not connected. */
   canAsk(id: string): boolean;
   /**
    * Resolves to undefined if the node does not respond in time. `msMax` replaces the default

@@ -154,14 +154,13 @@ export class LogRunner {
   }
 
   tick(): void {
-    const { group, operations, received, olderFollowers, sharedSettings } = this.options.parts;
+    const { group, operations, received, sharedSettings } = this.options.parts;
     this.driver.tick();
     this.pulse.tick();
     group.tick();
     // While other nodes may be busy with a long entry, their silence does not count.
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
     received.resume();
-    olderFollowers.resume();
     operations.tick();
     this.writeFirstSettings();
     this.ticks++;
@@ -189,13 +188,11 @@ export class LogRunner {
   }
 
   /** Handles a message of the layer above Raft. */
-  application(from: NodeId, kind: number, reader: ByteReader, isOld: boolean): void {
-    const { operations, received, olderFollowers, sharedSettings } = this.options.parts;
+  application(from: NodeId, kind: number, reader: ByteReader): void {
+    const { operations, received, sharedSettings } = this.options.parts;
     switch (kind) {
       case ApplicationKind.touches:
         return this.touches.received(reader);
-      case ApplicationKind.forward:
-        return olderFollowers.received(from, reader, isOld);
       case ApplicationKind.forwardBatch:
         return received.received(from, reader);
       case ApplicationKind.forwardBatchRefused:
@@ -214,10 +211,9 @@ export class LogRunner {
   }
 
   peerDown(peer: NodeId): void {
-    const { operations, received, olderFollowers, sharedSettings } = this.options.parts;
+    const { operations, received, sharedSettings } = this.options.parts;
     operations.peerDown(peer);
     received.peerDown(peer);
-    olderFollowers.peerDown(peer);
     sharedSettings.changes.peerDown(peer);
     this.driver.act((core) => {
       core.unreachable(peer);

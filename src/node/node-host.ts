@@ -38,7 +38,6 @@ import { LeaseGuard } from './time/lease-guard.js';
 import { LeasePromise } from './time/lease-promise.js';
 import { LogClock } from './time/log-clock.js';
 import { Ticker, tickMs } from './time/ticker.js';
-import { until } from './time/until.js';
 import { WallClocks } from './time/wall-clocks.js';
 
 interface Stores {
@@ -133,7 +132,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       this.view.connectedPeers(),
     );
     this.level = this.makeLevel(adapters);
-    this.peerManager = this.makePeerManager();
+    this.peerManager = this.makePeerManager(adapters);
     const sendApplication = (to: NodeId, ...payload: readonly Uint8Array[]) =>
       this.transport.sendApplication(to, theGroupId, ...payload);
     this.parts = new NodeParts({
@@ -265,7 +264,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     return new LogClock(this.clock, wallMs, () => clockSlewMaxMs(keyspace().level));
   }
 
-  private makePeerManager(): PeerManager {
+  private makePeerManager({ oldestPeer }: NodeAdapters): PeerManager {
     const { config, directory, clock, hooks, view } = this;
     return new PeerManager({
       config,
@@ -274,6 +273,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       isAlive: (id) => this.core?.role === 'leader' && view.reachable(this.core).has(id),
       leaseMs: () => this.leasePromise?.ms ?? 0,
       level: this.level,
+      oldestPeer,
       introduce: async (address) => {
         const host = await this.transport.introduce(address);
         this.refuseNewerCluster(host);
@@ -395,7 +395,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       await handOver({ driver, operations, clock, reachable, withinMs: handOverMs });
     }
     await this.server.stop(drainMs);
-    await until(this.clock, drainMs, () => this.parts.olderFollowers.isIdle);
     this.ticker.stop();
     await this.runner?.stop();
     await this.transport.stop();

@@ -2,7 +2,6 @@
  * The parts of a node that exist from its start: applied state, consensus, operations, shared
  * settings and reports. LogRunner connects them with a log.
  */
-import { ApplicationKind } from '../codec/application.js';
 import type { Clock } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import type { Settings } from '../settings/settings.js';
@@ -16,7 +15,6 @@ import { Executor } from './operations/executor.js';
 import { Freshness } from './operations/freshness.js';
 import { HomeCheck } from './operations/home-check.js';
 import { UncertainCounts } from './operations/lost-operations.js';
-import { OlderFollowers } from './operations/older-followers.js';
 import { PendingOperations } from './operations/pending-operations.js';
 import { ReadTime } from './operations/read-time.js';
 import { ReceivedBatches } from './operations/received-batches.js';
@@ -67,7 +65,6 @@ export class NodeParts {
   readonly operations: PendingOperations;
   readonly group: ReplicatedGroup;
   readonly received: ReceivedBatches;
-  readonly olderFollowers: OlderFollowers;
   readonly sharedSettings: ReplicatedSettings;
   readonly report: StateReport;
   /** Null until the node has a log. */
@@ -112,7 +109,6 @@ export class NodeParts {
       ...common,
       send,
       isConnected: (node: NodeId) => view.isConnected(node),
-      takesBatches: (node: NodeId) => view.understands(node, ApplicationKind.forwardBatch),
       mayLog: () => settingsApplied() && !holds.isActive,
     };
     const operations = new PendingOperations({ ...common, executor, readTime, sending });
@@ -122,10 +118,8 @@ export class NodeParts {
     const isHeld = () => group.isHeld || (group.isLeader && !settingsApplied());
     const refusal = () => group.refusal ?? (homeCheck.holdsUnseen ? 'overloaded' : null);
     this.received = new ReceivedBatches({ ...common, group, operations, isHeld, refusal, send });
-    this.olderFollowers = new OlderFollowers({ ...common, group, isHeld, send });
     signal.watch(() => {
       this.received.resume();
-      this.olderFollowers.resume();
     });
     this.sharedSettings = new ReplicatedSettings({ ...common, operations, timeoutTicks });
     this.report = new StateReport({
@@ -147,8 +141,8 @@ export class NodeParts {
 
   /** True if no client waits and no tick is needed to learn more about the cluster. */
   get isCalm(): boolean {
-    const { operations, received, olderFollowers, group, sharedSettings } = this;
-    const isAnswered = operations.isEmpty && received.isIdle && olderFollowers.isIdle;
+    const { operations, received, group, sharedSettings } = this;
+    const isAnswered = operations.isEmpty && received.isIdle;
     const isIdle = isAnswered && !group.isHeld && sharedSettings.isIdle;
     return isIdle && sharedSettings.settingsKnown === 'current';
   }

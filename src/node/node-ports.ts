@@ -46,6 +46,8 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   readonly chance: Chance;
   /** Feature level of the build (levels.ts). */
   readonly level: number;
+  /** Peers of a lower level are refused. */
+  readonly oldestPeer: { readonly release: string; readonly level: number };
   readonly directory: Pick<
     DataDirectory,
     | 'identity'

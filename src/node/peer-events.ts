@@ -55,9 +55,9 @@ export class PeerEvents implements TransportHandler {
     options.view.peerUp(peer);
     options.reconciler.peerUp(peer);
     options.peerManager.peerUp(peer);
-    options.broadcast.exchange.peerUp(peer);
-    options.questions.peerUp(peer);
-    options.wallClocks.peerUp(peer);
+    options.broadcast.exchange.peerUp(peer.nodeId);
+    options.questions.peerUp(peer.nodeId);
+    options.wallClocks.peerUp(peer.nodeId);
     if (runner === null) options.onPeerBeforeLog(peer);
     else runner.peerUp();
     options.signal.changed();
@@ -85,15 +85,13 @@ export class PeerEvents implements TransportHandler {
     this.runner?.step(from, messages);
   }
 
-  onApplication(from: NodeId, _group: GroupId, payload: Uint8Array, isOld = false): void {
+  onApplication(from: NodeId, _group: GroupId, payload: Uint8Array): void {
     const { server, broadcast, questions, wallClocks } = this.options;
     const reader = new ByteReader(payload);
     const kind = reader.u8();
     switch (kind) {
       case ApplicationKind.publish:
         return server.deliver(broadcast.decode(reader));
-      case ApplicationKind.clusterClients:
-        return;
       case ApplicationKind.listeners:
         return broadcast.exchange.received(from, reader);
       case ApplicationKind.question:
@@ -103,7 +101,7 @@ export class PeerEvents implements TransportHandler {
       case ApplicationKind.wallClock:
         return wallClocks.heard(from, reader);
       default:
-        this.runner?.application(from, kind, reader, isOld);
+        this.runner?.application(from, kind, reader);
     }
   }
 

@@ -37,8 +37,6 @@ export class PeerState {
    * their order.
    */
   #used: PeerConnection | null = null;
-  /** The connection that remained when the other one broke. */
-  #survivor: PeerConnection | null = null;
   /** The newest hello, or null while the peer is down. */
   #hello: PeerHello | null = null;
   #sequence = 0;
@@ -142,16 +140,7 @@ export class PeerState {
     const other = this.#connection();
     if (other !== null && this.#dropping) return;
     this.#down();
-    this.#survivor = other;
     other?.frames.write(frameType.ping);
-  }
-
-  /**
-   * Returns whether messages on this connection may have been sent before the peer noticed that the
-   * other one broke.
-   */
-  isSurvivor(connection: PeerConnection): boolean {
-    return this.#survivor === connection;
   }
 
   close(reason: string): void {

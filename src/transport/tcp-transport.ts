@@ -432,8 +432,7 @@ export class TcpTransport implements Transport {
   #takeApplication(connection: PeerConnection, payload: Uint8Array): void {
     const from = connection.peer!.nodeId;
     const { group, message } = decodeForGroup(payload);
-    const isOld = this.#peers.get(from)?.isSurvivor(connection) ?? false;
-    this.#live().onApplication(from, group, message, isOld);
+    this.#live().onApplication(from, group, message);
   }
 
   #touch(peer: PeerState): void {

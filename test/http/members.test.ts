@@ -97,7 +97,7 @@ it('reports an unknown result if the leader does not answer', async () => {
   expect((await node.http('POST', '/v1/cluster/members', addition)).status).toBe(504);
 });
 
-it('names the leader if that one runs a version that cannot be asked', async () => {
+it('names the leader if it is not connected to it', async () => {
   vi.spyOn(node.server.others, 'canAsk').mockReturnValue(false);
   const { status, body } = await node.http('POST', '/v1/cluster/members', addition);
   expect([status, JSON.parse(body.toString()).error]).toEqual([

@@ -10,7 +10,7 @@ import type { AssembledNode } from '../../src/assembly/start-node.js';
 import { TgError } from '../../src/errors.js';
 import type { Feature } from '../../src/features/feature.js';
 import type { Membership } from '../../src/group/membership.js';
-import { newestLevel } from '../../src/levels.js';
+import { firstLevel, newestLevel } from '../../src/levels.js';
 import type { Logger } from '../../src/log.js';
 import { formatHostPort } from '../../src/net/host-port.js';
 import { NodeHost } from '../../src/node/node-host.js';
@@ -105,6 +105,8 @@ export class SimNode {
   diskFull = false;
   /** The level of the running version (src/levels.ts). */
   level = newestLevel();
+  /** Simulated nodes of all levels know the same messages, so they accept each other. */
+  oldestPeer: NodeAdapters['oldestPeer'] = { release: '0.1.0', level: firstLevel };
   /** True if the node has run an older version in this run. */
   wasOlder = false;
   /** The number of starts so far. */
@@ -220,6 +222,7 @@ export class SimNode {
     const hooks = { logger, configFile: null, onShutdownCommand: () => this.stopGently() };
     const adapters: NodeAdapters<AssembledServer> = {
       level: this.level,
+      oldestPeer: this.oldestPeer,
       clock,
       chance,
       directory: this.directory(life, clock),

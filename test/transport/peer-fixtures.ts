@@ -122,11 +122,7 @@ export class RecordingHandler implements TransportHandler {
     this.sets.push(messages);
   }
 
-  /** The flag `isOld` of each message in `applications`. */
-  readonly areOld: boolean[] = [];
-
-  onApplication(from: NodeId, group: GroupId, payload: Uint8Array, isOld = false): void {
-    this.areOld.push(isOld);
+  onApplication(from: NodeId, group: GroupId, payload: Uint8Array): void {
     this.applications.push({ from, group, payload });
   }
 

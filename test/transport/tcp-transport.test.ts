@@ -75,7 +75,7 @@ describe('TcpTransport', () => {
     expect(order).toEqual(['heartbeat-request', 'entry 1', 'entry 2']);
   });
 
-  it('tells what came over a connection that outlived another one', async () => {
+  it('delivers what comes over a connection that outlived another one', async () => {
     const node = await world.start('a');
     const caller = await world.dial(node);
     await caller.join('b');
@@ -90,12 +90,12 @@ describe('TcpTransport', () => {
     });
     const say = () => caller.socket.write(caller.bytes(frameType.application, Buffer.alloc(5)));
     say();
-    await until('it came', () => node.handler.areOld.length === 1);
+    await until('it came', () => node.handler.applications.length === 1);
     called[0]!.socket.destroy();
     await until('a break', () => node.handler.events.includes('down b'));
     say();
-    await until('it came too', () => node.handler.areOld.length === 2);
-    expect(node.handler.areOld).toEqual([false, true]);
+    await until('it came too', () => node.handler.applications.length === 2);
+    expect(node.handler.applications.map(({ from }) => from)).toEqual(['b', 'b']);
   });
 
   it('keeps the order of payloads while a second connection opens', async () => {

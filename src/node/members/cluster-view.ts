@@ -66,13 +66,6 @@ export class ClusterView {
     return this.peers.get(id)?.hello.level ?? null;
   }
 
-  /**
-   * Returns true if the node understands this kind of application message (codec/application.ts).
-   */
-  understands(id: NodeId, kind: number): boolean {
-    return (this.peers.get(id)?.hello.messageKinds ?? 0) >= kind;
-  }
-
   /** Returns the client addresses of a node, or null if they are not known. */
   address(id: NodeId): NodeAddress | null {
     const { clientAdvertise, clientTlsAdvertise } = this.config;

@@ -10,6 +10,7 @@ import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, LogIndex, Member, NodeId } from '../../raft/types.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import type { Identity } from '../../storage/identity-file.js';
+import type { NodeAdapters } from '../node-ports.js';
 import { memberOf } from './configuration-changes.js';
 import { addCommand } from './formation.js';
 import { idTaken, Joiner } from './joiner.js';
@@ -29,6 +30,7 @@ export interface PeerManagerOptions {
   readonly leaseMs: () => number;
   /** Feature level of this build, and the one that the log has reached (levels.ts). */
   readonly level: { readonly own: number; readonly logged: number };
+  readonly oldestPeer: NodeAdapters['oldestPeer'];
   readonly introduce: (address: string) => Promise<PeerHello>;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
@@ -216,6 +218,14 @@ export class PeerManager {
     const own = this.options.identity().clusterId;
     if (own !== null && clusterId !== null && own !== clusterId) {
       return `this is cluster ${own}, not ${clusterId}`;
+    }
+    const { config, oldestPeer } = this.options;
+    if (peer.level < oldestPeer.level) {
+      const { release } = oldestPeer;
+      return (
+        `${config.id} works only with nodes of release ${release} or later: start a newer version ` +
+        `of tgcache on ${nodeId}. To upgrade without downtime, bring all nodes to ${release} first`
+      );
     }
     if (this.configuration === null) return null;
     const named = memberOf(this.configuration, nodeId);

@@ -1,10 +1,9 @@
 /**
  * Requests between nodes for reports on the whole cluster, such as connected clients or metrics.
- * The cluster works without the answers. A node that does not answer in time, or is too old to
- * understand the request, counts as silent.
+ * The cluster works without the answers. A node that does not answer in time, or does not know
+ * the request, counts as silent.
  */
 import {
-  ApplicationKind,
   decodeAnswer,
   decodeQuestion,
   encodeAnswer,
@@ -13,7 +12,7 @@ import {
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import type { OtherNodes } from '../../group/membership.js';
 import { limits } from '../../limits.js';
-import type { Clock, PeerHello } from '../../ports.js';
+import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 
 export interface QuestionsOptions {
@@ -30,15 +29,15 @@ interface Asked {
 }
 
 export class Questions implements OtherNodes {
-  /** Connected peers whose version understands requests. */
+  /** The connected peers. */
   private readonly peers = new Set<NodeId>();
   private readonly asked = new Map<number, Asked>();
   private lastId = 0;
 
   constructor(private readonly options: QuestionsOptions) {}
 
-  peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
-    if (messageKinds >= ApplicationKind.answer) this.peers.add(nodeId);
+  peerUp(id: NodeId): void {
+    this.peers.add(id);
   }
 
   peerDown(id: NodeId): void {

@@ -6,7 +6,7 @@
  * Messages contain counts, not differences, so a repeated message does no harm. A lost message is
  * detected on one of both sides: the sender sends everything again, or the receiver asks for it.
  */
-import { ApplicationKind, decodeSubscribers, SubscribersWriter } from '../../codec/application.js';
+import { decodeSubscribers, SubscribersWriter } from '../../codec/application.js';
 import { type ByteReader, damaged } from '../../codec/byte-cursor.js';
 import {
   ClusterSubscribers,
@@ -14,7 +14,7 @@ import {
   subscriptionKinds,
 } from '../../group/cluster-subscribers.js';
 import { limits } from '../../limits.js';
-import type { Clock, PeerHello } from '../../ports.js';
+import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 
 export interface SubscriberExchangeOptions {
@@ -30,7 +30,7 @@ const checkEveryMs = 500;
 
 export class SubscriberExchange {
   readonly listeners = new ClusterSubscribers((kind, name) => this.changed(kind, name));
-  /** Connected peers whose version understands these messages. */
+  /** The connected peers. */
   private readonly peers = new Set<NodeId>();
   /** Peers that got all subscriptions or are getting them, with the remaining ones. */
   private readonly sent = new Map<NodeId, Iterator<Subscription>>();
@@ -45,8 +45,8 @@ export class SubscriberExchange {
   constructor(private readonly options: SubscriberExchangeOptions) {}
 
   /** Also called for a new hello of a connected peer. */
-  peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
-    if (this.listeners.own === null || messageKinds < ApplicationKind.listeners) return;
+  peerUp(nodeId: NodeId): void {
+    if (this.listeners.own === null) return;
     this.peers.add(nodeId);
     if (!this.sent.has(nodeId)) this.sendAll(nodeId);
   }

@@ -3,7 +3,6 @@
  * this node or the leader logs it. A refusal means that the command did not and will not take
  * effect.
  */
-import { ApplicationKind } from '../../codec/application.js';
 import type {
   ClusterNode,
   ExecutionMeter,
@@ -14,7 +13,6 @@ import type {
   SessionReadSpec,
 } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
-import type { NodeId } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
 import type { Settings } from '../../settings/settings.js';
 import { type KeyspaceSpec, neededLevel, type SpecBase } from '../../statemachine/command-spec.js';
@@ -177,21 +175,14 @@ export class ReplicatedGroup implements Group {
     const leader = consensus.leader!;
     if (!view.isConnected(leader)) return 'no-leader';
     const raisesLevel = !this.isNewestLevel && this.levelFor(spec, args) > this.level;
-    if (!this.canForwardTo(leader, raisesLevel)) return 'not-leader';
+    // A leader of an earlier release cannot log the level.
+    if (raisesLevel && view.level(leader) !== level.own) return 'not-leader';
     const lack = this.admission.memory(spec, args, origin.database);
     const refusal = this.memoryRefusals.judge(origin, lack);
     if (refusal !== null) return refusal;
     if (!operations.hasUnsent && !operations.maySend) return 'overloaded';
     operations.sendWrite(origin, spec, args, raisesLevel);
     return null;
-  }
-
-  /** Returns false if a leader of an earlier release cannot log the write for this node. */
-  private canForwardTo(leader: NodeId, raisesLevel: boolean): boolean {
-    const { view, level, operations } = this.options;
-    if (raisesLevel) return view.level(leader) === level.own;
-    // The other writes of the batch have been checked already.
-    return operations.hasUnsent || view.understands(leader, ApplicationKind.forwardBatch);
   }
 
   /** Returns the reason why this node logs no write now, whatever the command is. */

@@ -56,8 +56,6 @@ export interface SentBatchesOptions {
   readonly clock: Pick<Clock, 'endOfIteration'>;
   readonly randomU32: () => number;
   readonly isConnected: (node: NodeId) => boolean;
-  /** Returns false for a node of a release that does not know these messages. */
-  readonly takesBatches: (node: NodeId) => boolean;
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, ...payload: readonly Uint8Array[]) => boolean;
   /** True on a new leader once it may log commands of clients. */
@@ -162,14 +160,13 @@ export class SentBatches {
 
   /** Sends the batches that wait, unless the outcome of earlier ones is in doubt. */
   private send(): void {
-    const { consensus, state, isConnected, takesBatches } = this.options;
+    const { consensus, state, isConnected } = this.options;
     const { core, leader } = consensus;
     if (this.isEmpty || core === null || leader === null || state.receivedBytes !== null) return;
     if (!this.hasSent) this.endDoubt();
     if (this.isInDoubt || (this.hasSent && this.term !== core.term)) return;
     if (consensus.isLeader) return this.logHere();
     if (core.term <= this.endedTerm || !isConnected(leader)) return;
-    if (!takesBatches(leader)) return this.failAll();
     this.term = core.term;
     this.target = leader;
     this.dropLeft();

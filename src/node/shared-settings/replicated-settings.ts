@@ -16,7 +16,6 @@ import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
-import type { ClusterView } from '../members/cluster-view.js';
 import type { Holds } from '../members/hold.js';
 import type { CurrentUsers } from './current-users.js';
 import { SharedChanges } from './shared-changes.js';
@@ -40,7 +39,6 @@ export interface ReplicatedSettingsOptions {
   readonly freshness: { readonly freshAtMs: number };
   readonly holds: Pick<Holds, 'isActive'>;
   readonly operations: AcceptedOperations;
-  readonly view: Pick<ClusterView, 'understands'>;
   /** Returns false if the message was certainly not sent. */
   readonly sendApplication: (to: NodeId, payload: Uint8Array) => boolean;
   /** See SharedChangesOptions. */
@@ -62,8 +60,7 @@ export class ReplicatedSettings implements SharedSettings {
   private seenVersion = 0;
 
   constructor(private readonly options: ReplicatedSettingsOptions) {
-    const { clock, state, consensus, users, holds, operations, view, signal, timeoutTicks } =
-      options;
+    const { clock, state, consensus, users, holds, operations, signal, timeoutTicks } = options;
     this.changes = new SharedChanges({
       clock,
       timeoutTicks,
@@ -72,7 +69,6 @@ export class ReplicatedSettings implements SharedSettings {
       consensus,
       holds,
       catchUp: () => operations.catchUp(),
-      view,
       settings: this,
       propose: (pairs) => this.propose(pairs),
     });

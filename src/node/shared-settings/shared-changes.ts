@@ -5,7 +5,6 @@
  * leader does not cause an error.
  */
 import {
-  ApplicationKind,
   decodeSharedChange,
   decodeSharedChanged,
   encodeSharedChange,
@@ -17,7 +16,6 @@ import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 import type { Consensus } from '../consensus/consensus.js';
-import type { ClusterView } from '../members/cluster-view.js';
 import type { Holds } from '../members/hold.js';
 import type { CurrentUsers } from './current-users.js';
 
@@ -34,7 +32,6 @@ export interface SharedChangesOptions {
   readonly propose: (pairs: SettingPairs) => Promise<SettingOutcome>;
   /** The users with which commands are checked at this node. */
   readonly users: Pick<CurrentUsers, 'mark'>;
-  readonly view: Pick<ClusterView, 'understands'>;
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
   /** Number of calls of tick() after which a request to the leader has an unknown outcome. */
@@ -104,7 +101,6 @@ export class SharedChanges {
     const leader = options.consensus.leader;
     if (leader === null) return 'no-leader';
     if (options.consensus.isLeader) return this.runOnLeader(pairs, basis);
-    if (!options.view.understands(leader, ApplicationKind.sharedChange)) return 'not-leader';
     const outcome = pairs.length === 0 ? null : await this.ask(leader, pairs, basis);
     // Makes the change visible to clients of this node.
     if (outcome === null) await options.catchUp();

@@ -8,7 +8,6 @@ import type { ByteReader } from '../../codec/byte-cursor.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
-import { wallDeadlineLevel } from '../../statemachine/keyspace/deadline.js';
 
 export interface WallClocksOptions {
   readonly self: NodeId;
@@ -46,8 +45,7 @@ export class WallClocks {
 
   constructor(private readonly options: WallClocksOptions) {}
 
-  peerUp({ nodeId, level }: { readonly nodeId: NodeId; readonly level: number }): void {
-    if (level < wallDeadlineLevel) return;
+  peerUp(nodeId: NodeId): void {
     this.peers.add(nodeId);
     this.sendTime(nodeId);
   }

@@ -27,6 +27,7 @@ function peerManager(options: Record<string, string>, core: RaftCore | null = nu
     isAlive: (id) => alive.has(id),
     leaseMs: () => 0,
     level: { own: 2, logged: 1 },
+    oldestPeer: { release: '0.2.0', level: 2 },
     introduce: () => new Promise(() => {}),
     clock: new FakeClock(),
     logger: { info: () => {}, warn: (text: unknown) => warnings.push(String(text)) },
@@ -124,6 +125,7 @@ describe('PeerManager', () => {
     const refusal = (changes: Partial<PeerHello>) =>
       made.refusal({ ...helloOf('n2'), ...memberOf('n2'), ...changes });
     expect(refusal({})).toBeNull();
+    expect(refusal({ level: 1 })).toContain('n1 works only with nodes of release 0.2.0 or later');
     expect(refusal({ clusterId: 'another' })).toContain('this is cluster cluster-1');
     const elsewhere = { incarnation: 'x', peerAddress: 'h:2' };
     expect(refusal({ ...elsewhere, joining: true })).toContain('choose another id');

@@ -1,5 +1,4 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ApplicationKind } from '../../../src/codec/application.js';
 import { ByteReader } from '../../../src/codec/byte-cursor.js';
 import { limits } from '../../../src/limits.js';
 import { SubscriberExchange } from '../../../src/node/members/subscriber-exchange.js';
@@ -29,8 +28,8 @@ class Node {
     this.pubsub = new PubSub(() => {}, this.exchange.listeners);
   }
 
-  meets(nodeId: string, messageKinds: number = ApplicationKind.listeners): void {
-    this.exchange.peerUp({ nodeId, messageKinds });
+  meets(nodeId: string): void {
+    this.exchange.peerUp(nodeId);
   }
 
   /** Advances the time by half a second. */
@@ -92,8 +91,7 @@ describe('who listens at other nodes', () => {
     expect([...a.pubsub.clusterNames('patterns')]).toEqual([]);
   });
 
-  it('is told once a turn, and not to nodes that would not understand', () => {
-    a.meets('b', ApplicationKind.listeners - 1);
+  it('is told once a turn, and only to connected nodes', () => {
     a.pubsub.subscribe(a.client, 'channels', 'x');
     a.tick();
     a.clock.turn();

@@ -118,7 +118,6 @@ class Follower {
       clock,
       randomU32: () => 5,
       isConnected: () => this.isConnected,
-      takesBatches: () => true,
       send: (_to, ...parts) => this.messages.push(Buffer.concat(parts)) > 0,
       mayLog: () => true,
       patienceTicks,

@@ -15,7 +15,6 @@ class World {
   readonly nodes = new Map<string, SharedChanges>();
   leader: string | null = 'n1';
   usersMark = 7;
-  understands = true;
   /** The outcome of proposals, or null if they are applied. */
   fate: SettingOutcome = null;
   lost = false;
@@ -50,7 +49,6 @@ class World {
           return id === 'n1' ? 7 : world.usersMark;
         },
       },
-      view: { understands: () => this.understands },
       send: (to, payload) => {
         if (!this.lost) this.clock.nextIteration(() => this.deliver(id, to, payload));
         return true;
@@ -142,11 +140,9 @@ describe('changes of what all nodes share', () => {
     expect(await other).toBe('unknown');
   });
 
-  it('are refused where older users allowed them, and by older leaders', async () => {
+  it('are refused where older users allowed them', async () => {
     world.usersMark = 6;
     expect(await change('n2', ['maxkeys', '5'])).toBe('outdated');
-    world.understands = false;
-    expect(await change('n2', ['maxkeys', '5'])).toBe('not-leader');
     expect(world.settings.size).toBe(0);
   });
 });

@@ -30,10 +30,7 @@ function hear(from: string, offMs: number): void {
     reader.u8();
     clocks.heard(from, reader);
   };
-  new WallClocks({ self: from, clock: there, voters: () => voters, send, logger }).peerUp({
-    nodeId: 'n1',
-    level: 2,
-  });
+  new WallClocks({ self: from, clock: there, voters: () => voters, send, logger }).peerUp('n1');
 }
 
 /** How far from this node's wall clock. */
@@ -102,9 +99,8 @@ describe('the wall clock of the cluster', () => {
     expect(off()).toBe(0);
   });
 
-  it('is told to peers that understand it, when they come and every few seconds', () => {
-    clocks.peerUp({ nodeId: 'n2', level: 1 });
-    clocks.peerUp({ nodeId: 'n3', level: 2 });
+  it('is told to peers when they come and every few seconds', () => {
+    clocks.peerUp('n3');
     expect(sent.map(([to]) => to)).toEqual(['n3']);
     for (let second = 0; second < 20; second++) {
       clock.pass(1000);

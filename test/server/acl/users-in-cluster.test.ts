@@ -1,7 +1,6 @@
 /** Users at a node that does not lead: while they change elsewhere, after a start, or cut off. */
 
-import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ClusterView } from '../../../src/node/members/cluster-view.js';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { RespPipe } from '../../conformance/resp-pipe.js';
 import {
   type Cluster,
@@ -38,16 +37,6 @@ const hasEnded = (pipe: RespPipe, line = 'PING') =>
 const wrong = '-WRONGPASS invalid username-password pair or user is disabled.';
 const noAuth = '-NOAUTH Authentication required.';
 const noEcho = "-NOPERM User bob has no permissions to run the 'echo' command";
-
-it('users are changed only at the leader if it runs the first release', async () => {
-  await start();
-  // Simulated nodes of all levels know all kinds of messages.
-  const understands = vi.spyOn(ClusterView.prototype, 'understands').mockReturnValue(false);
-  onTestFinished(() => understands.mockRestore());
-  const admin = await open();
-  const moved = '-MOVED 0 127.0.0.1:7001';
-  expect(await ask(admin, 'ACL SETUSER bob on', 'ACL DELUSER bob')).toEqual([moved, moved]);
-});
 
 describe('a follower', () => {
   beforeEach(start);

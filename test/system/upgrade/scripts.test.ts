@@ -1,4 +1,4 @@
-/** What a script does is the same on all nodes, so a newer version keeps to the oldest of them. */
+/** What a script does is the same on all nodes, so it depends on the level of the cluster. */
 import { afterEach, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
 import { VersionedCluster } from './versions.js';
@@ -17,7 +17,7 @@ const keepWhetherKnown = `local isKnown = pcall(redis.acl_check_cmd, 'SHOUT', 'k
 return redis.call('SET', 'known', tostring(isKnown))`;
 const sample = "return redis.call('DEBUG', 'PROTOCOL', 'integer')";
 
-it('scripts do what they did in 0.2.0 until no node runs it', async () => {
+it('scripts do what they did in 0.2.0 until the level of the cluster rises', async () => {
   cluster = await VersionedCluster.start('0.2.0', { set: ['follower-writes=forward'] });
   const { nodes } = cluster;
   const run = async (script: string) =>
@@ -35,13 +35,9 @@ it('scripts do what they did in 0.2.0 until no node runs it', async () => {
     await nodes.equalDigest();
   };
   await cluster.works(3);
-  await cluster.replace('n1', 'next');
-  await cluster.lead('n1');
   await before();
-  await cluster.replace('n2', 'next');
-  await cluster.lead('n3');
+  await cluster.replaceAll('next');
   await before();
-  await cluster.replace('n3', 'next');
   // The level rises an hour later, or as soon as somebody asks for a command that needs it.
   expect(await nodes.command('n1', 'SHOUT', 'k', 'v')).toBe('OK');
   await cluster.works(newestLevel() + 1);

@@ -1,9 +1,9 @@
-/** Nodes that change to TLS while others still run a release without it. */
+/** Nodes that change to TLS while others still run the last release without it. */
 import { afterAll, describe, expect, it } from 'vitest';
 import { NodeCertificates } from '../node-certificates.js';
 import { VersionedCluster } from './versions.js';
 
-const release = '0.2.0';
+const release = '0.4.0';
 const cleanups: (() => unknown)[] = [];
 afterAll(async () => {
   for (const clean of cleanups) await clean();

@@ -53,6 +53,17 @@ export class VersionedCluster {
     await this.nodes.ready(withinMs);
   }
 
+  /** All nodes stop, and continue with their data as another version. */
+  async replaceAll(version: Version): Promise<void> {
+    const { nodes } = this;
+    for (const id of nodes.ids) expect(await nodes.terminate(id)).toBe(0);
+    for (const id of nodes.ids) {
+      this.versions.set(id, version);
+      nodes.restart(id);
+    }
+    await nodes.ready(withinMs);
+  }
+
   lead(id: string): Promise<string> {
     return this.nodes.changeLeader(id);
   }
