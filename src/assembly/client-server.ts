@@ -90,8 +90,7 @@ export function createClientServer(
   warnOfRequirepass(served, logger);
   const tlsFor = (port: TlsPort) => tls()?.forPort(served.connections, port) ?? null;
   const machine = { network, changeFiles, loadCredentials, tlsFor };
-  const { homeCheck } = services;
-  const host = { server: served, homeCheck, config, logger, machine, features };
+  const host = { server: served, config, logger, machine, features };
   const { extensions, use } = createFeatures(host);
   served.extend(extensions);
   const listeners = respListeners(config, served, logger, environment);

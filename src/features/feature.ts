@@ -7,7 +7,6 @@ import type { Logger } from '../log.js';
 import type { Network } from '../net/sockets.js';
 import type { Credentials } from '../net/tls/credentials.js';
 import type { ServerTls, TlsPort } from '../net/tls/server-tls.js';
-import type { NodeServices } from '../node/node-ports.js';
 import type { ChangeFiles } from '../ports.js';
 import type { Extension } from '../server/extension.js';
 import type { Server } from '../server/server.js';
@@ -33,7 +32,6 @@ export interface Machine {
 
 export interface FeatureHost {
   readonly server: Server;
-  readonly homeCheck: NodeServices['homeCheck'];
   readonly config: NodeConfig;
   readonly logger: Logger;
   readonly machine: Machine;

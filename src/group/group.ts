@@ -9,12 +9,10 @@ import type { HostPort } from '../net/host-port.js';
 import type { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
 import type { KeyspaceSpec, ReadContext, SpecBase } from '../statemachine/command-spec.js';
-import type { HandedOut } from '../statemachine/handed-out/handed-out.js';
 import type { KeyListener } from '../statemachine/keyspace/key-listener.js';
 import type { StreamedView } from '../statemachine/keyspace/keyspace-view.js';
-import type { Homes } from '../statemachine/links/homes.js';
-import type { Sessions } from '../statemachine/once/sessions.js';
 import type { ScriptHost } from '../statemachine/scripts/host.js';
+import type { FeatureState } from '../statemachine/state-machine.js';
 import type { LatencyHistogram } from './latency-histogram.js';
 import type { UncertainWrites } from './leadership-history.js';
 import type { LogReport } from './log-report.js';
@@ -180,15 +178,6 @@ export interface ClusterNode extends NodeAddress {
   readonly offset: number;
 }
 
-/** Called before and after each command of a client that is executed at this node. */
-export interface ExecutionMeter {
-  /** Returns the value to pass to end() as `begun`. */
-  begin(spec: SpecBase, args: Args): number;
-  end(origin: Origin, spec: SpecBase, args: Args, begun: number): void;
-  /** Does not count the last command. */
-  undoBegin(): void;
-}
-
 export interface SnapshotInfo {
   /** Unix time in milliseconds; null before the first snapshot of this process. */
   readonly lastAtMs: number | null;
@@ -270,10 +259,15 @@ export interface OnceInfo {
   readonly bytes: number;
 }
 
-/** Runs the operations of clients, and knows which node leads. */
-export interface Group {
+/** Runs commands. The reply to an accepted one is written later, in order, to its origin. */
+export interface Operations {
   /** Copies what it needs of `args` before it returns. `spec.check` has passed. */
   write(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null;
+  /**
+   * Like write(), for what a leader has decided and what holds only in its own term. The command is
+   * never forwarded, and no WriteFollower is called for it.
+   */
+  writeAsLeader(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null;
   /**
    * Returns the reason why a write would be refused now. MULTI uses it to refuse commands while
    * they are queued.
@@ -294,7 +288,11 @@ export interface Group {
    * iteration share one round to the leader.
    */
   catchUp(): Promise<boolean>;
-  /** The level of the cluster (levels.ts), as far as it is applied here. */
+}
+
+/** What this node has applied of the log, and how current that is. */
+export interface Applied {
+  /** The level of the cluster (levels.ts). */
   readonly level: number;
   /** All entries up to this index are applied at this node; the next one may be in progress. */
   readonly appliedIndex: number;
@@ -303,14 +301,10 @@ export interface Group {
    * entry, which is many seconds old in an idle cluster.
    */
   readonly clockMs: number;
-  /** Returns the state that is applied here now. */
+  /** Returns the keys. A snapshot replaces the object. */
   keyspace(): StreamedView;
-  /** The elements that waiting clients are getting, as applied here. */
-  readonly handedOut: HandedOut;
-  /** The sessions of TGCACHE ONCE, as applied here. */
-  readonly sessions: Pick<Sessions, 'isOpen'>;
-  /** The clusters in which keys are written, as applied here. */
-  readonly homes: Homes;
+  /** The state in addition to the keys. A snapshot replaces the object. */
+  readonly state: FeatureState;
   /** A number that is equal on nodes that have applied the same users. */
   readonly usersMark: number;
   /**
@@ -320,23 +314,10 @@ export interface Group {
   readonly isCurrent: boolean;
   /** Returns whether the applied state was certainly current at most `ms` ago. */
   isFreshWithin(ms: number): boolean;
-  /**
-   * Called on the leader after each write that it is about to log, also for clients of other nodes.
-   * Writes during the call follow directly in the same entry. Null if nothing is called.
-   */
-  onLogging: ((spec: SpecBase, args: Args, database: number) => void) | null;
-  /** `listener` is notified of each change to a key that is applied here. Null removes it. */
-  listen(listener: KeyListener | null): void;
-  meter: ExecutionMeter | null;
-  /** Sets what scripts may use outside of the state. */
-  hostScripts(host: ScriptHost): void;
-  /**
-   * The origin of the command that is being applied; null if it belongs to another node's client,
-   * or if no command is being applied.
-   */
-  readonly applyingOrigin: Origin | null;
-  /** The command of the log that is being applied, or was applied last. */
-  readonly applyingCommand: SpecBase | null;
+}
+
+/** The members, and which of them leads. */
+export interface Leadership {
   readonly isLeader: boolean;
   /** The leader as this node knows it; null if none is known. */
   leader(): NodeAddress | null;
@@ -347,16 +328,75 @@ export interface Group {
    * capacity or loading.
    */
   onChange(run: () => void): void;
-  /**
-   * Used at the leader for clients that wait for replicas: sends the replicas the entries that they
-   * lack at once instead of at the next tick. Resolves when a peer has responded.
-   */
-  replicaAnswer(): Promise<void>;
-  /**
-   * Sends the commit index to the followers at once, for clients of other nodes that wait there for
-   * committed entries.
-   */
+  /** Sends the followers what they lack, and the commit index, at once and not at the next tick. */
   replicateNow(): void;
+  /** Does the same, and resolves when a peer has responded. */
+  replicaAnswer(): Promise<void>;
+}
+
+/** Called before and after each command of a client that is executed at this node. */
+export interface ExecutionMeter {
+  /** Returns the value to pass to end() as `begun`. */
+  begin(spec: SpecBase, args: Args): number;
+  end(origin: Origin, spec: SpecBase, args: Args, begun: number): void;
+  /** Does not count the last command. */
+  undoBegin(): void;
+}
+
+/** Makes writes wait at the leader. They are refused as `overloaded`, which is retried. */
+export interface WriteGate {
+  holds(spec: SpecBase, args: Args): boolean;
+  /** True if it may hold any command. Batches of followers, which are not read, are then held. */
+  readonly mayHold: boolean;
+}
+
+export interface WriteHold {
+  /** Call it when the gate holds fewer writes than before. */
+  loosened(): void;
+  /** Removes the gate. */
+  release(): void;
+}
+
+/** Adds commands to the log directly after those of clients. */
+export interface WriteFollower {
+  /**
+   * Called on the leader when a write is in the forming entry, also for clients of other nodes.
+   * What it passes to `writeAsLeader` follows in the same entry. It is not called for a write that
+   * fills the entry.
+   */
+  follow(spec: SpecBase, args: Args, database: number): void;
+}
+
+/** The places at which the server and the features take part in the path of commands. */
+export interface GroupHooks {
+  /** Makes writes wait until the hold is released. */
+  holdWrites(gate: WriteGate): WriteHold;
+  /** Adds or removes a follower of writes. */
+  followWrites(follower: WriteFollower, isUsed: boolean): void;
+  /**
+   * Registers a callback for an election of this node before which it knew no leader, as after all
+   * nodes were down. It is called before any write is accepted, with the last index of the log.
+   */
+  onFirstElection(run: (lastIndex: number) => void): void;
+  /** Calls `run` as soon as this index is applied here. Returns a function that cancels that. */
+  whenApplied(index: number, run: () => void): () => void;
+  /** `listener` is notified of each change to a key that is applied here. Null removes it. */
+  listen(listener: KeyListener | null): void;
+  /** Sets what scripts may use outside of the state. */
+  hostScripts(host: ScriptHost): void;
+  meter: ExecutionMeter | null;
+  /**
+   * The origin of the command that is being applied; null if it belongs to another node's client,
+   * or if no command is being applied.
+   */
+  readonly applyingOrigin: Origin | null;
+  /** The command of the log that is being applied, or was applied last. */
+  readonly applyingCommand: SpecBase | null;
+}
+
+/** The replicated keyspace, as the server and the features use it. */
+export interface Group extends Operations, Applied, Leadership {
+  readonly hooks: GroupHooks;
 }
 
 /** The names of the shared settings that hold users begin with this. */
@@ -399,10 +439,26 @@ export interface RaftTimes {
   readonly newestRoundTripMs: ReadonlyMap<string, number>;
 }
 
+/** The position of this node in the log. Term and indexes are 0 until it has a log. */
+export interface RaftNumbers {
+  readonly term: number;
+  readonly commitIndex: number;
+  readonly lastApplied: number;
+  readonly lastLogIndex: number;
+  readonly snapshotIndex: number;
+  /** Number of committed entries that are not applied here. */
+  readonly lagEntries: number;
+  /** Number of connected peers without TLS. */
+  readonly plainTextPeers: number;
+  /** How far the wall clock of this node is ahead of those of most others. */
+  readonly clockAheadMs: number;
+}
+
 /** The state of this node for operators, and the maintenance tasks that they can start. */
 export interface GroupReport {
   /** The fields of INFO raft, in the order in which they are shown. */
   raftInfo(): ReadonlyMap<string, string | number>;
+  raftNumbers(): RaftNumbers;
   /** Hexadecimal digits that are unique to the cluster; null until the node belongs to one. */
   readonly clusterId: string | null;
   /** Null until the node has a log. */

@@ -4,8 +4,8 @@
  * copied.
  */
 import { limits } from '../limits.js';
-import type { Clock } from '../ports.js';
 import type { Configuration, Entry, LogIndex, RaftStatus } from '../raft/types.js';
+import type { OtherNodes } from './membership.js';
 
 /** Maximum time to wait for the leader's part of the log view. */
 const logAnswerMsMax = 300;
@@ -101,26 +101,12 @@ export function leadersLog({ report }: LeadersLogParts, details: unknown): Leade
 
 const rounded = (ms: number | null) => (ms === null ? null : Math.round(ms * 100) / 100);
 
-export interface AskLeaderParts extends LeadersLogParts {
-  readonly group: { leader(): { readonly id: string } | null };
-  readonly clock: Pick<Clock, 'after'>;
-  readonly others: { ask(to: string, about: string, details: unknown): Promise<unknown> };
-}
-
 /** Resolves to null if there is no leader, or if it does not respond in time. */
 export async function askLeadersLog(
-  parts: AskLeaderParts,
+  { others }: { readonly others: Pick<OtherNodes, 'askLeader'> },
   indexes: readonly LogIndex[],
 ): Promise<LeadersLog | null> {
-  const own = leadersLog(parts, indexes);
-  const leader = parts.group.leader();
-  if (own !== undefined || leader === null) return own ?? null;
-  let cancel = () => {};
-  const late = new Promise<undefined>((resolve) => {
-    cancel = parts.clock.after(logAnswerMsMax, () => resolve(undefined));
-  });
-  const answer = await Promise.race([parts.others.ask(leader.id, 'log', indexes), late]);
-  cancel();
+  const answer = await others.askLeader('log', indexes, logAnswerMsMax);
   return isLeadersLog(answer) ? answer : null;
 }
 

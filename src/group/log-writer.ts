@@ -1,6 +1,6 @@
 /**
- * Writes commands of the node itself to the log, in the order of the calls and without a client. At
- * a follower they are forwarded to the leader.
+ * Writes commands of the node itself to the log, without a client. Like the name of a client's
+ * command, the name of the spec is not logged.
  */
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
@@ -8,9 +8,10 @@ import { type Reply, ReplyReader } from '../resp/reply.js';
 import { ReplyBuffer } from '../resp/reply-buffer.js';
 import { commandOfAll, type Word } from '../resp/words.js';
 import type { KeyspaceSpec } from '../statemachine/command-spec.js';
-import type { Group, Origin, Refusal } from './group.js';
+import type { Operations, Origin, Refusal } from './group.js';
 
 const retryMs = 20;
+const errorStart = '-'.charCodeAt(0);
 /** The refusals that usually end soon. */
 const passing: ReadonlySet<Refusal> = new Set(['overloaded', 'no-leader', 'unknown-member']);
 
@@ -23,20 +24,19 @@ export class LogWriter implements Origin {
   readonly stale = false;
   database = 0;
   readonly reply = new ReplyBuffer();
-  private readonly waiting: ((reply: Reply) => void)[] = [];
-  private readonly reader = new ReplyReader((reply) => this.waiting.shift()?.(reply));
+  /** The callbacks of the accepted commands, in the order of their replies. */
+  private readonly waiting: ((reply: Buffer) => void)[] = [];
   /** The previous command, until it is accepted or refused for good. */
   private accepted: Promise<unknown> = Promise.resolve();
 
   constructor(
-    private readonly group: Pick<Group, 'write'>,
+    private readonly group: Pick<Operations, 'write' | 'writeAsLeader'>,
     private readonly clock: Pick<Clock, 'after' | 'monotonicMs'>,
   ) {}
 
   /**
-   * Resolves with the reply, which may be an Error, or with the reason why the command was not
-   * accepted within `withinMs`. Then it was not done. Like the name of a client's command, the
-   * first word is not logged.
+   * Writes at any node, in the order of the calls. Resolves with the reply, which may be an Error,
+   * or with the reason why the command was not accepted within `withinMs`. Then it was not done.
    */
   async write(
     spec: KeyspaceSpec,
@@ -49,6 +49,23 @@ export class LogWriter implements Origin {
     this.accepted = submitted;
     const outcome = await submitted;
     return typeof outcome === 'string' ? { refusal: outcome } : { reply: await outcome.reply };
+  }
+
+  /**
+   * Writes what this leader has decided. That holds only in its own term, so the command is neither
+   * forwarded nor tried again. Returns false if it is not accepted; otherwise `done` is called.
+   */
+  writeAsLeader(
+    spec: KeyspaceSpec,
+    words: readonly Word[],
+    database: number,
+    done: (isApplied: boolean) => void,
+  ): boolean {
+    this.database = database;
+    this.waiting.push((reply) => done(reply[0] !== errorStart));
+    const refusal = this.group.writeAsLeader(this, spec, commandOfAll([spec.name, ...words]));
+    if (refusal !== null) this.waiting.pop();
+    return refusal === null;
   }
 
   private async submit(
@@ -65,11 +82,12 @@ export class LogWriter implements Origin {
       const reply = new Promise<Reply>((done) => {
         resolve = done;
       });
-      this.waiting.push(resolve);
+      const take = (bytes: Buffer) => new ReplyReader(resolve).take(bytes);
+      this.waiting.push(take);
       this.database = database;
       const refusal = this.group.write(this, spec, args);
       if (refusal === null) return { reply };
-      this.waiting.splice(this.waiting.indexOf(resolve), 1);
+      this.waiting.splice(this.waiting.indexOf(take), 1);
       if (!passing.has(refusal)) return refusal;
       if (this.clock.monotonicMs() >= untilMs) return refusal;
       await new Promise<void>((done) => this.clock.after(retryMs, done));
@@ -83,7 +101,6 @@ export class LogWriter implements Origin {
   }
 
   answered(): void {
-    const bytes = this.reply.take();
-    if (bytes !== null) this.reader.take(bytes);
+    this.waiting.shift()!(this.reply.take()!);
   }
 }

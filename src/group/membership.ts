@@ -60,6 +60,11 @@ export interface OtherNodes {
    * timeout.
    */
   ask(to: string, about: string, details?: unknown, msMax?: number): Promise<unknown>;
+  /**
+   * Asks the node that this one knows as the leader, which may be this node. Resolves to undefined
+   * if none is known or it does not respond in time.
+   */
+  askLeader(about: string, details?: unknown, msMax?: number): Promise<unknown>;
   /** Returns the responses by node id, with an entry for each node that was asked. */
   askAll(about: string, details?: unknown, msMax?: number): Promise<ReadonlyMap<string, unknown>>;
 }

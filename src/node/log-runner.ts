@@ -123,12 +123,11 @@ export class LogRunner {
       isLoading: () => state.loading,
       onError: options.onError,
     });
-    const randomU32 = () => options.random(2 ** 32);
-    const common = { state, consensus, randomU32 };
     this.pulse = new Pulse({ state, consensus, operations, now: () => logClock.now() });
-    this.correction = new WallCorrection({ ...common, clock, wallMs: options.wallMs });
+    this.correction = new WallCorrection({ state, consensus, clock, wallMs: options.wallMs });
     this.touches = new Touches({
-      ...common,
+      state,
+      consensus,
       sendToLeader: (payload) => {
         const { leader } = consensus;
         if (leader !== null) transport.sendApplication(leader, groupId, payload);
@@ -276,7 +275,8 @@ export class LogRunner {
     if (change.role === 'leader') {
       logClock.elected();
       const { core } = this.driver;
-      if ((core.status().election?.before ?? null) === null) parts.homeCheck.begin(core);
+      if ((core.status().election?.before ?? null) === null)
+        parts.hooks.electedFirst(core.lastLogIndex);
       parts.users.leads(core);
       this.recorder.elected();
     } else {

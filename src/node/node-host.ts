@@ -242,7 +242,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   private makeQuestions(send: (to: NodeId, payload: Uint8Array) => boolean): Questions {
     const answer = (about: string, details: unknown) => this.server.answer(about, details);
-    return new Questions({ clock: this.clock, send, answer });
+    const leader = () => this.parts.consensus.leader;
+    return new Questions({ self: this.config.id, clock: this.clock, leader, send, answer });
   }
 
   private makeWallClocks(): WallClocks {

@@ -13,7 +13,7 @@ import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
 import { Executor } from './operations/executor.js';
 import { Freshness } from './operations/freshness.js';
-import { HomeCheck } from './operations/home-check.js';
+import { Hooks } from './operations/hooks.js';
 import { UncertainCounts } from './operations/lost-operations.js';
 import { PendingOperations } from './operations/pending-operations.js';
 import { ReadTime } from './operations/read-time.js';
@@ -61,7 +61,7 @@ export class NodeParts {
   readonly logWatch: LogWatch;
   readonly readTime: ReadTime;
   readonly holds: Holds;
-  readonly homeCheck: HomeCheck;
+  readonly hooks: Hooks;
   readonly operations: PendingOperations;
   readonly group: ReplicatedGroup;
   readonly received: ReceivedBatches;
@@ -87,7 +87,7 @@ export class NodeParts {
       isIdle: () => this.operations.isEmpty && this.sharedSettings.isIdle,
       onRelease: () => signal.changed(),
     });
-    const homeCheck = new HomeCheck({ clock, state, onEnd: () => signal.changed() });
+    const hooks = new Hooks(state, signal);
     const timeoutTicks = (answerElections * settings.number('election-timeout-ms')) / tickMs;
     const known = {
       signal,
@@ -98,7 +98,7 @@ export class NodeParts {
       consensus,
       freshness,
       holds,
-      homeCheck,
+      hooks,
     };
     const common = { ...options, ...known };
     const readTime = new ReadTime(common);
@@ -116,7 +116,7 @@ export class NodeParts {
     const group = new ReplicatedGroup({ ...common, ...paths });
     // A new leader will be ready soon. Its own clients wait too.
     const isHeld = () => group.isHeld || (group.isLeader && !settingsApplied());
-    const refusal = () => group.refusal ?? (homeCheck.holdsUnseen ? 'overloaded' : null);
+    const refusal = () => group.batchRefusal;
     this.received = new ReceivedBatches({ ...common, group, operations, isHeld, refusal, send });
     signal.watch(() => {
       this.received.resume();
@@ -134,7 +134,7 @@ export class NodeParts {
     this.logWatch = logWatch;
     this.readTime = readTime;
     this.holds = holds;
-    this.homeCheck = homeCheck;
+    this.hooks = hooks;
     this.operations = operations;
     this.group = group;
   }

@@ -10,7 +10,6 @@ import type { Chance, Clock, PeerHello, Transport } from '../ports.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
 import type { Questions } from './members/questions.js';
-import type { HomeCheck } from './operations/home-check.js';
 
 export interface NodeHooks {
   readonly logger: Logger;
@@ -28,7 +27,6 @@ export interface NodeServices {
   readonly broadcast: Broadcast;
   readonly questions: Questions;
   readonly membership: Membership;
-  readonly homeCheck: HomeCheck;
 }
 
 /** The server for clients. */

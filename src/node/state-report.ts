@@ -7,6 +7,7 @@ import type {
   LoadingInfo,
   OnceInfo,
   OpenBackup,
+  RaftNumbers,
   RaftTimes,
   ScriptsInfo,
   SnapshotInfo,
@@ -16,7 +17,6 @@ import type { LogReport } from '../group/log-report.js';
 import type { MemberStatus } from '../group/node-reports.js';
 import { parseSpareNodes, type SpareNodes, spareNodesSetting } from '../group/spare-nodes.js';
 import type { Clock } from '../ports.js';
-import type { RaftCore } from '../raft/raft.js';
 import type { NodeId, Role } from '../raft/types.js';
 import { DATABASES_MAX } from '../statemachine/keyspace/databases.js';
 import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
@@ -60,14 +60,42 @@ export class StateReport implements GroupReport {
 
   raftInfo(): ReadonlyMap<string, string | number> {
     const { self, consensus, level } = this.options;
+    const { core } = consensus;
+    const numbers = this.raftNumbers();
     return new Map([
-      ...(consensus.core === null ? beforeAnyCluster(self) : raftFields(consensus.core)),
+      ['node_id', self],
+      ['state', states[core?.role ?? 'learner']],
+      ['term', numbers.term],
+      ['leader_id', core?.leader ?? ''],
+      ['commit_index', numbers.commitIndex],
+      ['last_applied', numbers.lastApplied],
+      ['last_log_index', numbers.lastLogIndex],
+      ['snapshot_index', numbers.snapshotIndex],
+      ['voters', core?.configuration.voters.join(',') ?? ''],
+      ['learners', core?.configuration.learners.join(',') ?? ''],
+      ['lag_entries', numbers.lagEntries],
       ...this.spareFields(),
       ['level', level.own],
       ['cluster_level', level.logged],
-      ['plain_text_peers', this.options.plainTextPeers()],
-      ['clock_ahead_ms', this.options.clockAheadMs()],
+      ['plain_text_peers', numbers.plainTextPeers],
+      ['clock_ahead_ms', numbers.clockAheadMs],
     ]);
+  }
+
+  raftNumbers(): RaftNumbers {
+    const { consensus, plainTextPeers, clockAheadMs } = this.options;
+    const status = consensus.core?.status() ?? withoutLog;
+    const { term, commitIndex, lastApplied, lastLogIndex, snapshotIndex } = status;
+    return {
+      term,
+      commitIndex,
+      lastApplied,
+      lastLogIndex,
+      snapshotIndex,
+      lagEntries: Math.max(0, commitIndex - lastApplied),
+      plainTextPeers: plainTextPeers(),
+      clockAheadMs: clockAheadMs(),
+    };
   }
 
   private spareFields(): Fields {
@@ -204,39 +232,7 @@ const states: Readonly<Record<Role, string>> = {
   'pre-candidate': 'candidate',
 };
 
-function raftFields(core: RaftCore): Fields {
-  const status = core.status();
-  const { configuration } = status;
-  return [
-    ['node_id', status.id],
-    ['state', states[status.role]],
-    ['term', status.term],
-    ['leader_id', status.leader ?? ''],
-    ['commit_index', status.commitIndex],
-    ['last_applied', status.lastApplied],
-    ['last_log_index', status.lastLogIndex],
-    ['snapshot_index', status.snapshotIndex],
-    ['voters', configuration.voters.join(',')],
-    ['learners', configuration.learners.join(',')],
-    ['lag_entries', Math.max(0, status.commitIndex - status.lastApplied)],
-  ];
-}
-
-function beforeAnyCluster(self: NodeId): Fields {
-  return [
-    ['node_id', self],
-    ['state', 'learner'],
-    ['term', 0],
-    ['leader_id', ''],
-    ['commit_index', 0],
-    ['last_applied', 0],
-    ['last_log_index', 0],
-    ['snapshot_index', 0],
-    ['voters', ''],
-    ['learners', ''],
-    ['lag_entries', 0],
-  ];
-}
+const withoutLog = { term: 0, commitIndex: 0, lastApplied: 0, lastLogIndex: 0, snapshotIndex: 0 };
 
 /** Returns the databases that contain keys. */
 function databasesOf(keyspace: Keyspace): DatabaseInfo[] {

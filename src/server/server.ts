@@ -103,8 +103,8 @@ export function createServer(options: ServerOptions): Server {
     },
   };
   const { group, pubsub, clientScheduler } = server;
-  group.meter = server.usage;
-  group.hostScripts(new ServerScriptHost(server, options.onScriptLog));
+  group.hooks.meter = server.usage;
+  group.hooks.hostScripts(new ServerScriptHost(server, options.onScriptLog));
   group.onChange(() => clientScheduler.wakeSoon());
   announceLeaders(group, pubsub);
   server.requests.add({

@@ -54,7 +54,7 @@ class AtLeader implements StoredWrites {
   private readonly index: number;
 
   constructor(private readonly parts: StoredWritesParts) {
-    this.index = Number(parts.report.raftInfo().get('commit_index') ?? 0);
+    this.index = parts.report.raftNumbers().commitIndex;
   }
 
   get replicas(): number {
@@ -86,14 +86,11 @@ class AtFollower implements StoredWrites {
   }
 
   async refresh(nth: number, untilMs: number): Promise<boolean> {
-    const { clock, group, others } = this.parts;
+    const { clock, others } = this.parts;
     const pauseMs = Math.min(nth * checkEveryMs, askEveryMsMax);
     if (pauseMs > 0) await new Promise<void>((resolve) => clock.after(pauseMs, resolve));
-    const leader = group.leader();
     const msMax = Math.min(limits.questionMsMax, Math.max(0, untilMs - clock.monotonicMs()));
-    const count = group.isLeader
-      ? countReplicas(group, this.index)
-      : leader && (await others.ask(leader.id, replicasWith, this.index, msMax));
+    const count = await others.askLeader(replicasWith, this.index, msMax);
     if (Number.isSafeInteger(count)) this.replicas = Math.max(this.replicas, Number(count));
     return true;
   }

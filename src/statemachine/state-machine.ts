@@ -506,3 +506,8 @@ export class StateMachineRestorer {
     return new StateMachine(keyspace, appliedIndex, shared, sessions, handedOut);
   }
 }
+
+/** The parts of the state that features read, in addition to the keys. */
+export interface FeatureState extends Readonly<Pick<StateMachine, 'handedOut' | 'homes'>> {
+  readonly sessions: Pick<Sessions, 'isOpen'>;
+}

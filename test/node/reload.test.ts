@@ -15,7 +15,7 @@ it('DEBUG RELOAD builds the same state again for all its users', async () => {
   commands.replay(encodeWallClock(commands.nowMs, 1, 5000));
   state.replace(commands.machine);
   let flushed = 0;
-  group.listen({
+  group.hooks.listen({
     changed: () => {},
     removed: () => {},
     settled: () => {},

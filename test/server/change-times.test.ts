@@ -12,7 +12,7 @@ class World {
   leads = true;
   readonly times = new ChangeTimes({
     group: { keyspace: () => this.keyspace, leader: () => (this.leads ? {} : null) },
-    report: { raftInfo: () => new Map([['last_applied', this.applied]]) },
+    report: { raftNumbers: () => ({ lastApplied: this.applied }) },
     sharedSettings: { settingsKnown: 'current' },
     clock: { wallMs: () => this.wall, monotonicMs: () => this.wall },
   } as unknown as ConstructorParameters<typeof ChangeTimes>[0]);

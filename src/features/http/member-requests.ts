@@ -77,7 +77,5 @@ export async function sendMemberRequest(
 ): Promise<MemberOutcome | undefined | null> {
   if (!others.canAsk(leader)) return null;
   const details: Ordered = { user, order };
-  return (await others.ask(leader, 'member-order', details, orderMsMax)) as
-    | MemberOutcome
-    | undefined;
+  return (await others.askLeader('member-order', details, orderMsMax)) as MemberOutcome | undefined;
 }

@@ -122,7 +122,7 @@ export class ChangeTimes {
     return {
       changes,
       unixMs: isLive || isShort ? unixMs : null,
-      entry: Number(report.raftInfo().get('last_applied')),
+      entry: report.raftNumbers().lastApplied,
     };
   }
 

@@ -107,7 +107,7 @@ export class MetricHistory {
       returned: group.keyspace().outlook.returned,
       reads: calls('read'),
       writes: calls('write'),
-      entries: Number(report.raftInfo().get('commit_index')),
+      entries: report.raftNumbers().commitIndex,
       fsyncs: logWrites?.total ?? 0,
       fsyncUs: logWrites?.totalUs ?? 0,
     };

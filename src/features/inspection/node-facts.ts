@@ -36,7 +36,7 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     disk: machineUsage.disk,
     storage: parts.settings.redisValue('storage') ?? '',
     certificates: parts.certificates(),
-    clockAheadMs: Number(report.raftInfo().get('clock_ahead_ms')),
+    clockAheadMs: report.raftNumbers().clockAheadMs,
     // JSON has no infinity, which stands for a node that has not written a backup yet.
     backupAgeMs: backupAgeMs === Number.POSITIVE_INFINITY ? upMs : backupAgeMs,
     loaded: loading === null ? null : loading.loadedBytes / Math.max(1, loading.totalBytes),

@@ -28,15 +28,14 @@ export const links: HttpFeature<LinkParts> = {
 
 const memoryOnly = 'the changes for links are only kept in memory, as their files cannot be used';
 
-function create({ server, homeCheck, machine, logger }: FeatureHost): LinkParts {
-  const { nodeId, group, sharedSettings, report, clock, others, listeners, table } = server;
+function create({ server, machine, logger }: FeatureHost): LinkParts {
+  const { group, sharedSettings, report, clock, others, listeners, table } = server;
   const linkClients = new RunningLinks({
     group,
     sharedSettings,
     report,
     clock,
     logger,
-    homeCheck,
     loadCredentials: machine.loadCredentials,
     connect: machine.network.connect,
   });
@@ -57,7 +56,6 @@ function create({ server, homeCheck, machine, logger }: FeatureHost): LinkParts 
     linkChanges,
   });
   const links = new Links({
-    nodeId,
     group,
     sharedSettings,
     clock,

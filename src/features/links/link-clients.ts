@@ -5,8 +5,8 @@
 
 import type { LinkStatus } from '../../group/node-reports.js';
 import { readHostPort } from '../../net/host-port.js';
-import type { HomeCheck } from '../../node/operations/home-check.js';
 import type { Reply } from '../../resp/reply.js';
+import { HomeCheck } from './home-check.js';
 import { LinkClient, type LinkClientParts } from './link-client.js';
 import { LinkConnection } from './link-connection.js';
 import { type LinkDefinition, linksIn } from './link-settings.js';
@@ -20,16 +20,16 @@ const paused: Omit<LinkStatus, 'name'> = {
   ...{ behindMs: null, keys: 0, bytes: 0, copies: 0 },
 };
 
-export interface RunningLinksParts extends Omit<LinkClientParts, 'onContact'> {
-  readonly homeCheck: Pick<HomeCheck, 'isActive' | 'end'>;
-}
+export type RunningLinksParts = Omit<LinkClientParts, 'onContact'>;
 
 export class RunningLinks implements LinkClients {
   private clients: readonly LinkClient[] = [];
   private isStopped = false;
   private readonly clientParts: LinkClientParts;
+  private readonly homeCheck: HomeCheck;
 
   constructor(private readonly parts: RunningLinksParts) {
+    this.homeCheck = new HomeCheck(parts.group, parts.clock);
     this.clientParts = { ...parts, onContact: () => this.checkHomes() };
     parts.group.onChange(() => this.follow());
     parts.sharedSettings.onSettings(() => {
@@ -63,7 +63,8 @@ export class RunningLinks implements LinkClients {
 
   /** Ends the check of homes when all clusters that may know a new one have answered. */
   private checkHomes(): void {
-    const { group, sharedSettings, homeCheck } = this.parts;
+    const { group, sharedSettings } = this.parts;
+    const { homeCheck } = this;
     if (!homeCheck.isActive || !group.isLeader) return;
     if (sharedSettings.settingsKnown !== 'current') return;
     if (this.clients.every(({ hasContact }) => hasContact)) homeCheck.end();

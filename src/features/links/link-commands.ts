@@ -221,7 +221,7 @@ function waitForLink(
     return Promise.resolve();
   }
   // All earlier writes of the client are answered, so they are committed.
-  const committed = Number(report.raftInfo().get('commit_index') ?? 0);
+  const committed = report.raftNumbers().commitIndex;
   const ms = Number(timeout);
   const untilMs = ms === 0 ? Infinity : clock.monotonicMs() + ms;
   return whileWaiting(client, { clock, ms }, async (wait) => {

@@ -42,7 +42,6 @@ import { digestOf, type PrefixDigest } from './prefix-digest.js';
 import { type PrefixScanParts, visitPrefixes } from './prefix-scan.js';
 
 export interface LinksParts extends PrefixScanParts {
-  readonly nodeId: string;
   readonly group: Group;
   readonly sharedSettings: SharedSettings;
   readonly others: OtherNodes;
@@ -475,10 +474,7 @@ export class Links {
 
   /** Returns what the leader knows. */
   private async statuses(): Promise<readonly LinkStatus[]> {
-    const { group, linkClients, others, nodeId } = this.parts;
-    const leader = group.leader();
-    if (leader === null || leader.id === nodeId) return linkClients.statuses;
-    const answer = await others.ask(leader.id, linkStatuses);
+    const answer = await this.parts.others.askLeader(linkStatuses);
     return Array.isArray(answer) ? (answer as LinkStatus[]) : [];
   }
 

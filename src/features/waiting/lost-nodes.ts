@@ -5,11 +5,11 @@
  */
 
 import type { Group } from '../../group/group.js';
+import { LogWriter } from '../../group/log-writer.js';
 import type { Clock } from '../../ports.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { nodeOfProcess } from '../../statemachine/handed-out/handed-out.js';
 import { settleSpec } from '../../statemachine/keyspace-commands.js';
-import { LogSender } from './log-sender.js';
 import { lostOutcome } from './settlement.js';
 
 export interface LostNodesParts {
@@ -30,7 +30,7 @@ export class LostNodes {
   /** True when this leader has applied all entries of earlier leaders. */
   isReady = false;
   private readying: Promise<boolean> | null = null;
-  private readonly sender: LogSender;
+  private readonly writer: LogWriter;
   /** The ids of the nodes without a connection. */
   private absent: readonly string[] = [];
   /** Monotonic time at which the node of a process was first found to be absent. */
@@ -41,7 +41,7 @@ export class LostNodes {
   private givenUpIndex = 0;
 
   constructor(private readonly parts: LostNodesParts) {
-    this.sender = new LogSender(parts.group);
+    this.writer = new LogWriter(parts.group, parts.clock);
   }
 
   /** Resolves to `isReady`. The callers continue in the order of their calls. */
@@ -79,7 +79,7 @@ export class LostNodes {
   tick(waiting: Iterable<string>): boolean {
     const { nodeId, group, clock, settings } = this.parts;
     const owners = new Set(waiting);
-    for (const { owner } of group.handedOut.all) owners.add(owner);
+    for (const { owner } of group.state.handedOut.all) owners.add(owner);
     const { absent, absentSince } = this;
     for (const owner of absentSince.keys()) if (!owners.has(owner)) absentSince.delete(owner);
     if (owners.size === 0 && absent.length === 0) return false;
@@ -107,6 +107,6 @@ export class LostNodes {
       this.givenUpIndex = group.appliedIndex;
     };
     const words = [lostOutcome(settings), owner];
-    if (!this.sender.send(settleSpec, words, 0, done)) this.givingUp.delete(owner);
+    if (!this.writer.writeAsLeader(settleSpec, words, 0, done)) this.givingUp.delete(owner);
   }
 }

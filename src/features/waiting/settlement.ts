@@ -79,7 +79,7 @@ export class Settlement implements KeyListener {
   /** The reply with these elements is in the output of the client. */
   replied(client: Client, wait: number): void {
     const { clock, group } = this.parts;
-    const handed = group.handedOut.find(this.owner, wait);
+    const handed = group.state.handedOut.find(this.owner, wait);
     if (handed !== null) this.keep(client, handed);
     const { commands } = client;
     const settle = (isSent: boolean) => {
@@ -119,7 +119,7 @@ export class Settlement implements KeyListener {
   tick(): void {
     if (this.hasUnlogged) this.logSoon();
     const node = nodeOfProcess(this.owner);
-    for (const { owner } of this.parts.group.handedOut.all) {
+    for (const { owner } of this.parts.group.state.handedOut.all) {
       if (owner !== this.owner && nodeOfProcess(owner) === node) void this.takeBack(owner);
     }
   }

@@ -5,6 +5,8 @@
  * entry, or when an applied change has made elements available. A new leader gets all waits again
  * from the nodes.
  */
+import type { WriteFollower } from '../../group/group.js';
+import { LogWriter } from '../../group/log-writer.js';
 import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { commandOfAll } from '../../resp/words.js';
@@ -18,7 +20,6 @@ import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
 import { handOutSpec, specByName } from '../../statemachine/keyspace-commands.js';
 import { homeRefusal } from '../../statemachine/links/home-rules.js';
-import { LogSender } from './log-sender.js';
 import { LostNodes, type LostNodesParts } from './lost-nodes.js';
 import type { BegunWait, WaitAnswer, WaitChanges } from './messages.js';
 
@@ -115,7 +116,7 @@ function countClaim({ key, count, target }: Claim, sign: 1 | -1): void {
   if (target !== undefined) target.claimed -= sign;
 }
 
-export class WaitQueue implements KeyListener {
+export class WaitQueue implements KeyListener, WriteFollower {
   private readonly waits = new Map<string, QueuedWait>();
   /** The same waits by the process of their node. */
   private readonly processes = new Map<string, Set<QueuedWait>>();
@@ -127,23 +128,23 @@ export class WaitQueue implements KeyListener {
   private readonly ready = new Set<WaitedKey>();
   /** The waits whose commands must run, whatever their keys hold. */
   private readonly due = new Set<QueuedWait>();
-  private readonly sender: LogSender;
+  private readonly writer: LogWriter;
   private lostNodes: LostNodes;
   private willServe = false;
   private willRetry = false;
   private willReplicate = false;
   private keyCount = 0;
-  private term: unknown = null;
+  private term: number | null = null;
   /** The prefixes written in other clusters with which all waits were last compared. */
   private elsewhere: unknown = null;
 
   constructor(private readonly parts: WaitQueueParts) {
-    this.sender = new LogSender(parts.group);
+    this.writer = new LogWriter(parts.group, parts.clock);
     this.lostNodes = new LostNodes(parts);
   }
 
   /** Forgets all waits when the leadership is lost. `term` changes with every leadership. */
-  leads(term: unknown): void {
+  leads(term: number | null): void {
     if (this.term === term) return;
     this.term = term;
     const { waits, processes, keys, changedNames, ready, due } = this;
@@ -163,8 +164,8 @@ export class WaitQueue implements KeyListener {
     const { group } = this.parts;
     if (!group.isLeader) return;
     if (this.lostNodes.tick(this.owners)) this.databases();
-    if (group.homes.elsewhere !== this.elsewhere) {
-      this.elsewhere = group.homes.elsewhere;
+    if (group.state.homes.elsewhere !== this.elsewhere) {
+      this.elsewhere = group.state.homes.elsewhere;
       for (const queued of this.waits.values()) if (this.isElsewhere(queued)) this.due.add(queued);
     }
     this.settled();
@@ -202,7 +203,7 @@ export class WaitQueue implements KeyListener {
     const hasEnded = (wait: number) => {
       const queued = this.waits.get(nameOf(owner, wait));
       if (queued !== undefined) return this.timeOut(queued);
-      return isWithdrawn.has(wait) && group.handedOut.find(owner, wait) === null;
+      return isWithdrawn.has(wait) && group.state.handedOut.find(owner, wait) === null;
     };
     return { ended: ended.filter(hasEnded), refused };
   }
@@ -226,7 +227,7 @@ export class WaitQueue implements KeyListener {
     const name = nameOf(owner, wait);
     const known = this.waits.get(name);
     if (known !== undefined) Object.assign(known, { usersMark, isWithdrawn: false });
-    if (known !== undefined || group.handedOut.find(owner, wait) !== null) return true;
+    if (known !== undefined || group.state.handedOut.find(owner, wait) !== null) return true;
     const args = commandOfAll(words.map((word) => Buffer.from(word, 'latin1')));
     const spec = specByName(words[0]!) as WriteSpec;
     const positions = waitedPositions(spec, args);
@@ -262,13 +263,13 @@ export class WaitQueue implements KeyListener {
    * it applies that answer, and then never ends it.
    */
   private hasAnswer({ attempt }: QueuedWait): boolean {
-    return attempt[0] !== '' && !this.parts.group.sessions.isOpen(commandOfAll(attempt));
+    return attempt[0] !== '' && !this.parts.group.state.sessions.isOpen(commandOfAll(attempt));
   }
 
   /** Returns true if the command returns the error NOTHOME. */
   private isElsewhere({ spec, args }: QueuedWait): boolean {
-    const { homes, level } = this.parts.group;
-    return homeRefusal(homes, spec, args, level) !== null;
+    const { state, level } = this.parts.group;
+    return homeRefusal(state.homes, spec, args, level) !== null;
   }
 
   /** Returns true if the command has an effect or an error although it finds no elements. */
@@ -361,7 +362,7 @@ export class WaitQueue implements KeyListener {
     const { group, listeners } = this.parts;
     const isUsed = this.waits.size > 0;
     listeners.use(this, isUsed);
-    group.onLogging = isUsed ? (...write) => this.logging(...write) : null;
+    group.hooks.followWrites(this, isUsed);
   }
 
   private slotOf({ bytes, database }: WaitedKey): number {
@@ -388,7 +389,7 @@ export class WaitQueue implements KeyListener {
   // Serving
 
   /** Serves clients directly after a write that adds elements. */
-  private logging(spec: SpecBase, args: Args, database: number): void {
+  follow(spec: SpecBase, args: Args, database: number): void {
     const addition = spec.container === undefined ? additions.get(spec.name) : undefined;
     if (addition === undefined) return;
     const variants = this.keys.get(args.text(addition.key));
@@ -486,8 +487,8 @@ export class WaitQueue implements KeyListener {
     };
     const isSent =
       queued.usersMark === group.usersMark &&
-      !group.handedOut.isFull &&
-      this.sender.send(handOutSpec, [...head, ...rest], claim.key.database, done);
+      !group.state.handedOut.isFull &&
+      this.writer.writeAsLeader(handOutSpec, [...head, ...rest], claim.key.database, done);
     if (!isSent) {
       this.retrySoon();
       return false;
@@ -541,7 +542,7 @@ export class WaitQueue implements KeyListener {
     if (queued === undefined) return;
     this.replicateSoon();
     // While the table is full, commands do not run.
-    if (answer === null && !this.parts.group.handedOut.isFull) {
+    if (answer === null && !this.parts.group.state.handedOut.isFull) {
       queued.hasFoundNothing = true;
       if (!this.isElsewhere(queued)) this.due.delete(queued);
     }

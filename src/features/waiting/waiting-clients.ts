@@ -39,7 +39,7 @@ import type { WaitedKeys } from './waited-keys.js';
 export interface WaitingClientsParts {
   readonly nodeId: string;
   readonly group: Group;
-  readonly report: Pick<GroupReport, 'raftInfo'>;
+  readonly report: Pick<GroupReport, 'raftNumbers'>;
   readonly clock: Clock;
   readonly chance: Chance;
   readonly settings: SettingsAccess;
@@ -353,7 +353,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
 
   /** The client may have waited at another node before, and its command may have an answer. */
   private findAnswer(waiting: WaitingClient): void {
-    const isOpen = this.parts.group.sessions.isOpen(commandOfAll(waiting.attempt));
+    const isOpen = this.parts.group.state.sessions.isOpen(commandOfAll(waiting.attempt));
     // This node may lack recent entries, so the log must say it.
     if (!isOpen) void this.logCommand(waiting, Wait.new);
   }
@@ -374,7 +374,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
 
   private leaderMayHaveChanged(): void {
     const { group, report } = this.parts;
-    const term = report.raftInfo().get('term');
+    const { term } = report.raftNumbers();
     this.queue.leads(group.isLeader ? term : null);
     const era = `${group.leader()?.id} ${term}`;
     if (era !== this.era) {
@@ -428,11 +428,10 @@ export class WaitingClients implements KeyListener, BlockingWrites {
   }
 
   private async sendAll(): Promise<void> {
-    const { group, clock, nodeId, others } = this.parts;
+    const { group, clock, others } = this.parts;
     this.cancelSend();
     this.sendAtMs = Number.POSITIVE_INFINITY;
-    const leader = group.leader()?.id;
-    if (leader === undefined) return;
+    if (group.leader() === null) return;
     // Nothing reports that a client closes its side when its wait is over already.
     for (const waiting of this.unsent) if (waiting.client.isGone) this.withdraw(waiting);
     const { era } = this;
@@ -443,9 +442,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
     if (sent.length === 0 && !this.hasNews) return;
     const changes = this.changesOf(sent);
     const messages = sent.map((waiting) => ++waiting.messages);
-    const answer = (await (leader === nodeId
-      ? this.queue.change(changes)
-      : others.ask(leader, waitingClients, changes))) as WaitAnswer | undefined;
+    const answer = (await others.askLeader(waitingClients, changes)) as WaitAnswer | undefined;
     if (answer !== undefined) for (const wait of changes.withdrawn) this.abandoned.delete(wait);
     if (this.era !== era) return;
     this.isKnown ||= answer !== undefined;
@@ -534,7 +531,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
    * another list now, or an entry of a stream. Without the reply, nobody would work on it.
    */
   private isFinal(wait: number): boolean {
-    return this.parts.group.handedOut.find(this.owner, wait)?.undo === null;
+    return this.parts.group.state.handedOut.find(this.owner, wait)?.undo === null;
   }
 
   private answeredOnce(owner: string, wait: number, answer: string | null, attempt: string): void {
@@ -553,7 +550,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
     const { group, clock } = this.parts;
     const isSure = await group.catchUp();
     if (!this.waits.has(waiting.wait)) return;
-    const handed = group.handedOut.find(this.owner, waiting.wait);
+    const handed = group.state.handedOut.find(this.owner, waiting.wait);
     if (!isSure) clock.after(retryMs, () => void this.verify(waiting));
     else if (handed !== null) this.stop(waiting, handed.answer);
     else {
@@ -565,7 +562,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
 
   /** The elements of this process may have changed without a call of handedOut(). */
   replaced(): void {
-    const { handedOut } = this.parts.group;
+    const { handedOut } = this.parts.group.state;
     for (const waiting of this.waits.values()) {
       waiting.isQueued = false;
       if (handedOut.find(this.owner, waiting.wait) !== null) continue;

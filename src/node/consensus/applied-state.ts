@@ -3,11 +3,17 @@
  * that belongs to the node rather than to one state machine.
  */
 import type { Clock } from '../../ports.js';
+import type { LogIndex } from '../../raft/types.js';
 import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import type { ScriptHost } from '../../statemachine/scripts/host.js';
 import { StateMachine } from '../../statemachine/state-machine.js';
 import type { ChangeSignal } from './change-signal.js';
 import { Loading } from './loading.js';
+
+interface IndexWait {
+  readonly index: LogIndex;
+  readonly run: () => void;
+}
 
 export class AppliedState {
   machine = new StateMachine();
@@ -18,6 +24,8 @@ export class AppliedState {
   receivedBytes: number | null = null;
   /** Called with the slot of each key that a read on this node used. */
   onTouch: ((slot: number) => void) | null = null;
+  /** The callbacks of whenApplied(), in the order of the calls. */
+  readonly waits = new Set<IndexWait>();
   private listener: KeyListener | null = null;
   private scriptHost: ScriptHost | null = null;
   private readonly watchers: (() => void)[] = [];
@@ -50,6 +58,23 @@ export class AppliedState {
   hostScripts(host: ScriptHost): void {
     this.scriptHost = host;
     this.machine.scripts.host = host;
+  }
+
+  /** Calls `run` as soon as this index is applied. Returns a function that cancels that. */
+  whenApplied(index: LogIndex, run: () => void): () => void {
+    const wait = { index, run };
+    if (index <= this.machine.appliedIndex) run();
+    else this.waits.add(wait);
+    return () => void this.waits.delete(wait);
+  }
+
+  /** Runs the callbacks that waited for this index or an earlier one. */
+  endWaits(index: LogIndex): void {
+    for (const wait of this.waits) {
+      if (wait.index > index) continue;
+      this.waits.delete(wait);
+      wait.run();
+    }
   }
 
   /** Calls `run` whenever a snapshot has replaced the state machine. */

@@ -79,10 +79,14 @@ export class Consensus {
     return proposal;
   }
 
+  /** Logs an entry of the node itself that holds no commands. */
+  log(encode: (stampMs: number, seed: number) => Uint8Array, stampMs = this.stamp()): Proposal {
+    return this.propose(encode(stampMs, this.options.randomU32()), stampMs);
+  }
+
   /** Logs the current time and nothing else. */
   pulse(): Proposal {
-    const stamp = this.laterStamp();
-    return this.propose(encodePulse(stamp, this.options.randomU32()), stamp);
+    return this.log(encodePulse, this.laterStamp());
   }
 
   /**
@@ -90,10 +94,9 @@ export class Consensus {
    * false if this is not possible now.
    */
   raiseLevel(level: number): boolean {
-    const { state, randomU32 } = this.options;
+    const { state } = this.options;
     if (level <= Math.max(state.machine.level, this.proposedLevel)) return true;
-    const stamp = this.stamp();
-    const { ok } = this.propose(encodeLevel(stamp, randomU32(), level), stamp);
+    const { ok } = this.log((stamp, seed) => encodeLevel(stamp, seed, level));
     if (ok) this.proposedLevel = level;
     return ok;
   }

@@ -16,7 +16,6 @@ export interface WallCorrectionOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** Returns the Unix time in ms by the wall clocks, or null if it is not known. */
   readonly wallMs: () => number | null;
-  readonly randomU32: () => number;
 }
 
 /**
@@ -41,7 +40,7 @@ export class WallCorrection {
 
   /** Call it regularly. */
   check(): void {
-    const { consensus, clock, randomU32 } = this.options;
+    const { consensus, clock } = this.options;
     const aheadMs = this.wantedMs();
     if (aheadMs === null) {
       this.wanted = null;
@@ -54,8 +53,7 @@ export class WallCorrection {
     if (nowMs - this.wanted.sinceMs < believedAfterMs) return;
     // There is one correction at a time. The next check follows when this one is applied.
     if (consensus.isAhead) return;
-    const stamp = consensus.laterStamp();
-    consensus.propose(encodeWallClock(stamp, randomU32(), aheadMs), stamp);
+    consensus.log((stamp, seed) => encodeWallClock(stamp, seed, aheadMs), consensus.laterStamp());
   }
 
   /**

@@ -16,7 +16,10 @@ import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 
 export interface QuestionsOptions {
+  readonly self: NodeId;
   readonly clock: Pick<Clock, 'after'>;
+  /** Returns null if no leader is known. */
+  readonly leader: () => NodeId | null;
   /** Returns false if the message was certainly not sent. */
   readonly send: (to: NodeId, payload: Uint8Array) => boolean;
   /** Returns this node's answer. A rejection means that there is none. */
@@ -71,6 +74,13 @@ export class Questions implements OtherNodes {
       const question = encodeQuestion({ id, about, details: JSON.stringify(details) });
       if (!this.options.send(to, question)) answered(undefined);
     });
+  }
+
+  askLeader(about: string, details: unknown = null, msMax?: number): Promise<unknown> {
+    const leader = this.options.leader();
+    if (leader === null) return Promise.resolve(undefined);
+    if (leader === this.options.self) return this.options.answer(about, details);
+    return this.ask(leader, about, details, msMax);
   }
 
   async askAll(

@@ -16,7 +16,7 @@ import { forEachQueued } from '../../statemachine/transaction.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
-import type { HomeCheck } from './home-check.js';
+import type { Hooks } from './hooks.js';
 
 export interface AdmissionOptions {
   readonly consensus: Pick<Consensus, 'core'>;
@@ -24,7 +24,7 @@ export interface AdmissionOptions {
   readonly level: Pick<ClusterLevel, 'refusal'>;
   /** True while leadership is being transferred or is in doubt. Operations wait then. */
   readonly isHeld: () => boolean;
-  readonly homeCheck: Pick<HomeCheck, 'holds'>;
+  readonly hooks: Pick<Hooks, 'gates'>;
   /**
    * True if this leader has applied the limits and all changes of users that earlier leaders
    * acknowledged.
@@ -38,12 +38,19 @@ export class Admission {
   write(spec: SpecBase, args: Args, database = 0): Refusal | null {
     const refusal = this.anyWrite() ?? this.options.level.refusal(spec, args);
     if (refusal !== null) return refusal;
-    if (this.options.homeCheck.holds(spec, args)) return 'overloaded';
+    const { gates } = this.options.hooks;
+    for (let at = 0; at < gates.length; at++) if (gates[at]!.holds(spec, args)) return 'overloaded';
     return this.memory(spec, args, database);
   }
 
+  /** Checks a batch of a follower, whose commands are not read here. */
+  batch(): Refusal | null {
+    const isGated = this.options.hooks.gates.some(({ mayHold }) => mayHold);
+    return this.anyWrite() ?? (isGated ? 'overloaded' : null);
+  }
+
   /** Returns the reason why this node logs no write now, whatever the command is. */
-  anyWrite(): Refusal | null {
+  private anyWrite(): Refusal | null {
     const { core } = this.options.consensus;
     if (this.options.state.loading) return 'loading';
     if (core === null) return 'no-leader';

@@ -15,7 +15,6 @@ import type { CurrentUsers } from '../shared-settings/current-users.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Arrivals } from '../time/arrivals.js';
 import type { LogClock } from '../time/log-clock.js';
-import type { HomeCheck } from './home-check.js';
 import type { PendingOperations } from './pending-operations.js';
 import { staleMs } from './pulse.js';
 
@@ -28,7 +27,6 @@ export interface ApplierOptions {
   readonly operations: PendingOperations;
   readonly sharedSettings: Pick<ReplicatedSettings, 'check' | 'appliedThrough' | 'settingsKnown'>;
   readonly users: Pick<CurrentUsers, 'appliedThrough'>;
-  readonly homeCheck: Pick<HomeCheck, 'appliedThrough'>;
   readonly signal: Pick<ChangeSignal, 'changed'>;
   readonly logClock: LogClock;
   readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
@@ -101,12 +99,11 @@ export class Applier implements EntryApplier {
   }
 
   appliedThrough(index: LogIndex): void {
-    const { state, operations, sharedSettings, users, homeCheck, signal, loadedThrough } =
-      this.options;
+    const { state, operations, sharedSettings, users, signal, loadedThrough } = this.options;
     sharedSettings.appliedThrough(index);
     operations.appliedThrough(index);
-    const areUsersKnown = users.appliedThrough(index);
-    if (homeCheck.appliedThrough(index) || areUsersKnown) signal.changed();
+    if (users.appliedThrough(index)) signal.changed();
+    if (state.waits.size > 0) state.endWaits(index);
     if (state.loading && index >= loadedThrough) state.loaded();
   }
 }

@@ -3,7 +3,7 @@
  * when their entry is applied.
  */
 import { assert } from '../../errors.js';
-import type { ExecutionMeter, Origin, SessionReadSpec } from '../../group/group.js';
+import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { nullSink } from '../../resp/reply-sink.js';
@@ -11,20 +11,17 @@ import { fullName, type KeyspaceSpec } from '../../statemachine/command-spec.js'
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { DeferredOps } from './deferred-ops.js';
+import type { Hooks } from './hooks.js';
 
 export interface ExecutorOptions {
   readonly state: AppliedState;
+  readonly hooks: Pick<Hooks, 'meter' | 'applyingOrigin'>;
   readonly clock: Pick<Clock, 'endOfIteration'>;
   readonly logClock: Pick<LogClock, 'now'>;
   readonly randomU32: () => number;
 }
 
 export class Executor {
-  meter: ExecutionMeter | null = null;
-  /**
-   * Origin of the write that is being applied, or null if it belongs to a client of another node.
-   */
-  applyingOrigin: Origin | null = null;
   /** The log's time for all reads of this iteration, or NaN until it is needed. */
   private iterationMs = Number.NaN;
   private readonly forgetIteration = () => {
@@ -46,7 +43,8 @@ export class Executor {
   };
 
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
-    const begun = this.meter === null ? 0 : this.meter.begin(spec, args);
+    const { meter } = this.options.hooks;
+    const begun = meter === null ? 0 : meter.begin(spec, args);
     const { state, randomU32 } = this.options;
     const { machine } = state;
     const now = this.clockMs;
@@ -69,8 +67,8 @@ export class Executor {
       origin.tracker?.read(spec, args);
     }
     machine.keyspace.settled();
-    this.meter?.end(origin, spec, args, begun);
-    if (isSilent) this.meter?.undoBegin();
+    meter?.end(origin, spec, args, begun);
+    if (isSilent) meter?.undoBegin();
   }
 
   /** Best estimate of the log's time now, in unix ms. */
@@ -96,15 +94,16 @@ export class Executor {
    * another node.
    */
   readonly applyNext = (origin: Origin | null): void => {
-    const { meter } = this;
+    const { hooks } = this.options;
+    const { meter } = hooks;
     const { machine } = this.options.state;
     if (origin === null) return machine.applyNext(nullSink);
-    this.applyingOrigin = origin;
+    hooks.applyingOrigin = origin;
     const spec = machine.nextCommand();
     const begun = meter === null ? 0 : meter.begin(spec, machine.commandArgs);
     machine.apply(spec, origin.reply, origin.tracker);
     meter?.end(origin, spec, machine.commandArgs, begun);
-    this.applyingOrigin = null;
+    hooks.applyingOrigin = null;
   };
 
   /** Prefetches the keys of reads that are about to run. */

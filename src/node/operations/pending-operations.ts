@@ -8,7 +8,7 @@
  * committed and asks for the commands of each entry.
  */
 import type { ByteReader } from '../../codec/byte-cursor.js';
-import type { Group, Origin, SessionReadSpec } from '../../group/group.js';
+import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { ReadReady, RoleChange } from '../../raft/effects.js';
 import type { Entry, LogIndex, NodeId } from '../../raft/types.js';
@@ -25,6 +25,7 @@ import { tickMs } from '../time/ticker.js';
 import { BatchDelay } from './batch-delay.js';
 import type { Executor } from './executor.js';
 import type { Freshness } from './freshness.js';
+import type { Hooks } from './hooks.js';
 import { lostReplies, type UncertainCounts } from './lost-operations.js';
 import { OperationQueue, type ReceivedCommands } from './operation-queue.js';
 import type { ReadTime } from './read-time.js';
@@ -38,6 +39,7 @@ export interface PendingOperationsOptions {
   readonly state: Pick<AppliedState, 'machine' | 'loading' | 'onReplaced'>;
   readonly consensus: Consensus;
   readonly executor: Executor;
+  readonly hooks: Pick<Hooks, 'followers'>;
   readonly holds: Pick<Holds, 'isActive'>;
   readonly lost: UncertainCounts;
   readonly readTime: Pick<ReadTime, 'floor'>;
@@ -62,8 +64,6 @@ export class PendingOperations {
   /** The users with which the first unsent write was checked. */
   private unsentUsers: CheckedUsers = { mark: 0, index: 0 };
   private iterationWillEnd = false;
-  /** Same as Group.onLogging. */
-  onLogging: Group['onLogging'] = null;
   private readonly endIterationNow = () => this.endIteration();
 
   constructor(private readonly options: PendingOperationsOptions) {
@@ -90,13 +90,14 @@ export class PendingOperations {
 
   // Operations of clients
 
-  write(origin: Origin, spec: KeyspaceSpec, args: Args): void {
+  /** Returns false if the write has filled its entry, whose bytes may be those of `args`. */
+  write(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
     const { scripts } = this.options.state.machine;
     this.queue.pushWrite(origin, spec, args, mayTakeLong(spec, args, scripts));
-    // The bytes of the arguments may belong to the log now.
-    if (this.queue.batchIsFull) this.proposeBatch();
-    else this.onLogging?.(spec, args, origin.database);
+    const isFull = this.queue.batchIsFull;
+    if (isFull) this.proposeBatch();
     this.scheduleIterationEnd();
+    return !isFull;
   }
 
   /**
@@ -142,12 +143,13 @@ export class PendingOperations {
   writeReceived(commands: ReceivedCommands, bytes: Uint8Array): void {
     this.runReadBatch();
     this.queue.pushReceived(commands, bytes);
-    const { onLogging } = this;
+    const { followers } = this.options.hooks;
     // As in write(), nothing can follow a long command in the same batch.
     if (this.queue.batchIsFull) this.proposeBatch();
-    else if (onLogging !== null) {
-      const take = (opcode: number, args: Args, database: number) =>
-        onLogging(specByOpcode(opcode), args, database);
+    else if (followers.length > 0) {
+      const take = (opcode: number, args: Args, database: number) => {
+        for (const follower of followers) follower.follow(specByOpcode(opcode), args, database);
+      };
       new PayloadReader().countCommands(bytes, () => true, take);
     }
     this.scheduleIterationEnd();

@@ -5,7 +5,6 @@
  */
 import type {
   ClusterNode,
-  ExecutionMeter,
   Group,
   NodeAddress,
   Origin,
@@ -16,12 +15,8 @@ import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { Settings } from '../../settings/settings.js';
 import { type KeyspaceSpec, neededLevel, type SpecBase } from '../../statemachine/command-spec.js';
-import type { HandedOut } from '../../statemachine/handed-out/handed-out.js';
-import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import type { Homes } from '../../statemachine/links/homes.js';
-import type { Sessions } from '../../statemachine/once/sessions.js';
-import type { ScriptHost } from '../../statemachine/scripts/host.js';
+import type { FeatureState } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -32,7 +27,7 @@ import type { CurrentUsers } from '../shared-settings/current-users.js';
 import { Admission } from './admission.js';
 import type { Executor } from './executor.js';
 import type { Freshness } from './freshness.js';
-import type { HomeCheck } from './home-check.js';
+import type { Hooks } from './hooks.js';
 import { MemoryRefusals } from './memory-refusals.js';
 import { PauseGuard } from './pause-guard.js';
 import type { PendingOperations } from './pending-operations.js';
@@ -46,7 +41,7 @@ export interface ReplicatedGroupOptions {
   readonly consensus: Consensus;
   readonly signal: ChangeSignal;
   readonly holds: Pick<Holds, 'isActive'>;
-  readonly homeCheck: Pick<HomeCheck, 'holds'>;
+  readonly hooks: Hooks;
   readonly freshness: Freshness;
   readonly view: ClusterView;
   readonly level: ClusterLevel;
@@ -61,6 +56,7 @@ export interface ReplicatedGroupOptions {
 const runningScripts: readonly string[] = ['eval', 'evalsha', 'fcall'];
 
 export class ReplicatedGroup implements Group {
+  readonly hooks: Hooks;
   private readonly admission: Admission;
   private readonly facts: CurrentReadFacts;
   private readonly afterPause: PauseGuard;
@@ -72,6 +68,7 @@ export class ReplicatedGroup implements Group {
 
   constructor(private readonly options: ReplicatedGroupOptions) {
     const { clock, settings, consensus, signal } = options;
+    this.hooks = options.hooks;
     this.followerWrites = settings.watch('follower-writes');
     this.pauseMsMax = settings.number('election-timeout-ms') / 2;
     this.afterPause = new PauseGuard({
@@ -94,16 +91,30 @@ export class ReplicatedGroup implements Group {
   }
 
   write(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
-    const { operations } = this.options;
-    operations.runReadBatch();
-    const refusal = this.admission.write(spec, args, origin.database);
+    const refusal = this.admit(origin, spec, args);
     if (refusal === 'not-leader' && this.forwardsWrite(origin, spec))
       return this.forward(origin, spec, args);
     if (refusal !== null) return refusal;
-    // If the whole cluster works at the newest level, no command can need a higher one.
-    if (!this.isNewestLevel && !this.raiseLevel(spec, args)) return 'overloaded';
-    operations.write(origin, spec, args);
+    if (!this.options.operations.write(origin, spec, args)) return null;
+    const { followers } = this.hooks;
+    for (let at = 0; at < followers.length; at++)
+      followers[at]!.follow(spec, args, origin.database);
     return null;
+  }
+
+  writeAsLeader(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
+    const refusal = this.admit(origin, spec, args);
+    if (refusal === null) this.options.operations.write(origin, spec, args);
+    return refusal;
+  }
+
+  /** Returns null if this node can add the write to its log now. */
+  private admit(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
+    this.options.operations.runReadBatch();
+    const refusal = this.admission.write(spec, args, origin.database);
+    if (refusal !== null) return refusal;
+    // If the whole cluster works at the newest level, no command can need a higher one.
+    return this.isNewestLevel || this.raiseLevel(spec, args) ? null : 'overloaded';
   }
 
   get isNewestLevel(): boolean {
@@ -185,9 +196,9 @@ export class ReplicatedGroup implements Group {
     return null;
   }
 
-  /** Returns the reason why this node logs no write now, whatever the command is. */
-  get refusal(): Refusal | null {
-    return this.admission.anyWrite();
+  /** Returns the reason why this node logs no batch of a follower now. */
+  get batchRefusal(): Refusal | null {
+    return this.admission.batch();
   }
 
   defer(origin: Origin, bytes: Uint8Array): void {
@@ -267,16 +278,8 @@ export class ReplicatedGroup implements Group {
     return this.options.state.machine.keyspace;
   }
 
-  get handedOut(): HandedOut {
-    return this.options.state.machine.handedOut;
-  }
-
-  get sessions(): Sessions {
-    return this.options.state.machine.sessions;
-  }
-
-  get homes(): Homes {
-    return this.options.state.machine.homes;
+  get state(): FeatureState {
+    return this.options.state.machine;
   }
 
   get usersMark(): number {
@@ -290,37 +293,5 @@ export class ReplicatedGroup implements Group {
 
   isFreshWithin(ms: number): boolean {
     return this.options.freshness.isWithin(ms);
-  }
-
-  set onLogging(run: Group['onLogging']) {
-    this.options.operations.onLogging = run;
-  }
-
-  get onLogging(): Group['onLogging'] {
-    return this.options.operations.onLogging;
-  }
-
-  listen(listener: KeyListener | null): void {
-    this.options.state.listen(listener);
-  }
-
-  get applyingOrigin(): Origin | null {
-    return this.options.executor.applyingOrigin;
-  }
-
-  get applyingCommand(): SpecBase | null {
-    return this.options.state.machine.command;
-  }
-
-  set meter(meter: ExecutionMeter | null) {
-    this.options.executor.meter = meter;
-  }
-
-  get meter(): ExecutionMeter | null {
-    return this.options.executor.meter;
-  }
-
-  hostScripts(host: ScriptHost): void {
-    this.options.state.hostScripts(host);
   }
 }

@@ -49,7 +49,6 @@ export interface TouchesOptions {
   readonly consensus: Consensus;
   /** The message may be lost, because touches only influence eviction. */
   readonly sendToLeader: (payload: Uint8Array) => void;
-  readonly randomU32: () => number;
 }
 
 export class Touches {
@@ -91,8 +90,6 @@ export class Touches {
   }
 
   private log(touches: Uint8Array): void {
-    const { consensus, randomU32 } = this.options;
-    const stamp = consensus.stamp();
-    consensus.propose(encodeTouchEntry(stamp, randomU32(), touches), stamp);
+    this.options.consensus.log((stamp, seed) => encodeTouchEntry(stamp, seed, touches));
   }
 }

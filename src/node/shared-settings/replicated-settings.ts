@@ -30,7 +30,6 @@ export interface AcceptedOperations {
 
 export interface ReplicatedSettingsOptions {
   readonly clock: Clock;
-  readonly randomU32: () => number;
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly signal: ChangeSignal;
@@ -105,13 +104,12 @@ export class ReplicatedSettings implements SharedSettings {
 
   /** Proposes a change on the leader and resolves when it is applied. */
   propose(pairs: SettingPairs): Promise<SettingOutcome> {
-    const { consensus, operations, randomU32 } = this.options;
+    const { consensus, operations } = this.options;
     if (consensus.leader === null) return Promise.resolve('no-leader');
     if (!consensus.isLeader) return Promise.resolve('not-leader');
     // Writes that were accepted under the old settings are logged first.
     operations.proposeGathered();
-    const stamp = consensus.stamp();
-    const proposal = consensus.propose(encodeSettings(stamp, randomU32(), pairs), stamp);
+    const proposal = consensus.log((stamp, seed) => encodeSettings(stamp, seed, pairs));
     if (!proposal.ok) return Promise.resolve('overloaded');
     const { index } = proposal;
     return new Promise((done) => this.waiting.push({ index, done }));

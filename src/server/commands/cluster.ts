@@ -93,7 +93,7 @@ export function clusterCommands(parts: ClusterCommandParts): LocalSpec[] {
 }
 
 function epoch(parts: ClusterCommandParts): number {
-  return Number(parts.report.raftInfo().get('term') ?? 0);
+  return parts.report.raftNumbers().term;
 }
 
 function info(parts: ClusterCommandParts, reply: ReplySink): void {

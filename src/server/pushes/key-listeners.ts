@@ -3,13 +3,13 @@
  * change, so no call creates an object.
  */
 
-import type { Group } from '../../group/group.js';
+import type { GroupHooks } from '../../group/group.js';
 import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
 
 export class KeyListeners {
   private active: readonly KeyListener[] = [];
 
-  constructor(private readonly group: Pick<Group, 'listen'>) {}
+  constructor(private readonly group: { readonly hooks: Pick<GroupHooks, 'listen'> }) {}
 
   use(listener: KeyListener, inUse: boolean): void {
     if (this.active.includes(listener) === inUse) return;
@@ -17,7 +17,7 @@ export class KeyListeners {
       ? [...this.active, listener]
       : this.active.filter((other) => other !== listener);
     const [first, ...others] = this.active;
-    this.group.listen(others.length === 0 ? (first ?? null) : all(this.active));
+    this.group.hooks.listen(others.length === 0 ? (first ?? null) : all(this.active));
   }
 }
 

@@ -44,7 +44,7 @@ export interface TrackingMode {
 
 export interface TrackingParts {
   readonly clients: ReadonlyMap<number, Client>;
-  readonly group: Pick<Group, 'applyingOrigin' | 'applyingCommand' | 'isFreshWithin'>;
+  readonly group: Pick<Group, 'hooks' | 'isFreshWithin'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   readonly live: Pick<
     LiveSettings,
@@ -282,7 +282,7 @@ export class Tracking implements KeyListener {
   }
 
   private broadcast(to: Iterable<number>, keys: readonly string[]): void {
-    const own = this.parts.group.applyingOrigin;
+    const own = this.parts.group.hooks.applyingOrigin;
     for (const client of this.clientsOf(to)) {
       const { noLoop } = this.tracked.get(client.id)!.mode;
       if (client !== own || !noLoop || this.hasUnwritten) this.notify(client, keys, null);
@@ -302,7 +302,7 @@ export class Tracking implements KeyListener {
   }
 
   private notifyHolders(key: string, holders: Iterable<number>, why: InvalidationReason): void {
-    const { applyingOrigin: own, applyingCommand } = this.parts.group;
+    const { applyingOrigin: own, applyingCommand } = this.parts.group.hooks;
     for (const client of this.clientsOf(holders)) {
       const { broadcast, noLoop } = this.tracked.get(client.id)!.mode;
       // The client has changed to BCAST since it read the key, and is notified with all others of

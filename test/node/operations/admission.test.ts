@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
+import type { WriteGate } from '../../../src/group/group.js';
 import { Admission } from '../../../src/node/operations/admission.js';
 import type { RaftCore } from '../../../src/raft/raft.js';
 import type { Args } from '../../../src/resp/args.js';
@@ -19,16 +20,18 @@ const leader = {
 let keyspace: Keyspace;
 let settingsApplied: boolean;
 let admission: Admission;
+let hooks: { gates: WriteGate[] };
 
 beforeEach(() => {
   keyspace = new Keyspace();
   settingsApplied = true;
+  hooks = { gates: [] };
   const machine = new StateMachine(keyspace);
   admission = new Admission({
     consensus: { core: leader },
     state: { machine, loading: false },
     isHeld: () => false,
-    homeCheck: { holds: () => false },
+    hooks,
     settingsApplied: () => settingsApplied,
     level: { refusal: () => null },
   });
@@ -41,6 +44,14 @@ function exec(...commands: string[][]): Args {
 }
 
 describe('a leader', () => {
+  it('holds the writes that a gate holds, and all batches of followers meanwhile', () => {
+    const write = (key: string) => admission.write(specOf('set'), argsOf('set', key, 'v'));
+    expect([write('held'), admission.batch()]).toEqual([null, null]);
+    hooks.gates.push({ holds: (_spec, args) => args.text(1) === 'held', mayHold: true });
+    expect([write('held'), write('other')]).toEqual(['overloaded', null]);
+    expect(admission.batch()).toBe('overloaded');
+  });
+
   it('takes no write before it knows the users that leaders before it acknowledged', () => {
     settingsApplied = false;
     expect(admission.write(specOf('set'), argsOf('set', 'k', 'v'))).toBe('overloaded');

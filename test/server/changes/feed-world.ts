@@ -71,7 +71,7 @@ export class FeedWorld {
         return machine.nowMs + idleMs();
       },
       keyspace: () => machine.keyspace,
-      listen: (listener: never) => machine.keyspace.listen(listener),
+      hooks: { listen: (listener: never) => machine.keyspace.listen(listener) },
       catchUp: async () => {
         this.onCatchUp();
         return true;

@@ -119,8 +119,8 @@ describe('in a cluster', () => {
       cluster.isolate(follower);
       await leader.command('RPUSH', 'k', 'job', 'next');
       cluster.links.disconnect(leader.id, follower.id);
-      await until(() => leader.group.handedOut.count === 1);
-      await until(() => leader.group.handedOut.count === 0);
+      await until(() => leader.group.state.handedOut.count === 1);
+      await until(() => leader.group.state.handedOut.count === 0);
       // The node reaches the leader again long before it has the entries that it has missed.
       follower.disk.hold();
       cluster.heal();
@@ -181,8 +181,8 @@ it('a client hears UNCERTAIN if a snapshot hides whether it has moved a job', as
   cluster.isolate(follower);
   await addJobs();
   cluster.links.disconnect(leader.id, follower.id);
-  await until(() => leader.group.handedOut.count === 1);
-  await until(() => leader.group.handedOut.count === 0);
+  await until(() => leader.group.state.handedOut.count === 1);
+  await until(() => leader.group.state.handedOut.count === 0);
   for (let nth = 0; nth < 10; nth++) await leader.command('SET', 'long', 'x'.repeat(400_000));
   await pass(2000);
   cluster.heal();

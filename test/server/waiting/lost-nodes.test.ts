@@ -3,6 +3,7 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { waitingClients } from '../../../src/features/waiting/messages.js';
+import { LogWriter } from '../../../src/group/log-writer.js';
 import { noAttempt } from '../../../src/statemachine/handed-out/hand-out-commands.js';
 import { handOutSpec } from '../../../src/statemachine/keyspace-commands.js';
 import { howMany } from '../../full.js';
@@ -32,7 +33,7 @@ const move = ['BRPOPLPUSH', 'k', 'active', '0'];
 const job = ['k', 'job'];
 const push = (...elements: string[]) => leader.command('RPUSH', 'k', ...elements);
 const jobs = () => leader.command('LLEN', 'k');
-const untilOpen = (count: number) => until(() => leader.group.handedOut.count === count);
+const untilOpen = (count: number) => until(() => leader.group.state.handedOut.count === count);
 const isLost = () => !leader.group.nodes().find(({ id }) => id === follower.id)!.connected;
 
 /** Lets clients wait at a node until the leader knows of them. Returns the first one. */
@@ -158,11 +159,16 @@ describe('the clients of a lost node', () => {
     await workers(follower, pop, howMany(50, 5000));
     const worker = await workers(leader, pop);
     follower.pause();
-    const write = vi.spyOn(leader.group, 'write');
+    const write = vi.spyOn(leader.group, 'writeAsLeader');
     await push('job');
     follower.crash();
     await expectReply(worker, ...job);
     expect(write.mock.calls.filter(([, spec]) => spec === handOutSpec)).toHaveLength(2);
+  });
+
+  it('are not served by a node that is no longer the leader', () => {
+    const writer = new LogWriter(follower.group, follower.server.clock);
+    expect(writer.writeAsLeader(handOutSpec, [], 0, () => expect.unreachable())).toBe(false);
   });
 
   it('get no element that could not return', async () => {
@@ -191,7 +197,8 @@ describe('the clients of a lost node', () => {
     await cluster.changeLeader(follower);
     await until(() => ask.mock.calls.some(([, about]) => about === waitingClients));
     const changes = { owner: expect.stringMatching(/^n1\/\w+$/), begun: [], ended: [] };
-    expect(ask).toHaveBeenCalledWith('n2', waitingClients, expect.objectContaining(changes));
+    const sent = ask.mock.calls.map((call) => call.slice(0, 3));
+    expect(sent).toContainEqual(['n2', waitingClients, expect.objectContaining(changes)]);
   });
 
   it('get nothing when this node leads again, unless they still wait', async () => {
@@ -204,8 +211,8 @@ describe('the clients of a lost node', () => {
       refused: [],
     });
     const { group } = leader;
-    const write = group.write.bind(group);
-    const spy = vi.spyOn(group, 'write');
+    const write = group.writeAsLeader.bind(group);
+    const spy = vi.spyOn(group, 'writeAsLeader');
     spy.mockImplementation((origin, spec, args) =>
       spec === handOutSpec ? 'overloaded' : write(origin, spec, args),
     );

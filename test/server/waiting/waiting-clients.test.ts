@@ -9,6 +9,7 @@ import {
 import { LogWriter } from '../../../src/group/log-writer.js';
 import { limits } from '../../../src/limits.js';
 import { handOutSpec, settleSpec } from '../../../src/statemachine/keyspace-commands.js';
+import { plainOrigin } from '../../node/plain-origin.js';
 import {
   type Client,
   encode,
@@ -55,7 +56,7 @@ async function block(...words: string[]): Promise<void> {
 const job = '*2\r\n$1\r\nk\r\n$3\r\njob\r\n';
 const noJob = '*-1\r\n';
 const jobs = () => ask('LLEN', 'k');
-const nothingIsOpen = () => until(() => node.group.handedOut.count === 0);
+const nothingIsOpen = () => until(() => node.group.state.handedOut.count === 0);
 
 describe('a client that waits', () => {
   it('gets the element of a later push, and INFO counts it until then', async () => {
@@ -146,10 +147,10 @@ describe('a client that waits', () => {
     worker.send(words.map((each) => encode(...each)).join(''));
     await until(() => blocked().length === 1);
     await ask('RPUSH', 'k', 'job');
-    await until(() => node.group.handedOut.count === 1 && blocked().length === 0);
+    await until(() => node.group.state.handedOut.count === 1 && blocked().length === 0);
     const iterations = vi.spyOn(node.server.clock, 'nextIteration');
     expect(await ask('BLPOP', 'none', '0.1')).toBe(noJob);
-    expect(node.group.handedOut.count).toBe(1);
+    expect(node.group.state.handedOut.count).toBe(1);
     expect(iterations.mock.calls.length).toBeLessThan(20);
     iterations.mockRestore();
     worker.socket.resume();
@@ -180,10 +181,10 @@ describe('a client that waits', () => {
   it('is served although the log lost the first command for it', async () => {
     await block('BLPOP', 'k', '0');
     const { group } = node;
-    const write = group.write.bind(group);
-    group.write = (origin, spec, args) => {
+    const write = group.writeAsLeader.bind(group);
+    group.writeAsLeader = (origin, spec, args) => {
       if (spec !== handOutSpec) return write(origin, spec, args);
-      group.write = write;
+      group.writeAsLeader = write;
       // The leader accepted the command, but a transfer of the leadership had begun, and failed.
       node.server.clock.nextIteration(() => {
         origin.reply.error('TRYAGAIN');
@@ -341,7 +342,7 @@ describe('with `lost-pops return-on-reset` an element returns', () => {
       if (spec !== settleSpec || !args.is(1, 'RESTORE') || attempts++ > 0) {
         return write(origin, spec, args);
       }
-      write(new LogWriter(group, node.server.clock), spec, args);
+      write(plainOrigin(), spec, args);
       origin.reply.error('UNCERTAIN');
       origin.answered();
       return null;
@@ -465,7 +466,7 @@ describe('TGCACHE ONCE with a command that waits', () => {
     expect(await worker.take(job.length)).toBe(job);
     expect(await ask(...once(1, 'BLPOP', 'k', '0'))).toBe(job);
     expect(await jobs()).toBe(':1\r\n');
-    expect(node.group.handedOut.count).toBe(0);
+    expect(node.group.state.handedOut.count).toBe(0);
   });
 
   it('gives an element that is there, also to the next attempt', async () => {

@@ -336,17 +336,17 @@ describe('an element for a client of an I/O process', () => {
 
   it('stays in the log until the process has sent it, as both may be killed', async () => {
     await pushUnsent();
-    expect(node.group.handedOut.count).toBe(1);
+    expect(node.group.state.handedOut.count).toBe(1);
     process.kill(pid, 'SIGCONT');
     expect(await worker.take(job.length)).toBe(job);
-    await until(() => node.group.handedOut.count === 0);
+    await until(() => node.group.state.handedOut.count === 0);
     expect(await jobs()).toBe(':0\r\n');
   });
 
   it('returns if the node closes the connection before', async () => {
     await pushUnsent();
     await producer.ask(encode('CLIENT', 'KILL', 'SKIPME', 'yes'), 4);
-    await until(() => node.group.handedOut.count === 0);
+    await until(() => node.group.state.handedOut.count === 0);
     expect(await jobs()).toBe(':1\r\n');
   });
 
@@ -360,7 +360,7 @@ describe('an element for a client of an I/O process', () => {
   it('does not return if the client resets the connection when it has read it', async () => {
     worker.socket.once('data', () => worker.socket.resetAndDestroy());
     await push();
-    await until(() => clientsOf(node).length === 1 && node.group.handedOut.count === 0);
+    await until(() => clientsOf(node).length === 1 && node.group.state.handedOut.count === 0);
     // An element that returned would be in the log before these writes.
     for (let write = 0; write < 10; write++) await producer.ask(encode('SET', 'other', '1'), 5);
     expect(await jobs()).toBe(':0\r\n');
@@ -370,7 +370,7 @@ describe('an element for a client of an I/O process', () => {
     await producer.ask(encode('CONFIG', 'SET', 'lost-pops', 'return-on-reset'), 5);
     worker.socket.pause();
     await push();
-    await until(() => node.group.handedOut.count === 0);
+    await until(() => node.group.state.handedOut.count === 0);
     worker.socket.resetAndDestroy();
     await expect.poll(jobs).toBe(':1\r\n');
   });

@@ -31,15 +31,15 @@ function silentLeader({
 
 function giveCluster({ response, server }: Exchange): void {
   const { group, report } = server;
-  const figures = report.raftInfo();
+  const { term, commitIndex, lastApplied } = report.raftNumbers();
   const shape: ClusterShape = {
     node: server.nodeId,
     version,
     leader: group.leader()?.id ?? null,
     silentLeader: silentLeader(server),
-    term: Number(figures.get('term')),
-    commitIndex: Number(figures.get('commit_index')),
-    appliedIndex: Number(figures.get('last_applied')),
+    term,
+    commitIndex,
+    appliedIndex: lastApplied,
     members: group.nodes().map(memberOf),
   };
   sendJson(response, 200, shape);

@@ -100,7 +100,7 @@ function encoderFor({ request }: Exchange): (reply: Reply) => string {
  */
 function sendWithToken(exchange: Exchange, json: string): void {
   const { caller, response, server } = exchange;
-  const applied = Number(server.report.raftInfo().get('last_applied'));
+  const applied = server.report.raftNumbers().lastApplied;
   const token = String(Math.max(applied, caller.client.seenIndex));
   sendText(response, 200, 'application/json', json, { 'upstash-sync-token': token });
 }
@@ -110,7 +110,7 @@ async function syncWith({ caller, request, server }: Exchange): Promise<void> {
   const token = Number(request.headers['upstash-sync-token'] ?? 0);
   const { client } = caller;
   if (!Number.isSafeInteger(token) || token <= client.seenIndex) return;
-  const newest = () => Number(server.report.raftInfo().get('commit_index'));
+  const newest = () => server.report.raftNumbers().commitIndex;
   // The commit index of this node may be older than that of the client.
   if (token > newest()) await server.group.catchUp();
   // A token from another cluster, or an invented one, must not make the client wait forever.

@@ -5,7 +5,7 @@
 // The rest of the package takes long to load, and only collects metrics in other ways.
 
 import Registry from 'prom-client/lib/registry.js';
-import type { KeyspaceInfo } from '../../../group/group.js';
+import type { KeyspaceInfo, RaftNumbers } from '../../../group/group.js';
 import { LatencyHistogram } from '../../../group/latency-histogram.js';
 import type { DiskSpace } from '../../../group/node-reports.js';
 import { parseSpareNodes, spareNodesSetting } from '../../../group/spare-nodes.js';
@@ -25,9 +25,9 @@ type Family = (server: Server) => Metric;
 const spareNodesOf = ({ sharedSettings }: Server) =>
   parseSpareNodes(sharedSettings.clusterSetting(spareNodesSetting));
 const raft =
-  (field: string): Reader =>
+  (field: keyof RaftNumbers): Reader =>
   ({ report }) =>
-    Number(report.raftInfo().get(field));
+    report.raftNumbers()[field];
 const reads =
   (field: 'hits' | 'misses'): Reader =>
   ({ report }) =>
@@ -61,33 +61,33 @@ const families: readonly Family[] = [
   gauge(
     'raft_commit_index',
     'Index of the newest entry known to be committed.',
-    raft('commit_index'),
+    raft('commitIndex'),
   ),
   gauge(
     'raft_applied_index',
     'Index of the newest entry applied on this node.',
-    raft('last_applied'),
+    raft('lastApplied'),
   ),
-  gauge('raft_last_index', 'Index of the newest log entry.', raft('last_log_index')),
+  gauge('raft_last_index', 'Index of the newest log entry.', raft('lastLogIndex')),
   gauge(
     'raft_snapshot_index',
     'Index of the newest entry in the last snapshot.',
-    raft('snapshot_index'),
+    raft('snapshotIndex'),
   ),
   gauge(
     'raft_lag_entries',
     'Committed entries that are not applied on this node yet.',
-    raft('lag_entries'),
+    raft('lagEntries'),
   ),
   gauge(
     'plain_text_peers',
     'Connected nodes to which a connection is not encrypted.',
-    raft('plain_text_peers'),
+    raft('plainTextPeers'),
   ),
   gauge(
     'clock_ahead_seconds',
     'How far the wall clock of this node is ahead of those of most other nodes.',
-    ({ report }) => Number(report.raftInfo().get('clock_ahead_ms')) / 1000,
+    ({ report }) => report.raftNumbers().clockAheadMs / 1000,
   ),
   counter(
     'raft_leader_changes',

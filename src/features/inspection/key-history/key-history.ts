@@ -80,10 +80,7 @@ export interface HistoryRequest {
 
 export interface KeyHistoryParts {
   readonly nodeId: string;
-  readonly group: Pick<
-    Group,
-    'appliedIndex' | 'keyspace' | 'applyingOrigin' | 'applyingCommand' | 'listen'
-  >;
+  readonly group: Pick<Group, 'appliedIndex' | 'keyspace' | 'hooks'>;
   readonly listeners: Pick<KeyListeners, 'use'>;
   readonly senders: Pick<Senders, 'of'>;
   readonly waitingClients: Pick<WaitingClients, 'senderOf'>;
@@ -282,8 +279,8 @@ export class KeyHistory implements KeyListener {
     newest.event = this.events.numberOf(name);
     // Fields of hashes expire between commands.
     const { command, sender } = this.served ?? {
-      command: group.applyingCommand,
-      sender: group.applyingOrigin?.sender ?? 0,
+      command: group.hooks.applyingCommand,
+      sender: group.hooks.applyingOrigin?.sender ?? 0,
     };
     newest.command = this.commands.numberOf(isByCommand ? command : null);
     newest.sender = isByCommand && command !== null ? sender : 0;

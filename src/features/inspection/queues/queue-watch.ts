@@ -50,7 +50,7 @@ export interface WatchedQueue {
 }
 
 interface Parts {
-  readonly group: Pick<Group, 'keyspace' | 'homes'>;
+  readonly group: Pick<Group, 'keyspace' | 'state'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly listeners: KeyListeners;
   readonly faults: Pick<Faults, 'reportPeriodic'>;
@@ -203,7 +203,7 @@ export class QueueWatch implements KeyListener {
     queue.type = found.type.name;
     queue.hasTtl = keyspace.dueMs(found.slot) !== 0;
     const name = Buffer.from(queue.key, 'latin1');
-    const { elsewhere } = group.homes;
+    const { elsewhere } = group.state.homes;
     queue.isCopy = elsewhere.some(({ prefix }) => startsWith(name, 0, name.length, prefix));
     return isQueue(keyspace, found.slot);
   }

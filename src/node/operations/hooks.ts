@@ -1,0 +1,74 @@
+/**
+ * Keeps what the server and the features have attached to the path of commands. The path reads the
+ * lists, which are empty unless a feature has work to do.
+ */
+import type {
+  ExecutionMeter,
+  GroupHooks,
+  Origin,
+  WriteFollower,
+  WriteGate,
+  WriteHold,
+} from '../../group/group.js';
+import type { LogIndex } from '../../raft/types.js';
+import type { SpecBase } from '../../statemachine/command-spec.js';
+import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
+import type { ScriptHost } from '../../statemachine/scripts/host.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import type { ChangeSignal } from '../consensus/change-signal.js';
+
+export class Hooks implements GroupHooks {
+  /** The lists are replaced and not changed, because a callback may remove itself. */
+  gates: readonly WriteGate[] = [];
+  followers: readonly WriteFollower[] = [];
+  meter: ExecutionMeter | null = null;
+  applyingOrigin: Origin | null = null;
+  private readonly electionWatchers: ((lastIndex: LogIndex) => void)[] = [];
+
+  constructor(
+    private readonly state: AppliedState,
+    private readonly signal: Pick<ChangeSignal, 'changed'>,
+  ) {}
+
+  holdWrites(gate: WriteGate): WriteHold {
+    this.gates = [...this.gates, gate];
+    return {
+      loosened: () => this.signal.changed(),
+      release: () => {
+        this.gates = this.gates.filter((each) => each !== gate);
+        this.signal.changed();
+      },
+    };
+  }
+
+  followWrites(follower: WriteFollower, isUsed: boolean): void {
+    const { followers } = this;
+    if (followers.includes(follower) === isUsed) return;
+    this.followers = isUsed ? [...followers, follower] : followers.filter((f) => f !== follower);
+  }
+
+  onFirstElection(run: (lastIndex: LogIndex) => void): void {
+    this.electionWatchers.push(run);
+  }
+
+  /** Called when this node leads and no other node has led since it started. */
+  electedFirst(lastIndex: LogIndex): void {
+    for (const run of this.electionWatchers) run(lastIndex);
+  }
+
+  whenApplied(index: LogIndex, run: () => void): () => void {
+    return this.state.whenApplied(index, run);
+  }
+
+  listen(listener: KeyListener | null): void {
+    this.state.listen(listener);
+  }
+
+  hostScripts(host: ScriptHost): void {
+    this.state.hostScripts(host);
+  }
+
+  get applyingCommand(): SpecBase | null {
+    return this.state.machine.command;
+  }
+}
