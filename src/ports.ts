@@ -81,8 +81,8 @@ export interface SnapshotWriter {
 
 /**
  * Files with the names of keys that have changed, for links to other clusters
- * (server/links/key-log.ts). Each file has a number. They are only needed until the links have read
- * them, so nothing is synced.
+ * (features/links/key-log.ts). Each file has a number. They are only needed until the links have
+ * read them, so nothing is synced.
  */
 export interface ChangeFiles {
   /** Returns the numbers and lengths of all files, lowest number first. */

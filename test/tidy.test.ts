@@ -123,24 +123,15 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     ...sockets,
     ...shared,
   ],
-  'src/http/': [
-    'src/http/',
-    'src/rdb/',
-    'src/server/',
-    'src/resp/',
-    'src/net/',
-    'prom-client/',
-    'src/statemachine/',
-    'node:crypto',
-    'node:fs',
-    'node:http',
-    'node:net',
-    'node:zlib',
-    ...shared,
+  // Which feature may import another one is said in its tsconfig.json, and the compiler checks it.
+  'src/features/': [
+    ...['src/features/', 'src/server/', 'src/group/', 'src/statemachine/', 'src/move/'],
+    ...['src/resp/', 'src/net/', 'src/settings/', 'src/storage/', 'src/node/node-ports'],
+    ...['prom-client/', 'node:', ...shared],
   ],
-  // What the console reads too: types of JSON, and nothing of Node.
-  'src/http/shapes/': ['src/http/shapes/', 'src/server/node-reports'],
+  'src/group/': ['src/group/', 'src/resp/', 'src/statemachine/', 'node:crypto', ...shared],
   'src/server/': [
+    'src/group/',
     'src/server/',
     'src/settings/settings-access',
     'src/resp/',
@@ -152,7 +143,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     ...shared,
   ],
   // The listener for Redis clients. What serves these clients knows no sockets.
-  'src/server/resp/': ['src/server/', 'src/resp/', ...sockets, ...shared],
+  'src/server/resp/': ['src/server/', 'src/group/', 'src/resp/', ...sockets, ...shared],
   'src/settings/': ['src/settings/', 'src/net/', 'yaml', 'zod', 'node:', ...shared],
   'src/net/': ['src/net/', 'node:', ...shared],
   'src/certificates/': [
@@ -168,10 +159,14 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     ...['src/client/', 'redis', 'ioredis'],
     ...['node:crypto', 'node:events', 'node:timers/promises'],
   ],
-  'src/node/': ['src/', 'node:'],
+  'src/node/': [
+    ...['src/node/', 'src/group/', 'src/raft/', 'src/statemachine/', 'src/codec/', 'src/resp/'],
+    ...['src/storage/', 'src/transport/', 'src/settings/', 'node:', ...shared],
+  ],
+  'src/assembly/': ['src/', 'node:'],
   // As the client; the nodes are processes of their own.
   'src/testing/': ['src/testing/', 'node:'],
-  'web/': ['web/', 'src/http/shapes/', 'preact', 'preact/', 'vite', 'ts-json-schema-generator'],
+  'web/': ['web/', 'preact', 'preact/', 'vite', 'ts-json-schema-generator'],
   'cmd/': [
     'cmd/',
     'commander',
@@ -243,7 +238,11 @@ function ruledBy(folder: string): SourceFile[] {
   );
 }
 
+/** The types of JSON that the console reads too. They know nothing of Node.js. */
+const shapes = /^src\/(features\/\w+\/shapes\/|group\/node-reports$)/;
+
 function isAllowed({ target, typeOnly }: Import, folder: string): boolean {
+  if (typeOnly && folder === 'web/' && shapes.test(target)) return true;
   if (typeOnly && folder !== 'src/raft/' && openTypes.includes(target)) return true;
   if (typeOnly && folder === 'src/codec/' && encodedTypes.includes(target)) return true;
   return mayImport[folder]!.some((allowed) =>
@@ -329,6 +328,7 @@ describe('imports', () => {
   it.each([
     ['src', upTo(2)],
     ['src/server', upTo(3)],
+    ['src/features', upTo(3)],
     ['src/node', path.posix.dirname],
     ['src/raft', path.posix.dirname],
   ] as const)('the folders in %s do not import each other in a cycle', (within, folderOf) => {
@@ -338,6 +338,13 @@ describe('imports', () => {
         .map(({ target }): Arrow => [folderOf(file.name), folderOf(target)]),
     );
     expect(cyclesOf(arrows.filter(([from, to]) => from !== to))).toEqual([]);
+  });
+
+  it('the types of JSON import only each other', () => {
+    const wrong = inFolder('src')
+      .filter(({ name }) => shapes.test(name.replace(/\.ts$/, '')))
+      .filter((file) => importsOf(file).some(({ target }) => !shapes.test(target)));
+    expect(wrong.map(({ name }) => name)).toEqual([]);
   });
 
   it('only value-types.ts, and commands that need the type itself, know a type of values', () => {
@@ -351,7 +358,9 @@ describe('imports', () => {
     expect(folders.length).toBeGreaterThan(4);
     // These return strings with the log position, which the state machine does not know, and wait
     // for entries of streams.
-    const needType = ['placed-get', 'streams'].map((name) => `src/server/commands/${name}.ts`);
+    const needType = ['changes/placed-get', 'changes/xread', 'waiting/blocking-xread'].map(
+      (name) => `src/features/${name}.ts`,
+    );
     const wrong = inFolder('src')
       .filter(({ name }) => ![list, ...needType].includes(name))
       .filter(({ name }) => path.posix.dirname(path.posix.dirname(name)) !== commands)
@@ -362,7 +371,8 @@ describe('imports', () => {
   });
 
   it('a running node loads no more files, because an upgrade may have replaced them', () => {
-    const atStart = 'src/node/node-adapters.ts';
+    // The assembly runs at the start, and the tools are no part of a node.
+    const others = /^src\/(assembly|admin)\//;
     const find = (node: ts.Node): string | null => {
       if (!ts.isCallExpression(node) || node.expression.kind !== ts.SyntaxKind.ImportKeyword) {
         return null;
@@ -372,7 +382,7 @@ describe('imports', () => {
         ? `loads ${target.text}`
         : null;
     };
-    const files = inFolder('src').filter(({ name }) => name !== atStart);
+    const files = inFolder('src').filter(({ name }) => !others.test(name));
     expect(files.flatMap((file) => complaints(file, find))).toEqual([]);
   });
 
@@ -422,7 +432,7 @@ describe('pure folders', () => {
     expect(pure.flatMap((file) => complaints(file, find))).toEqual([]);
   });
 
-  it('are joined by server/ and http/ in taking clock, timers and chance as arguments', () => {
+  it('are joined by server/ and features/ in taking clock and chance as arguments', () => {
     const ofProcess = /^(Date\.now|Math\.random|performance\.now|process\.hrtime|new Date\(\))$/;
     const functions = /^(set(Timeout|Interval|Immediate)|random(Bytes|Fill|Int|UUID))$/;
     const find = (node: ts.Node): string | null => {
@@ -430,7 +440,7 @@ describe('pure folders', () => {
       if (isUse && ofProcess.test(node.getText())) return node.getText();
       return ts.isIdentifier(node) && functions.test(node.text) ? node.text : null;
     };
-    const files = inFolder('src/server', 'src/http');
+    const files = inFolder('src/server', 'src/group', 'src/features');
     expect(files.flatMap((file) => complaints(file, find))).toEqual([]);
   });
 
@@ -569,10 +579,11 @@ describe('documents', () => {
   it('src/ARCHITECTURE.md names each folder', () => {
     const { text } = readText('src/ARCHITECTURE.md');
     const src = path.join(root, 'src');
+    const hasOwnList = /^(features|admin|move)/;
     const folders = readdirSync(src, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isDirectory())
       .map(({ parentPath, name }) => path.relative(src, path.join(parentPath, name)))
-      .filter((folder) => folder.split(path.sep).length <= 2);
+      .filter((folder) => folder.split(path.sep).length <= (hasOwnList.test(folder) ? 1 : 2));
     expect(folders.filter((folder) => !text.includes(`| \`${folder}/\` |`))).toEqual([]);
   });
 

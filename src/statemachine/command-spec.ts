@@ -326,8 +326,8 @@ export interface ReadSpec extends SpecBase {
 export type ResultBytes = (context: ReadContext, args: Args) => number;
 
 /**
- * How a client waits if a command finds nothing (server/waiting/). In transactions and scripts the
- * command replies at once.
+ * How a client waits if a command finds nothing (features/waiting/). In transactions and scripts
+ * the command replies at once.
  */
 export interface Waiting {
   /** The code of the type of values whose elements end the wait (commands/value-type.ts). */

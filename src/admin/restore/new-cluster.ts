@@ -2,7 +2,7 @@
  * Writes a state to a data directory as the first one of a new cluster, whose only member is this
  * node. The cluster has a new id, and its log begins far after the old one. So nodes of the old
  * cluster are refused, and clients notice that the changes and positions that they know may be lost
- * (server/changes/feed-id.ts).
+ * (group/log-number.ts).
  */
 import { randomBytes } from 'node:crypto';
 import { storageFault } from '../../errors.js';

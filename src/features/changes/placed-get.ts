@@ -1,6 +1,6 @@
 /**
  * TGCACHE GET, which returns values and the log position at which they were read. A client that
- * caches the values can then determine which changes of the stream (server/changes/) they already
+ * caches the values can then determine which changes of the stream they already
  * include.
  */
 

@@ -1,4 +1,4 @@
-/** Shows the links that bring keys in INFO and in the metrics. Only the leader knows their state. */
+/** Shows the incoming links in INFO and in the metrics. Only the leader knows their state. */
 import type { LinkStatus } from '../../group/node-reports.js';
 import type { InfoFields } from '../../server/extension.js';
 import { counter, gauge, type Metric, type Sample, secondsOf } from '../http/metric.js';

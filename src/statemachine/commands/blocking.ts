@@ -1,6 +1,6 @@
 /**
- * Helpers for commands that wait until a value has elements (server/waiting/). In transactions and
- * scripts they reply at once.
+ * Helpers for commands that wait until a value has elements (features/waiting/). In transactions
+ * and scripts they reply at once.
  */
 import type { Args } from '../../resp/args.js';
 import type { WriteSpec } from '../command-spec.js';

@@ -1,6 +1,6 @@
 /**
  * The commands of the log that serve waiting clients. Clients cannot send them: the nodes
- * create them (server/waiting/).
+ * create them (features/waiting/).
  *
  * HAND-OUT runs a command such as BLPOP for a client. Its arguments are the process of the client's
  * node, the number of the wait, how far the client has waited (`Wait`), session and number of

@@ -1,6 +1,6 @@
 /**
  * The two commands with which links write to the log. Clients cannot send them: the nodes create
- * them (server/links/, node/links/).
+ * them (features/links/).
  *
  * LINK-SET changes settings of links if they still have the values that the sender knows, except
  * for positions. Its arguments are the name, the known value and the new value of each.

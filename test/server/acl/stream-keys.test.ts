@@ -2,9 +2,9 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { RespPipe } from '../../conformance/resp-pipe.js';
+import { moveHome } from '../../features/links/moved-home.js';
 import { type ScenarioNode, startCluster, until } from '../../scenario/index.js';
 import { ask, logIn, plain } from '../../scenario/users.js';
-import { moveHome } from '../links/moved-home.js';
 import { blockedAt } from '../situations.js';
 
 let node: ScenarioNode;

@@ -2,7 +2,7 @@
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Entry, entriesIn } from '../../server/changes/feed-entry.js';
+import { type Entry, entriesIn } from '../../features/changes/feed-entry.js';
 import { TestCluster, waitFor } from '../harness.js';
 
 let cluster: TestCluster;

@@ -1,5 +1,5 @@
 /**
- * Changes many keys at once. A client first counts the keys. A job of one node (server/jobs) then
+ * Changes many keys at once. A client first counts the keys. A job of one node (jobs/) then
  * changes them, even if the client disconnects.
  */
 

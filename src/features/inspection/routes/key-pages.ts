@@ -1,6 +1,6 @@
 /**
  * Lists many keys at once: pages of keys, optionally sorted, and the folders that their names form.
- * Whatever needs all keys is a key scan (server/key-scans).
+ * Whatever needs all keys is a key scan (key-scans/).
  */
 
 import { limits } from '../../../limits.js';

@@ -4,7 +4,7 @@ import { integerAt, notAnInteger, syntaxError } from '../spec-helpers.js';
 
 /**
  * The beginnings of names that stand for the changes to keys, with and without values. The server
- * makes these streams (server/changes/).
+ * makes these streams (features/changes/).
  */
 const feeds = { 'tgcache:changes:': true, 'tgcache:changed-keys:': false } as const;
 

@@ -7,7 +7,7 @@ import { LogWriter } from '../../../src/group/log-writer.js';
 import type { WriteSpec } from '../../../src/statemachine/command-spec.js';
 import { linkApplySpec, specByName } from '../../../src/statemachine/keyspace-commands.js';
 import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
-import { eventually } from '../situations.js';
+import { eventually } from '../../server/situations.js';
 
 interface Place {
   readonly node: ScenarioNode;

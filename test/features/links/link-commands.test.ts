@@ -7,7 +7,7 @@ import type { BatchHead, LinkRequest } from '../../../src/features/links/link-me
 import { NoAnswer } from '../../../src/features/links/link-status.js';
 import { limits } from '../../../src/limits.js';
 import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
-import { countWrites, eventually } from '../situations.js';
+import { countWrites, eventually } from '../../server/situations.js';
 
 let node: ScenarioNode;
 let redis: Redis;

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { startCluster, startNode, until } from '../../scenario/index.js';
-import { blockedAt, pendingAt } from '../situations.js';
+import { blockedAt, pendingAt } from '../../server/situations.js';
 
 it('ends the connections that wait for jobs before the others', async () => {
   const node = await startNode();

@@ -5,7 +5,7 @@ import * as features from '../../../src/features/features.js';
 import type { WaitChanges } from '../../../src/features/waiting/messages.js';
 import { limits } from '../../../src/limits.js';
 import { type Cluster, encode, now, pass, startCluster, until } from '../../scenario/index.js';
-import { blockedAt, cutOff } from '../situations.js';
+import { blockedAt, cutOff } from '../../server/situations.js';
 
 let cluster: Cluster;
 beforeEach(async () => {

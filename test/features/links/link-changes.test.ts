@@ -9,7 +9,7 @@ import {
   type ScenarioNode,
   startCluster,
 } from '../../scenario/index.js';
-import { cutOff, missing } from '../situations.js';
+import { cutOff, missing } from '../../server/situations.js';
 
 let cluster: Cluster;
 let leader: ScenarioNode;

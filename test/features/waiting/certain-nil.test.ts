@@ -11,8 +11,8 @@ import {
   startCluster,
   until,
 } from '../../scenario/index.js';
+import { blockedAt, cutOff } from '../../server/situations.js';
 import { useLimits } from '../../sim/profile.js';
-import { blockedAt, cutOff } from '../situations.js';
 
 let cluster: Cluster;
 let leader: ScenarioNode;

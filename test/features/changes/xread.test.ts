@@ -5,7 +5,7 @@ import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { limits } from '../../../src/limits.js';
 import { type ScenarioNode, startCluster, startNode, until } from '../../scenario/index.js';
-import { blockedAt, cutOff } from '../situations.js';
+import { blockedAt, cutOff } from '../../server/situations.js';
 import { type Entry, entriesIn, isGrowing } from './feed-entry.js';
 
 let node: ScenarioNode;

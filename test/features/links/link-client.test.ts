@@ -10,8 +10,8 @@ import { homesIn, positionOf } from '../../../src/features/links/link-settings.j
 import { limits } from '../../../src/limits.js';
 import type { Reply } from '../../../src/resp/reply.js';
 import { type ScenarioNode, scenario, startNode } from '../../scenario/index.js';
+import { eventually } from '../../server/situations.js';
 import { useLimits } from '../../sim/profile.js';
-import { eventually } from '../situations.js';
 import { FakeHome } from './fake-home.js';
 
 let home: FakeHome;

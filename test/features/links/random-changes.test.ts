@@ -9,7 +9,7 @@ import * as features from '../../../src/features/features.js';
 import { Prng } from '../../../src/statemachine/prng.js';
 import { howMany } from '../../full.js';
 import { type ScenarioNode, startNode } from '../../scenario/index.js';
-import { eventually } from '../situations.js';
+import { eventually } from '../../server/situations.js';
 
 let home: ScenarioNode;
 let copy: ScenarioNode;

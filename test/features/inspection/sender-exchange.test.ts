@@ -1,9 +1,15 @@
 /** Nodes learn who changed a key, so that it is still known when the node of the client is lost. */
 
 import { beforeEach, expect, it, vi } from 'vitest';
-import * as features from '../../src/features/features.js';
-import { type Cluster, pass, type ScenarioNode, startCluster, until } from '../scenario/index.js';
-import { eventually } from './situations.js';
+import * as features from '../../../src/features/features.js';
+import {
+  type Cluster,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  until,
+} from '../../scenario/index.js';
+import { eventually } from '../../server/situations.js';
 
 let cluster: Cluster;
 /** The node of the clients, and another one. */

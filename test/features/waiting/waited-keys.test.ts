@@ -5,7 +5,7 @@ import * as features from '../../../src/features/features.js';
 import type { RespPipe } from '../../conformance/resp-pipe.js';
 import { pass, type ScenarioNode, startNode, until } from '../../scenario/index.js';
 import { ask } from '../../scenario/users.js';
-import { countWrites, restartWith, startMixed } from '../situations.js';
+import { countWrites, restartWith, startMixed } from '../../server/situations.js';
 
 let node: ScenarioNode;
 let client: RespPipe;

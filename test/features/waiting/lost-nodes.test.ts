@@ -16,7 +16,7 @@ import {
   startCluster,
   until,
 } from '../../scenario/index.js';
-import { blockedAt, cutOff, startMixed } from '../situations.js';
+import { blockedAt, cutOff, startMixed } from '../../server/situations.js';
 
 let cluster: Cluster;
 let leader: ScenarioNode;

@@ -19,8 +19,8 @@ import {
   until,
   waitFor,
 } from '../../scenario/index.js';
+import { blockedAt, eventually } from '../../server/situations.js';
 import { moveHome } from '../links/moved-home.js';
-import { blockedAt, eventually } from '../situations.js';
 
 let node: ScenarioNode;
 let worker: Client;
