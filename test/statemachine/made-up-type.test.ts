@@ -1,91 +1,45 @@
-/**
- * A made-up type of values works everywhere although nothing knows its name, only `valueTypes`. Its
- * values are lists that may be empty.
- */
-import { beforeAll, expect, it } from 'vitest';
+/** A made-up type works everywhere although nothing knows its name, only `valueTypes`. */
+
+import { expect, expectTypeOf, it } from 'vitest';
 import { KeyBatch } from '../../src/features/links/key-batch.js';
 import { digestOf } from '../../src/features/links/prefix-digest.js';
 import { newestLevel } from '../../src/levels.js';
+import { commandIn } from '../../src/move/files/record-commands.js';
 import { dumpOfJson, jsonOfDump } from '../../src/move/json/collection-json.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { nullSink } from '../../src/resp/reply-sink.js';
-import { dumpedLength, dumpedString, dumpOf } from '../../src/statemachine/commands/dump-format.js';
-import type { DumpReader } from '../../src/statemachine/commands/dump-reader.js';
-import { replyDumped } from '../../src/statemachine/commands/dumped-items.js';
-import { arrayJson } from '../../src/statemachine/commands/json-members.js';
-import { ListStrings } from '../../src/statemachine/commands/lists/list-values.js';
-import { changeTree, newTree } from '../../src/statemachine/commands/tree-access.js';
-import type { ValueType } from '../../src/statemachine/commands/value-type.js';
-import { valueTypes } from '../../src/statemachine/commands/value-types.js';
-import type { StreamedView } from '../../src/statemachine/keyspace/keyspace-view.js';
+import { dumpedLength, dumpOf } from '../../src/statemachine/commands/dump-format.js';
+import { changeTree } from '../../src/statemachine/commands/tree-access.js';
+import type {
+  StringType,
+  TreeType,
+  ValueType,
+} from '../../src/statemachine/commands/value-type.js';
 import { ListItems } from '../../src/statemachine/keyspace/trees/list-items.js';
 import { LogApplyContext } from '../../src/statemachine/machine-context.js';
 import { CommandMachine } from './command-machine.js';
+import { addBagType, Bag, bytesOf, kind, payload } from './made-up-type.js';
 import { argsOf } from './words.js';
 
-class Bag extends ListItems {
-  protected override readonly mayBeEmpty = true;
-}
-
-const kind = 200;
-const strings = new ListStrings();
-
-function open(keyspace: StreamedView, slot: number): Bag {
-  const bag = keyspace.collection(Bag);
-  keyspace.openTree(slot, bag);
-  return bag;
-}
-
-function read(payload: DumpReader, add: (string: Uint8Array) => unknown): void {
-  for (let left = payload.length(); left > 0; left--) add(payload.string()!);
-}
-
-const bagType: ValueType = {
-  code: 15,
-  name: 'bag',
-  level: newestLevel(),
-  commands: [],
-  openMembers: (keyspace, slot) => ({
-    collection: open(keyspace, slot),
-    strings,
-    isOrdered: true,
-  }),
-  json: arrayJson('bag', kind, false, read),
-  encodingOf: () => 'cloth',
-  dump: (keyspace, slot, reply) =>
-    replyDumped(keyspace, open(keyspace, slot), kind, strings, reply),
-  dumpKinds: [kind],
-  restore: (payload, keyspace) =>
-    newTree(keyspace, keyspace.collection(Bag), (bag) => {
-      read(payload, (string) => bag.insert(bag.count, string, 0, string.length));
-      return true;
-    }),
-  restoredBytes: (payload) => payload.byteLength,
-};
-
-beforeAll(() => {
-  (valueTypes as ValueType[]).push(bagType);
-});
+addBagType();
 
 const newMachine = () => new CommandMachine([['level', String(newestLevel())]]);
 const latin1 = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
-const bytesOf = (text: string) => new TextEncoder().encode(text);
-const payload = dumpOf(kind, [
-  dumpedLength(2),
-  ...dumpedString(bytesOf('red')),
-  ...dumpedString(bytesOf('blue')),
-]);
-
 it('in commands for all types, in JSON, and in what links send', async () => {
   const machine = newMachine();
   const { keyspace } = machine.machine;
   expect(machine.run('RESTORE', 'a', '0', latin1(payload))).toBe('+OK\r\n');
   expect(machine.run('COPY', 'a', 'b')).toBe(':1\r\n');
-  expect(machine.run('TYPE', 'b')).toBe('+bag\r\n');
+  expect(machine.run('TYPE', 'b')).toBe('+Made-Bag\r\n');
+  for (const name of ['Made-Bag', 'made-BAG']) {
+    expect(machine.run('SCAN', '0', 'TYPE', name)).toContain('*2\r\n$1\r\na\r\n$1\r\nb\r\n');
+    const record = { key: 'k', type: name, value: ['red', 'blue'] };
+    expect(commandIn(record, true)).toEqual(['RESTORE', Buffer.from('k'), '0', payload]);
+  }
   expect(machine.run('DUMP', 'b')).toBe(`$${payload.length}\r\n${latin1(payload)}\r\n`);
   expect(machine.run('SORT', 'b', 'ALPHA')).toBe('*2\r\n$4\r\nblue\r\n$3\r\nred\r\n');
   expect(jsonOfDump(payload)).toEqual(['red', 'blue']);
-  expect(latin1(dumpOfJson('bag', ['red', 'blue']))).toBe(latin1(payload));
+  expect(latin1(dumpOfJson('Made-Bag', ['red', 'blue']))).toBe(latin1(payload));
   const batch = new KeyBatch(keyspace);
   batch.add(0, bytesOf('b'), 0, 1);
   const sent = new ReplyBuffer();
@@ -96,7 +50,7 @@ it('in commands for all types, in JSON, and in what links send', async () => {
   const digest = () =>
     digestOf({ group: { keyspace: () => keyspace }, clock }, bytesOf('b'), signal);
   const before = await digest();
-  machine.run('RESTORE', 'b', '0', latin1(dumpOfJson('bag', ['blue', 'red'])), 'REPLACE');
+  machine.run('RESTORE', 'b', '0', latin1(dumpOfJson('Made-Bag', ['blue', 'red'])), 'REPLACE');
   expect(before!.keys).toBe(1);
   expect((await digest())!.digest).not.toBe(before!.digest);
 });
@@ -130,4 +84,11 @@ it('a key keeps its value without members only if the type says so', () => {
   }
   const keys = machine.run('KEYS', '*').match(/^[a-z].*$/gm);
   expect(keys!.map((key) => key.trim()).sort()).toEqual(['cleared Bag', 'new Bag', 'restored']);
+});
+
+it('does not compile without what exports and the console need', () => {
+  expectTypeOf<Omit<TreeType, 'memberCommands'>>().toExtend<ValueType>();
+  expectTypeOf<Omit<TreeType, 'json'>>().not.toExtend<ValueType>();
+  expectTypeOf<Omit<TreeType, 'openMembers'>>().not.toExtend<ValueType>();
+  expectTypeOf<Omit<StringType, 'code'> & { code: 1 }>().not.toExtend<ValueType>();
 });

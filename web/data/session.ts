@@ -82,3 +82,9 @@ export function useRights(): Rights {
   const may = (command: string) => now.kind === 'in' && now.me.commands.includes(command);
   return { may, mayChange: (command) => !isReadOnly && may(command) };
 }
+
+/** Returns the names of all types of values that the node knows. */
+export function useValueTypes(): readonly string[] {
+  const now = useStore(session);
+  return (now.kind === 'in' ? now.me.types : null) ?? [];
+}

@@ -4,6 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../admin/command-error.js';
 import { FAR_DUE_MAX_MS } from '../../limits.js';
 import type { Reply } from '../../resp/reply.js';
+import { typeNamed, typeOfDump } from '../../statemachine/commands/value-types.js';
+import { membersOfDump } from '../json/collection-json.js';
 import { shownKey } from '../rdb/shown-key.js';
 import type { Scope } from '../source/changes.js';
 import type { SourceReader } from '../source/source-reader.js';
@@ -26,6 +28,11 @@ const commandFor: Readonly<Record<string, (key: Buffer) => readonly (string | Bu
   zset: (key) => ['ZRANGE', key, '0', '-1', 'WITHSCORES'],
   stream: (key) => ['XRANGE', key, '-', '+'],
 };
+
+/** Other types of the cluster are read with DUMP. Those that it lacks differ anyway. */
+function commandOf(type: string, key: Buffer): readonly (string | Buffer)[] {
+  return commandFor[type]?.(key) ?? [typeNamed(type) === null ? 'TYPE' : 'DUMP', key];
+}
 
 interface Found {
   readonly type: string;
@@ -130,7 +137,7 @@ export class Comparison {
     const types = keys.map((_, at) => String(heads[2 * at]));
     const values = await side.ask(
       database,
-      keys.map((key, at) => commandFor[types[at]!]?.(key) ?? ['TYPE', key]),
+      keys.map((key, at) => commandOf(types[at]!, key)),
     );
     checkRights(values);
     return types.map((type, at) => {
@@ -158,6 +165,8 @@ function splitId(id: string): [database: number, name: string] {
 
 /** Returns a text that is equal for equal values, whatever the order of their members. */
 function textOf(type: string, value: Reply): string {
+  const isDump = commandFor[type] === undefined && Buffer.isBuffer(value);
+  if (isDump && typeOfDump(value)?.name === type) return JSON.stringify(membersOfDump(value, 0));
   if (!Array.isArray(value)) return plain(value) as string;
   const members = (value as readonly Reply[]).map(plain);
   if (type === 'set') return JSON.stringify(members.sort());

@@ -1,19 +1,24 @@
 /** Turns the records of JSON and CSV files into commands. */
 
 import type { Word } from '../../resp/words.js';
-import { collectionNames, dumpOfJson } from '../json/collection-json.js';
+import { typeNamed, valueTypes } from '../../statemachine/commands/value-types.js';
+import { dumpOfJson } from '../json/collection-json.js';
 import { decodePercent } from '../json/percent-decoding.js';
 import { bytesOfText } from '../json/utf8-text.js';
 import { withKnownNames } from './field-names.js';
 import type { Fields } from './file-records.js';
 import { ttlMsIn } from './ttl.js';
 
-const types = collectionNames.join(', ').replace(/, (?=\w+$)/, ' or ');
+/** Lists the types with members, for messages. */
+function types(): string {
+  const names = valueTypes.filter(({ json }) => json !== undefined).map(({ name }) => name);
+  return `${names.slice(0, -1).join(', ')} or ${names.at(-1)}`;
+}
 
 function valueIn({ value, base64 }: Fields): Word {
   if (typeof value === 'string') return bytesOfText(value);
   if (typeof value === 'object' && value !== null) {
-    throw new Error(`its value is not a text: put it in quotes, or add a type (${types})`);
+    throw new Error(`its value is not a text: put it in quotes, or add a type (${types()})`);
   }
   if (value !== undefined) throw new Error('its value is not a text: put it in quotes');
   return bytesIn(base64);
@@ -36,12 +41,13 @@ function keyIn({ key, keyEncoding }: Fields): Word {
 }
 
 function typeIn({ type }: Fields): string {
-  const name = String(type ?? 'string')
-    .normalize('NFKC')
-    .trim()
-    .toLowerCase();
-  if (name === 'string' || collectionNames.includes(name)) return name;
-  throw new Error(`its type is not known: use string, ${types}`);
+  const found = typeNamed(
+    String(type ?? 'string')
+      .normalize('NFKC')
+      .trim(),
+  );
+  if (found !== null) return found.name;
+  throw new Error(`its type is not known: use string, ${types()}`);
 }
 
 /** A cell of a table contains the JSON of a collection as text. */

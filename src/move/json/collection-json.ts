@@ -4,13 +4,8 @@
  * and RESTORE, so a whole value is read at one moment and stored at once, or not at all.
  */
 import { openDump } from '../../statemachine/commands/dump-format.js';
-import { typeOfDump, valueTypes } from '../../statemachine/commands/value-types.js';
+import { typeNamed, typeOfDump } from '../../statemachine/commands/value-types.js';
 import { bytesOfText, utf8TextOf, wordJson } from './utf8-text.js';
-
-/** The names of the types in the reply of TYPE. */
-export const collectionNames: readonly string[] = valueTypes
-  .filter(({ json }) => json !== undefined)
-  .map(({ name }) => name);
 
 /**
  * Returns the value in a payload of DUMP, or null if it needs more than texts, because a string is
@@ -36,5 +31,5 @@ export function membersOfDump(payload: Uint8Array, unixMs: number): readonly unk
  * Returns the payload for RESTORE. Throws an Error that explains what is wrong with the value.
  */
 export function dumpOfJson(type: string, value: unknown): Uint8Array {
-  return valueTypes.find(({ name }) => name === type)!.json!.write(value, bytesOfText);
+  return typeNamed(type)!.json!.write(value, bytesOfText);
 }

@@ -49,7 +49,7 @@ export function scanOptions(
     }
     if (at + 1 >= args.count) return syntaxError;
     if (args.is(at, 'MATCH')) found.pattern = args.view(at + 1);
-    else if (of === 'keys' && args.is(at, 'TYPE')) found.type = args.text(at + 1).toLowerCase();
+    else if (of === 'keys' && args.is(at, 'TYPE')) found.type = args.text(at + 1);
     else if (args.is(at, 'COUNT')) {
       const count = parseInt64(args.bytes, args.start(at + 1), args.end(at + 1));
       if (count === null) return notAnInteger;

@@ -11,7 +11,7 @@ import type { KeyspaceView } from '../keyspace/keyspace-view.js';
 import { invalidCursor, parseCursor, scanBytesMax, scanOptions } from './scan-options.js';
 import { noKeys, readSpec } from './spec-helpers.js';
 import { type KeyTest, replyKeys } from './streamed-replies.js';
-import { typeOfValue } from './value-types.js';
+import { typeNamed } from './value-types.js';
 
 function keyMatches(keyspace: KeyspaceView, slot: number, pattern: Uint8Array): boolean {
   const start = keyspace.keyStart(slot);
@@ -41,6 +41,7 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
   if (cursor === null) return reply.error(invalidCursor);
   const options = scanOptions(args, 2, 'keys');
   if (typeof options === 'string') return reply.error(options);
+  const type = options.type === null ? null : typeNamed(options.type);
   const found: number[] = [];
   let slot = cursor;
   // Ten empty slots cost as much as one key, so that scanning a sparse keyspace takes fewer calls.
@@ -53,7 +54,7 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
     if (!keyspace.isLiveIn(slot, context.database)) continue;
     seen++;
     seenBytes += keyspace.keyLength(slot);
-    if (options.type !== null && typeOfValue(keyspace, slot).name !== options.type) continue;
+    if (options.type !== null && keyspace.typeOf(slot) !== type?.code) continue;
     if (options.pattern !== null && !keyMatches(keyspace, slot, options.pattern)) continue;
     found.push(slot);
   }

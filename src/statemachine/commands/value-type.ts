@@ -89,10 +89,9 @@ export interface StreamProgress {
   groupsAfter(name: string | null, most: number): readonly GroupProgress[];
 }
 
-export interface ValueType {
-  /** Stored with each value of the state. 0 to 15, never changed and never reused. */
-  readonly code: number;
-  /** The name in the reply of TYPE. */
+/** What every type has. */
+interface AnyType {
+  /** The name in the reply of TYPE. It may have capitals, and is found without regard to them. */
   readonly name: string;
   /**
    * Members below this level do not know the type (levels.ts). Its commands need at least this
@@ -100,16 +99,6 @@ export interface ValueType {
    */
   readonly level: number;
   readonly commands: readonly KeyspaceSpec[];
-  /** Opens a value for a read of its members. All types have this method except strings. */
-  openMembers?(keyspace: StreamedView, slot: number): Members;
-  /** Missing unless the type has consumer groups. */
-  progress?(keyspace: StreamedView, slot: number): StreamProgress;
-  /** True if SORT refuses the type, although it has members. */
-  readonly isUnsortable?: true;
-  /** Missing for strings, which are texts in JSON. */
-  readonly json?: JsonForm;
-  /** Missing if members have no names. Links then send the whole value. */
-  readonly memberCommands?: MemberCommands;
   /** Returns the encoding that Redis would use for the value (OBJECT ENCODING). */
   encodingOf(keyspace: StreamedView, slot: number): string;
   dump(keyspace: StreamedView, slot: number, reply: ReplySink): void;
@@ -133,3 +122,31 @@ export interface ValueType {
   /** Returns at most how many bytes are stored again, if some of a payload may be stored often. */
   repeatedBytes?(payload: DumpReader): number;
 }
+
+/** A type whose values have members. Only what is optional here may be left out. */
+export interface TreeType extends AnyType {
+  /** Stored with each value of the state. It is never changed and never reused. */
+  readonly code: 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15;
+  /** Opens a value for a read of its members. */
+  openMembers(keyspace: StreamedView, slot: number): Members;
+  /** The value in exports, imports, answers of HTTP and the console. */
+  readonly json: JsonForm;
+  /** Whether clients wait for its members, so that it is watched as a queue. */
+  readonly isQueue: boolean;
+  /** Missing unless the type has consumer groups. */
+  progress?(keyspace: StreamedView, slot: number): StreamProgress;
+  /** True if SORT refuses the type, although it has members. */
+  readonly isUnsortable?: true;
+  /** Missing if members have no names. Links then send the whole value. */
+  readonly memberCommands?: MemberCommands;
+}
+
+/**
+ * Strings, the only values that are one range of bytes. Exports, links and the stream of changes
+ * pass them on as they are, so no other type can do without the parts of a TreeType.
+ */
+export type StringType = AnyType & { readonly code: 0 } & {
+  readonly [Part in Exclude<keyof TreeType, keyof AnyType | 'code'>]?: never;
+};
+
+export type ValueType = StringType | TreeType;

@@ -1,5 +1,5 @@
 /**
- * The list of all types of values. To add one, write a file like strings/string-type.ts and add a
+ * The list of all types of values. To add one, write a file like sets/set-type.ts and add a
  * line here.
  */
 import { assert } from '../../errors.js';
@@ -26,6 +26,12 @@ export const valueTypes: readonly ValueType[] = [
 /** Returns the type of the value in a slot. */
 export function typeOfValue(keyspace: KeyspaceView, slot: number): ValueType {
   return typeOfCode(keyspace.typeOf(slot));
+}
+
+/** Finds a type by its name, whatever the case of its letters. */
+export function typeNamed(name: string): ValueType | null {
+  const wanted = name.toLowerCase();
+  return valueTypes.find((each) => each.name.toLowerCase() === wanted) ?? null;
 }
 
 export function typeOfCode(code: number): ValueType {

@@ -3,6 +3,7 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { type RealNode, startRealNode } from '../../scenario/real-node.js';
+import { addBagType } from '../../statemachine/made-up-type.js';
 import { closePages, startBrowser } from '../browser.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
 
@@ -12,6 +13,7 @@ const note = (page: Page, text: string) => page.locator('.toast', { hasText: tex
 const button = (page: Page, name: string) => page.getByRole('button', { name, exact: true });
 
 describe('members of a key', () => {
+  addBagType();
   let node: RealNode;
   let browser: Browser;
   let url: string;
@@ -251,6 +253,19 @@ describe('members of a key', () => {
     await create('hash', { Field: 'f', Value: 'other' });
     await note(page, 'The key exists already.').waitFor();
     expect(await run('HGET', 'new:hash', 'f')).toBe('v');
+    expect(open.errors).toEqual([]);
+  });
+
+  it('shows a type that it does not know as JSON, and offers it as a filter', async () => {
+    const body = JSON.stringify({ key: 'bag', type: 'Made-Bag', value: ['red', 'blue'] });
+    await node.http('POST', '/v1/import', { body });
+    await run('SET', 'other-key', 'x');
+    await show('bag');
+    await page.locator('.value pre', { hasText: /"red",\s*"blue"/ }).waitFor();
+    const other = page.getByText('other-key', { exact: true });
+    await other.waitFor();
+    await page.getByLabel('Type').selectOption('Made-Bag');
+    await other.waitFor({ state: 'detached' });
     expect(open.errors).toEqual([]);
   });
 

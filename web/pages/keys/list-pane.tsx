@@ -4,7 +4,7 @@ import type { KeyId } from '../../data/bytes.js';
 import { cluster } from '../../data/cluster.js';
 import { count, plural } from '../../data/format.js';
 import { goTo, linkTo } from '../../data/route.js';
-import { useRights } from '../../data/session.js';
+import { useRights, useValueTypes } from '../../data/session.js';
 import { useStore } from '../../data/store.js';
 import { Empty } from '../../parts/empty.js';
 import { HistoryLink } from '../../parts/history-link.js';
@@ -82,10 +82,6 @@ interface HeadProps {
   readonly onShowTree: () => void;
 }
 
-const types = ['string', 'hash', 'list', 'set', 'zset', 'stream'].map(
-  (type) => [type, type] as const,
-);
-
 const orders = [
   ['key', 'By name'],
   ['-bytes', 'Largest first'],
@@ -121,6 +117,7 @@ function Head({ place, list, onNew, onShowTree }: HeadProps) {
   const { mayChange } = useRights();
   const { leaderlessSince } = useStore(cluster);
   const isLost = leaderlessSince !== null;
+  const types = useValueTypes().map((type) => [type, type] as const);
   return (
     <div class="pane-head">
       <div class="line">

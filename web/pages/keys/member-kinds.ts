@@ -1,4 +1,7 @@
-/** What the types with members are called, and which commands read and change them. */
+/**
+ * The types for which the console has a table of members: what they are called, and which commands
+ * read and change them. Values of any other type are shown by other-value.tsx.
+ */
 import { cluster } from '../../data/cluster.js';
 import { type Rights, useRights } from '../../data/session.js';
 import { useStore } from '../../data/store.js';
@@ -8,6 +11,7 @@ export type CollectionType = 'hash' | 'set' | 'zset' | 'list';
 export type ListedType = CollectionType | 'stream';
 
 export interface MemberKind {
+  readonly title: string;
   readonly one: string;
   readonly many?: string;
   /** Label of the name of a member. Null for lists, whose elements have only an index. */
@@ -26,6 +30,7 @@ export interface MemberKind {
 
 export const memberKinds: Readonly<Record<ListedType, MemberKind>> = {
   hash: {
+    title: 'Hash',
     one: 'field',
     name: 'Field',
     value: 'Value',
@@ -35,6 +40,7 @@ export const memberKinds: Readonly<Record<ListedType, MemberKind>> = {
     changes: 'hget hset hdel hpttl hpexpire hpersist',
   },
   set: {
+    title: 'Set',
     one: 'member',
     name: 'Member',
     value: null,
@@ -44,6 +50,7 @@ export const memberKinds: Readonly<Record<ListedType, MemberKind>> = {
     changes: 'sismember sadd srem',
   },
   zset: {
+    title: 'Sorted set',
     one: 'member',
     name: 'Member',
     value: 'Score',
@@ -53,6 +60,7 @@ export const memberKinds: Readonly<Record<ListedType, MemberKind>> = {
     changes: 'zscore zadd zrem',
   },
   list: {
+    title: 'List',
     one: 'element',
     name: null,
     value: 'Element',
@@ -62,6 +70,7 @@ export const memberKinds: Readonly<Record<ListedType, MemberKind>> = {
     changes: 'lindex lset lrem lpush rpush linsert',
   },
   stream: {
+    title: 'Stream',
     one: 'entry',
     many: 'entries',
     name: 'ID',
@@ -72,6 +81,11 @@ export const memberKinds: Readonly<Record<ListedType, MemberKind>> = {
     changes: '',
   },
 };
+
+/** Returns whether the members of this type can be listed and changed. */
+export function isEditable(type: string): type is CollectionType {
+  return Object.hasOwn(memberKinds, type) && memberKinds[type as ListedType].changes !== '';
+}
 
 /** Commands that each script for changes sends, and the one that runs it. */
 const always = 'eval exists pttl pexpire';

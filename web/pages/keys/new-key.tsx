@@ -11,7 +11,7 @@ import { Cancel, ttlError } from './dialogs.js';
 import { reportOwnChange } from './key-changes.js';
 import { sendMemberChange } from './member-changes.js';
 import { MemberFields, type NewMember, noMember, scoreError, stepsOfNew } from './member-fields.js';
-import { type CollectionType, missingRight } from './member-kinds.js';
+import { type CollectionType, isEditable, memberKinds, missingRight } from './member-kinds.js';
 import type { KeyAt } from './value.js';
 
 const ttlHint = 'In seconds, or for example 10 m, 2 h or 7 d. Leave it empty for no TTL.';
@@ -19,10 +19,9 @@ const unknownNew = 'It is unknown whether the key was created. It is safe to cre
 
 const typeNames: readonly (readonly [type: 'string' | CollectionType, text: string])[] = [
   ['string', 'String'],
-  ['hash', 'Hash'],
-  ['set', 'Set'],
-  ['zset', 'Sorted set'],
-  ['list', 'List'],
+  ...Object.keys(memberKinds)
+    .filter(isEditable)
+    .map((type) => [type, memberKinds[type].title] as const),
 ];
 
 /** Creates a key with its first member. Its result is that of createKey(). */

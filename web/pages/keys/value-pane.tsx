@@ -22,9 +22,10 @@ import { Content, copiedText, type ShownAs, waysToShow } from './content.js';
 import { DeleteKeys, SetTtl } from './dialogs.js';
 import { beginDraft } from './drafts.js';
 import { fileNameOf, type Unpacked, useUnpacked } from './formats.js';
-import type { CollectionType } from './member-kinds.js';
+import { isEditable } from './member-kinds.js';
 import { Members } from './members.js';
 import { type OpenValue, useOpenValue, type ValueState } from './open-value.js';
+import { OtherValue } from './other-value.js';
 import { openValue, packingNames } from './stored-form.js';
 import { Stream } from './stream.js';
 import { type KeyAt, keptBytesMax, pathOf, readValue, shownBytesMax, type Value } from './value.js';
@@ -408,6 +409,13 @@ function useShown(value: Value | null, chosen: ShownAs | null): Shown | null {
   return { bytes, ways, as, unpacked };
 }
 
+function Collection({ at, facts, isHeld }: { at: KeyAt; facts: KeyFacts; isHeld: boolean }) {
+  const { type } = facts;
+  if (type === 'stream') return <Stream at={at} isHeld={isHeld} />;
+  if (isEditable(type)) return <Members at={at} type={type} isHeld={isHeld} />;
+  return <OtherValue at={at} facts={facts} isHeld={isHeld} />;
+}
+
 export function ValuePane({ at, back }: { at: KeyAt; back: string }) {
   const open = useOpenValue(at);
   const isHeld = useHold(open);
@@ -433,10 +441,7 @@ export function ValuePane({ at, back }: { at: KeyAt; back: string }) {
         </a>
         <Head at={at} state={state} isHeld={isHeld} />
       </div>
-      {type === 'stream' && <Stream at={at} isHeld={isHeld} />}
-      {type !== null && type !== 'stream' && (
-        <Members key={type} at={at} type={type as CollectionType} isHeld={isHeld} />
-      )}
+      {type !== null && <Collection key={type} at={at} facts={facts!} isHeld={isHeld} />}
       {value !== null && shown !== null && !isGone && (
         <>
           <Tools at={at} value={value} shown={shown} onShowAs={choose} />

@@ -7,6 +7,7 @@ import { commandOf } from '../../../resp/words.js';
 import type { CheckedSpec } from '../../../server/acl/selector.js';
 import { subcommandsOf } from '../../../server/command-table.js';
 import { fullName } from '../../../statemachine/command-spec.js';
+import { valueTypes } from '../../../statemachine/commands/value-types.js';
 import { type Exchange, sendJson } from '../exchange.js';
 import type { Route } from '../route.js';
 import type { Me } from '../shapes/me.js';
@@ -22,6 +23,7 @@ function giveMe({ caller, response, server }: Exchange): void {
     user: Buffer.from(user.name, 'latin1').toString(),
     hasPassword: !server.acl.defaultIsOpen || user.name !== 'default',
     commands: specs.filter(mayRun).map(fullName),
+    types: valueTypes.map(({ name }) => name),
   };
   sendJson(response, 200, me);
 }

@@ -5,4 +5,6 @@ export interface Me {
   readonly hasPassword: boolean;
   /** Names of commands. A subcommand is written as "command|subcommand". */
   readonly commands: readonly string[];
+  /** The types of values, as in the reply of TYPE. Missing at nodes of 0.4.0. */
+  readonly types?: readonly string[];
 }

@@ -12,7 +12,7 @@ import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import type { User } from '../../../server/acl/user.js';
 import type { CommandTable } from '../../../server/command-table.js';
 import { globMatchesRange } from '../../../statemachine/bytes/glob.js';
-import { valueTypes } from '../../../statemachine/commands/value-types.js';
+import { typeNamed } from '../../../statemachine/commands/value-types.js';
 import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
 
 /** Selects the keys to visit. */
@@ -53,8 +53,7 @@ export class KeyScan {
   ) {
     const { match, type } = wanted;
     this.match = match?.length === 1 && match[0] === star ? null : match;
-    const code = valueTypes.find(({ name }) => name === type?.toLowerCase())?.code ?? -1;
-    this.type = type === null ? null : code;
+    this.type = type === null ? null : (typeNamed(type)?.code ?? -1);
   }
 
   /** Called during the visit of a key to pause the scan until it is scheduled again. */

@@ -56,7 +56,6 @@ interface Parts {
   readonly faults: Pick<Faults, 'reportPeriodic'>;
 }
 
-const queueTypes: ReadonlySet<string> = new Set(['list', 'zset', 'stream']);
 /** The events with which workers take jobs, or record that they are done. */
 const removal = /^(lpop|rpop|lrem|ltrim|zpop|zrem)/;
 /** Minimum time between two measurements of a queue. */
@@ -184,7 +183,7 @@ export class QueueWatch implements KeyListener {
     const slot = keyspace.find(Buffer.from(key, 'latin1'), 0, key.length, db);
     if (slot === ABSENT) return null;
     const type = typeOfValue(keyspace, slot);
-    return queueTypes.has(type.name) ? { slot, type } : null;
+    return type.isQueue ? { slot, type } : null;
   }
 
   /** Returns true if the key exists and is a queue. */
@@ -293,6 +292,6 @@ function isQueue(keyspace: StreamedView, slot: number): boolean {
   const kept = keyspace.kept(slot);
   if (kept === Kept.no || !keyspace.isLive(slot) || !isTree(keyspace.typeOf(slot))) return false;
   if (keyspace.keyLength(slot) > limits.waitedNameBytesMax) return false;
-  if (kept === Kept.waitedFor) return queueTypes.has(typeOfValue(keyspace, slot).name);
+  if (kept === Kept.waitedFor) return typeOfValue(keyspace, slot).isQueue === true;
   return isKeptIn(keyspace.valueBuffer(slot), keyspace.valueStart(slot));
 }

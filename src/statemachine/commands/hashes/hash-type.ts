@@ -84,6 +84,7 @@ export const hashType: ValueType = {
   name: 'hash',
   level: hashLevel,
   commands: [...hashWrites, ...hashReads, ...fieldExpiry, ...valuesWithExpiry],
+  isQueue: false,
   openMembers: (keyspace, slot) => {
     const hash = open(keyspace, slot);
     return { collection: hash, strings: new HashStrings(hash, 'both'), isOrdered: false };

@@ -76,6 +76,7 @@ export const listType: ValueType = {
   name: 'list',
   level: listLevel,
   commands: [...listWrites, ...listReads, ...blockingListPops],
+  isQueue: true,
   openMembers: (keyspace, slot) => ({
     collection: open(keyspace, slot),
     strings: elements,

@@ -124,6 +124,7 @@ export const setType: ValueType = {
   name: 'set',
   level: setLevel,
   commands: [...setWrites, ...setReads],
+  isQueue: false,
   openMembers: (keyspace, slot) => {
     const set = open(keyspace, slot);
     return { collection: set, strings: new HashStrings(set, 'fields'), isOrdered: false };

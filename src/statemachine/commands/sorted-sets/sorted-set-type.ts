@@ -151,6 +151,7 @@ export const sortedSetType: ValueType = {
     ...sortedSetResults,
     ...geoCommands,
   ],
+  isQueue: true,
   openMembers: (keyspace, slot) => ({
     collection: open(keyspace, slot),
     strings: new MemberStrings('flat'),

@@ -173,6 +173,7 @@ export const streamType: ValueType = {
   code: streamCode,
   name: 'stream',
   level: streamLevel,
+  isQueue: true,
   openMembers: (keyspace, slot) => ({
     collection: open(keyspace, slot),
     strings: new BlockNodes(),
