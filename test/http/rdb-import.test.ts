@@ -1,6 +1,6 @@
 /** Files of Redis and Valkey are imported as they are. */
 import { beforeAll, beforeEach, expect, it } from 'vitest';
-import { database, expiry, moduleValue, rdb, string, text } from '../rdb/made-files.js';
+import { database, expiry, moduleValue, rdb, string, text } from '../move/rdb/made-files.js';
 import { type ScenarioNode, startNode } from '../scenario/index.js';
 
 const hour = 3_600_000;

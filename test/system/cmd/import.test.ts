@@ -9,7 +9,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { call } from '../../cmd/call.js';
 import type { RespPipe } from '../../conformance/resp-pipe.js';
-import { database, expiry, moduleValue, rdb, string, text } from '../../rdb/made-files.js';
+import { database, expiry, moduleValue, rdb, string, text } from '../../move/rdb/made-files.js';
 import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 import { ask } from '../../scenario/users.js';
 import { freePorts, waitFor } from '../harness.js';

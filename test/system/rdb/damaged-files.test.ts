@@ -1,6 +1,6 @@
 /** Files of other programs that are cut or changed end with a clear error, in bounded memory. */
 import { beforeEach, it } from 'vitest';
-import { expectClearErrors, expectSameInPieces } from '../../rdb/damage.js';
+import { expectClearErrors, expectSameInPieces } from '../../move/rdb/damage.js';
 import { needsShared } from '../shared-data.js';
 import { listOfFiles, publicFiles, readPublicFile } from './public-files.js';
 

@@ -1,9 +1,9 @@
 /** Which keys a cluster has after the changes of a source were copied, without either of them. */
 import { expect, it } from 'vitest';
-import { KeyCopier } from '../../src/move/live-import/key-copier.js';
-import { Changes } from '../../src/move/source/changes.js';
-import { CommandKeys } from '../../src/move/source/command-keys.js';
-import { commandOf } from '../../src/resp/words.js';
+import { KeyCopier } from '../../../src/move/live-import/key-copier.js';
+import { Changes } from '../../../src/move/source/changes.js';
+import { CommandKeys } from '../../../src/move/source/command-keys.js';
+import { commandOf } from '../../../src/resp/words.js';
 
 const scope = {
   databases: [0, 1],

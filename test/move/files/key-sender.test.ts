@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { KeySender } from '../../src/move/files/key-sender.js';
+import { KeySender } from '../../../src/move/files/key-sender.js';
 
 it('throws the first failure, and leaves none of the others unhandled', async () => {
   const failures = ['first', 'second', 'third'].map((text) => new Error(text));

@@ -1,11 +1,11 @@
 /** The readers of imported files, with generated tables and with any text, cut at any byte. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { encodePart } from '../../src/features/http/percent.js';
-import { FileError } from '../../src/move/file-error.js';
-import { AnyRecords } from '../../src/move/files/any-records.js';
-import { Base64Value } from '../../src/move/files/base64-value.js';
-import type { FileRecord } from '../../src/move/files/file-records.js';
+import { encodePart } from '../../../src/features/http/percent.js';
+import { FileError } from '../../../src/move/file-error.js';
+import { AnyRecords } from '../../../src/move/files/any-records.js';
+import { Base64Value } from '../../../src/move/files/base64-value.js';
+import type { FileRecord } from '../../../src/move/files/file-records.js';
 
 const seed = 42;
 

@@ -1,7 +1,7 @@
 /** Which keys the commands of a followed server change. */
 import { expect, it } from 'vitest';
-import { CommandKeys } from '../../src/move/source/command-keys.js';
-import { commandOf } from '../../src/resp/words.js';
+import { CommandKeys } from '../../../src/move/source/command-keys.js';
+import { commandOf } from '../../../src/resp/words.js';
 
 const bytes = Buffer.from;
 /** What a server with modules says about commands that tgcache does not have. */

@@ -1,7 +1,7 @@
 /** Files that are cut, changed or made up end with a clear error, in bounded memory. */
 
 import { expect, it } from 'vitest';
-import { RdbError, RdbReader, type RdbRecord } from '../../src/move/rdb/rdb-reader.js';
+import { RdbError, RdbReader, type RdbRecord } from '../../../src/move/rdb/rdb-reader.js';
 import { expectClearErrors, expectSameInPieces, read } from './damage.js';
 import { database, expiry, moduleValue, rdb, string, text } from './made-files.js';
 

@@ -8,10 +8,10 @@ import {
   type CertificateOrder,
   type CertificateState,
   updateCertificates,
-} from '../../src/admin/certificates/certificate-files.js';
-import { isIssuedBy, isPair } from '../../src/certificates/authority.js';
-import { alternativeNamesIn, isNameOfNode } from '../../src/net/tls/peer-names.js';
-import { call } from './call.js';
+} from '../../../src/admin/certificates/certificate-files.js';
+import { isIssuedBy, isPair } from '../../../src/certificates/authority.js';
+import { alternativeNamesIn, isNameOfNode } from '../../../src/net/tls/peer-names.js';
+import { call } from '../../cmd/call.js';
 
 let dir: string;
 beforeEach(() => {

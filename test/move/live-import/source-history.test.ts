@@ -1,6 +1,6 @@
 /** Whether an import follows a source that has restarted. */
 import { expect, it } from 'vitest';
-import { SourceHistory } from '../../src/move/live-import/source-history.js';
+import { SourceHistory } from '../../../src/move/live-import/source-history.js';
 
 const known = { id: 'old', offset: 100, database: 0 };
 const restarted = { run_id: 'b', master_replid: 'new', master_replid2: '0' };

@@ -1,8 +1,8 @@
 /** Checks of what the reader makes of files that come in pieces, or are damaged. */
 import fc from 'fast-check';
 import { expect } from 'vitest';
-import { RdbError, RdbReader, type RdbRecord } from '../../src/move/rdb/rdb-reader.js';
-import { howMany } from '../full.js';
+import { RdbError, RdbReader, type RdbRecord } from '../../../src/move/rdb/rdb-reader.js';
+import { howMany } from '../../full.js';
 
 /** Reads a file in pieces and returns its records, the error, and the memory that was used. */
 export function read(file: Buffer, pieceBytes: number) {

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import {
   FollowerServer,
   type FollowerServerOptions,
-} from '../../src/move/psync/follower-server.js';
-import type { ChangeSink, KeysAndChanges } from '../../src/move/psync/keys-and-changes.js';
+} from '../../../src/move/psync/follower-server.js';
+import type { ChangeSink, KeysAndChanges } from '../../../src/move/psync/keys-and-changes.js';
 
 const backlogBytes = 200_000;
 
