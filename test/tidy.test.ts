@@ -92,6 +92,7 @@ const openTypes = [
 ];
 const disk = ['node:fs', 'node:fs/promises', 'node:path', 'node:crypto'];
 const sockets = ['src/net/', 'node:net', 'node:tls'];
+const formats = ['src/move/file-error', 'src/resp/', 'src/statemachine/', ...shared];
 
 /** Folder to what it may import: a trailing slash means everything below. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
@@ -104,13 +105,24 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/resp/reply-sink',
     ...shared,
   ],
-  // zlib for its checksum.
-  'src/rdb/': ['src/rdb/', 'src/resp/reply-buffer', 'src/statemachine/', ...shared],
-  'src/psync/': [
-    ...['src/psync/', 'src/resp/', 'src/net/'],
-    ...['node:crypto', 'node:fs/promises', 'node:net', 'node:os', 'node:path'],
-    ...['node:timers/promises', ...shared],
+  'src/admin/': [
+    ...['src/admin/', 'src/certificates/', 'src/net/', 'src/resp/', 'src/settings/'],
+    ...['src/storage/backup-format', 'zod', 'node:', ...shared],
   ],
+  // It works on the data directory of a node that does not run.
+  'src/admin/restore/': [
+    ...['src/admin/restore/', 'src/node/', 'src/group/', 'src/statemachine/', 'src/storage/'],
+    ...['src/transport/', 'src/net/', 'src/resp/', 'src/settings/', 'node:crypto', ...shared],
+  ],
+  'src/move/': [
+    ...['src/move/', 'src/admin/', 'src/client/feed-entries', 'src/statemachine/', 'src/net/'],
+    ...['src/resp/', 'src/settings/node-config', 'zod', 'node:', ...shared],
+  ],
+  // Nodes load these formats for HTTP, so nothing of the tools may come along.
+  'src/move/files/': [...formats, 'src/move/files/', 'src/move/json/', 'src/move/rdb/'],
+  'src/move/json/': [...formats, 'src/move/json/'],
+  'src/move/rdb/': [...formats, 'src/move/rdb/'],
+  'src/move/psync/': ['src/move/psync/', 'src/resp/', 'src/net/', 'node:', ...shared],
   'src/codec/': ['src/codec/', 'src/raft/types', 'msgpackr', 'node:zlib', ...shared],
   'src/resp/': ['src/resp/', 'redis-parser', ...shared],
   'src/storage/': ['src/storage/', 'src/codec/', 'classic-level', 'node:zlib', ...disk, ...shared],
@@ -145,7 +157,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   // The listener for Redis clients. What serves these clients knows no sockets.
   'src/server/resp/': ['src/server/', 'src/group/', 'src/resp/', ...sockets, ...shared],
   'src/settings/': ['src/settings/', 'src/net/', 'yaml', 'zod', 'node:', ...shared],
-  'src/net/': ['src/net/', 'node:', ...shared],
+  'src/net/': ['src/net/', 'src/resp/reply', 'node:', ...shared],
   'src/certificates/': [
     'src/certificates/',
     'src/net/tls/',
@@ -168,47 +180,20 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/testing/': ['src/testing/', 'node:'],
   'web/': ['web/', 'preact', 'preact/', 'vite', 'ts-json-schema-generator'],
   'cmd/': [
-    'cmd/',
-    'commander',
-    'zod',
-    'src/resp/reply',
-    'node:',
-    'src/certificates/',
-    'src/settings/',
-    'src/net/',
-    'src/limits',
-    'src/log',
-    'src/errors',
-    'src/version',
-    'src/node/node-host',
-    'src/assembly/start-node',
-    // Exports to followers, and what clients change during an import.
-    'src/psync/',
-    'src/client/feed-entries',
-    // Backups, and data directories of nodes that do not run.
-    'src/node/restore/',
-    'src/storage/backup-file',
-    'src/storage/backup-format',
-    // Imports of files.
-    'src/http/import/',
-    'src/http/http-error',
-    'src/http/shapes/',
-    'src/rdb/',
-    'src/resp/words',
-    // The commands that a running Redis sends to its replicas.
-    'src/resp/args',
-    'src/resp/request-parser',
-    'src/statemachine/command-spec',
-    'src/statemachine/key-arguments',
-    'src/statemachine/keyspace-commands',
-    'src/statemachine/bytes/glob',
-    'src/statemachine/commands/value-types',
+    ...['cmd/', 'commander', 'node:', 'src/admin/', 'src/move/', 'src/settings/', 'src/log'],
+    ...['src/assembly/', 'src/node/node-host', ...shared],
+    // What it prints about certificates and backups, and the files of backups.
+    ...['src/certificates/', 'src/server/acl/user-settings', 'src/storage/backup-file'],
+    ...['src/statemachine/state-machine', 'src/statemachine/keyspace/databases'],
   ],
   // It looks at the program from outside: what it takes from src are words on the wire (a relay
   // reads who calls), names of types, and the generator of random numbers.
   'jepsen-lite/': [
     'jepsen-lite/',
     'src/admin/client/ask',
+    'src/admin/client/info',
+    'src/net/resp-client',
+    'src/resp/words',
     'src/admin/client/leader-client',
     'commander',
     'src/resp/reply',
@@ -331,6 +316,8 @@ describe('imports', () => {
     ['src/features', upTo(3)],
     ['src/node', path.posix.dirname],
     ['src/raft', path.posix.dirname],
+    ['src/admin', upTo(3)],
+    ['src/move', upTo(3)],
   ] as const)('the folders in %s do not import each other in a cycle', (within, folderOf) => {
     const arrows = inFolder(within).flatMap((file) =>
       importsOf(file)
@@ -480,6 +467,11 @@ describe('sizes', () => {
     return `${own} has ${lines} lines`;
   }
 
+  it('cmd has at most 3,000 lines, because it holds only flags and printing', () => {
+    const lines = inFolder('cmd').flatMap(({ text }) => text.split('\n'));
+    expect(lines.length).toBeLessThanOrEqual(3000);
+  });
+
   it('has no exception that is not needed any more', () => {
     const known = [...sizeExceptions.keys()].map((key) => key.split(' ')[0]);
     expect(known.filter((name) => !sources.some((file) => file.name === name))).toEqual([]);
@@ -501,6 +493,15 @@ describe('habits', () => {
         ? node.getText()
         : null;
     expect(inFolder('src').flatMap((file) => complaints(file, find))).toEqual([]);
+  });
+
+  it('admin and move leave the terminal, signals and the end of the process to cmd', () => {
+    const find = (node: ts.Node) =>
+      ts.isPropertyAccessExpression(node) && /^process\.(exit|std|on)/.test(node.getText())
+        ? node.getText()
+        : null;
+    const files = inFolder('src/admin', 'src/move');
+    expect(files.flatMap((file) => complaints(file, find))).toEqual([]);
   });
 
   it('nothing is left to be done later', () => {

@@ -1,16 +1,16 @@
 /** The parts of the command line that need no cluster. */
 
-import path from 'node:path';
-import { beforeEach, afterEach, describe, it, expect, vi } from 'vitest';
-import { mkdtempSync, rmSync, copyFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { spawnSync } from 'node:child_process';
-import { ownCommand, clusterCommand } from '../../src/admin/own-command.js';
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
 import { PassThrough } from 'node:stream';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { confirm } from '../../cmd/confirm.js';
 import { connectionHelp } from '../../cmd/connection-help.js';
-import { down, leader, follower } from '../admin/client/statuses.js';
 import { statusTable } from '../../cmd/status-table.js';
+import { clusterCommand, ownCommand } from '../../src/admin/own-command.js';
+import { down, follower, leader } from '../admin/client/statuses.js';
 
 let dir: string;
 beforeEach(() => {

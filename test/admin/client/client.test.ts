@@ -1,11 +1,16 @@
 /** How commands ask nodes, with servers that give fixed answers. */
 import net from 'node:net';
-import { describe, it, expect } from 'vitest';
-import { type NodeStatus, leaderOf, isReady, clusterStatus } from '../../../src/admin/client/status.js';
-import { leader, follower, down } from './statuses.js';
+import { describe, expect, it } from 'vitest';
 import { ask } from '../../../src/admin/client/ask.js';
-import { askLeader } from '../../../src/admin/client/leader-client.js';
 import { parseInfo } from '../../../src/admin/client/info.js';
+import { askLeader } from '../../../src/admin/client/leader-client.js';
+import {
+  clusterStatus,
+  isReady,
+  leaderOf,
+  type NodeStatus,
+} from '../../../src/admin/client/status.js';
+import { down, follower, leader } from './statuses.js';
 
 describe('status', () => {
   it('shows the leader of the highest term, and is ready when all nodes follow it', () => {

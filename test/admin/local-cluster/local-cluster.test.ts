@@ -1,17 +1,32 @@
 /** The files and processes of a cluster on this machine, without real nodes. */
-import path from 'node:path';
-import net from 'node:net';
-import { beforeEach, afterEach, describe, it, expect, vi } from 'vitest';
-import { mkdtempSync, rmSync, statSync, writeFileSync, mkdirSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { type ClusterFile, writeClusterFile, readClusterFile, clusterFileIn, clusterIn, nodePlaces, nodeArguments } from '../../../src/admin/local-cluster/cluster-file.js';
-import { nextSteps } from '../../../cmd/restore.js';
-import { clusterCommand } from '../../../src/admin/own-command.js';
-import { LocalCluster } from '../../../src/admin/local-cluster/local-cluster.js';
-import { scaleCluster } from '../../../src/admin/local-cluster/scale.js';
-import { signalNode, spawnNode, processState, waitForEnd, pidOf } from '../../../src/admin/local-cluster/node-process.js';
-import { waitFor } from '../../system/harness.js';
+
 import { spawn } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import net from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { nextSteps } from '../../../cmd/restore.js';
+import {
+  type ClusterFile,
+  clusterFileIn,
+  clusterIn,
+  nodeArguments,
+  nodePlaces,
+  readClusterFile,
+  writeClusterFile,
+} from '../../../src/admin/local-cluster/cluster-file.js';
+import { LocalCluster } from '../../../src/admin/local-cluster/local-cluster.js';
+import {
+  pidOf,
+  processState,
+  signalNode,
+  spawnNode,
+  waitForEnd,
+} from '../../../src/admin/local-cluster/node-process.js';
+import { scaleCluster } from '../../../src/admin/local-cluster/scale.js';
+import { clusterCommand } from '../../../src/admin/own-command.js';
+import { waitFor } from '../../system/harness.js';
 
 let dir: string;
 beforeEach(() => {
