@@ -1,7 +1,7 @@
 /** Shows a value of a type for which the console has no table of members, as JSON. */
 import { useMemo } from 'preact/hooks';
-import type { KeyFacts } from '../../../src/features/http/shapes/key-facts.js';
 import type { CollectionAnswer } from '../../../src/features/http/shapes/keys.js';
+import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
 import { usePolled } from '../../data/poll.js';
 import { Empty } from '../../parts/empty.js';
 import { Content } from './content.js';
