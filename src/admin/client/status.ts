@@ -4,12 +4,13 @@
  */
 
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
-import type { ProcessState } from '../local-cluster/node-process.js';
 import { ask } from './ask.js';
 import { parseInfo } from './info.js';
 import type { Login } from './login.js';
 import { errorForPeople } from './refusals.js';
 import { TlsError } from './tls-options.js';
+
+export type ProcessState = 'running' | 'paused' | 'down';
 
 export interface Endpoint {
   readonly id: string;

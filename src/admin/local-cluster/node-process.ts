@@ -2,6 +2,7 @@
  * Starts, signals and monitors the node processes of a cluster on this machine. A pid file contains
  * the process id and the start time of the process, so that a reused id is never signalled.
  */
+
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import {
   closeSync,
@@ -14,10 +15,9 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ProcessState } from '../client/status.js';
 import { ownScript } from '../own-command.js';
 import { type ClusterFile, type NodePlace, nodeArguments } from './cluster-file.js';
-
-export type ProcessState = 'running' | 'paused' | 'down';
 
 interface PidFile {
   readonly pid: number;
