@@ -84,19 +84,17 @@ export class LogRunner {
 
   constructor(private readonly options: LogRunnerOptions) {
     const { recovered, parts, clock, logClock, logStore, transport, groupId } = options;
-    const { state, consensus, operations } = parts;
+    const { state, consensus, queue, sharedSettings } = parts;
     const { log } = recovered;
     const replayThrough = log.beforeIndex + log.entries.length;
     const loadedThrough = Math.min(log.hardState.commit, replayThrough);
     const { arrivals } = this;
-    const onApplied = (index: LogIndex, bytes: number) => this.snapshotter.applied(index, bytes);
-    const applied = { replayThrough, loadedThrough, onApplied };
     this.driver = new RaftDriver({
       core: new RaftCore(raftConfig(options), log),
       logStore,
       transport,
       clock,
-      applier: new Applier({ ...parts, ...applied, logClock, arrivals }),
+      applier: this.makeApplier(replayThrough, loadedThrough),
       arrivals,
       configuration: log.snapshot?.configuration ?? emptyConfiguration,
       readFloor: () => parts.readTime.floor(),
@@ -123,7 +121,7 @@ export class LogRunner {
       isLoading: () => state.loading,
       onError: options.onError,
     });
-    this.pulse = new Pulse({ state, consensus, operations, now: () => logClock.now() });
+    this.pulse = new Pulse({ state, consensus, queue, now: () => logClock.now() });
     this.correction = new WallCorrection({ state, consensus, clock, wallMs: options.wallMs });
     this.touches = new Touches({
       state,
@@ -135,7 +133,8 @@ export class LogRunner {
     });
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = new LeadershipRecorder({
-      ...parts,
+      state,
+      sharedSettings,
       clock,
       isFirst: () => this.settingsProposed,
       ownUncertain: () => parts.report.uncertainWrites(),
@@ -152,20 +151,43 @@ export class LogRunner {
     this.driver.schedule();
   }
 
+  private makeApplier(replayThrough: LogIndex, loadedThrough: LogIndex): Applier {
+    const { parts, logClock } = this.options;
+    const { state, consensus, hooks, queue, reads, sent, proposer, sharedSettings, logWatch } =
+      parts;
+    return new Applier({
+      state,
+      consensus,
+      hooks,
+      queue,
+      reads,
+      sent,
+      proposer,
+      sharedSettings,
+      logWatch,
+      logClock,
+      arrivals: this.arrivals,
+      onApplied: (index, bytes) => this.snapshotter.applied(index, bytes),
+      replayThrough,
+      loadedThrough,
+    });
+  }
+
   tick(): void {
-    const { group, operations, received, sharedSettings } = this.options.parts;
+    const { parts } = this.options;
+    const { group, proposer, received, sharedSettings } = parts;
     this.driver.tick();
     this.pulse.tick();
     group.tick();
     // While other nodes may be busy with a long entry, their silence does not count.
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
     received.resume();
-    operations.tick();
+    proposer.tick(parts.lags || this.driver.core.peersMayBeBusy);
     this.writeFirstSettings();
     this.ticks++;
     if (this.ticks % checkTicks === 0) {
       this.changeMembers();
-      this.options.parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
+      parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
       this.recorder.check(this.driver.core);
       this.raiseLevel();
       this.correction.check();
@@ -188,14 +210,14 @@ export class LogRunner {
 
   /** Handles a message of the layer above Raft. */
   application(from: NodeId, kind: number, reader: ByteReader): void {
-    const { operations, received, sharedSettings } = this.options.parts;
+    const { sent, received, sharedSettings } = this.options.parts;
     switch (kind) {
       case ApplicationKind.touches:
         return this.touches.received(reader);
       case ApplicationKind.forwardBatch:
         return received.received(from, reader);
       case ApplicationKind.forwardBatchRefused:
-        return operations.batchRefused(from, reader);
+        return sent.refused(from, reader);
       case ApplicationKind.sharedChange:
         return sharedSettings.changes.requested(from, reader);
       case ApplicationKind.sharedChanged:
@@ -210,8 +232,8 @@ export class LogRunner {
   }
 
   peerDown(peer: NodeId): void {
-    const { operations, received, sharedSettings } = this.options.parts;
-    operations.peerDown(peer);
+    const { sent, received, sharedSettings } = this.options.parts;
+    sent.peerDown(peer);
     received.peerDown(peer);
     sharedSettings.changes.peerDown(peer);
     this.driver.act((core) => {
@@ -278,13 +300,16 @@ export class LogRunner {
       if ((core.status().election?.before ?? null) === null)
         parts.hooks.electedFirst(core.lastLogIndex);
       parts.users.leads(core);
+      parts.state.whenApplied(core.lastLogIndex, () => {
+        if (parts.users.appliedThrough(parts.state.machine.appliedIndex)) parts.signal.changed();
+      });
       this.recorder.elected();
     } else {
       parts.sharedSettings.leadershipLost();
       this.recorder.leadershipLost();
     }
     parts.group.roleChanged();
-    parts.operations.roleChanged(change);
+    parts.proposer.roleChanged(change);
     parts.consensus.roleChanged();
     parts.signal.changed();
     onRole(change);

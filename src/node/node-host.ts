@@ -136,7 +136,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const sendApplication = (to: NodeId, ...payload: readonly Uint8Array[]) =>
       this.transport.sendApplication(to, theGroupId, ...payload);
     this.parts = new NodeParts({
-      ...{ self: id, clusterId, clock, settings },
+      self: id,
+      clusterId,
+      clock,
+      settings,
       logClock: this.logClock,
       randomU32: () => chance.below(2 ** 32),
       view: this.view,
@@ -165,14 +168,26 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       membership,
       clock,
     });
-    this.server = adapters.server({ ...this.parts, broadcast, questions, membership });
+    const { group, sharedSettings, report } = this.parts;
+    this.server = adapters.server({
+      group,
+      sharedSettings,
+      report,
+      broadcast,
+      questions,
+      membership,
+    });
   }
 
   private makeMembership(): MemberChanges {
     const { reconciler, view, spares, clock } = this;
     const { holds: operations } = this.parts;
     return new MemberChanges({
-      ...{ reconciler, view, operations, spares, clock },
+      reconciler,
+      view,
+      operations,
+      spares,
+      clock,
       driver: () => this.driver,
     });
   }
@@ -211,7 +226,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const shared = (name: string) => parts.state.machine.clusterSetting(name);
     const replaceAfter = () => shared('replace-after') ?? settings.get('replace-after');
     return new Spares({
-      ...{ clock, reconciler, logger: this.hooks.logger },
+      clock,
+      reconciler,
+      logger: this.hooks.logger,
       clusterId: () => this.directory.identity.clusterId,
       replaceAfterMs: () => 1000 * Number(replaceAfter()),
       electionTimeoutMs: settings.number('election-timeout-ms'),
@@ -322,7 +339,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private makeLogOpener(stores: Stores): LogOpener {
     const { config, directory, parts, hooks } = this;
     return new LogOpener({
-      ...stores,
+      logStore: stores.logStore,
+      snapshotStore: stores.snapshotStore,
       config,
       directory,
       loading: parts.state.loadingProgress,
@@ -340,7 +358,14 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const { clock, hooks, view, reconciler, peerManager, parts, server } = this;
     const { broadcast, questions, wallClocks } = this;
     return new PeerEvents({
-      ...{ clock, view, reconciler, peerManager, server, broadcast, questions, wallClocks },
+      clock,
+      view,
+      reconciler,
+      peerManager,
+      server,
+      broadcast,
+      questions,
+      wallClocks,
       logger: hooks.logger,
       signal: parts.signal,
       runner: () => this.runner,
@@ -432,7 +457,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       groupId: theGroupId,
       recovered,
       parts: this.parts,
-      ...stores,
+      logStore: stores.logStore,
+      snapshotStore: stores.snapshotStore,
       wake: () => this.ticker.wake(),
       transport: this.transport,
       clock,

@@ -5,20 +5,24 @@
 import type { Clock } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import type { Settings } from '../settings/settings.js';
+import { BatchWriter } from '../statemachine/batch-format.js';
 import { AppliedState } from './consensus/applied-state.js';
 import { ChangeSignal } from './consensus/change-signal.js';
 import { Consensus } from './consensus/consensus.js';
 import { LogWatch } from './consensus/log-watch.js';
 import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
-import { Executor } from './operations/executor.js';
 import { Freshness } from './operations/freshness.js';
 import { Hooks } from './operations/hooks.js';
 import { UncertainCounts } from './operations/lost-operations.js';
-import { PendingOperations } from './operations/pending-operations.js';
+import { OperationQueue } from './operations/operation-queue.js';
+import { Proposer } from './operations/proposer.js';
+import { ReadExecutor } from './operations/read-executor.js';
 import { ReadTime } from './operations/read-time.js';
 import { ReceivedBatches } from './operations/received-batches.js';
 import { ReplicatedGroup } from './operations/replicated-group.js';
+import { SentBatches } from './operations/sent-batches.js';
+import { WaitingReads } from './operations/waiting-reads.js';
 import type { ClusterLevel } from './shared-settings/cluster-level.js';
 import { CurrentUsers } from './shared-settings/current-users.js';
 import { LastLeader } from './shared-settings/last-leader.js';
@@ -50,6 +54,13 @@ export interface NodePartsOptions {
 
 /** Number of election timeouts after which forwarded requests to a silent leader fail. */
 const answerElections = 5;
+/**
+ * Number of election timeouts after which operations at a follower fail if no leader answers. A new
+ * leader may need two of them, and some time to begin.
+ */
+const patienceElections = 3;
+/** Number of heartbeat intervals after which an unconfirmed read is requested again. */
+const silentHeartbeats = 3;
 
 export class NodeParts {
   readonly signal = new ChangeSignal();
@@ -57,12 +68,17 @@ export class NodeParts {
   readonly lost = new UncertainCounts();
   readonly lastLeader = new LastLeader();
   readonly state: AppliedState;
+  readonly hooks: Hooks;
   readonly consensus: Consensus;
   readonly logWatch: LogWatch;
   readonly readTime: ReadTime;
+  readonly freshness: Freshness;
   readonly holds: Holds;
-  readonly hooks: Hooks;
-  readonly operations: PendingOperations;
+  readonly executor: ReadExecutor;
+  readonly queue: OperationQueue;
+  readonly reads: WaitingReads;
+  readonly sent: SentBatches;
+  readonly proposer: Proposer;
   readonly group: ReplicatedGroup;
   readonly received: ReceivedBatches;
   readonly sharedSettings: ReplicatedSettings;
@@ -70,80 +86,192 @@ export class NodeParts {
   /** Null until the node has a log. */
   snapshotter: Snapshotter | null = null;
 
-  /** Each part uses only those that are created before it. */
-  constructor(options: NodePartsOptions) {
-    const { clock, settings, sendApplication: send } = options;
-    const { signal, users, lost, lastLeader } = this;
-    const state = new AppliedState(clock, signal);
-    const consensus = new Consensus({ ...options, state });
-    const logWatch = new LogWatch({ clock, consensus, state });
-    const freshness = new Freshness({
+  /** Each part uses only those that are created before it, except in callbacks. */
+  constructor(private readonly options: NodePartsOptions) {
+    const { clock, logClock, randomU32 } = options;
+    const state = new AppliedState(clock, this.signal);
+    const hooks = new Hooks(state, this.signal);
+    const consensus = new Consensus({ state, logClock, randomU32 });
+    this.state = state;
+    this.hooks = hooks;
+    this.consensus = consensus;
+    this.logWatch = new LogWatch({ clock, consensus, state });
+    this.readTime = new ReadTime({ state, consensus, clock, logClock });
+    this.freshness = new Freshness({
       clock,
       contact: () => consensus.core?.contact ?? null,
       lastApplied: () => consensus.core?.lastApplied ?? 0,
     });
-    const holds = new Holds({
+    this.holds = new Holds({
       clock,
-      isIdle: () => this.operations.isEmpty && this.sharedSettings.isIdle,
-      onRelease: () => signal.changed(),
+      isIdle: () => this.queue.isEmpty && this.sharedSettings.isIdle,
+      onRelease: () => this.signal.changed(),
     });
-    const hooks = new Hooks(state, signal);
-    const timeoutTicks = (answerElections * settings.number('election-timeout-ms')) / tickMs;
-    const known = {
-      signal,
-      users,
-      lost,
-      lastLeader,
-      state,
-      consensus,
-      freshness,
-      holds,
-      hooks,
-    };
-    const common = { ...options, ...known };
-    const readTime = new ReadTime(common);
-    const executor = new Executor(common);
-    const settingsApplied = () => users.known && state.machine.settingsInitialised;
-    const { view } = options;
-    const sending = {
-      ...common,
-      send,
-      isConnected: (node: NodeId) => view.isConnected(node),
-      mayLog: () => settingsApplied() && !holds.isActive,
-    };
-    const operations = new PendingOperations({ ...common, executor, readTime, sending });
-    const paths = { executor, operations, settingsApplied };
-    const group = new ReplicatedGroup({ ...common, ...paths });
-    // A new leader will be ready soon. Its own clients wait too.
-    const isHeld = () => group.isHeld || (group.isLeader && !settingsApplied());
-    const refusal = () => group.batchRefusal;
-    this.received = new ReceivedBatches({ ...common, group, operations, isHeld, refusal, send });
-    signal.watch(() => {
-      this.received.resume();
-    });
-    this.sharedSettings = new ReplicatedSettings({ ...common, operations, timeoutTicks });
-    this.report = new StateReport({
-      ...common,
-      logWatch,
-      snapshotter: () => this.snapshotter,
-      plainTextPeers: options.plainTextPeers,
-      clockAheadMs: options.clockAheadMs,
-    });
-    this.state = state;
-    this.consensus = consensus;
-    this.logWatch = logWatch;
-    this.readTime = readTime;
-    this.holds = holds;
-    this.hooks = hooks;
-    this.operations = operations;
-    this.group = group;
+    this.executor = new ReadExecutor({ state, hooks, clock, logClock, randomU32 });
+    const { answer, prefetch } = this.executor;
+    const later = (run: () => void) => clock.nextIteration(run);
+    this.queue = new OperationQueue(new BatchWriter(), answer, prefetch, later);
+    this.sent = this.makeSent();
+    state.onReplaced(() => this.sent.stateReplaced());
+    this.reads = this.makeReads();
+    this.proposer = this.makeProposer();
+    this.group = this.makeGroup();
+    this.received = this.makeReceived();
+    this.signal.watch(() => this.received.resume());
+    this.sharedSettings = this.makeSharedSettings();
+    this.report = this.makeReport();
   }
 
   /** True if no client waits and no tick is needed to learn more about the cluster. */
   get isCalm(): boolean {
-    const { operations, received, group, sharedSettings } = this;
-    const isAnswered = operations.isEmpty && received.isIdle;
-    const isIdle = isAnswered && !group.isHeld && sharedSettings.isIdle;
+    const { queue, received, group, sharedSettings } = this;
+    const isIdle = queue.isEmpty && received.isIdle && !group.isHeld && sharedSettings.isIdle;
     return isIdle && sharedSettings.settingsKnown === 'current';
+  }
+
+  /** True while this node has contact to the leader, and has not applied what that has logged. */
+  get lags(): boolean {
+    const isFresh = this.freshness.isWithin(this.options.settings.number('election-timeout-ms'));
+    return this.consensus.leader !== null && !isFresh;
+  }
+
+  /** See AdmissionOptions. */
+  private readonly settingsApplied = () =>
+    this.users.known && this.state.machine.settingsInitialised;
+
+  private ticksOf(count: number, setting: 'election-timeout-ms' | 'heartbeat-interval-ms'): number {
+    return (count * this.options.settings.number(setting)) / tickMs;
+  }
+
+  private makeSent(): SentBatches {
+    const { clock, randomU32, view, sendApplication: send } = this.options;
+    const { queue, consensus, state, users, signal, lost, holds } = this;
+    return new SentBatches({
+      queue,
+      consensus,
+      state,
+      users,
+      signal,
+      lost,
+      clock,
+      randomU32,
+      send,
+      isConnected: (node) => view.isConnected(node),
+      mayLog: () => this.settingsApplied() && !holds.isActive,
+      patienceTicks: this.ticksOf(patienceElections, 'election-timeout-ms'),
+    });
+  }
+
+  private makeReads(): WaitingReads {
+    const { queue, executor, state, consensus } = this;
+    return new WaitingReads({
+      queue,
+      executor,
+      state,
+      consensus,
+      scheduleIterationEnd: () => this.proposer.scheduleIterationEnd(),
+      startedMs: this.options.clock.wallMs(),
+      silenceTicks: this.ticksOf(silentHeartbeats, 'heartbeat-interval-ms'),
+      patienceTicks: this.ticksOf(patienceElections, 'election-timeout-ms'),
+    });
+  }
+
+  private makeProposer(): Proposer {
+    const { clock, randomU32 } = this.options;
+    const { state, consensus, hooks, queue, reads, sent, lost, readTime } = this;
+    return new Proposer({
+      clock,
+      randomU32,
+      state,
+      consensus,
+      hooks,
+      queue,
+      reads,
+      sent,
+      lost,
+      readTime,
+    });
+  }
+
+  private makeGroup(): ReplicatedGroup {
+    const { clock, settings, view, level, leaseValid } = this.options;
+    const { state, consensus, signal, holds, hooks, freshness, users } = this;
+    const { executor, queue, reads, proposer, settingsApplied } = this;
+    return new ReplicatedGroup({
+      clock,
+      settings,
+      view,
+      level,
+      leaseValid,
+      state,
+      consensus,
+      signal,
+      holds,
+      hooks,
+      freshness,
+      users,
+      executor,
+      queue,
+      reads,
+      proposer,
+      settingsApplied,
+    });
+  }
+
+  private makeReceived(): ReceivedBatches {
+    const { clock, level, sendApplication: send } = this.options;
+    const { consensus, proposer, group, state, users } = this;
+    return new ReceivedBatches({
+      clock,
+      level,
+      send,
+      consensus,
+      proposer,
+      group,
+      state,
+      users,
+      // A new leader will be ready soon. Its own clients wait too.
+      isHeld: () => group.isHeld || (group.isLeader && !this.settingsApplied()),
+      refusal: () => group.batchRefusal,
+    });
+  }
+
+  private makeSharedSettings(): ReplicatedSettings {
+    const { clock, sendApplication } = this.options;
+    const { state, consensus, signal, users, freshness, holds } = this;
+    return new ReplicatedSettings({
+      clock,
+      sendApplication,
+      state,
+      consensus,
+      signal,
+      users,
+      freshness,
+      holds,
+      proposeGathered: () => this.proposer.proposeGathered(),
+      catchUp: () => this.group.catchUp(),
+      timeoutTicks: this.ticksOf(answerElections, 'election-timeout-ms'),
+    });
+  }
+
+  private makeReport(): StateReport {
+    const { self, clusterId, clock, level, plainTextPeers, clockAheadMs } = this.options;
+    const { freshness, holds, lost, lastLeader, state, consensus, logWatch } = this;
+    return new StateReport({
+      self,
+      clusterId,
+      clock,
+      level,
+      plainTextPeers,
+      clockAheadMs,
+      freshness,
+      holds,
+      lost,
+      lastLeader,
+      state,
+      consensus,
+      logWatch,
+      snapshotter: () => this.snapshotter,
+    });
   }
 }

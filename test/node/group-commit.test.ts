@@ -57,7 +57,9 @@ describe('group commit', () => {
     const most = limits.batchesInFlightMax;
     for (let value = 0; value < most + 1; value++) write(value);
     expect(proposed).toHaveLength(most);
-    leader.operations.committedThrough(1);
+    leader.applier.committed([
+      { index: 1, term: 1, kind: 'noop', data: new Uint8Array(0), configuration: null },
+    ]);
     clock.turn();
     expect([proposed.length, applied]).toEqual([most + 1, 0]);
   });
@@ -68,6 +70,6 @@ describe('group commit', () => {
     refuses = true;
     while (applied < proposed.length) applyNext();
     expect(replies()).toMatch(/^(\+OK\r\n){3}-TRYAGAIN [^\r]*\r\n$/);
-    expect(leader.operations.isEmpty).toBe(true);
+    expect(leader.queue.isEmpty).toBe(true);
   });
 });

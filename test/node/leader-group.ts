@@ -70,5 +70,5 @@ export function leaderGroup(
     replayThrough: 0,
     loadedThrough: 0,
   });
-  return { ...parts, isCalm: parts.isCalm, applier };
+  return Object.assign(parts, { applier });
 }

@@ -25,8 +25,8 @@ export const pendingAt = (node: TestNode) =>
   clientsOf(node).reduce((sum, { pending }) => sum + pending, 0);
 
 /** Returns a function that counts the writes that the node has logged or forwarded since. */
-export function countWrites({ parts: { operations } }: TestNode): () => number {
-  const spies = [vi.spyOn(operations, 'write'), vi.spyOn(operations, 'sendWrite')];
+export function countWrites({ parts: { proposer } }: TestNode): () => number {
+  const spies = [vi.spyOn(proposer, 'write'), vi.spyOn(proposer, 'sendWrite')];
   const calls = () => spies.reduce((sum, { mock }) => sum + mock.calls.length, 0);
   const before = calls();
   return () => calls() - before;

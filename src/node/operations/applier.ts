@@ -1,22 +1,27 @@
 /**
  * Applies committed entries to the state of this node, one at a time when the driver asks for it.
- * Commands of this node's clients are answered when they are applied (requirements 27, 29). Then
- * the parts that follow the log are notified: shared settings, the log clock, snapshots, and reads
- * that waited for this index.
+ * The OperationQueue says which commands are of this node's clients, and these are answered when
+ * they are applied (requirements 27, 29). Then the parts that follow the log are notified: shared
+ * settings, the log clock, snapshots, and whatever waited for this index.
  */
+import { assert } from '../../errors.js';
+import type { Origin } from '../../group/group.js';
 import type { ReadReady } from '../../raft/effects.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
+import { nullSink } from '../../resp/reply-sink.js';
 import type { AppliedState } from '../consensus/applied-state.js';
-import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { LogWatch } from '../consensus/log-watch.js';
 import type { EntryApplier } from '../consensus/raft-driver.js';
-import type { CurrentUsers } from '../shared-settings/current-users.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Arrivals } from '../time/arrivals.js';
 import type { LogClock } from '../time/log-clock.js';
-import type { PendingOperations } from './pending-operations.js';
+import type { Hooks } from './hooks.js';
+import type { OperationQueue } from './operation-queue.js';
+import type { Proposer } from './proposer.js';
 import { staleMs } from './pulse.js';
+import type { SentBatches } from './sent-batches.js';
+import type { WaitingReads } from './waiting-reads.js';
 
 /** Approximate disk space that an entry needs in addition to its data. */
 const entryOverheadBytes = 64;
@@ -24,10 +29,12 @@ const entryOverheadBytes = 64;
 export interface ApplierOptions {
   readonly consensus: Pick<Consensus, 'isLeader'>;
   readonly state: AppliedState;
-  readonly operations: PendingOperations;
-  readonly sharedSettings: Pick<ReplicatedSettings, 'check' | 'appliedThrough' | 'settingsKnown'>;
-  readonly users: Pick<CurrentUsers, 'appliedThrough'>;
-  readonly signal: Pick<ChangeSignal, 'changed'>;
+  readonly hooks: Pick<Hooks, 'meter' | 'applyingOrigin'>;
+  readonly queue: OperationQueue;
+  readonly reads: Pick<WaitingReads, 'ready' | 'appliedThrough'>;
+  readonly sent: Pick<SentBatches, 'search'>;
+  readonly proposer: Pick<Proposer, 'scheduleIterationEnd'>;
+  readonly sharedSettings: Pick<ReplicatedSettings, 'check' | 'settingsKnown'>;
   readonly logClock: LogClock;
   readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
   readonly arrivals: Pick<Arrivals, 'take'>;
@@ -42,22 +49,25 @@ export interface ApplierOptions {
 export class Applier implements EntryApplier {
   constructor(private readonly options: ApplierOptions) {}
 
+  /** Commands that were collected in the meantime are proposed before the entries are applied. */
   committed(entries: readonly Entry[]): void {
-    const { logWatch, operations } = this.options;
+    const { logWatch, queue, proposer } = this.options;
     logWatch.committed(entries);
-    operations.committedThrough(entries[entries.length - 1]!.index);
+    queue.committedThrough(entries[entries.length - 1]!.index);
+    if (queue.hasForming) proposer.scheduleIterationEnd();
   }
 
   readReady(read: ReadReady): void {
-    this.options.operations.readReady(read);
+    this.options.reads.ready(read);
   }
 
   runReadsBefore(entry: Entry): boolean {
-    return this.options.operations.runReadsBefore(entry);
+    this.options.sent.search(entry);
+    return this.options.queue.runBefore(entry.index, entry.term);
   }
 
-  mayTakeLong(entry: Entry): boolean {
-    return this.options.operations.mayTakeLong(entry);
+  mayTakeLong({ index, term }: Entry): boolean {
+    return this.options.queue.mayTakeLong(index, term);
   }
 
   apply(entry: Entry): number | null {
@@ -72,14 +82,45 @@ export class Applier implements EntryApplier {
     return work;
   }
 
-  private applyCommands(entry: Entry): number {
-    const { state, operations, sharedSettings } = this.options;
+  /** Returns the amount of work. */
+  private applyCommands({ index, term, data }: Entry): number {
+    const { state, queue, sharedSettings } = this.options;
     const { machine } = state;
     const maintenanceBefore = machine.maintenanceWork;
-    const commands = operations.apply(entry);
+    let batch = queue.takeBatch(index, term);
+    const commands = machine.beginEntry(index, data);
+    let at = 0;
+    // An entry may have several batches that this node sent to the leader, between commands of
+    // others.
+    for (; batch !== null; batch = queue.takeBatch(index, term)) {
+      assert(at <= batch.first, 'two batches overlap in their entry');
+      assert(batch.first + batch.commands <= commands, 'a batch has more commands than its entry');
+      for (; at < batch.first; at++) machine.applyNext(nullSink);
+      queue.walk(batch, this.applyNext);
+      at += batch.commands;
+    }
+    for (; at < commands; at++) machine.applyNext(nullSink);
+    machine.endEntry();
     sharedSettings.check();
     return commands + machine.maintenanceWork - maintenanceBefore;
   }
+
+  /**
+   * Applies the next command of the current entry. `origin` is null if it belongs to a client of
+   * another node.
+   */
+  private readonly applyNext = (origin: Origin | null): void => {
+    const { state, hooks } = this.options;
+    const { machine } = state;
+    if (origin === null) return machine.applyNext(nullSink);
+    const { meter } = hooks;
+    hooks.applyingOrigin = origin;
+    const spec = machine.nextCommand();
+    const begun = meter === null ? 0 : meter.begin(spec, machine.commandArgs);
+    machine.apply(spec, origin.reply, origin.tracker);
+    meter?.end(origin, spec, machine.commandArgs, begun);
+    hooks.applyingOrigin = null;
+  };
 
   private observeTime(entry: Entry): void {
     const { state, consensus, sharedSettings, logClock, logWatch, arrivals } = this.options;
@@ -99,10 +140,9 @@ export class Applier implements EntryApplier {
   }
 
   appliedThrough(index: LogIndex): void {
-    const { state, operations, sharedSettings, users, signal, loadedThrough } = this.options;
-    sharedSettings.appliedThrough(index);
-    operations.appliedThrough(index);
-    if (users.appliedThrough(index)) signal.changed();
+    const { state, queue, reads, proposer, loadedThrough } = this.options;
+    reads.appliedThrough(index);
+    if (queue.hasForming) proposer.scheduleIterationEnd();
     if (state.waits.size > 0) state.endWaits(index);
     if (state.loading && index >= loadedThrough) state.loaded();
   }

@@ -3,14 +3,13 @@
  * was acknowledged before the command. So the client waits for that, and tries again.
  */
 
-import type { Origin, Refusal } from '../../group/group.js';
+import type { Operations, Origin, Refusal } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
-import type { PendingOperations } from './pending-operations.js';
 
 export interface MemoryRefusalsOptions {
   readonly clock: Pick<Clock, 'after'>;
-  readonly operations: Pick<PendingOperations, 'catchUp'>;
+  readonly group: Pick<Operations, 'catchUp'>;
   /** Notified when clients should try again. */
   readonly signal: Pick<ChangeSignal, 'changed'>;
 }
@@ -37,10 +36,10 @@ export class MemoryRefusals {
   }
 
   private async catchUp(origin: Origin): Promise<void> {
-    const { clock, operations, signal } = this.options;
+    const { clock, group, signal } = this.options;
     const wait = { isCurrent: false };
     this.waiting.set(origin, wait);
-    wait.isCurrent = await operations.catchUp();
+    wait.isCurrent = await group.catchUp();
     const forget = () => {
       if (this.waiting.get(origin) === wait) this.waiting.delete(origin);
     };

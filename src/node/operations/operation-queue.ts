@@ -13,6 +13,8 @@
  *   take effect in order.
  * - A read after a write of the same connection in the forming batch is part of that batch, between
  *   its commands.
+ *
+ * This class alone decides the order. Other parts report what has happened to a batch.
  */
 import { assert } from '../../errors.js';
 import type { Origin, SessionReadSpec } from '../../group/group.js';
@@ -44,7 +46,7 @@ export interface ReadSegment {
   needsRound: boolean;
 }
 
-export interface BatchSegment {
+interface BatchSegment {
   readonly kind: 'batch';
   readonly number: number;
   /**
@@ -70,6 +72,20 @@ export interface BatchSegment {
   mayTakeLong: boolean;
   index: LogIndex;
   term: Term;
+}
+
+/** A batch as other parts see it. Only the queue changes it. */
+export interface Batch {
+  readonly origins: readonly (Origin | null)[];
+  readonly marks: readonly number[];
+  readonly commands: number;
+  readonly first: number;
+}
+
+/** The entry that holds a batch. */
+export interface LogPosition {
+  readonly index: LogIndex;
+  readonly term: Term;
 }
 
 /** Commands that another node has sent to this leader for its clients, which that node answers. */
@@ -208,7 +224,9 @@ export class OperationQueue {
     mayTakeLong = false,
     isForwarded = false,
   ): void {
-    this.forming.isForwarded ||= isForwarded;
+    const isSameKind = this.forming.isForwarded === isForwarded;
+    assert(isSameKind || this.writer.isEmpty, 'a batch is both logged here and forwarded');
+    this.forming.isForwarded = isForwarded;
     this.writer.append(spec.opcode, args, origin.database);
     this.forming.origins.push(origin);
     this.forming.marks.push(commandMark);
@@ -220,6 +238,7 @@ export class OperationQueue {
   /** Adds commands of another node's clients, which a BatchWriter encoded, to the forming batch. */
   pushReceived(commands: ReceivedCommands, bytes: Uint8Array): void {
     const { count, sender, message, mayTakeLong } = commands;
+    assert(!this.forming.isForwarded, 'commands of another node would be forwarded again');
     this.writer.appendEncoded(bytes, count, sender, message);
     this.forming.received.push(commands);
     this.forming.mayTakeLong ||= mayTakeLong;
@@ -266,6 +285,7 @@ export class OperationQueue {
 
   /** Loads a waiting operation that is about to run or fail. */
   private takeWaiting(ops: DeferredOps, at: number): void {
+    assert(this.waiting > 0, 'a waiting operation is answered twice');
     ops.load(at, this.args);
     this.waiting--;
     this.waitingBytes -= bytesOf(this.args);
@@ -299,7 +319,8 @@ export class OperationQueue {
    * Records the log position of the batch. Null means that the log refused it, and each of its
    * writes is answered with `refusal` in order.
    */
-  batchLogged(place: { index: LogIndex; term: Term } | null, refusal: Uint8Array): void {
+  batchLogged(place: LogPosition | null, refusal: Uint8Array): void {
+    assert(!this.forming.isForwarded, 'a batch for the leader was logged here');
     // The number of a refused batch is reused, or operations would wait for a batch that is never
     // applied.
     const batch = this.endForming(place !== null);
@@ -321,15 +342,36 @@ export class OperationQueue {
   }
 
   /** Ends the forming batch, whose entry finishBatch() returned, because the leader will log it. */
-  batchSent(): BatchSegment {
+  batchSent(): Batch {
+    assert(this.forming.isForwarded, 'a batch for this log was sent to the leader');
     const batch = this.endForming(true);
     batch.isSent = true;
     this.segments.push(batch);
     return batch;
   }
 
-  /** Replaces a write of a batch, which will not be logged, by its reply. */
-  refuseWrite(batch: BatchSegment, at: number, reply: Uint8Array): void {
+  /** Records where the leader has logged a sent batch: after `first` commands of that entry. */
+  batchFound(sent: Batch, { index, term }: LogPosition, first: number): void {
+    const batch = unplaced(sent);
+    batch.index = index;
+    batch.term = term;
+    batch.first = first;
+  }
+
+  /** Records that this node has become the leader, and has logged a batch that was to be sent. */
+  batchLoggedHere(sent: Batch, { index, term }: LogPosition): void {
+    const batch = unplaced(sent);
+    batch.index = index;
+    batch.term = term;
+    batch.isForwarded = false;
+    // Its commands were not examined, as only a leader does that.
+    batch.mayTakeLong = true;
+  }
+
+  /** Replaces a write of a sent batch, which will not be logged, by its reply. */
+  refuseWrite(sent: Batch, at: number, reply: Uint8Array): void {
+    const batch = unplaced(sent);
+    assert(batch.marks[at] === commandMark, 'only a write can be refused');
     batch.marks[at] = batch.ops.pushReply(batch.origins[at]!, reply, 0);
     batch.commands--;
     this.waiting++;
@@ -340,8 +382,8 @@ export class OperationQueue {
    * Ends the wait for a batch that was sent to the leader. Its operations are answered with
    * `failure` as soon as the batches before it are settled.
    */
-  batchFailed(batch: BatchSegment, failure: BatchFailure): void {
-    batch.failure = failure;
+  batchFailed(sent: Batch, failure: BatchFailure): void {
+    unplaced(sent).failure = failure;
     this.settleFailed();
     this.runConfirmed();
   }
@@ -372,8 +414,13 @@ export class OperationQueue {
       const batch = this.segments[at] as BatchSegment | undefined;
       if (batch === undefined || batch.failure === null) return;
       this.segments[at] = this.repliesOf(batch, batch.failure);
-      this.settled = batch.number;
+      this.settle(batch);
     }
+  }
+
+  private settle({ number }: BatchSegment): void {
+    assert(number === this.settled + 1, 'batches are not settled in their order');
+    this.settled = number;
   }
 
   private repliesOf({ origins, marks, ops }: BatchSegment, failure: BatchFailure): ReadSegment {
@@ -516,7 +563,7 @@ export class OperationQueue {
    * Removes and returns the batch of this entry if it is the next one. Runs the reads before it.
    * Returns null if the next batch belongs to another entry.
    */
-  takeBatch(index: LogIndex, term: Term): BatchSegment | null {
+  takeBatch(index: LogIndex, term: Term): Batch | null {
     const at = this.segments.findIndex((segment) => segment.kind === 'batch');
     if (at < 0) return null;
     const batch = this.segments[at] as BatchSegment;
@@ -535,7 +582,8 @@ export class OperationQueue {
    * Goes through a batch in order. `command` applies the next command of the entry for `origin`,
    * which is null for a client of another node.
    */
-  walk(batch: BatchSegment, command: (origin: Origin | null) => void): void {
+  walk(taken: Batch, command: (origin: Origin | null) => void): void {
+    const batch = taken as BatchSegment;
     for (let at = 0; at < batch.origins.length; at++) {
       const origin = batch.origins[at]!;
       const mark = batch.marks[at]!;
@@ -547,11 +595,12 @@ export class OperationQueue {
         this.executeLoaded(batch.ops, mark);
         continue;
       }
+      assert(origin.pending > 0, 'a write is answered twice');
       origin.pending--;
       command(origin);
       origin.answered();
     }
-    this.settled = batch.number;
+    this.settle(batch);
     this.settleFailed();
     this.runConfirmed();
   }
@@ -678,6 +727,13 @@ export class OperationQueue {
   private reuse(ops: DeferredOps): void {
     if (this.spares.length < sparesMax) this.spares.push(ops.emptied());
   }
+}
+
+/** Returns a batch that batchSent() has returned, and whose entry is not known yet. */
+function unplaced(sent: Batch): BatchSegment {
+  const batch = sent as BatchSegment;
+  assert(batch.isSent && batch.index === 0, 'the batch was not sent, or is in the log already');
+  return batch;
 }
 
 /** Returns true if the commands of the batch may take effect. */

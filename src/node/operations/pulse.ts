@@ -8,7 +8,7 @@
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import { tickMs } from '../time/ticker.js';
-import type { PendingOperations } from './pending-operations.js';
+import type { OperationQueue } from './operation-queue.js';
 
 /** Maximum age of the newest timestamp in an idle log while there are deadlines. */
 export const staleMs = 10_000;
@@ -16,7 +16,7 @@ export const staleMs = 10_000;
 export interface PulseOptions {
   readonly state: Pick<AppliedState, 'machine' | 'loading'>;
   readonly consensus: Consensus;
-  readonly operations: Pick<PendingOperations, 'hasUnproposed'>;
+  readonly queue: Pick<OperationQueue, 'hasUnlogged'>;
   /** Returns the log's time. */
   readonly now: () => number;
 }
@@ -37,8 +37,8 @@ export class Pulse {
 
   /** Call it on every tick. */
   tick(): void {
-    const { state, consensus, operations } = this.options;
-    if (!consensus.isLeader || state.loading || operations.hasUnproposed) return;
+    const { state, consensus, queue } = this.options;
+    if (!consensus.isLeader || state.loading || queue.hasUnlogged) return;
     // There is one pulse at a time. The next one follows when this one is applied.
     if (consensus.isAhead) return;
     const { keyspace } = state.machine;

@@ -53,6 +53,7 @@ export class ReadBatch {
     return true;
   }
 
+  /** Call it before any operation that is not a read. */
   run(): void {
     if (this.ops.size === 0) return;
     this.last = null;

@@ -7,7 +7,8 @@ import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { Freshness } from './freshness.js';
-import type { PendingOperations } from './pending-operations.js';
+import type { OperationQueue } from './operation-queue.js';
+import type { ReadBatch } from './read-batch.js';
 import type { ReadConsistency, ReadFacts } from './read-path.js';
 
 export interface CurrentReadFactsOptions {
@@ -15,7 +16,8 @@ export interface CurrentReadFactsOptions {
   readonly consensus: Pick<Consensus, 'core'>;
   readonly level: Pick<ClusterLevel, 'refusal'>;
   readonly freshness: Pick<Freshness, 'isWithin'>;
-  readonly operations: Pick<PendingOperations, 'isFull' | 'isBehind'>;
+  readonly queue: Pick<OperationQueue, 'isFull'>;
+  readonly readBatch: Pick<ReadBatch, 'isBehind'>;
   readonly isHeld: () => boolean;
   readonly forwards: (origin: Origin) => boolean;
   readonly leaseValid: () => boolean;
@@ -91,7 +93,7 @@ export class CurrentReadFacts implements ReadFacts {
   }
 
   get isBehindOthers(): boolean {
-    return this.options.operations.isBehind(this.origin);
+    return this.options.readBatch.isBehind(this.origin);
   }
 
   get hasWhatClientSaw(): boolean {
@@ -99,6 +101,6 @@ export class CurrentReadFacts implements ReadFacts {
   }
 
   get isFull(): boolean {
-    return this.options.operations.isFull;
+    return this.options.queue.isFull;
   }
 }

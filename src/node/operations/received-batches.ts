@@ -19,13 +19,13 @@ import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
 import { HeldMessages } from './held-messages.js';
-import type { PendingOperations } from './pending-operations.js';
+import type { Proposer } from './proposer.js';
 import type { ReplicatedGroup } from './replicated-group.js';
 
 export interface ReceivedBatchesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly consensus: Consensus;
-  readonly operations: Pick<PendingOperations, 'writeReceived'>;
+  readonly proposer: Pick<Proposer, 'writeReceived'>;
   readonly group: GroupView & Pick<ReplicatedGroup, 'isNewestLevel' | 'raiseLevel'>;
   readonly level: Pick<ClusterLevel, 'refusal'>;
   readonly state: Pick<AppliedState, 'machine'>;
@@ -47,7 +47,7 @@ export class ReceivedBatches {
 
   constructor(private readonly options: ReceivedBatchesOptions) {
     const execute = (from: NodeId, reader: ByteReader) => this.execute(from, reader);
-    this.held = new HeldMessages({ ...options, execute });
+    this.held = new HeldMessages({ clock: options.clock, isHeld: options.isHeld, execute });
   }
 
   get isIdle(): boolean {
@@ -69,7 +69,7 @@ export class ReceivedBatches {
   }
 
   private execute(from: NodeId, reader: ByteReader): void {
-    const { consensus, operations } = this.options;
+    const { consensus, proposer } = this.options;
     const head = readBatchHead(reader);
     const newest = this.newest.get(from);
     // The follower knows from a later message that this one was lost.
@@ -88,7 +88,7 @@ export class ReceivedBatches {
     const logged = (index: LogIndex) =>
       consensus.driver!.act((core) => core.awaitedBy(from, index));
     const refused = () => refuse(isInTerm() ? overloadedText : null);
-    operations.writeReceived({ sender, message, ...examined, logged, refused }, bytes);
+    proposer.writeReceived({ sender, message, ...examined, logged, refused }, bytes);
   }
 
   /**

@@ -25,14 +25,16 @@ import type { Holds } from '../members/hold.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
 import { Admission } from './admission.js';
-import type { Executor } from './executor.js';
 import type { Freshness } from './freshness.js';
 import type { Hooks } from './hooks.js';
 import { MemoryRefusals } from './memory-refusals.js';
+import type { OperationQueue } from './operation-queue.js';
 import { PauseGuard } from './pause-guard.js';
-import type { PendingOperations } from './pending-operations.js';
+import type { Proposer } from './proposer.js';
+import type { ReadExecutor } from './read-executor.js';
 import { CurrentReadFacts } from './read-facts.js';
 import { chooseReadPath, type ReadConsistency } from './read-path.js';
+import type { WaitingReads } from './waiting-reads.js';
 
 export interface ReplicatedGroupOptions {
   readonly clock: Clock;
@@ -46,8 +48,10 @@ export interface ReplicatedGroupOptions {
   readonly view: ClusterView;
   readonly level: ClusterLevel;
   readonly users: Pick<CurrentUsers, 'mark'>;
-  readonly executor: Executor;
-  readonly operations: PendingOperations;
+  readonly executor: Pick<ReadExecutor, 'clockMs'>;
+  readonly queue: OperationQueue;
+  readonly reads: WaitingReads;
+  readonly proposer: Proposer;
   readonly leaseValid: () => boolean;
   /** See AdmissionOptions. */
   readonly settingsApplied: () => boolean;
@@ -67,8 +71,8 @@ export class ReplicatedGroup implements Group {
   private readonly answerWaits: (() => void)[] = [];
 
   constructor(private readonly options: ReplicatedGroupOptions) {
-    const { clock, settings, consensus, signal } = options;
-    this.hooks = options.hooks;
+    const { clock, settings, state, consensus, signal, level, hooks, queue, reads } = options;
+    this.hooks = hooks;
     this.followerWrites = settings.watch('follower-writes');
     this.pauseMsMax = settings.number('election-timeout-ms') / 2;
     this.afterPause = new PauseGuard({
@@ -77,11 +81,18 @@ export class ReplicatedGroup implements Group {
       answeredTicks: () => consensus.core!.leaseAgeTicks(),
       onSure: () => signal.changed(),
     });
-    this.memoryRefusals = new MemoryRefusals(options);
+    this.memoryRefusals = new MemoryRefusals({ clock, group: this, signal });
+    const { freshness, leaseValid, settingsApplied } = options;
     const isHeld = () => this.isHeld;
-    this.admission = new Admission({ ...options, isHeld });
+    this.admission = new Admission({ consensus, state, level, hooks, isHeld, settingsApplied });
     this.facts = new CurrentReadFacts({
-      ...options,
+      state,
+      consensus,
+      level,
+      freshness,
+      queue,
+      readBatch: reads.readBatch,
+      leaseValid,
       isHeld,
       forwards: (origin) => this.forwards(origin),
       readConsistency: settings.watch('read-consistency') as () => ReadConsistency,
@@ -95,7 +106,7 @@ export class ReplicatedGroup implements Group {
     if (refusal === 'not-leader' && this.forwardsWrite(origin, spec))
       return this.forward(origin, spec, args);
     if (refusal !== null) return refusal;
-    if (!this.options.operations.write(origin, spec, args)) return null;
+    if (!this.options.proposer.write(origin, spec, args)) return null;
     const { followers } = this.hooks;
     for (let at = 0; at < followers.length; at++)
       followers[at]!.follow(spec, args, origin.database);
@@ -104,13 +115,13 @@ export class ReplicatedGroup implements Group {
 
   writeAsLeader(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
     const refusal = this.admit(origin, spec, args);
-    if (refusal === null) this.options.operations.write(origin, spec, args);
+    if (refusal === null) this.options.proposer.write(origin, spec, args);
     return refusal;
   }
 
   /** Returns null if this node can add the write to its log now. */
   private admit(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
-    this.options.operations.runReadBatch();
+    this.options.reads.readBatch.run();
     const refusal = this.admission.write(spec, args, origin.database);
     if (refusal !== null) return refusal;
     // If the whole cluster works at the newest level, no command can need a higher one.
@@ -146,16 +157,16 @@ export class ReplicatedGroup implements Group {
   }
 
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
-    const { operations } = this.options;
-    operations.runIfInterleaved(origin);
+    const { reads } = this.options;
+    reads.readBatch.runIfInterleaved(origin);
     const path = chooseReadPath(this.facts.of(origin, spec, args));
     switch (path) {
       case 'now':
-        operations.readNow(origin, spec, args);
+        reads.answerNow(origin, spec, args);
         return null;
       case 'when-applied':
       case 'when-confirmed':
-        operations.read(origin, spec, args, path === 'when-applied');
+        reads.push(origin, spec, args, path === 'when-applied');
         return null;
       default:
         return path;
@@ -180,7 +191,7 @@ export class ReplicatedGroup implements Group {
    * the client when it applies the entry (SentBatches).
    */
   private forward(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
-    const { level, view, consensus, operations } = this.options;
+    const { level, view, consensus, proposer } = this.options;
     const tooNew = level.refusal(spec, args);
     if (tooNew !== null) return tooNew;
     const leader = consensus.leader!;
@@ -191,8 +202,8 @@ export class ReplicatedGroup implements Group {
     const lack = this.admission.memory(spec, args, origin.database);
     const refusal = this.memoryRefusals.judge(origin, lack);
     if (refusal !== null) return refusal;
-    if (!operations.hasUnsent && !operations.maySend) return 'overloaded';
-    operations.sendWrite(origin, spec, args, raisesLevel);
+    if (!proposer.maySend) return 'overloaded';
+    proposer.sendWrite(origin, spec, args, raisesLevel);
     return null;
   }
 
@@ -202,13 +213,19 @@ export class ReplicatedGroup implements Group {
   }
 
   defer(origin: Origin, bytes: Uint8Array): void {
-    const { operations } = this.options;
-    operations.runReadBatch();
-    operations.reply(origin, bytes);
+    const { queue, reads, proposer } = this.options;
+    reads.readBatch.run();
+    if (origin.pending === 0) origin.reply.raw(bytes);
+    else queue.pushReply(origin, bytes);
+    proposer.scheduleIterationEnd();
   }
 
   catchUp(): Promise<boolean> {
-    return this.options.operations.catchUp();
+    const { consensus, state, holds, queue, reads } = this.options;
+    // A leader that is transferring leadership has applied everything that it acknowledged.
+    if (consensus.isLeader && holds.isActive) return Promise.resolve(true);
+    if (consensus.driver === null || state.loading || queue.isFull) return Promise.resolve(false);
+    return new Promise((resolve) => reads.pushCatchUp(resolve));
   }
 
   tick(): void {
@@ -222,10 +239,10 @@ export class ReplicatedGroup implements Group {
 
   /** True while operations for the leader must wait. */
   get isHeld(): boolean {
-    const { holds, operations } = this.options;
+    const { holds, proposer } = this.options;
     if (holds.isActive) return true;
     // Writes that were sent to the last leader come first.
-    return this.isLeader && (this.afterPause.isUnsure || operations.hasSent);
+    return this.isLeader && (this.afterPause.isUnsure || proposer.hasSent);
   }
 
   get isLeader(): boolean {

@@ -42,11 +42,14 @@ import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
 import { asError, lostReplies, type UncertainCounts } from './lost-operations.js';
-import type { BatchFailure, BatchSegment, OperationQueue } from './operation-queue.js';
+import type { Batch, BatchFailure, OperationQueue } from './operation-queue.js';
 import { withoutDenied } from './without-denied.js';
 
 export interface SentBatchesOptions {
-  readonly queue: Pick<OperationQueue, 'batchFailed' | 'batchesSkipped' | 'refuseWrite'>;
+  readonly queue: Pick<
+    OperationQueue,
+    'batchFound' | 'batchLoggedHere' | 'batchFailed' | 'batchesSkipped' | 'refuseWrite'
+  >;
   readonly consensus: Consensus;
   readonly state: Pick<AppliedState, 'receivedBytes'> & {
     readonly machine: Pick<StateMachine, 'appliedIndex'>;
@@ -77,7 +80,7 @@ export interface CheckedUsers {
 }
 
 interface SentBatch {
-  readonly segment: BatchSegment;
+  readonly segment: Batch;
   /** The entry, with a time stamp that is set when this node logs it itself. */
   payload: Uint8Array;
   /** The users with which its commands were checked. */
@@ -148,7 +151,7 @@ export class SentBatches {
    * Sends a batch. `payload` is its encoded entry, and `users` are those with which its commands
    * were checked.
    */
-  add(segment: BatchSegment, payload: Uint8Array, users: CheckedUsers, raisesLevel = false): void {
+  add(segment: Batch, payload: Uint8Array, users: CheckedUsers, raisesLevel = false): void {
     if (this.isEmpty) this.waitedTicks = 0;
     const state = { message: 0, hasWaited: false, isRefused: false, raisesLevel };
     const batch: SentBatch = { segment, payload, users, ...state };
@@ -235,13 +238,8 @@ export class SentBatches {
       const stamp = consensus.stamp();
       restampBatch(payload, stamp, randomU32());
       const proposal = consensus.propose(payload, stamp, batchRoomBytes);
-      if (proposal.ok) {
-        segment.isForwarded = false;
-        // Only a leader examines what it receives.
-        segment.mayTakeLong = true;
-        segment.index = proposal.index;
-        segment.term = proposal.term;
-      } else this.options.queue.batchFailed(segment, unlogged);
+      if (proposal.ok) this.options.queue.batchLoggedHere(segment, proposal);
+      else this.options.queue.batchFailed(segment, unlogged);
     }
     this.isLogging = false;
     this.remove(0, batches.length);
@@ -272,7 +270,7 @@ export class SentBatches {
     for (const mark of reader.marksOf(this.sender)) this.found(mark, entry);
   }
 
-  private found({ message, first }: BatchMark, { index, term }: Entry): void {
+  private found({ message, first }: BatchMark, entry: Entry): void {
     this.waitedTicks = 0;
     if (message === this.probe) {
       this.endDoubt();
@@ -281,10 +279,7 @@ export class SentBatches {
     const at = this.batches.findIndex((batch) => batch.message === message);
     // It was answered already, because there was no progress for too long.
     if (at < 0) return;
-    const { segment } = this.batches[at]!;
-    segment.index = index;
-    segment.term = term;
-    segment.first = first;
+    this.options.queue.batchFound(this.batches[at]!.segment, entry, first);
     for (const earlier of this.batches.slice(0, at)) {
       this.options.queue.batchFailed(earlier.segment, unlogged);
     }

@@ -18,14 +18,14 @@ import { nullSink } from '../../resp/reply-sink.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { Consensus } from '../consensus/consensus.js';
-import type { Executor } from './executor.js';
 import { failRead } from './lost-operations.js';
 import type { OperationQueue } from './operation-queue.js';
 import { ReadBatch } from './read-batch.js';
+import type { ReadExecutor } from './read-executor.js';
 
 export interface WaitingReadsOptions {
   readonly queue: OperationQueue;
-  readonly executor: Pick<Executor, 'answer' | 'read' | 'prefetch'>;
+  readonly executor: Pick<ReadExecutor, 'answer' | 'read' | 'prefetch'>;
   readonly state: { readonly machine: Pick<StateMachine, 'appliedIndex'> };
   readonly consensus: Pick<Consensus, 'isLeader' | 'leader' | 'requestRead'>;
   /** Calls endIteration() at the end of this iteration. */

@@ -8,7 +8,7 @@ import {
   PayloadReader,
 } from '../../statemachine/batch-format.js';
 import { specByOpcode } from '../../statemachine/keyspace-commands.js';
-import { type BatchSegment, commandMark } from './operation-queue.js';
+import { type Batch, commandMark } from './operation-queue.js';
 
 /**
  * Returns the entry without the writes that are no longer allowed. They were allowed when this node
@@ -16,7 +16,7 @@ import { type BatchSegment, commandMark } from './operation-queue.js';
  * and the error.
  */
 export function withoutDenied(
-  { marks, origins }: BatchSegment,
+  { marks, origins }: Batch,
   payload: Uint8Array,
   index: LogIndex,
   refuse: (at: number, error: string) => void,

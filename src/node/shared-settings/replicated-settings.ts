@@ -10,7 +10,7 @@ import type {
   SharedSettings,
 } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
-import type { LogIndex, NodeId } from '../../raft/types.js';
+import type { NodeId } from '../../raft/types.js';
 import { encodeSettings } from '../../statemachine/batch-format.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
@@ -19,14 +19,6 @@ import type { Consensus } from '../consensus/consensus.js';
 import type { Holds } from '../members/hold.js';
 import type { CurrentUsers } from './current-users.js';
 import { SharedChanges } from './shared-changes.js';
-
-/** Operations of clients that this node has accepted. */
-export interface AcceptedOperations {
-  /** Proposes the collected writes, so that they precede the next proposal. */
-  proposeGathered(): void;
-  /** Same as Group.catchUp(). */
-  catchUp(): Promise<unknown>;
-}
 
 export interface ReplicatedSettingsOptions {
   readonly clock: Clock;
@@ -37,29 +29,27 @@ export interface ReplicatedSettingsOptions {
   /** `freshAtMs` is described at Freshness. */
   readonly freshness: { readonly freshAtMs: number };
   readonly holds: Pick<Holds, 'isActive'>;
-  readonly operations: AcceptedOperations;
+  /** Proposes the collected writes of clients, so that they precede the next proposal. */
+  readonly proposeGathered: () => void;
+  /** Same as Group.catchUp(). */
+  readonly catchUp: () => Promise<unknown>;
   /** Returns false if the message was certainly not sent. */
   readonly sendApplication: (to: NodeId, payload: Uint8Array) => boolean;
   /** See SharedChangesOptions. */
   readonly timeoutTicks: number;
 }
 
-interface Proposed {
-  readonly index: LogIndex;
-  readonly done: (outcome: SettingOutcome) => void;
-}
-
 export class ReplicatedSettings implements SharedSettings {
   /** Handles changes that clients of any node request, and requests of followers to the leader. */
   readonly changes: SharedChanges;
-  /** Proposed changes that are not applied yet, oldest first. */
-  private waiting: Proposed[] = [];
+  /** The functions that answer the proposed changes that are not applied yet. */
+  private readonly waiting = new Set<(outcome: SettingOutcome) => void>();
   private readonly watchers: SettingsWatcher[] = [];
   private seen: StateMachine | null = null;
   private seenVersion = 0;
 
   constructor(private readonly options: ReplicatedSettingsOptions) {
-    const { clock, state, consensus, users, holds, operations, signal, timeoutTicks } = options;
+    const { clock, state, consensus, users, holds, catchUp, signal, timeoutTicks } = options;
     this.changes = new SharedChanges({
       clock,
       timeoutTicks,
@@ -67,7 +57,7 @@ export class ReplicatedSettings implements SharedSettings {
       users,
       consensus,
       holds,
-      catchUp: () => operations.catchUp(),
+      catchUp,
       settings: this,
       propose: (pairs) => this.propose(pairs),
     });
@@ -99,20 +89,27 @@ export class ReplicatedSettings implements SharedSettings {
 
   /** True if no change of this leader is waiting to be applied. */
   get isIdle(): boolean {
-    return this.waiting.length === 0;
+    return this.waiting.size === 0;
   }
 
   /** Proposes a change on the leader and resolves when it is applied. */
   propose(pairs: SettingPairs): Promise<SettingOutcome> {
-    const { consensus, operations } = this.options;
+    const { consensus, state, proposeGathered } = this.options;
     if (consensus.leader === null) return Promise.resolve('no-leader');
     if (!consensus.isLeader) return Promise.resolve('not-leader');
     // Writes that were accepted under the old settings are logged first.
-    operations.proposeGathered();
+    proposeGathered();
     const proposal = consensus.log((stamp, seed) => encodeSettings(stamp, seed, pairs));
     if (!proposal.ok) return Promise.resolve('overloaded');
-    const { index } = proposal;
-    return new Promise((done) => this.waiting.push({ index, done }));
+    return new Promise((resolve) => {
+      const end = (outcome: SettingOutcome) => {
+        this.waiting.delete(end);
+        cancel();
+        resolve(outcome);
+      };
+      this.waiting.add(end);
+      const cancel = state.whenApplied(proposal.index, () => end(null));
+    });
   }
 
   /**
@@ -133,14 +130,8 @@ export class ReplicatedSettings implements SharedSettings {
     for (const run of this.watchers) run(changed);
   }
 
-  appliedThrough(index: LogIndex): void {
-    while (this.waiting.length > 0 && this.waiting[0]!.index <= index) {
-      this.waiting.shift()!.done(null);
-    }
-  }
-
   /** Called when this node is no longer the leader. Its changes may or may not take effect. */
   leadershipLost(): void {
-    for (const { done } of this.waiting.splice(0)) done('unknown');
+    for (const end of this.waiting) end('unknown');
   }
 }

@@ -9,7 +9,7 @@ it('does not judge a write by a state that was up to date for an earlier one', a
   let caughtUp = 0;
   const catchUp = async () => ++caughtUp > 0;
   const signal = { changed: () => {} };
-  const refusals = new MemoryRefusals({ clock, operations: { catchUp }, signal });
+  const refusals = new MemoryRefusals({ clock, group: { catchUp }, signal });
   const origin = plainOrigin();
   const judge = () => refusals.judge(origin, 'out-of-memory');
   expect(judge()).toBe('overloaded');

@@ -25,7 +25,7 @@ function world(dueMs: number) {
   const pulse = new Pulse({
     state: { loading: false, machine: machine as unknown as StateMachine },
     consensus: consensus as unknown as Consensus,
-    operations: { hasUnproposed: false },
+    queue: { hasUnlogged: false },
     now: () => clock.now,
   });
   const pass = (ms: number) => {
@@ -60,13 +60,13 @@ describe('Pulse', () => {
     const clock = new FakeClock();
     let free = false;
     const proposed: Uint8Array[] = [];
-    const { operations, state, consensus } = leaderGroup(clock, (data) => {
+    const { queue, state, consensus } = leaderGroup(clock, (data) => {
       if (free) proposed.push(data);
       return free ? { ok: true, index: 1, term: 1 } : { ok: false, reason: 'transferring' };
     });
     Object.defineProperty(state.machine.keyspace, 'workOwed', { value: true });
     const now = () => clock.wallMs();
-    const pulse = new Pulse({ state, consensus, operations, now });
+    const pulse = new Pulse({ state, consensus, queue, now });
     for (let tick = 0; tick < 3; tick++) {
       clock.pass(10);
       pulse.tick();

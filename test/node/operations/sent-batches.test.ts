@@ -55,7 +55,7 @@ class Leader {
       level: { refusal: () => this.levelRefusal },
       state: { machine: new StateMachine() },
       consensus: Object.assign(this, { driver }) as never,
-      operations: { writeReceived },
+      proposer: { writeReceived },
       users: this.users,
       isHeld: () => false,
       refusal: () => this.refusal,

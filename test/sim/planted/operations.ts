@@ -2,7 +2,7 @@
 
 import { DeferredOps } from '../../../src/node/operations/deferred-ops.js';
 import { type LostReplies, OperationQueue } from '../../../src/node/operations/operation-queue.js';
-import { PendingOperations } from '../../../src/node/operations/pending-operations.js';
+import { Proposer } from '../../../src/node/operations/proposer.js';
 import { Pulse } from '../../../src/node/operations/pulse.js';
 import { CurrentReadFacts } from '../../../src/node/operations/read-facts.js';
 import { ReadTime } from '../../../src/node/operations/read-time.js';
@@ -18,7 +18,7 @@ import { type Inside, type Plant, replace, together, trustsPauses } from './plan
 const nothing = () => () => {};
 
 const waiterByIndexOnly = together(
-  replace(PendingOperations, 'failWrites', nothing),
+  replace(Proposer, 'failWrites', nothing),
   replace(
     OperationQueue,
     'takeBatch',
@@ -112,7 +112,7 @@ const logClockIsWall = replace(
 );
 
 const forwardedTwice = replace(
-  PendingOperations,
+  Proposer,
   'writeReceived',
   (write: Inside) =>
     function (this: Inside, commands: Inside, bytes: Uint8Array) {

@@ -1,34 +1,30 @@
-/**
- * Runs client commands on the state of this node and measures them: reads when they may run, writes
- * when their entry is applied.
- */
+/** Runs the reads of clients on the state of this node, and measures them. */
 import { assert } from '../../errors.js';
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import { nullSink } from '../../resp/reply-sink.js';
 import { fullName, type KeyspaceSpec } from '../../statemachine/command-spec.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { DeferredOps } from './deferred-ops.js';
 import type { Hooks } from './hooks.js';
 
-export interface ExecutorOptions {
+export interface ReadExecutorOptions {
   readonly state: AppliedState;
-  readonly hooks: Pick<Hooks, 'meter' | 'applyingOrigin'>;
+  readonly hooks: Pick<Hooks, 'meter'>;
   readonly clock: Pick<Clock, 'endOfIteration'>;
   readonly logClock: Pick<LogClock, 'now'>;
   readonly randomU32: () => number;
 }
 
-export class Executor {
+export class ReadExecutor {
   /** The log's time for all reads of this iteration, or NaN until it is needed. */
   private iterationMs = Number.NaN;
   private readonly forgetIteration = () => {
     this.iterationMs = Number.NaN;
   };
 
-  constructor(private readonly options: ExecutorOptions) {}
+  constructor(private readonly options: ReadExecutorOptions) {}
 
   /** Answers a waiting read or sends a waiting reply. */
   readonly answer = (ops: DeferredOps, at: number, args: Args): void => {
@@ -88,23 +84,6 @@ export class Executor {
     }
     return this.iterationMs;
   }
-
-  /**
-   * Applies the next command of the current entry. `origin` is null if it belongs to a client of
-   * another node.
-   */
-  readonly applyNext = (origin: Origin | null): void => {
-    const { hooks } = this.options;
-    const { meter } = hooks;
-    const { machine } = this.options.state;
-    if (origin === null) return machine.applyNext(nullSink);
-    hooks.applyingOrigin = origin;
-    const spec = machine.nextCommand();
-    const begun = meter === null ? 0 : meter.begin(spec, machine.commandArgs);
-    machine.apply(spec, origin.reply, origin.tracker);
-    meter?.end(origin, spec, machine.commandArgs, begun);
-    hooks.applyingOrigin = null;
-  };
 
   /** Prefetches the keys of reads that are about to run. */
   readonly prefetch = (keys: Args, database: number): void => {

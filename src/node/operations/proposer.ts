@@ -1,0 +1,171 @@
+/**
+ * Takes accepted writes to the log. It adds them to the forming batch of the OperationQueue, and at
+ * the end of the event loop iteration proposes that as one entry, or has it sent to the leader
+ * (SentBatches). The reads of the iteration get their round after that.
+ */
+import type { Origin } from '../../group/group.js';
+import type { Clock } from '../../ports.js';
+import type { RoleChange } from '../../raft/effects.js';
+import type { Args } from '../../resp/args.js';
+import { batchRoomBytes, PayloadReader } from '../../statemachine/batch-format.js';
+import { type KeyspaceSpec, mayTakeLong } from '../../statemachine/command-spec.js';
+import { specByOpcode } from '../../statemachine/keyspace-commands.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import type { Consensus } from '../consensus/consensus.js';
+import { BatchDelay } from './batch-delay.js';
+import type { Hooks } from './hooks.js';
+import { lostReplies, type UncertainCounts } from './lost-operations.js';
+import type { OperationQueue, ReceivedCommands } from './operation-queue.js';
+import type { ReadTime } from './read-time.js';
+import type { CheckedUsers, SentBatches } from './sent-batches.js';
+import type { WaitingReads } from './waiting-reads.js';
+
+export interface ProposerOptions {
+  readonly clock: Clock;
+  readonly randomU32: () => number;
+  readonly state: Pick<AppliedState, 'machine'>;
+  readonly consensus: Pick<Consensus, 'stamp' | 'propose'>;
+  readonly hooks: Pick<Hooks, 'followers'>;
+  readonly queue: OperationQueue;
+  readonly reads: WaitingReads;
+  readonly sent: SentBatches;
+  readonly lost: Pick<UncertainCounts, 'note'>;
+  readonly readTime: Pick<ReadTime, 'floor'>;
+}
+
+export class Proposer {
+  private readonly queue: OperationQueue;
+  private readonly reads: WaitingReads;
+  private readonly sent: SentBatches;
+  private readonly delay: BatchDelay;
+  /** The users with which the first unsent write was checked. */
+  private unsentUsers: CheckedUsers = { mark: 0, index: 0 };
+  private iterationWillEnd = false;
+  private readonly endIterationNow = () => this.endIteration();
+
+  constructor(private readonly options: ProposerOptions) {
+    this.queue = options.queue;
+    this.reads = options.reads;
+    this.sent = options.sent;
+    this.delay = new BatchDelay({ clock: options.clock, onEnd: () => this.scheduleIterationEnd() });
+  }
+
+  /** Returns false if the write has filled its entry, whose bytes may be those of `args`. */
+  write(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
+    const { scripts } = this.options.state.machine;
+    this.queue.pushWrite(origin, spec, args, mayTakeLong(spec, args, scripts));
+    const isFull = this.queue.batchIsFull;
+    if (isFull) this.proposeBatch();
+    this.scheduleIterationEnd();
+    return !isFull;
+  }
+
+  /** Adds writes of another node's clients. */
+  writeReceived(commands: ReceivedCommands, bytes: Uint8Array): void {
+    this.reads.readBatch.run();
+    this.queue.pushReceived(commands, bytes);
+    const { followers } = this.options.hooks;
+    // As in write(), nothing can follow a long command in the same batch.
+    if (this.queue.batchIsFull) this.proposeBatch();
+    else if (followers.length > 0) {
+      const take = (opcode: number, args: Args, database: number) => {
+        for (const follower of followers) follower.follow(specByOpcode(opcode), args, database);
+      };
+      new PayloadReader().countCommands(bytes, () => true, take);
+    }
+    this.scheduleIterationEnd();
+  }
+
+  /**
+   * Adds a write that the leader logs for this follower. The reply comes from this node, when it
+   * applies the entry. With `raisesLevel` it gets a batch of its own, as the leader may refuse it.
+   */
+  sendWrite(origin: Origin, spec: KeyspaceSpec, args: Args, raisesLevel: boolean): void {
+    if (raisesLevel && this.queue.hasUnsent) this.sendBatch();
+    if (!this.queue.hasUnsent) this.unsentUsers = this.sent.users;
+    this.queue.pushWrite(origin, spec, args, false, true);
+    if (raisesLevel || this.queue.batchIsFull) this.sendBatch(raisesLevel);
+    this.scheduleIterationEnd();
+  }
+
+  /**
+   * True if sendWrite() may be called. After a loss of leadership, writes of this node that were
+   * logged must be answered first.
+   */
+  get maySend(): boolean {
+    return this.queue.hasUnsent || (!this.queue.hasOwnWrites && !this.sent.isFull);
+  }
+
+  /** True while writes that this node sent, or is about to send, are not applied here. */
+  get hasSent(): boolean {
+    return this.queue.hasUnsent || !this.sent.isEmpty;
+  }
+
+  /** Proposes the collected writes, so that they precede the next proposal. */
+  proposeGathered(): void {
+    if (!this.queue.hasUnlogged) return;
+    this.proposeBatch();
+    this.scheduleIterationEnd();
+  }
+
+  /** Call it when the queue has new operations, or when its forming batch may be able to end. */
+  scheduleIterationEnd(): void {
+    if (this.iterationWillEnd) return;
+    this.iterationWillEnd = true;
+    this.options.clock.endOfIteration(this.endIterationNow);
+  }
+
+  private endIteration(): void {
+    const { queue, reads, delay } = this;
+    this.iterationWillEnd = false;
+    reads.readBatch.run();
+    if (queue.wantsToEndBatch && !delay.holds(queue.formingCommands, queue.commandsInFlight)) {
+      if (queue.hasUnsent) this.sendBatch();
+      else this.proposeBatch();
+    }
+    reads.endIteration();
+  }
+
+  /** Sends the collected writes to the leader. */
+  private sendBatch(raisesLevel = false): void {
+    const payload = this.queue.finishBatch(0, 0);
+    this.sent.add(this.queue.batchSent(), payload, this.unsentUsers, raisesLevel);
+  }
+
+  private proposeBatch(): void {
+    const { consensus, randomU32, readTime } = this.options;
+    // Waiting reads may run right before this batch, so the time that they need is logged first.
+    if (this.queue.hasReadsToConfirm) readTime.floor();
+    const stamp = consensus.stamp();
+    // A missed tick may have proposed the batch in the meantime.
+    if (!this.queue.hasUnlogged) return;
+    const data = this.queue.finishBatch(stamp, randomU32());
+    const proposal = consensus.propose(data, stamp, batchRoomBytes);
+    this.queue.batchLogged(proposal.ok ? proposal : null, lostReplies.unlogged);
+  }
+
+  /** `isPatient` is described at SentBatches.tick(). */
+  tick(isPatient: boolean): void {
+    this.reads.tick();
+    if (this.queue.hasUnsent) this.scheduleIterationEnd();
+    this.sent.tick(isPatient);
+  }
+
+  roleChanged({ role }: RoleChange): void {
+    if (role !== 'leader' && this.queue.hasOwnWrites) this.failWrites();
+    this.reads.leaderChanged();
+    this.sent.leaderChanged();
+  }
+
+  /** Fails writes after a loss of leadership. Other nodes decide the outcome of what was logged. */
+  private failWrites(): void {
+    this.reads.readBatch.run();
+    this.reads.clear();
+    this.queue.failWrites(
+      lostReplies,
+      (origin) => this.reads.mustSee(origin),
+      (term) => this.options.lost.note(term, 1),
+    );
+    this.scheduleIterationEnd();
+  }
+}
