@@ -390,8 +390,6 @@ export interface GroupHooks {
    * or if no command is being applied.
    */
   readonly applyingOrigin: Origin | null;
-  /** The command of the log that is being applied, or was applied last. */
-  readonly applyingCommand: SpecBase | null;
 }
 
 /** The replicated keyspace, as the server and the features use it. */

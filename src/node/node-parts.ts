@@ -135,10 +135,6 @@ export class NodeParts {
     return this.consensus.leader !== null && !isFresh;
   }
 
-  /** See AdmissionOptions. */
-  private readonly settingsApplied = () =>
-    this.users.known && this.state.machine.settingsInitialised;
-
   private ticksOf(count: number, setting: 'election-timeout-ms' | 'heartbeat-interval-ms'): number {
     return (count * this.options.settings.number(setting)) / tickMs;
   }
@@ -157,7 +153,7 @@ export class NodeParts {
       randomU32,
       send,
       isConnected: (node) => view.isConnected(node),
-      mayLog: () => this.settingsApplied() && !holds.isActive,
+      mayLog: () => this.group.hasAppliedSettings && !holds.isActive,
       patienceTicks: this.ticksOf(patienceElections, 'election-timeout-ms'),
     });
   }
@@ -196,7 +192,7 @@ export class NodeParts {
   private makeGroup(): ReplicatedGroup {
     const { clock, settings, view, level, leaseValid } = this.options;
     const { state, consensus, signal, holds, hooks, freshness, users } = this;
-    const { executor, queue, reads, proposer, settingsApplied } = this;
+    const { executor, queue, reads, proposer } = this;
     return new ReplicatedGroup({
       clock,
       settings,
@@ -214,7 +210,6 @@ export class NodeParts {
       queue,
       reads,
       proposer,
-      settingsApplied,
     });
   }
 
@@ -231,7 +226,7 @@ export class NodeParts {
       state,
       users,
       // A new leader will be ready soon. Its own clients wait too.
-      isHeld: () => group.isHeld || (group.isLeader && !this.settingsApplied()),
+      isHeld: () => group.isHeld || (group.isLeader && !group.hasAppliedSettings),
       refusal: () => group.batchRefusal,
     });
   }

@@ -2,6 +2,7 @@
  * Pauses client operations during a transfer of leadership, so that none are lost with it. No new
  * operation is accepted, and accepted ones are answered before another node is asked to lead.
  */
+import { assert } from '../../errors.js';
 import type { Clock } from '../../ports.js';
 import { until } from '../time/until.js';
 
@@ -22,15 +23,13 @@ export interface HoldsOptions {
 }
 
 export class Holds implements Holdable {
+  /** True while operations are paused. */
+  isActive = false;
   private count = 0;
   private sinceMs = 0;
   private lastMs: number | null = null;
 
   constructor(private readonly options: HoldsOptions) {}
-
-  get isActive(): boolean {
-    return this.count > 0;
-  }
 
   get isIdle(): boolean {
     return this.options.isIdle();
@@ -44,11 +43,14 @@ export class Holds implements Holdable {
   hold(): void {
     if (this.count === 0) this.sinceMs = this.options.clock.monotonicMs();
     this.count++;
+    this.isActive = true;
   }
 
   release(): void {
+    assert(this.count > 0, 'operations are released more often than they were held');
     this.count--;
     if (this.count > 0) return;
+    this.isActive = false;
     this.lastMs = this.options.clock.monotonicMs() - this.sinceMs;
     this.options.onRelease();
   }

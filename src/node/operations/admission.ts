@@ -21,7 +21,7 @@ import type { Hooks } from './hooks.js';
 export interface AdmissionOptions {
   readonly consensus: Pick<Consensus, 'core'>;
   readonly state: Pick<AppliedState, 'machine' | 'loading'>;
-  readonly level: Pick<ClusterLevel, 'refusal'>;
+  readonly level: Pick<ClusterLevel, 'own' | 'refusal'>;
   /** True while leadership is being transferred or is in doubt. Operations wait then. */
   readonly isHeld: () => boolean;
   readonly hooks: Pick<Hooks, 'gates'>;
@@ -36,7 +36,9 @@ export class Admission {
   constructor(private readonly options: AdmissionOptions) {}
 
   write(spec: SpecBase, args: Args, database = 0): Refusal | null {
-    const refusal = this.anyWrite() ?? this.options.level.refusal(spec, args);
+    const { state, level } = this.options;
+    const isUpgrading = state.machine.level !== level.own;
+    const refusal = this.anyWrite() ?? (isUpgrading ? level.refusal(spec, args) : null);
     if (refusal !== null) return refusal;
     const { gates } = this.options.hooks;
     for (let at = 0; at < gates.length; at++) if (gates[at]!.holds(spec, args)) return 'overloaded';

@@ -11,7 +11,6 @@ import type {
   WriteHold,
 } from '../../group/group.js';
 import type { LogIndex } from '../../raft/types.js';
-import type { SpecBase } from '../../statemachine/command-spec.js';
 import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import type { ScriptHost } from '../../statemachine/scripts/host.js';
 import type { AppliedState } from '../consensus/applied-state.js';
@@ -66,9 +65,5 @@ export class Hooks implements GroupHooks {
 
   hostScripts(host: ScriptHost): void {
     this.state.hostScripts(host);
-  }
-
-  get applyingCommand(): SpecBase | null {
-    return this.state.machine.command;
   }
 }

@@ -19,7 +19,7 @@ import type { Execute } from './operation-queue.js';
 export class ReadBatch {
   private ops = new DeferredOps();
   private readonly args = new Args();
-  /** Origin of the newest read. */
+  /** Origin of the newest read, or null if there is none. */
   private last: Origin | null = null;
 
   constructor(
@@ -55,7 +55,7 @@ export class ReadBatch {
 
   /** Call it before any operation that is not a read. */
   run(): void {
-    if (this.ops.size === 0) return;
+    if (this.last === null) return;
     this.last = null;
     this.ops.run(0, this.executeAt, this.prefetch);
     this.ops = this.ops.emptied();

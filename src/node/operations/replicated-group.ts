@@ -47,14 +47,12 @@ export interface ReplicatedGroupOptions {
   readonly freshness: Freshness;
   readonly view: ClusterView;
   readonly level: ClusterLevel;
-  readonly users: Pick<CurrentUsers, 'mark'>;
+  readonly users: Pick<CurrentUsers, 'mark' | 'known'>;
   readonly executor: Pick<ReadExecutor, 'clockMs'>;
   readonly queue: OperationQueue;
   readonly reads: WaitingReads;
   readonly proposer: Proposer;
   readonly leaseValid: () => boolean;
-  /** See AdmissionOptions. */
-  readonly settingsApplied: () => boolean;
 }
 
 const runningScripts: readonly string[] = ['eval', 'evalsha', 'fcall'];
@@ -82,7 +80,8 @@ export class ReplicatedGroup implements Group {
       onSure: () => signal.changed(),
     });
     this.memoryRefusals = new MemoryRefusals({ clock, group: this, signal });
-    const { freshness, leaseValid, settingsApplied } = options;
+    const { freshness, leaseValid } = options;
+    const settingsApplied = () => this.hasAppliedSettings;
     const isHeld = () => this.isHeld;
     this.admission = new Admission({ consensus, state, level, hooks, isHeld, settingsApplied });
     this.facts = new CurrentReadFacts({
@@ -235,6 +234,12 @@ export class ReplicatedGroup implements Group {
 
   roleChanged(): void {
     this.afterPause.clear();
+  }
+
+  /** See AdmissionOptions.settingsApplied. */
+  get hasAppliedSettings(): boolean {
+    const { users, state } = this.options;
+    return users.known && state.machine.settingsInitialised;
   }
 
   /** True while operations for the leader must wait. */

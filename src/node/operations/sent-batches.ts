@@ -24,6 +24,7 @@
  */
 import type { ByteReader } from '../../codec/byte-cursor.js';
 import { encodeForwardBatch, readBatchRefusal } from '../../codec/forwarding.js';
+import { assert } from '../../errors.js';
 import { usersChanging } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
@@ -102,7 +103,9 @@ const uncertain = failure(
 const unlogged: BatchFailure = { ...unsent, write: lostReplies.unlogged, isLeaderLost: false };
 
 export class SentBatches {
-  private batches: SentBatch[] = [];
+  /** True if no batch is in flight or waits to be sent. */
+  isEmpty = true;
+  private readonly batches: SentBatch[] = [];
   /** Identifies this process in the log. */
   private readonly sender: number;
   private nextMessage = 1;
@@ -126,10 +129,6 @@ export class SentBatches {
   constructor(private readonly options: SentBatchesOptions) {
     const { randomU32 } = options;
     this.sender = (randomU32() % 2 ** 21) * 2 ** 32 + randomU32();
-  }
-
-  get isEmpty(): boolean {
-    return this.batches.length === 0;
   }
 
   /** True if no more batches may wait. */
@@ -156,6 +155,7 @@ export class SentBatches {
     const state = { message: 0, hasWaited: false, isRefused: false, raisesLevel };
     const batch: SentBatch = { segment, payload, users, ...state };
     this.batches.push(batch);
+    this.isEmpty = false;
     this.bytes += payload.length;
     this.send();
     batch.hasWaited = batch.message === 0;
@@ -289,6 +289,8 @@ export class SentBatches {
   private remove(from: number, count: number): void {
     const wasFull = this.isFull;
     for (const { payload } of this.batches.splice(from, count)) this.bytes -= payload.length;
+    this.isEmpty = this.batches.length === 0;
+    assert(!this.isEmpty || this.bytes === 0, 'bytes are counted without a batch');
     const { consensus, signal } = this.options;
     if ((wasFull && !this.isFull) || (this.isEmpty && consensus.isLeader)) signal.changed();
     if (!this.isEmpty && !this.hasSent) this.sendSoon();

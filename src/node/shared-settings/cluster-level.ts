@@ -27,14 +27,14 @@ export interface ClusterLevelOptions {
 const downgradeMs = 60 * 60 * 1000;
 
 export class ClusterLevel {
+  /** Level of this build. */
+  readonly own: number;
   private lowestSeen = 0;
   private lowestSinceMs = 0;
   private isNew = false;
 
-  constructor(private readonly options: ClusterLevelOptions) {}
-
-  get own(): number {
-    return this.options.own;
+  constructor(private readonly options: ClusterLevelOptions) {
+    this.own = options.own;
   }
 
   get logged(): number {

@@ -22,6 +22,11 @@ type Users = Pick<StateMachine, 'clusterSetting' | 'clusterSettings' | 'level'>;
 type Core = Pick<RaftCore, 'lastApplied' | 'lastLogIndex' | 'unappliedEntries'>;
 
 export class CurrentUsers {
+  /**
+   * True if this leader has applied all changes of users that earlier leaders may have
+   * acknowledged.
+   */
+  known = true;
   private machine: Users | null = null;
   /** A hash of each user, by the name of its setting, and the sum of all. */
   private readonly hashes = new Map<string, number>();
@@ -29,28 +34,19 @@ export class CurrentUsers {
   /** The mark for nodes of earlier releases, or null if it must be computed again. */
   private earlierMark: number | null = 0;
   private floor: LogIndex = 0;
-  private waits = false;
 
   /** Called when this node becomes the leader. */
   leads(core: Core): void {
     const unapplied = core.unappliedEntries();
     const changes = unapplied?.some(({ kind, data }) => kind === 'command' && isSettings(data));
     this.floor = core.lastLogIndex;
-    this.waits = changes !== false && core.lastApplied < this.floor;
-  }
-
-  /**
-   * True if this leader has applied all changes of users that earlier leaders may have
-   * acknowledged.
-   */
-  get known(): boolean {
-    return !this.waits;
+    this.known = changes === false || core.lastApplied >= this.floor;
   }
 
   /** Returns true if `known` becomes true with this index. */
   appliedThrough(index: LogIndex): boolean {
-    if (!this.waits || index < this.floor) return false;
-    this.waits = false;
+    if (this.known || index < this.floor) return false;
+    this.known = true;
     return true;
   }
 

@@ -44,7 +44,7 @@ export interface TrackingMode {
 
 export interface TrackingParts {
   readonly clients: ReadonlyMap<number, Client>;
-  readonly group: Pick<Group, 'hooks' | 'isFreshWithin'>;
+  readonly group: Pick<Group, 'hooks' | 'state' | 'isFreshWithin'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   readonly live: Pick<
     LiveSettings,
@@ -302,7 +302,8 @@ export class Tracking implements KeyListener {
   }
 
   private notifyHolders(key: string, holders: Iterable<number>, why: InvalidationReason): void {
-    const { applyingOrigin: own, applyingCommand } = this.parts.group.hooks;
+    const { hooks, state } = this.parts.group;
+    const own = hooks.applyingOrigin;
     for (const client of this.clientsOf(holders)) {
       const { broadcast, noLoop } = this.tracked.get(client.id)!.mode;
       // The client has changed to BCAST since it read the key, and is notified with all others of
@@ -310,7 +311,7 @@ export class Tracking implements KeyListener {
       if (broadcast) continue;
       if (client !== own || !noLoop || !isWritten(why)) this.notify(client, [key], why);
       // The reads of a transaction are registered before it, also those that follow this write.
-      else if (isExec(applyingCommand!)) this.table.add(key, client.id);
+      else if (isExec(state.command!)) this.table.add(key, client.id);
     }
   }
 

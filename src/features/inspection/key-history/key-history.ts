@@ -80,7 +80,7 @@ export interface HistoryRequest {
 
 export interface KeyHistoryParts {
   readonly nodeId: string;
-  readonly group: Pick<Group, 'appliedIndex' | 'keyspace' | 'hooks'>;
+  readonly group: Pick<Group, 'appliedIndex' | 'keyspace' | 'hooks' | 'state'>;
   readonly listeners: Pick<KeyListeners, 'use'>;
   readonly senders: Pick<Senders, 'of'>;
   readonly waitingClients: Pick<WaitingClients, 'senderOf'>;
@@ -279,7 +279,7 @@ export class KeyHistory implements KeyListener {
     newest.event = this.events.numberOf(name);
     // Fields of hashes expire between commands.
     const { command, sender } = this.served ?? {
-      command: group.hooks.applyingCommand,
+      command: group.state.command,
       sender: group.hooks.applyingOrigin?.sender ?? 0,
     };
     newest.command = this.commands.numberOf(isByCommand ? command : null);
