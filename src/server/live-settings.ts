@@ -2,13 +2,17 @@
  * The settings that the server needs while it handles commands, as numbers. They are read from the
  * settings table periodically and after each CONFIG SET, not for each command.
  */
+
 import { getHeapStatistics } from 'node:v8';
 import { assert } from '../errors.js';
+import type { SharedSettings } from '../group/group.js';
 import { limits } from '../limits.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
 import { hashPassword } from './acl/passwords.js';
 
 const heapBytesMax = getHeapStatistics().heap_size_limit;
+
+export const clusterEnabled = 'cluster-enabled';
 
 export interface OutputLimit {
   /** Above this size the client is closed at once. */
@@ -64,10 +68,18 @@ export class LiveSettings {
    * slots.
    */
   spreadsMasters!: boolean;
+  /** True for `cluster-enabled no`: each node presents itself as a master without replicas. */
+  isStandalone!: boolean;
 
   private readonly followers: (() => void)[] = [];
 
-  constructor(private readonly settings: SettingsAccess) {
+  constructor(
+    private readonly settings: SettingsAccess,
+    private readonly shared: Pick<SharedSettings, 'clusterSetting' | 'onSettings'>,
+  ) {
+    shared.onSettings((changed) => {
+      if (changed === null || changed.has(clusterEnabled)) this.refresh();
+    });
     this.refresh();
   }
 
@@ -100,7 +112,10 @@ export class LiveSettings {
     this.latencyThresholdMs = this.number('latency-monitor-threshold');
     this.latencyTracking = this.text('latency-tracking') !== 'no';
     this.keyEvents = this.text('notify-keyspace-events');
-    this.followerWrites = this.text('follower-writes') as LiveSettings['followerWrites'];
+    const isCluster = this.shared.clusterSetting(clusterEnabled) ?? this.text(clusterEnabled);
+    this.isStandalone = isCluster === 'no';
+    const writes = this.isStandalone ? 'forward' : this.text('follower-writes');
+    this.followerWrites = writes as LiveSettings['followerWrites'];
     this.spreadsMasters = this.text('cluster-masters') === 'all';
     this.normalOutput = this.outputLimit('normal');
     this.pubsubOutput = this.outputLimit('pubsub');

@@ -230,9 +230,10 @@ function createParts(options: ServerOptions) {
 
 type Basics = ReturnType<typeof createBasics>;
 
-function createBasics({ nodeId, group, clock, chance, settings, others, onFault }: ServerOptions) {
+function createBasics(options: ServerOptions) {
+  const { nodeId, group, sharedSettings, clock, chance, settings, others, onFault } = options;
   const clients = new Map<number, Client>();
-  const live = new LiveSettings(settings);
+  const live = new LiveSettings(settings, sharedSettings);
   return {
     /** The clients of this node, by id. */
     clients,

@@ -411,6 +411,13 @@ const replicationRows: readonly Row[] = [
     doc: 'Origins whose pages may use the HTTP API, with a password or token; * means all.',
   },
   {
+    name: 'cluster-enabled',
+    default: 'yes',
+    schema: oneOf('yes', 'no'),
+    clusterWide: true,
+    doc: 'With no, each node looks like one plain Redis master, and never answers MOVED.',
+  },
+  {
     name: 'cluster-masters',
     default: 'leader',
     schema: oneOf('leader', 'all'),

@@ -92,6 +92,7 @@ describe('the table of settings', () => {
       'databases',
       'default-ttl',
       'max-ttl',
+      'cluster-enabled',
       'replace-after',
     ]);
   });

@@ -217,8 +217,9 @@ export async function statusOfMembers(
  * not answer.
  */
 async function membersOf(address: HostPort, login: Login): Promise<HostPort[]> {
-  const commands = [['CLUSTER', 'NODES']];
-  const [reply] = await ask({ ...login, address, commands, timeoutMs: answerMs }).catch(() => []);
+  // After READONLY, nodes with `cluster-enabled no` show the cluster too.
+  const commands = [['READONLY'], ['CLUSTER', 'NODES']];
+  const [, reply] = await ask({ ...login, address, commands, timeoutMs: answerMs }).catch(() => []);
   if (typeof reply !== 'string') return [];
   const found = reply.split('\n').map((line) => / (\S+):(\d+)@/.exec(line));
   return found.flatMap((match) =>

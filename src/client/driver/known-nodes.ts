@@ -16,10 +16,18 @@ export class KnownNodes {
 
   /** Asks a node for the others. Users without the right to CLUSTER SLOTS continue without them. */
   async learn(sender: Sender): Promise<void> {
-    const reply = await sender.send(['CLUSTER', 'SLOTS']).catch(() => null);
+    const reply = await sender
+      .send(['CLUSTER', 'SLOTS'])
+      .catch((error: unknown) => (isStandalone(error) ? sender.send(['TGCACHE', 'SLOTS']) : null))
+      .catch(() => null);
     const addresses = parseSlots(reply);
     if (addresses.length > 0) this.learned = addresses;
   }
+}
+
+/** Returns whether the error comes from a node with `cluster-enabled no`. */
+function isStandalone(error: unknown): boolean {
+  return error instanceof Error && error.message.includes('cluster support disabled');
 }
 
 /** Parses the answer to CLUSTER SLOTS: `[[from, to, [host, port, ...], ...], ...]`. */

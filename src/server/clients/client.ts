@@ -100,7 +100,10 @@ export interface ClientParts {
   readonly group: Pick<Group, 'write' | 'read' | 'defer' | 'leader'>;
   readonly dispatcher: { dispatch(client: Client, args: Args): Stall | null };
   readonly clientScheduler: { flushSoon(client: Client): void };
-  readonly live: Pick<LiveSettings, 'normalOutput' | 'pubsubOutput' | 'followerWrites'>;
+  readonly live: Pick<
+    LiveSettings,
+    'normalOutput' | 'pubsubOutput' | 'followerWrites' | 'isStandalone'
+  >;
   readonly stats: { commands: number; noteError(text: string): void };
   readonly acl: {
     readonly openLogin: Login;
@@ -230,6 +233,11 @@ export class Client implements Origin, Subscriber {
     return this.link.certificateUser ?? null;
   }
 
+  /** True for the clients of tgcache itself, which ask for their writes to be forwarded. */
+  get goesToLeader(): boolean {
+    return this.link.goesToLeader === true || this.session.goesToLeader;
+  }
+
   get isOfConsole(): boolean {
     return this.link.isOfConsole === true;
   }
@@ -342,8 +350,8 @@ export class Client implements Origin, Subscriber {
    * `follower-writes redirect`, all receive it.
    */
   forwardsToLeader(): boolean {
-    if (this.link.goesToLeader === true || this.session.goesToLeader) return true;
     const { group, live, maintenance } = this.parts;
+    if (this.goesToLeader || live.isStandalone) return true;
     const leader = group.leader();
     if (leader !== null && !canReach(this, leader)) return true;
     if (this.stale) return false;

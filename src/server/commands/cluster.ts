@@ -8,6 +8,7 @@ import type { Args } from '../../resp/args.js';
 import { type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { type ClusterMap, isReachable, type Shard, slots } from '../cluster-map.js';
+import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { isLoading } from './info.js';
 import { countKeysInSlot, getKeysInSlot, type SlotKeysParts } from './slot-keys.js';
@@ -18,7 +19,10 @@ export interface ClusterCommandParts extends SlotKeysParts {
   readonly group: Group;
   readonly report: GroupReport;
   readonly clusterMap: ClusterMap;
+  readonly live: Pick<LiveSettings, 'isStandalone'>;
 }
+
+type MapParts = Pick<ClusterCommandParts, 'group' | 'clusterMap'>;
 
 const shared = {
   group: 'cluster',
@@ -32,10 +36,39 @@ const forAdmins = {
   flags: ['admin', ...shared.flags],
 } as const;
 
+const disabled = 'ERR This instance has cluster support disabled';
+
+/**
+ * With `cluster-enabled no`, CLUSTER is refused as by a single Redis. Connections that have shown
+ * that they know the cluster still see it: those of connect(), of HTTP, and those after READONLY.
+ */
+function unlessStandalone({ live }: ClusterCommandParts, spec: LocalSpec): LocalSpec {
+  const run: LocalSpec['run'] = (client, args, reply) => {
+    const isHidden = live.isStandalone && !client.goesToLeader && !client.session.readOnly;
+    return isHidden ? reply.error(disabled) : spec.run(client, args, reply);
+  };
+  return { ...spec, run };
+}
+
+/** TGCACHE SLOTS, with which the client library finds the nodes on a connection of a program. */
+export function slotsForTools(parts: MapParts): LocalSpec {
+  const summary = 'Returns the same as CLUSTER SLOTS, whatever cluster-enabled says.';
+  const described = { ...shared, group: 'server', since: '7.2.4', summary } as const;
+  return local('slots', 2, described, (client, _args, reply) =>
+    slotMap(parts, seenBy(client, parts.group), reply),
+  );
+}
+
 export function clusterCommands(parts: ClusterCommandParts): LocalSpec[] {
+  const described = { ...shared, summary: 'A container for cluster commands.' };
+  const guarded = subcommands(parts).map((spec) => unlessStandalone(parts, spec));
+  return [container('cluster', described, guarded)];
+}
+
+function subcommands(parts: ClusterCommandParts): LocalSpec[] {
   const plain = (name: string, summary: string, run: (reply: ReplySink) => void) =>
     local(name, 2, { ...shared, summary }, (_client, _args, reply) => run(reply));
-  const map = (name: string, summary: string, write: typeof slotMap) =>
+  const map = (name: string, summary: string, write: typeof shards) =>
     local(name, 2, { ...shared, summary }, (client, _args, reply) => {
       write(parts, seenBy(client, parts.group), reply);
     });
@@ -47,48 +80,44 @@ export function clusterCommands(parts: ClusterCommandParts): LocalSpec[] {
       (client, args, reply) => listReplicas(parts, seenBy(client, parts.group), args, reply),
     );
   return [
-    container('cluster', { ...shared, summary: 'A container for cluster commands.' }, [
-      plain('info', 'Returns the state of the cluster.', (reply) => info(parts, reply)),
-      plain('myid', 'Returns the id of this node.', (reply) =>
-        reply.text(redisNodeId(parts.nodeId)),
-      ),
-      plain('myshardid', 'Returns the id of the only shard.', (reply) =>
-        reply.text(redisNodeId('shard 0')),
-      ),
-      local(
-        'nodes',
-        2,
-        { ...shared, summary: 'Returns the nodes as text.' },
-        (client, _args, reply) => {
-          nodes(parts, seenBy(client, parts.group), reply);
-        },
-      ),
-      map('shards', 'Returns the shards and their nodes.', shards),
-      map('slots', 'Returns which nodes hold which slots.', slotMap),
-      plain('links', 'Returns links of a cluster bus, of which there is none.', (reply) =>
-        reply.array(0),
-      ),
-      local(
-        'saveconfig',
-        2,
-        {
-          ...forAdmins,
-          flags: [...forAdmins.flags, 'no_async_loading'],
-          summary: 'Does nothing, because the members are always on the disk.',
-        },
-        (_client, _args, reply) => reply.ok(),
-      ),
-      replicasOf('replicas'),
-      replicasOf('slaves'),
-      local(
-        'keyslot',
-        3,
-        { ...shared, summary: 'Returns the slot of a key.', syntax: 'key' },
-        (_client, args, reply) => reply.integer(slotOf(args.bytes, args.start(2), args.end(2))),
-      ),
-      countKeysInSlot(parts),
-      getKeysInSlot(parts),
-    ]),
+    plain('info', 'Returns the state of the cluster.', (reply) => info(parts, reply)),
+    plain('myid', 'Returns the id of this node.', (reply) => reply.text(redisNodeId(parts.nodeId))),
+    plain('myshardid', 'Returns the id of the only shard.', (reply) =>
+      reply.text(redisNodeId('shard 0')),
+    ),
+    local(
+      'nodes',
+      2,
+      { ...shared, summary: 'Returns the nodes as text.' },
+      (client, _args, reply) => {
+        nodes(parts, seenBy(client, parts.group), reply);
+      },
+    ),
+    map('shards', 'Returns the shards and their nodes.', shards),
+    map('slots', 'Returns which nodes hold which slots.', slotMap),
+    plain('links', 'Returns links of a cluster bus, of which there is none.', (reply) =>
+      reply.array(0),
+    ),
+    local(
+      'saveconfig',
+      2,
+      {
+        ...forAdmins,
+        flags: [...forAdmins.flags, 'no_async_loading'],
+        summary: 'Does nothing, because the members are always on the disk.',
+      },
+      (_client, _args, reply) => reply.ok(),
+    ),
+    replicasOf('replicas'),
+    replicasOf('slaves'),
+    local(
+      'keyslot',
+      3,
+      { ...shared, summary: 'Returns the slot of a key.', syntax: 'key' },
+      (_client, args, reply) => reply.integer(slotOf(args.bytes, args.start(2), args.end(2))),
+    ),
+    countKeysInSlot(parts),
+    getKeysInSlot(parts),
   ];
 }
 
@@ -201,7 +230,7 @@ function shardNode(parts: ClusterCommandParts, node: ClusterNode, leads: boolean
  * error, so that they ask another node. An empty map would be accepted as an answer (redis-py fails
  * then).
  */
-function slotMap(parts: ClusterCommandParts, seen: GroupView, reply: ReplySink): void {
+function slotMap(parts: MapParts, seen: GroupView, reply: ReplySink): void {
   const served = parts.clusterMap.shards(seen).filter((shard) => shard.slots !== null);
   if (served.length === 0) return reply.error(noLeader(parts.group));
   const rows = served.map(({ master, slots, replicas }) => [

@@ -1,10 +1,10 @@
 /** CONFIG, which reads and changes the settings of this node and those that all nodes share. */
 
 import { matchesGlob } from '../../group/glob-names.js';
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group, GroupReport, SettingPairs, SharedSettings } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import { seenBy } from '../../group/nodes.js';
-import { changeRefusal, refusalText } from '../../group/refusals.js';
+import { changeRefusal, olderNodes, refusalText } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { mapOf, writeValue } from '../../resp/reply-fields.js';
@@ -18,10 +18,16 @@ import { noKeys } from '../../statemachine/commands/spec-helpers.js';
 import { keepSpec } from '../../statemachine/keyspace-commands.js';
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
-import type { LiveSettings } from '../live-settings.js';
+import { clusterEnabled, type LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';
 import type { UsageMeter } from '../metrics/usage.js';
+import {
+  adoptKeyEvents,
+  followKeyEvents,
+  keyEventsSetting,
+  sharedKeyEvents,
+} from './key-events-setting.js';
 
 /** The parts of the server that these commands use. */
 export interface ConfigCommandParts {
@@ -47,7 +53,6 @@ const shared = {
 } as const;
 
 const fixedFacts: ReadonlyMap<string, string> = new Map([
-  ['cluster-enabled', 'yes'],
   ['daemonize', 'no'],
   ['replicaof', ''],
   ['slaveof', ''],
@@ -65,6 +70,7 @@ function factsOf({ listensAt }: ConfigCommandParts): ReadonlyMap<string, string>
 }
 
 export function configCommands(parts: ConfigCommandParts): LocalSpec[] {
+  followKeyEvents(parts);
   return [
     container('config', { ...shared, summary: 'A container for server configuration commands.' }, [
       local(
@@ -122,6 +128,8 @@ function rewrite({ configFile, rewriteConfig }: ConfigCommandParts, reply: Reply
 
 /** The only shared setting that may be empty, and that only newer members know. */
 const keepPrefixes = 'keep-prefixes';
+/** Members below this level look like a cluster, whatever the setting says. */
+const standaloneLevel = 6;
 
 /** Returns the current value. A shared setting has the same value at all nodes. */
 function inForce(parts: ConfigCommandParts, name: string): string | null {
@@ -173,7 +181,7 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
 /** Returns whether the setting is stored in the log and has one value for all nodes. */
 function isShared({ acl, settings }: ConfigCommandParts, name: string): boolean {
   if (name === 'requirepass') return acl.sharesDefaultPassword;
-  return settings.isClusterWide(name);
+  return name === keyEventsSetting || settings.isClusterWide(name);
 }
 
 interface Change {
@@ -203,15 +211,15 @@ function change(
     return reply.error(failed(changes[0]!.name, conflict));
   }
   parts.live.refresh();
-  const shared = changes.find(({ name }) => isShared(parts, name));
-  if (shared === undefined) return succeed(parts, changes, reply);
-  if (client.session.queued !== null) {
-    revert(parts, changes);
-    return reply.error(
-      failed(shared.name, 'a setting that all nodes share cannot be changed in a transaction'),
-    );
-  }
-  return share(parts, client, changes, args);
+  if (!changes.some(({ name }) => isShared(parts, name))) return succeed(parts, changes, reply);
+  if (client.session.queued === null) return share(parts, client, changes, args);
+  // A transaction cannot wait for the log, so it changes the events of this node alone.
+  const other = changes.find(({ name }) => name !== keyEventsSetting && isShared(parts, name));
+  if (other === undefined) return succeed(parts, changes, reply);
+  revert(parts, changes);
+  reply.error(
+    failed(other.name, 'a setting that all nodes share cannot be changed in a transaction'),
+  );
 }
 
 async function share(
@@ -220,29 +228,48 @@ async function share(
   changes: readonly Change[],
   args: Args,
 ): Promise<void> {
-  const { acl, settings, group, clock } = parts;
+  const { acl, settings, group } = parts;
   // settings.set() has checked and normalized the values, for example "1gb" to a number of bytes.
-  const valueIn = (name: string) => settings.redisValue(name) ?? '';
-  const shared = changes.filter(({ name }) => isShared(parts, name));
-  const keeps = shared.some(({ name }) => name === keepPrefixes && valueIn(name) !== '');
-  // Keeping no key is refused if a member runs a version that cannot keep keys.
-  const kept = keeps ? await new LogWriter(group, clock).write(keepSpec, []) : null;
-  if (kept !== null && 'refusal' in kept) {
+  const values = new Map(
+    changes
+      .filter(({ name }) => isShared(parts, name))
+      .map(({ name }) => [name, settings.redisValue(name) ?? '']),
+  );
+  const tooNew = await olderMemberError(parts, client, values, args);
+  if (tooNew !== null) {
     revert(parts, changes);
-    const spec = { keys: noKeys, name: keepPrefixes, level: keepSpec.level! };
-    return client.reply.error(refusalText(kept.refusal, seenBy(client, group), spec, args));
+    return client.reply.error(tooNew);
   }
   const outcome = await acl.change(client, args, () =>
-    shared.flatMap(({ name }) =>
-      name === 'requirepass'
-        ? acl.settingsForPassword(bytesOfSetting(valueIn(name)))
-        : [[name, valueIn(name)] as const],
-    ),
+    [...values].flatMap(([name, value]): SettingPairs => {
+      if (name === 'requirepass') return acl.settingsForPassword(bytesOfSetting(value));
+      return name === keyEventsSetting ? sharedKeyEvents(value) : [[name, value]];
+    }),
   );
-  const { reply } = client;
-  if (outcome === null) return succeed(parts, changes, reply);
-  if (outcome !== 'unknown') revert(parts, changes);
-  reply.error(changeRefusal(outcome, seenBy(client, group), args));
+  if (outcome !== null && outcome !== 'unknown') revert(parts, changes);
+  // The change may have failed, or one of another client may have followed it.
+  if (values.has(keyEventsSetting)) adoptKeyEvents(parts);
+  if (outcome === null) succeed(parts, changes, client.reply);
+  else client.reply.error(changeRefusal(outcome, seenBy(client, group), args));
+}
+
+/** Returns an error if a member would ignore one of these values, or null. */
+async function olderMemberError(
+  { group, clock }: ConfigCommandParts,
+  client: Client,
+  values: ReadonlyMap<string, string>,
+  args: Args,
+): Promise<string | null> {
+  const seen = seenBy(client, group);
+  const standalone = { keys: noKeys, name: clusterEnabled, level: standaloneLevel };
+  if (values.get(clusterEnabled) === 'no' && olderNodes(group, standalone, args).length > 0) {
+    return refusalText('older-member', seen, standalone, args);
+  }
+  if ((values.get(keepPrefixes) ?? '') === '') return null;
+  // Keeping no key is refused if a member runs a version that cannot keep keys.
+  const kept = await new LogWriter(group, clock).write(keepSpec, []);
+  const spec = { keys: noKeys, name: keepPrefixes, level: keepSpec.level! };
+  return 'refusal' in kept ? refusalText(kept.refusal, seen, spec, args) : null;
 }
 
 function succeed(

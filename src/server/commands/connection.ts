@@ -15,6 +15,7 @@ import type { Client } from '../clients/client.js';
 import type { Maintenance } from '../clients/maintenance.js';
 import { shownMax } from '../command-checks.js';
 import type { Dispatcher } from '../dispatcher.js';
+import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { Monitors } from '../pushes/monitors.js';
 import type { PubSub } from '../pushes/pubsub.js';
@@ -28,6 +29,7 @@ export interface ConnectionCommandParts {
   readonly sharedSettings: SharedSettings;
   readonly dispatcher: Dispatcher;
   readonly acl: Acl;
+  readonly live: Pick<LiveSettings, 'isStandalone'>;
   readonly monitors: Monitors;
   readonly pubsub: PubSub;
   readonly tracking: Tracking;
@@ -267,8 +269,8 @@ function hello(
     version: redisVersion,
     proto: options.protocol,
     id: client.id,
-    mode: 'cluster',
-    role: parts.group.isLeader ? 'master' : 'replica',
+    mode: parts.live.isStandalone ? 'standalone' : 'cluster',
+    role: parts.group.isLeader || parts.live.isStandalone ? 'master' : 'replica',
     modules: [],
     availability_zone: zone,
   });

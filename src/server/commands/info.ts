@@ -69,7 +69,7 @@ const ownSections: readonly Section[] = [
   section('Commandstats', commandstats, false),
   section('Errorstats', errorstats),
   section('Latencystats', latencystats, false),
-  section('Cluster', () => [['cluster_enabled', 1]]),
+  section('Cluster', ({ live }) => [['cluster_enabled', live.isStandalone ? 0 : 1]]),
   section('Keyspace', keyspace),
   section('TLS', tls),
   section('Raft', (parts) => parts.report.raftInfo()),
@@ -146,7 +146,7 @@ function server(parts: InfoCommandParts): Fields {
     ['redis_git_sha1', '00000000'],
     ['redis_git_dirty', 0],
     ['redis_build_id', '0'],
-    ['redis_mode', 'cluster'],
+    ['redis_mode', parts.live.isStandalone ? 'standalone' : 'cluster'],
     ['os', `${platform()} ${release()} ${arch()}`],
     ['arch_bits', 64],
     ['monotonic_clock', 'process.hrtime'],
@@ -453,11 +453,13 @@ function stats(parts: InfoCommandParts): Fields {
 function replication(parts: InfoCommandParts, client: Client): Fields {
   const { report, nodeId } = parts;
   const group = seenBy(client, parts.group);
+  const { isStandalone } = parts.live;
+  const isMaster = group.isLeader || isStandalone;
   const leader = leaderNode(group);
   const offset = selfNode(group)?.offset ?? 0;
   const received = report.receivedBytes();
-  const fields: [string, string | number][] = [['role', group.isLeader ? 'master' : 'slave']];
-  if (!group.isLeader) {
+  const fields: [string, string | number][] = [['role', isMaster ? 'master' : 'slave']];
+  if (!isMaster) {
     fields.push(
       ['master_host', leader?.host ?? ''],
       ['master_port', leader?.port ?? 0],
@@ -471,7 +473,7 @@ function replication(parts: InfoCommandParts, client: Client): Fields {
     );
   }
   if (received !== null) fields.push(['master_sync_read_bytes', received]);
-  const replicas = group.isLeader ? replicaNodes(group) : [];
+  const replicas = group.isLeader && !isStandalone ? replicaNodes(group) : [];
   fields.push(['connected_slaves', replicas.filter((node) => node.connected).length]);
   for (const [at, node] of replicas.entries()) {
     const state = node.connected ? 'online' : 'offline';

@@ -14,6 +14,7 @@ import {
 import type { Args } from '../../resp/args.js';
 import { type Fields, type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { masterName } from '../pushes/switch-master.js';
 
@@ -21,6 +22,7 @@ import { masterName } from '../pushes/switch-master.js';
 export interface SentinelCommandParts {
   readonly nodeId: string;
   readonly group: Group;
+  readonly live: Pick<LiveSettings, 'isStandalone'>;
 }
 
 const shared = {
@@ -45,7 +47,8 @@ export function sentinelCommands(parts: SentinelCommandParts): LocalSpec[] {
     });
   const replicas = (name: string) =>
     about(name, 'Lists the replicas of a master.', noSuchMaster, (reply, seen) =>
-      list(replicaNodes(seen), 'slave', seen, reply),
+      // Clients would refuse a replica that says that it is a master.
+      list(parts.live.isStandalone ? [] : replicaNodes(seen), 'slave', seen, reply),
     );
   return [
     container('sentinel', { ...shared, summary: 'A container for Sentinel commands.' }, [

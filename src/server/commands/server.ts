@@ -9,7 +9,9 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import { raiseLevelSpec } from '../../statemachine/raise-level.js';
 import type { Client } from '../clients/client.js';
 import type { Extensions } from '../extensions.js';
+import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
+import { type ClusterCommandParts, slotsForTools } from './cluster.js';
 import { redisVersion } from './info.js';
 import { type MemberCommandParts, memberCommands } from './member.js';
 import { type OnceCommandParts, onceCommands } from './once.js';
@@ -17,10 +19,12 @@ import { type TokenCommandParts, tokenCommands } from './token.js';
 
 /** The parts of the server that these commands use. */
 export interface ServerCommandParts
-  extends MemberCommandParts,
+  extends Pick<ClusterCommandParts, 'clusterMap'>,
+    MemberCommandParts,
     OnceCommandParts,
     TokenCommandParts {
   readonly extensions: Extensions;
+  readonly live: Pick<LiveSettings, 'isStandalone'>;
   readonly onShutdown: () => void;
   readonly group: Group;
   readonly report: GroupReport;
@@ -58,7 +62,7 @@ export function serverCommands(parts: ServerCommandParts): LocalSpec[] {
         since: '2.8.12',
         summary: 'Returns the replication role.',
       },
-      (client, _args, reply) => role(seenBy(client, parts.group), reply),
+      (client, _args, reply) => role(seenBy(client, parts.group), parts.live.isStandalone, reply),
     ),
     local(
       'lolwut',
@@ -153,6 +157,7 @@ function stateCommands(parts: ServerCommandParts): LocalSpec[] {
       ),
       ...onceCommands(parts),
       forward,
+      slotsForTools(parts),
       ...memberCommands(parts),
       raiseLevelSpec,
       ...tokenCommands(parts),
@@ -168,8 +173,9 @@ function art(): string {
 }
 
 /** Implements ROLE. */
-function role(group: GroupView, reply: ReplySink): void {
+function role(group: GroupView, isStandalone: boolean, reply: ReplySink): void {
   const offset = selfNode(group)?.offset ?? 0;
+  if (isStandalone) return writeValue(reply, ['master', offset, []]);
   if (!group.isLeader) {
     const leader = leaderNode(group);
     const state = leader === null ? 'connect' : 'connected';
