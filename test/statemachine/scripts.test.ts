@@ -88,6 +88,19 @@ describe('scripts in the state', () => {
     expect(machine.run('EVAL', 'os.clock = nil', '0')).toContain('readonly table');
   });
 
+  it('may say `server` for `redis`, as in Valkey, from level 6 on', () => {
+    const machine = new CommandMachine([['level', '5']]);
+    const script = "return server.call('INCR', 'n')";
+    const valkey = `#!lua name=v\nserver.register_function('up', function() ${script} end)`;
+    const unknown = "nonexistent global variable 'server'";
+    expect(machine.run('EVAL', script, '0')).toContain(unknown);
+    expect(machine.runSub('function|load', valkey)).toContain(unknown);
+    machine.replay(encodeLevel(machine.nowMs, 1, 6));
+    expect(machine.run('EVAL', script, '0')).toBe(':1\r\n');
+    machine.runSub('function|load', valkey);
+    expect(restored(machine).run('FCALL', 'up', '0')).toBe(':2\r\n');
+  });
+
   it('behave as in later versions of Redis from level 4 on, and as before below it', () => {
     const machine = new CommandMachine(level);
     const rest = 'local function rest(...) return {arg.n, arg[2]} end return rest(1, 2)';

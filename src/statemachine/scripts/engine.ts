@@ -43,6 +43,8 @@ export interface Cost {
   readonly bytes: number;
 }
 
+/** From this level on (levels.ts), `server` is another name of `redis`, as in Valkey. */
+const serverNameLevel = 6;
 /** Approximate memory of an operation in compiled code, with its position for error messages. */
 const placeBytes = 130;
 /** Number of copies of a source: as a string, as bytes, and in the compiled code. */
@@ -72,7 +74,7 @@ export class Engine {
     });
     const { globals } = this.environment;
     this.globals = globals;
-    globals.set('redis', this.redis.table);
+    this.nameApi(globals, this.redis.table);
     const running = () => this.running;
     if (level >= clockLevel) globals.set('os', osLibrary(machine, running));
     globals.set('pcall', plainErrors(globals.get('pcall')));
@@ -80,6 +82,12 @@ export class Engine {
     // The order of the globals must not depend on whether a script has run.
     if (level >= separateLevel) this.setArguments({ keys: [], values: [] });
     for (const table of [...this.environment.fixed, this.redis.table]) table.isFixed = true;
+  }
+
+  /** Gives the table with `call` and the other functions its names among these globals. */
+  nameApi(globals: Table, api: Table): void {
+    globals.set('redis', api);
+    if (this.level >= serverNameLevel) globals.set('server', api);
   }
 
   /** Makes the table read-only, and makes reading a missing name an error. */

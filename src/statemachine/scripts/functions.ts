@@ -78,7 +78,7 @@ export class Functions {
     for (const name of ['log', ...constantNames]) forLoading.set(name, redis.table.get(name));
     engine.guard(forLoading);
     const loading = new Table();
-    loading.set('redis', forLoading);
+    engine.nameApi(loading, forLoading);
     engine.guard(loading);
     // Names have other values while the library is loaded than while one of its functions runs.
     const globals = new Table();
