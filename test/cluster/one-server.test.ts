@@ -30,7 +30,7 @@ describe('cluster-enabled no', () => {
     ]);
   }
 
-  it('shows each node as a plain master, also after a restart, until it is taken back', async () => {
+  it('shows each node as a plain master, also after a restart, until it is undone', async () => {
     const cluster = await standalone();
     const old = cluster.leader;
     old.crash();
@@ -115,7 +115,7 @@ describe('notify-keyspace-events', () => {
     expect(seen.sort()).toEqual(['n1 set', 'n2 set', 'n3 set']);
   });
 
-  it('is that of the flags of each node until then, and an empty value overrides them', async () => {
+  it('comes from the flags of each node until then; an empty value overrides them', async () => {
     const cluster = await startCluster(onlyFirst);
     expect(await valuesIn(cluster)).toEqual(['xE', '', '']);
     await cluster.node('n2').command('CONFIG', 'SET', name, '');
