@@ -14,7 +14,7 @@ import type { ReadConsistency, ReadFacts } from './read-path.js';
 export interface CurrentReadFactsOptions {
   readonly state: Pick<AppliedState, 'loading' | 'machine'>;
   readonly consensus: Pick<Consensus, 'core'>;
-  readonly level: Pick<ClusterLevel, 'refusal'>;
+  readonly level: Pick<ClusterLevel, 'own' | 'refusal'>;
   readonly freshness: Pick<Freshness, 'isWithin'>;
   readonly queue: Pick<OperationQueue, 'isFull'>;
   readonly readBatch: Pick<ReadBatch, 'isBehind'>;
@@ -89,7 +89,8 @@ export class CurrentReadFacts implements ReadFacts {
   }
 
   get levelRefusal(): Refusal | null {
-    return this.options.level.refusal(this.spec, this.args);
+    const { state, level } = this.options;
+    return state.machine.level === level.own ? null : level.refusal(this.spec, this.args);
   }
 
   get isBehindOthers(): boolean {
