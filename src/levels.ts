@@ -65,11 +65,16 @@ export const levels: readonly Level[] = [
 
 export const firstLevel = 1;
 
+export interface Release {
+  readonly release: string;
+  readonly level: number;
+}
+
 /**
  * The oldest release whose nodes can be in one cluster with this build. The data of all releases
  * can be read, so the cluster may still work at a lower level.
  */
-export const oldestPeer = { release: '0.4.0', level: 5 } as const;
+export const oldestPeer: Release = { release: '0.4.0', level: 5 };
 
 /** Returns the level of this build. */
 export function newestLevel(): number {

@@ -5,7 +5,6 @@
  */
 import { limits } from '../limits.js';
 import type { Configuration, Entry, LogIndex, RaftStatus } from '../raft/types.js';
-import type { OtherNodes } from './membership.js';
 
 /** Maximum time to wait for the leader's part of the log view. */
 const logAnswerMsMax = 300;
@@ -101,9 +100,13 @@ export function leadersLog({ report }: LeadersLogParts, details: unknown): Leade
 
 const rounded = (ms: number | null) => (ms === null ? null : Math.round(ms * 100) / 100);
 
+interface AskingParts {
+  readonly others: { askLeader(about: string, details: unknown, msMax: number): Promise<unknown> };
+}
+
 /** Resolves to null if there is no leader, or if it does not respond in time. */
 export async function askLeadersLog(
-  { others }: { readonly others: Pick<OtherNodes, 'askLeader'> },
+  { others }: AskingParts,
   indexes: readonly LogIndex[],
 ): Promise<LeadersLog | null> {
   const answer = await others.askLeader('log', indexes, logAnswerMsMax);

@@ -28,7 +28,7 @@ import { PeerManager } from './members/peer-manager.js';
 import { Questions } from './members/questions.js';
 import { RemovalDetector } from './members/removal-detector.js';
 import { Spares } from './members/spares.js';
-import { NodeParts } from './node-parts.js';
+import { NodeParts, type NodePartsOptions } from './node-parts.js';
 import type { ClientServer, NodeAdapters, NodeHooks } from './node-ports.js';
 import { PeerEvents } from './peer-events.js';
 import { ClusterLevel } from './shared-settings/cluster-level.js';
@@ -135,23 +135,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.peerManager = this.makePeerManager(adapters);
     const sendApplication = (to: NodeId, ...payload: readonly Uint8Array[]) =>
       this.transport.sendApplication(to, theGroupId, ...payload);
-    this.parts = new NodeParts({
-      self: id,
-      clusterId,
-      clock,
-      settings,
-      logClock: this.logClock,
-      randomU32: () => chance.below(2 ** 32),
-      view: this.view,
-      level: this.level,
-      sendApplication,
-      plainTextPeers: () => this.transport.plainTextPeers ?? 0,
-      clockAheadMs: () => this.wallClocks.aheadMs,
-      leaseValid: () =>
-        this.runner !== null &&
-        this.lease.valid(this.runner.driver.core) &&
-        this.parts.readTime.isPresentAt(this.lease.askedMs),
-    });
+    this.parts = this.makeParts(sendApplication);
     this.spares = this.makeSpares();
     this.broadcast = new Broadcast({
       clock,
@@ -176,6 +160,26 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       broadcast,
       questions,
       membership,
+    });
+  }
+
+  private makeParts(sendApplication: NodePartsOptions['sendApplication']): NodeParts {
+    return new NodeParts({
+      self: this.config.id,
+      clusterId: () => this.directory.identity.clusterId,
+      clock: this.clock,
+      settings: this.config.settings,
+      logClock: this.logClock,
+      randomU32: () => this.random(2 ** 32),
+      view: this.view,
+      level: this.level,
+      sendApplication,
+      plainTextPeers: () => this.transport.plainTextPeers ?? 0,
+      clockAheadMs: () => this.wallClocks.aheadMs,
+      leaseValid: () =>
+        this.runner !== null &&
+        this.lease.valid(this.runner.driver.core) &&
+        this.parts.readTime.isPresentAt(this.lease.askedMs),
     });
   }
 

@@ -5,6 +5,7 @@
 import type { PublishedMessage } from '../group/cluster-subscribers.js';
 import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { Membership } from '../group/membership.js';
+import type { Release } from '../levels.js';
 import type { Logger } from '../log.js';
 import type { Chance, Clock, PeerHello, Transport } from '../ports.js';
 import type { DataDirectory } from '../storage/data-directory.js';
@@ -45,7 +46,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   /** Feature level of the build (levels.ts). */
   readonly level: number;
   /** Peers of a lower level are refused. */
-  readonly oldestPeer: { readonly release: string; readonly level: number };
+  readonly oldestPeer: Release;
   readonly directory: Pick<
     DataDirectory,
     | 'identity'

@@ -508,6 +508,6 @@ export class StateMachineRestorer {
 }
 
 /** The parts of the state that features read, in addition to the keys. */
-export interface FeatureState extends Readonly<Pick<StateMachine, 'command' | 'handedOut' | 'homes'>> {
+export type FeatureState = Readonly<Pick<StateMachine, 'command' | 'handedOut' | 'homes'>> & {
   readonly sessions: Pick<Sessions, 'isOpen'>;
-}
+};

@@ -3,6 +3,7 @@
  * accepts. Follows the newest configuration that the node knows.
  */
 import { newestApplicationKind } from '../../codec/application.js';
+import type { Release } from '../../levels.js';
 import type { Logger } from '../../log.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { Clock, PeerHello, PeerPlace } from '../../ports.js';
@@ -10,7 +11,6 @@ import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, LogIndex, Member, NodeId } from '../../raft/types.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import type { Identity } from '../../storage/identity-file.js';
-import type { NodeAdapters } from '../node-ports.js';
 import { memberOf } from './configuration-changes.js';
 import { addCommand } from './formation.js';
 import { idTaken, Joiner } from './joiner.js';
@@ -30,7 +30,7 @@ export interface PeerManagerOptions {
   readonly leaseMs: () => number;
   /** Feature level of this build, and the one that the log has reached (levels.ts). */
   readonly level: { readonly own: number; readonly logged: number };
-  readonly oldestPeer: NodeAdapters['oldestPeer'];
+  readonly oldestPeer: Release;
   readonly introduce: (address: string) => Promise<PeerHello>;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
@@ -223,8 +223,9 @@ export class PeerManager {
     if (peer.level < oldestPeer.level) {
       const { release } = oldestPeer;
       return (
-        `${config.id} works only with nodes of release ${release} or later: start a newer version ` +
-        `of tgcache on ${nodeId}. To upgrade without downtime, bring all nodes to ${release} first`
+        `${config.id} works only with nodes of release ${release} or later: ` +
+        `start a newer version of tgcache on ${nodeId}. ` +
+        `To upgrade without downtime, bring all nodes to ${release} first`
       );
     }
     if (this.configuration === null) return null;
