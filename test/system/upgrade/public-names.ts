@@ -2,11 +2,15 @@
  * Collects the names that programs outside rely on, from the source and from a running server.
  * Internal types may change their names at any time, so their fields are compared as groups.
  */
+
 import type { Command } from 'commander';
 import { makeProgram } from '../../../cmd/program.js';
+import * as features from '../../../src/features/features.js';
 import { settingsTable } from '../../../src/settings/settings-table.js';
 import { startCluster } from '../../scenario/index.js';
 import { SourceNames } from './source-names.js';
+
+const shapeFolders = Object.keys(features).map((name) => `src/features/${name}/shapes/`);
 
 /** A line is a name, or the names of a group that stay together, with spaces between them. */
 export type PublicNames = Readonly<Record<string, readonly string[]>>;
@@ -17,7 +21,7 @@ export async function publicNames(): Promise<PublicNames> {
     settings: settingsTable.map(({ name }) => name),
     commandLine: namesOfCommand(await makeProgram('0.0.0', true), ''),
     packageExports: source.exportsOf('src/client/index.ts', 'src/testing/index.ts'),
-    jsonFields: source.fieldGroupsIn('src/features/http/shapes/', 'src/group/node-reports.ts'),
+    jsonFields: source.fieldGroupsIn(...shapeFolders, 'src/group/node-reports.ts'),
     logFields: source.logFields(),
     ...(await servedNames()),
   };
