@@ -42,6 +42,16 @@ describe('the ring of changes', () => {
     expect(ring.find(1, -7, 15, 10)).toEqual([]);
   });
 
+  it('keeps the entries of its changes if there are far fewer of them', () => {
+    const ring = new HistoryRing(8192);
+    const changeAt = (at: number) => change(at, at >> 3, (at >> 3) * 1000);
+    for (let at = 0; at < 70_000; at++) {
+      ring.add(changeAt(at));
+      const oldest = Math.max(0, at - 8191);
+      if (at % 1000 === 0) expect(ring.find(oldest, -7, 15, 10)).toEqual([changeAt(oldest)]);
+    }
+  });
+
   it('forgets changes that were undone', () => {
     const ring = new HistoryRing(4);
     for (let at = 1; at <= 3; at++) ring.add(change(at, at, at * 1000));

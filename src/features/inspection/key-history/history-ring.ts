@@ -33,7 +33,7 @@ export type ReportedSender = Pick<RecordedEvent, 'index' | 'place' | 'hash' | 's
 /** Positions of the 4-byte numbers of a change. */
 const Word = { hash: 0, tail: 1, entry: 2, place: 3, sender: 4, rest: 5 } as const;
 const wordsPerChange = 6;
-/** The number of changes for which a ring makes space at first. */
+/** The number of changes, and of entries, for which a ring makes space at first. */
 const reservedMin = 1024;
 /** Positions of the bits of the last one. */
 const Bit = { node: 4, command: 12, event: 22, isNew: 29 } as const;
@@ -43,8 +43,6 @@ const nodeIn = (rest: number) => (rest & ((1 << Bit.command) - 1)) >> Bit.node;
 export class HistoryRing {
   private changes = new Int32Array(0);
   private count = 0;
-  /** The number of changes that the arrays can hold now. */
-  private reserved = 0;
   /** Two numbers for each entry: its index and its time. */
   private entries = new Float64Array(0);
   private entryCount = 0;
@@ -59,14 +57,12 @@ export class HistoryRing {
     this.mask = capacity - 1;
   }
 
-  /** Makes space for more changes. A node with few changes never needs the whole capacity. */
-  private grow(): void {
-    const { changes, entries } = this;
-    this.reserved = Math.min(this.capacity, Math.max(reservedMin, 4 * this.reserved));
-    this.changes = new Int32Array(this.reserved * wordsPerChange);
-    this.changes.set(changes);
-    this.entries = new Float64Array(this.reserved * 2);
-    this.entries.set(entries);
+  /**
+   * Returns for how many changes or entries a full array gets space. A node with few changes never
+   * needs the whole capacity, and one with pipelines has far fewer entries than changes.
+   */
+  private grown(count: number): number {
+    return Math.min(this.capacity, Math.max(reservedMin, 4 * count));
   }
 
   /** The number of changes so far, for forgetAfter(). */
@@ -99,10 +95,14 @@ export class HistoryRing {
   }
 
   add(event: RecordedEvent): void {
-    if (this.count === this.reserved && this.reserved < this.capacity) this.grow();
     if (event.index !== this.newestIndex) this.addEntry(event.index, event.timeMs);
-    const { changes } = this;
     const at = (this.count & this.mask) * wordsPerChange;
+    if (at === this.changes.length) {
+      const wider = new Int32Array(this.grown(this.count) * wordsPerChange);
+      wider.set(this.changes);
+      this.changes = wider;
+    }
+    const { changes } = this;
     this.count++;
     changes[at + Word.hash] = event.hash;
     changes[at + Word.tail] = event.tail;
@@ -120,6 +120,11 @@ export class HistoryRing {
   /** There are never more entries than changes, so those of all kept changes are kept. */
   private addEntry(index: number, timeMs: number): void {
     const at = (this.entryCount & this.mask) * 2;
+    if (at === this.entries.length) {
+      const wider = new Float64Array(this.grown(this.entryCount) * 2);
+      wider.set(this.entries);
+      this.entries = wider;
+    }
     this.entryCount++;
     this.entries[at] = index;
     this.entries[at + 1] = timeMs;
