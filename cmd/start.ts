@@ -41,6 +41,11 @@ const heapGrowingPercent = 100;
  */
 const loadingHeapGrowingPercent = 900;
 /**
+ * How much bytecode V8 may inline into one function, which is twice its default. A command passes
+ * through many small functions, and with the default the accesses to records remain calls.
+ */
+const inlinedBytesMax = 1840;
+/**
  * Maximum time for a stop during the start, in which the node opens and closes its data directory.
  */
 const startMsMax = 5000;
@@ -122,6 +127,7 @@ async function run(config: NodeConfig, configFile: string | null): Promise<void>
 /** Runs the node until a stop is requested. Rejects with the error if it is unsafe to continue. */
 async function serve(config: NodeConfig, logger: Logger, configFile: string | null): Promise<void> {
   letHeapGrow(loadingHeapGrowingPercent);
+  setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${inlinedBytesMax}`);
   const stop = new StopSignals(sameSignalMs, (why) =>
     logger.info(`${why}: draining, then stopping; a second signal stops at once`),
   );

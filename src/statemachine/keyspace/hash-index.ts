@@ -9,7 +9,14 @@ import { equalBytes } from '../bytes/byte-ranges.js';
 import { type Header, Int } from './header.js';
 import { hashKey, linearBucket, linearParent } from './key-hash.js';
 import type { PagedInts } from './paged-region.js';
-import { ABSENT, Field, keyWord, type RecordTable } from './record-table.js';
+import {
+  ABSENT,
+  Field,
+  isLargeIn,
+  keyLengthOf,
+  keyWord,
+  type RecordTable,
+} from './record-table.js';
 import type { BlockStore } from './slab.js';
 
 /** Maximum number of keys that are prefetched together. */
@@ -50,7 +57,7 @@ export class HashIndex {
       const words = records.page(slot);
       const at = records.at(slot);
       if (words[at + Field.hash] === hash && words[at + Field.key] === key) {
-        if (this.holds(slot, bytes, start, end - start)) return slot;
+        if (this.holds(words, at, bytes, start, end)) return slot;
       }
       slot = words[at + Field.next]! - 1;
     }
@@ -73,14 +80,15 @@ export class HashIndex {
     }
     for (let at = 0; at < count; at++) {
       const slot = slots[at]!;
-      if (slot === ABSENT || records.get(slot, Field.hash) === hashes[at]) continue;
-      slots[at] = records.get(slot, Field.next) - 1;
+      if (slot === ABSENT) continue;
+      const words = records.page(slot);
+      const record = records.at(slot);
+      if (words[record + Field.hash] !== hashes[at]) slots[at] = words[record + Field.next]! - 1;
     }
     let added = 0;
     for (let at = 0; at < count; at++) {
       const slot = slots[at]!;
-      if (slot !== ABSENT && records.get(slot, Field.hash) === hashes[at]) this.readBlock(slot);
-      else added++;
+      if (slot === ABSENT || !this.readBlock(slot, hashes[at]!)) added++;
     }
     this.readSplits(added);
   }
@@ -95,22 +103,28 @@ export class HashIndex {
     }
   }
 
-  private readBlock(slot: number): void {
+  /** Reads the block of a key, unless it has another hash. Returns true if it was read. */
+  private readBlock(slot: number, hash: number): boolean {
     const { records, blocks } = this;
-    const address = records.get(slot, Field.address);
-    const large = records.isLarge(slot);
+    const words = records.page(slot);
+    const at = records.at(slot);
+    if (words[at + Field.hash] !== hash) return false;
+    const address = words[at + Field.address]!;
+    const large = isLargeIn(words[at + Field.flags]!);
     const buffer = blocks.buffer(address, large);
     const start = blocks.start(address, large);
-    const length = records.keyLength(slot) + records.get(slot, Field.valueLength);
+    const length = keyLengthOf(words[at + Field.key]!) + words[at + Field.valueLength]!;
     const last = start + Math.min(Math.max(length, 1), AHEAD_BYTES) - 1;
     this.read ^= buffer[start]! ^ buffer[(start + last) >>> 1]! ^ buffer[last]!;
+    return true;
   }
 
-  private holds(slot: number, bytes: Uint8Array, start: number, length: number): boolean {
-    const address = this.records.get(slot, Field.address);
-    const large = this.records.isLarge(slot);
+  /** Returns true if the key of the record at `at` begins with these bytes. */
+  private holds(words: Int32Array, at: number, bytes: Uint8Array, start: number, end: number) {
+    const address = words[at + Field.address]!;
+    const large = isLargeIn(words[at + Field.flags]!);
     const key = this.blocks.buffer(address, large);
-    return equalBytes(key, this.blocks.start(address, large), bytes, start, length);
+    return equalBytes(key, this.blocks.start(address, large), bytes, start, end - start);
   }
 
   /** Adds a key that is not in the index. Its hash must already be in the record. */

@@ -1,7 +1,8 @@
 /**
  * One record of 48 bytes per key, in pages. A slot is the number of a record. Free slots are reused
  * last in, first out, so all replicas choose the same ones. Use page() and at() to read, and
- * forWrite() and at() to write, which copies the record for open views if necessary.
+ * forWrite() and at() to write, which copies the record for open views if necessary. Each call of
+ * get() finds the record again, so the paths of GET and SET read all their fields after one at().
  *
  * A key keeps its slot, because scans and their cursors depend on that. So the table shrinks by
  * packing sparse pages (record-pages.ts). The free slots of a packed page are not in the list of
@@ -120,6 +121,11 @@ export function keyLengthOf(word: number): number {
 
 export function databaseOfKey(word: number): number {
   return word >>> KEY_LENGTH_BITS;
+}
+
+/** Returns true if Field.flags says that the entry has a buffer of its own. */
+export function isLargeIn(flags: number): boolean {
+  return (flags & LARGE_FLAG) !== 0;
 }
 
 /** Returns Field.dueLow without its flag. */
@@ -316,7 +322,7 @@ export class RecordTable {
   }
 
   isLarge(slot: number): boolean {
-    return this.hasFlag(slot, LARGE_FLAG);
+    return isLargeIn(this.get(slot, Field.flags));
   }
 
   setLarge(slot: number, large: boolean): void {
