@@ -22,9 +22,15 @@ const idleUtilization = 0.15;
 const busyUtilization = 0.8;
 /** A collection looks at all objects, so with much data it is worth it only for more garbage. */
 const growthOfUsed = 1 / 8;
-const shrinkCheckMs = 1000;
 const shrinkBytesMin = 4 * 1024 * 1024;
+/**
+ * Another thread frees the buffers that a collection has found, in about a ms per 10 MiB. But V8
+ * lets the node wait for it at the next collection of young objects, so it must not get many.
+ */
+const shrinkBytesMax = 48 * 1024 * 1024;
 const shrinkOfHeld = 1 / 16;
+/** The keyspace has stopped shrinking after this number of checks without a change. */
+const settledChecks = 10;
 
 /** Decides when memory has grown so much that what is garbage in it must be found. */
 export class GrowthLimit {
@@ -64,20 +70,23 @@ export class ShrinkLimit {
   /** The most that the keyspace has held since the last collection, and what it held last. */
   private mostBytes = 0;
   private lastBytes = 0;
+  private checksSinceShrinking = 0;
 
   constructor(
     private readonly held: () => number,
     private readonly collect: () => void,
   ) {}
 
-  /** Waits while the keyspace still shrinks, so that one collection finds all. */
+  /** Much memory goes back in parts. The rest waits until the keyspace has stopped shrinking. */
   check(): void {
     const bytes = this.held();
-    const isShrinking = bytes < this.lastBytes;
+    this.checksSinceShrinking = bytes < this.lastBytes ? 0 : this.checksSinceShrinking + 1;
     this.lastBytes = bytes;
     this.mostBytes = Math.max(this.mostBytes, bytes);
-    const isWorthIt = this.mostBytes - bytes > Math.max(shrinkBytesMin, bytes * shrinkOfHeld);
-    if (isShrinking || !isWorthIt) return;
+    const released = this.mostBytes - bytes;
+    const isWorthIt = released > Math.max(shrinkBytesMin, bytes * shrinkOfHeld);
+    const isSettled = this.checksSinceShrinking >= settledChecks;
+    if (released < shrinkBytesMax && !(isWorthIt && isSettled)) return;
     this.collect();
     this.mostBytes = bytes;
   }
@@ -109,6 +118,7 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
   const collect: () => void = runInNewContext('gc');
   const used = () => usedBytes() - keyspace().untouchedBytes;
   const limit = new GrowthLimit(used, collect, collectInSteps);
+  const shrinking = new ShrinkLimit(() => keyspace().allocatedBytes, collectInSteps);
   const load = new HeavyLoad(keepReleasedMemory);
   let before = performance.eventLoopUtilization();
   setInterval(() => {
@@ -116,8 +126,7 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
     const { utilization } = performance.eventLoopUtilization(now, before);
     load.check(utilization > busyUtilization, used());
     limit.check(utilization < idleUtilization);
+    shrinking.check();
     before = now;
   }, checkMs).unref();
-  const shrinking = new ShrinkLimit(() => keyspace().allocatedBytes, collectInSteps);
-  setInterval(() => shrinking.check(), shrinkCheckMs).unref();
 }

@@ -9,13 +9,20 @@ import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
 
 /** The pause after each step, which takes about a ms. */
 const pauseMs = 3;
+/**
+ * Maximum rate at which memory is returned. The garbage collector frees all that it finds at once,
+ * and the node may have to wait for that, so it must find only an arena or two each time.
+ */
+const returnedBytesPerMs = 128 * 1024;
+
+type Memory = Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory' | 'allocatedBytes'>;
 
 export class SurplusMemory {
   private cancel: () => void;
 
   constructor(
     private readonly clock: Pick<Clock, 'after'>,
-    private readonly keyspace: () => Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory'>,
+    private readonly keyspace: () => Memory,
   ) {
     this.cancel = this.wait(false);
   }
@@ -32,7 +39,10 @@ export class SurplusMemory {
   }
 
   private step(): void {
-    const hasMore = this.keyspace().returnMemory();
-    this.cancel = hasMore ? this.clock.after(pauseMs, () => this.step()) : this.wait(false);
+    const keyspace = this.keyspace();
+    const before = keyspace.allocatedBytes;
+    const hasMore = keyspace.returnMemory();
+    const waitMs = Math.max(pauseMs, (before - keyspace.allocatedBytes) / returnedBytesPerMs);
+    this.cancel = hasMore ? this.clock.after(waitMs, () => this.step()) : this.wait(false);
   }
 }

@@ -75,15 +75,26 @@ it('collects in small steps after an eighth of that, while the node is idle', as
   expect([memory.begun, memory.collections]).toEqual([2, 0]);
 });
 
-it('collects once when the keyspace has stopped shrinking, and not for small changes', () => {
+/** Returns the sizes at which a collection begins. Each size lasts for this number of checks. */
+function collectedAt(mebibytes: readonly number[], checks: number): number[] {
   let held = 0;
-  const collectedAt: number[] = [];
+  const found: number[] = [];
   const limit = new ShrinkLimit(
     () => held * MiB,
-    () => collectedAt.push(held),
+    () => found.push(held),
   );
-  for (held of [100, 1000, 970, 970, 1000, 700, 300, 20, 20, 20, 18, 18, 10, 10]) limit.check();
-  expect(collectedAt).toEqual([20, 10]);
+  for (held of mebibytes) for (let check = 0; check < checks; check++) limit.check();
+  return found;
+}
+
+it('collects when the keyspace has stopped shrinking, and not for small changes', () => {
+  expect(collectedAt([100, 1000, 970, 1000, 20, 18, 10], 11)).toEqual([20, 10]);
+  expect(collectedAt([40, 30, 20, 10, 10], 6)).toEqual([10]);
+});
+
+it('collects two arenas at a time while a large keyspace shrinks', () => {
+  const sizes = Array.from({ length: 8 }, (_, arenas) => 8000 - 32 * arenas);
+  expect(collectedAt(sizes, 2)).toEqual([7936, 7872, 7808]);
 });
 
 it.each([

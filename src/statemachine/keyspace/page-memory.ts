@@ -162,17 +162,15 @@ export class PageMemory {
   }
 
   /**
-   * Leaves surplus arenas without used pages to the garbage collector. Returns the next one whose
-   * pages must be moved and released first, or null if there is no surplus.
+   * Leaves one surplus arena to the garbage collector and returns null, or returns it if its pages
+   * must be moved and released first. Call it only if there is a surplus.
    */
-  arenaToReturn(): ArrayBuffer | null {
-    while (this.hasSurplus) {
-      const arena = this.leaving ?? this.chooseLeaving();
-      if (arena.free.length < arena.reached) return arena.buffer;
-      this.arenas.delete(arena.buffer);
-      this.allocated -= arena.reached;
-      this.leaving = null;
-    }
+  returnArena(): ArrayBuffer | null {
+    const arena = this.leaving ?? this.chooseLeaving();
+    if (arena.free.length < arena.reached) return arena.buffer;
+    this.arenas.delete(arena.buffer);
+    this.allocated -= arena.reached;
+    this.leaving = null;
     return null;
   }
 

@@ -38,12 +38,14 @@ describe('PageMemory', () => {
     expect(again.every((byte) => byte === 0)).toBe(true);
   });
 
-  it('gives up arenas whose pages are released, but only when asked to', () => {
+  it('gives up arenas whose pages are released, one each time that it is asked to', () => {
     const memory = new PageMemory(pageBytes, alone);
     const pages = Array.from({ length: alone + 2 * perArena }, () => memory.take());
     for (const page of pages.slice(alone)) memory.give(page);
     expect([memory.hasSurplus, memory.allocatedBytes]).toEqual([true, pages.length * pageBytes]);
-    expect(memory.arenaToReturn()).toBe(null);
+    expect(memory.returnArena()).toBe(null);
+    expect(memory.allocatedBytes).toBe((alone + perArena) * pageBytes);
+    expect(memory.returnArena()).toBe(null);
     expect([memory.hasSurplus, memory.allocatedBytes]).toEqual([false, alone * pageBytes]);
     const { buffer } = memory.take();
     expect(pages.some((page) => page.buffer === buffer)).toBe(false);
