@@ -217,9 +217,14 @@ export async function statusOfMembers(
  * not answer.
  */
 async function membersOf(address: HostPort, login: Login): Promise<HostPort[]> {
-  // After READONLY, nodes with `cluster-enabled no` show the cluster too.
-  const commands = [['READONLY'], ['CLUSTER', 'NODES']];
-  const [, reply] = await ask({ ...login, address, commands, timeoutMs: answerMs }).catch(() => []);
+  const lastReply = async (...commands: string[][]) =>
+    (await ask({ ...login, address, commands, timeoutMs: answerMs }).catch(() => [])).at(-1);
+  const nodes = ['CLUSTER', 'NODES'];
+  const first = await lastReply(nodes);
+  // Nodes with `cluster-enabled no` show the cluster after READONLY. Others do not get it, because
+  // they would record in ACL LOG that a user lacks the permission.
+  const isHidden = first instanceof Error && first.message.includes('cluster support disabled');
+  const reply = isHidden ? await lastReply(['READONLY'], nodes) : first;
   if (typeof reply !== 'string') return [];
   const found = reply.split('\n').map((line) => / (\S+):(\d+)@/.exec(line));
   return found.flatMap((match) =>

@@ -1,4 +1,5 @@
 /** How commands ask nodes, with servers that give fixed answers. */
+import { once } from 'node:events';
 import net from 'node:net';
 import { describe, expect, it } from 'vitest';
 import { ask } from '../../../src/admin/client/ask.js';
@@ -9,6 +10,7 @@ import {
   isReady,
   leaderOf,
   type NodeStatus,
+  statusOfMembers,
 } from '../../../src/admin/client/status.js';
 import { down, follower, leader } from './statuses.js';
 
@@ -32,6 +34,28 @@ describe('status', () => {
     const [status] = await clusterStatus([endpoint], { password: '' });
     expect(status!.role).toBe('no answer');
     server.close();
+  });
+
+  it.each([false, true])('sends READONLY only if the cluster is hidden: %s', async (isHidden) => {
+    let gotReadonly = false;
+    const serve = (socket: net.Socket) => {
+      let shows = !isHidden;
+      socket.on('data', (chunk) => {
+        for (const [name] of String(chunk).matchAll(/READONLY|CLUSTER|INFO/g)) {
+          if (name === 'READONLY') gotReadonly = shows = true;
+          if (name !== 'CLUSTER') socket.write('+OK\r\n');
+          else if (shows) socket.write(`+id 127.0.0.1:${ports[1]}@1 master\r\n`);
+          else socket.write('-ERR This instance has cluster support disabled\r\n');
+        }
+      });
+    };
+    const servers = [net.createServer(serve), net.createServer(serve)];
+    for (const server of servers) await once(server.listen(0, '127.0.0.1'), 'listening');
+    const ports = servers.map((server) => (server.address() as net.AddressInfo).port);
+    const found = await statusOfMembers([{ host: '127.0.0.1', port: ports[0]! }], { password: '' });
+    for (const server of servers) server.close();
+    expect(found.map(({ address }) => address)).toEqual(ports.map((port) => `127.0.0.1:${port}`));
+    expect(gotReadonly).toBe(isHidden);
   });
 });
 
