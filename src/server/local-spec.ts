@@ -29,7 +29,7 @@ export interface LocalSpec extends LocalCommand {
   /** True if TGCACHE ONCE may contain the command, which handles `args.attempt` itself. */
   readonly takesAttempt?: boolean;
   /**
-   * The name of the command whose rights this subcommand needs. ACL rules cannot name it itself.
+   * The full name of the command whose rights this subcommand needs. No rule can name this one.
    */
   readonly ruledAs?: string;
   /**
@@ -79,7 +79,10 @@ const fastConnection: LocalSpec['acl'] = ['fast', 'connection'];
 const fastFlags: LocalSpec['flags'] = ['loading', 'stale', 'fast'];
 const helpFlags: LocalSpec['flags'] = ['loading', 'stale'];
 
-/** Creates the specification of a local command, with defaults for most fields. */
+/**
+ * Creates the specification of a local command, with defaults for most fields. A subcommand without
+ * `acl` or `flags` gets those of its container, which for TGCACHE means administrators only.
+ */
 export function local(
   name: string,
   arity: number,

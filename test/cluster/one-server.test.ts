@@ -81,6 +81,17 @@ describe('cluster-enabled no', () => {
     expect(JSON.parse(String(answer.body)).nodes).toHaveLength(3);
   });
 
+  it('gives TGCACHE SLOTS to exactly those users that may run CLUSTER SLOTS', async () => {
+    const node = (await startCluster({ nodes: 1 })).leader;
+    const dryRun = async (...rules: string[]) => {
+      await node.command('ACL', 'SETUSER', 'u', 'reset', ...rules);
+      return node.command('ACL', 'DRYRUN', 'u', 'TGCACHE', 'SLOTS');
+    };
+    expect(await dryRun('+cluster|slots')).toBe('OK');
+    expect(await dryRun('+cluster')).toBe('OK');
+    expect(await dryRun('+@all', '-cluster')).toMatch(/no permissions/);
+  });
+
   it('is refused while a member would ignore it', async () => {
     const cluster = await startCluster({ level: 5 });
     const set = cluster.leader.command('CONFIG', 'SET', 'cluster-enabled', 'no');

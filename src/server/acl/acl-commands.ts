@@ -57,15 +57,15 @@ export class AclCommands {
     this.byName.clear();
     this.subcommands.clear();
     this.ruledBy = new WeakMap();
-    for (const spec of specs) {
-      const subcommands = [...(spec.subcommands?.values() ?? [])];
-      for (const each of spec.oneCommand === true ? [spec] : [spec, ...subcommands]) {
-        const { ruledAs } = each;
-        const other =
-          ruledAs === undefined ? undefined : specs.find(({ name }) => name === ruledAs);
-        if (other === undefined) this.add(each);
-        else this.ruledBy.set(each, other);
-      }
+    const listed = specs.flatMap((spec) =>
+      spec.oneCommand === true ? [spec] : [spec, ...(spec.subcommands?.values() ?? [])],
+    );
+    for (const each of listed) {
+      const { ruledAs } = each;
+      const other =
+        ruledAs === undefined ? undefined : listed.find((spec) => fullName(spec) === ruledAs);
+      if (other === undefined) this.add(each);
+      else this.ruledBy.set(each, other);
     }
     for (const [full, acl] of laterCommands) {
       if (this.byName.has(full)) continue;

@@ -54,7 +54,7 @@ function unlessStandalone({ live }: ClusterCommandParts, spec: LocalSpec): Local
 export function slotsForTools(parts: MapParts): LocalSpec {
   const summary = 'Returns the same as CLUSTER SLOTS, whatever cluster-enabled says.';
   const described = { ...shared, group: 'server', since: '7.2.4', summary } as const;
-  return local('slots', 2, described, (client, _args, reply) =>
+  return local('slots', 2, { ...described, ruledAs: 'cluster|slots' }, (client, _args, reply) =>
     slotMap(parts, seenBy(client, parts.group), reply),
   );
 }

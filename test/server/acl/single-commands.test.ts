@@ -12,8 +12,8 @@ beforeAll(async () => {
   await ask(admin, 'RPUSH l 2 1', 'GEOADD g 15 37 x', 'SET s v');
 });
 
-/** Commands that do not answer, or stop clients; the rules of the last one are those of XREAD. */
-const skipped: readonly string[] = ['client|pause', 'quit', 'shutdown', 'tgcache|near'];
+/** Commands that do not answer, or stop clients; the last two have the rules of other commands. */
+const skipped = ['client|pause', 'quit', 'shutdown', 'tgcache|near', 'tgcache|slots'];
 
 it.each([
   ['+sort', 'SORT l', '[1 2]'],
