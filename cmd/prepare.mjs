@@ -17,6 +17,7 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildBundle } from './build-bundle.mjs';
+import { deleteStaleOutput } from './stale-output.mjs';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 /**
@@ -104,6 +105,7 @@ if (isFollowing && !existsSync(compiler)) {
 /** The projects to build: all of them, those in a package, or those that start a cluster. */
 const projects = { package: ['cmd', 'src/client', 'src/testing'], start: ['cmd'] }[mode];
 run(process.execPath, compiler, '-b', ...(projects ?? ['.', ...features]));
+if (mode === 'package') deleteStaleOutput(root);
 await buildBundle();
 buildConsole();
 if (mode === 'start') {

@@ -1,0 +1,18 @@
+/**
+ * The compiler keeps the output of files that were moved or deleted. Without this step, a package
+ * from a clone that was built before would contain it.
+ */
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import path from 'node:path';
+
+/** Deletes the compiled files of the program whose source is gone. */
+export function deleteStaleOutput(root) {
+  for (const folder of ['cmd', 'src']) {
+    const output = path.join(root, 'dist', folder);
+    for (const name of readdirSync(output, { recursive: true })) {
+      const [, base] = /^(.*)\.(?:js|d\.ts)$/.exec(name) ?? [];
+      if (base === undefined || existsSync(path.join(root, folder, `${base}.ts`))) continue;
+      rmSync(path.join(output, name));
+    }
+  }
+}
