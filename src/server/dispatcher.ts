@@ -148,7 +148,8 @@ export class Dispatcher {
     const mode = client.session.maintenance;
     const moving = mode === null ? null : this.parts.maintenance.before(client, mode, spec);
     if (moving !== null) return this.refuse(client, moving, spec);
-    if (this.parts.pause.holds(spec, args, client.session)) {
+    const { pause } = this.parts;
+    if (pause.hasBegun && pause.holds(spec, args, client.session)) {
       if (!client.hasLeft) {
         this.parts.clientScheduler.park(client);
         return 'wait';
@@ -208,8 +209,9 @@ export class Dispatcher {
   }
 
   private submit(client: Client, spec: KeyspaceSpec | SessionReadSpec, args: Args): Stall | null {
-    const sent = withRights(this.parts.nodeId, client, spec, args);
-    const refusal = client.submit(sent.spec, sent.args);
+    const sent =
+      spec.group === 'scripting' ? withRights(this.parts.nodeId, client, spec, args) : null;
+    const refusal = sent === null ? client.submit(spec, args) : client.submit(sent.spec, sent.args);
     // Commands that were sent together share the time for which nothing can be decided.
     if (refusal === null || !transientRefusals.has(refusal)) client.parkedUntilMs = 0;
     if (refusal === null) {

@@ -14,6 +14,8 @@ const publishing: readonly string[] = ['publish', 'spublish'];
 const scripts: readonly string[] = ['eval', 'evalsha', 'fcall'];
 
 export class ClientPause {
+  /** True from begin() until end(). The time of the pause may be over a moment earlier. */
+  hasBegun = false;
   private untilMs = 0;
   private all = false;
   private cancel: () => void = () => {};
@@ -37,19 +39,21 @@ export class ClientPause {
   begin(ms: number, all: boolean): void {
     const until = this.clock.monotonicMs() + ms;
     this.all = all || (this.isActive && this.all);
+    this.hasBegun = true;
     this.untilMs = Math.max(this.untilMs, until);
     this.wakeAtEnd();
   }
 
   end(): void {
     this.cancel();
+    this.hasBegun = false;
     this.untilMs = 0;
     this.clientScheduler.wakeSoon();
   }
 
   /** Returns whether the command has to wait. CLIENT UNPAUSE never waits. */
   holds(spec: SpecBase, args: Args, session: Session): boolean {
-    if (this.untilMs === 0 || !this.isActive || spec.name === 'unpause') return false;
+    if (!this.isActive || spec.name === 'unpause') return false;
     // An EXEC that has begun may contain the CLIENT PAUSE itself, so the pause does not apply to
     // it.
     if (session.execution !== null) return false;

@@ -1,4 +1,5 @@
 /** The subscriptions of one client. */
+import type { SubscriptionKind } from '../../group/cluster-subscribers.js';
 import type { User } from '../acl/user.js';
 
 export interface Subscriber {
@@ -18,14 +19,22 @@ export class Subscriptions {
   readonly channels = new Map<string, User>();
   readonly patterns = new Map<string, User>();
   readonly shards = new Map<string, User>();
+  /** True if the client has a subscription. add() and remove() maintain it. */
+  any = false;
 
   /** The count in the replies to SUBSCRIBE and PSUBSCRIBE. */
   get count(): number {
     return this.channels.size + this.patterns.size;
   }
 
-  get any(): boolean {
-    return this.count > 0 || this.shards.size > 0;
+  add(kind: SubscriptionKind, name: string, user: User): void {
+    this[kind].set(name, user);
+    this.any = true;
+  }
+
+  remove(kind: SubscriptionKind, name: string): void {
+    this[kind].delete(name);
+    this.any = this.count > 0 || this.shards.size > 0;
   }
 
   /** Returns whether the users that made the subscriptions still have the right to them. */

@@ -12,22 +12,22 @@ import type { Client } from '../clients/client.js';
 import { monitorArguments, withoutArguments } from '../metrics/redacted-arguments.js';
 
 export class Monitors {
+  /** True if a client has sent MONITOR. */
+  any = false;
   private readonly watching = new Set<Client>();
 
   constructor(private readonly clock: Clock) {}
 
-  get any(): boolean {
-    return this.watching.size > 0;
-  }
-
   add(client: Client): void {
     client.session.monitors = true;
     this.watching.add(client);
+    this.any = true;
   }
 
   forget(client: Client): void {
     client.session.monitors = false;
     this.watching.delete(client);
+    this.any = this.watching.size > 0;
   }
 
   notify(from: Client, spec: SpecBase, args: Args): void {

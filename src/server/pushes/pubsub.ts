@@ -29,7 +29,7 @@ export class PubSub {
   }
 
   subscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
-    subscriber.subscriptions[kind].set(name, subscriber.user);
+    subscriber.subscriptions.add(kind, name, subscriber.user);
     const listeners = this.tables[kind].get(name);
     if (listeners === undefined) this.tables[kind].set(name, new Set([subscriber]));
     else listeners.add(subscriber);
@@ -37,7 +37,7 @@ export class PubSub {
   }
 
   unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
-    subscriber.subscriptions[kind].delete(name);
+    subscriber.subscriptions.remove(kind, name);
     const listeners = this.tables[kind].get(name);
     listeners?.delete(subscriber);
     if (listeners?.size === 0) this.tables[kind].delete(name);
