@@ -22,6 +22,14 @@ const idleUtilization = 0.15;
 const busyUtilization = 0.8;
 /** A collection looks at all objects, so with much data it is worth it only for more garbage. */
 const growthOfUsed = 1 / 8;
+/**
+ * Growth of the buffers after which the young objects are collected. The log in memory is not
+ * larger, because its entries would become old objects if they were alive at two collections.
+ */
+const youngBytesMax = 6 * 1024 * 1024;
+/** After such a collection the buffers are checked at a shorter interval, for three seconds. */
+const quickCheckMs = 10;
+const quickChecksMax = 300;
 const shrinkBytesMin = 4 * 1024 * 1024;
 /**
  * Another thread frees the buffers that a collection has found, in about a ms per 10 MiB. But V8
@@ -62,6 +70,37 @@ export class GrowthLimit {
     await this.collectInSteps();
     this.isCollecting = false;
     this.leastBytes = this.used();
+  }
+}
+
+/**
+ * Decides when the buffers through which commands have passed are collected, which takes about a
+ * ms. V8 alone waits for 32 MiB of them, and the allocator would keep that memory.
+ */
+export class YoungLimit {
+  private leastBytes: number;
+  private quickChecks = 0;
+
+  constructor(
+    private readonly buffers: () => number,
+    private readonly collectYoung: () => void,
+  ) {
+    this.leastBytes = buffers();
+  }
+
+  /** Returns the time until the next check, in ms. */
+  check(): number {
+    const bytes = this.buffers();
+    this.leastBytes = Math.min(this.leastBytes, bytes);
+    if (bytes - this.leastBytes > youngBytesMax) {
+      this.collectYoung();
+      // Another thread frees the buffers, so only the next checks find the new least size.
+      this.leastBytes = bytes;
+      this.quickChecks = quickChecksMax;
+    }
+    if (this.quickChecks === 0) return checkMs;
+    this.quickChecks--;
+    return quickCheckMs;
   }
 }
 
@@ -115,7 +154,7 @@ function collectInSteps(): Promise<unknown> {
 /** Starts the checks, which do not keep the process running. */
 export function boundGarbage(keyspace: () => KeyspaceMemory): void {
   setFlagsFromString('--expose-gc');
-  const collect: () => void = runInNewContext('gc');
+  const collect: (options?: { type: 'minor' }) => void = runInNewContext('gc');
   const used = () => usedBytes() - keyspace().untouchedBytes;
   const limit = new GrowthLimit(used, collect, collectInSteps);
   const shrinking = new ShrinkLimit(() => keyspace().allocatedBytes, collectInSteps);
@@ -124,9 +163,18 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
   setInterval(() => {
     const now = performance.eventLoopUtilization();
     const { utilization } = performance.eventLoopUtilization(now, before);
-    load.check(utilization > busyUtilization, used());
+    load.check(utilization > busyUtilization, process.resourceUsage().minorPageFault);
     limit.check(utilization < idleUtilization);
     shrinking.check();
     before = now;
   }, checkMs).unref();
+  const young = new YoungLimit(
+    () => getHeapStatistics().external_memory,
+    () => collect({ type: 'minor' }),
+  );
+  // Under heavy load many buffers are in use for longer, and would become old objects.
+  const checkYoung = () => {
+    if (!load.isFound) setTimeout(checkYoung, young.check()).unref();
+  };
+  checkYoung();
 }

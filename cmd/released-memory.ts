@@ -12,9 +12,11 @@
 /** The largest buffer that counts for glibc has 32 MiB with its header. */
 const largestBytes = 32 * 1024 * 1024 - 64 * 1024;
 
-/** Number of checks in a row at which the event loop is busy, and growth between two checks. */
-const busyChecksMin = 10;
-const growthBytesMin = 48 * 1024 * 1024;
+/** Numbers of pages of 4 KiB that the system provides between two checks: 48 MiB and 4 MiB. */
+const suddenFaultsMin = 12 * 1024;
+const steadyFaultsMin = 1024;
+/** Number of checks in a row at which the smaller number counts, if the event loop is busy. */
+const steadyChecksMin = 10;
 
 /** The next garbage collection releases the buffer. It is never written, so it costs nothing. */
 export function keepReleasedMemory(): void {
@@ -22,21 +24,22 @@ export function keepReleasedMemory(): void {
 }
 
 /**
- * Finds the first time that a node needs this speed. It cannot be undone, and a node that has never
- * had long values or full load is 10 to 20 MB smaller without it.
+ * Finds the first time that page faults cost a node much of its speed. Keeping memory cannot be
+ * undone, and a node that never needs it is 10 to 20 MB smaller without it.
  */
 export class HeavyLoad {
-  private busyChecks = 0;
-  private lastBytes = Number.POSITIVE_INFINITY;
-  private isFound = false;
+  private steadyChecks = 0;
+  private lastFaults = Number.POSITIVE_INFINITY;
+  isFound = false;
 
   constructor(private readonly onFound: () => void) {}
 
-  check(isBusy: boolean, usedBytes: number): void {
-    this.busyChecks = isBusy ? this.busyChecks + 1 : 0;
-    const isHeavy = this.busyChecks >= busyChecksMin || usedBytes - this.lastBytes > growthBytesMin;
-    this.lastBytes = usedBytes;
-    if (this.isFound || !isHeavy) return;
+  /** `pageFaults` is the total since the start of the process. */
+  check(isBusy: boolean, pageFaults: number): void {
+    const faults = pageFaults - this.lastFaults;
+    this.lastFaults = pageFaults;
+    this.steadyChecks = isBusy && faults > steadyFaultsMin ? this.steadyChecks + 1 : 0;
+    if (this.isFound || (this.steadyChecks < steadyChecksMin && faults <= suddenFaultsMin)) return;
     this.isFound = true;
     this.onFound();
   }

@@ -2,8 +2,11 @@
 import { fstatSync, read } from 'node:fs';
 import { open, stat, statfs } from 'node:fs/promises';
 
-/** Bytes that a start reads at a time. Longer records are read at once. */
-const readBytes = 4 * 1024 * 1024;
+/**
+ * Bytes that a start reads at a time. Longer records are read at once. The buffer is small because
+ * glibc lets each thread keep twice the size of the largest buffer that was ever released.
+ */
+const readBytes = 1024 * 1024;
 const nothing = Buffer.alloc(0);
 /** Returns 0 if the file does not exist. */
 export async function lengthOf(file: string): Promise<number> {

@@ -1,6 +1,6 @@
 /** The garbage of a node stays small beside what it uses, without more collections than needed. */
 import { expect, it } from 'vitest';
-import { GrowthLimit, ShrinkLimit } from '../../cmd/garbage.js';
+import { GrowthLimit, ShrinkLimit, YoungLimit } from '../../cmd/garbage.js';
 import { HeavyLoad } from '../../cmd/released-memory.js';
 
 const MiB = 1024 * 1024;
@@ -75,6 +75,26 @@ it('collects in small steps after an eighth of that, while the node is idle', as
   expect([memory.begun, memory.collections]).toEqual([2, 0]);
 });
 
+it('collects young objects after 6 MiB of buffers, and then checks more often for a time', () => {
+  let [buffers, collections, most] = [100, 0, 0];
+  const limit = new YoungLimit(
+    () => buffers * MiB,
+    () => {
+      buffers = 100;
+      collections++;
+    },
+  );
+  expect(limit.check()).toBe(100);
+  for (let added = 0; added < 70; added++) {
+    most = Math.max(most, ++buffers);
+    limit.check();
+    limit.check();
+  }
+  expect([collections, most]).toEqual([10, 107]);
+  const pausesMs = Array.from({ length: 300 }, () => limit.check());
+  expect([pausesMs[0], pausesMs.at(-1), collections]).toEqual([10, 100, 10]);
+});
+
 /** Returns the sizes at which a collection begins. Each size lasts for this number of checks. */
 function collectedAt(mebibytes: readonly number[], checks: number): number[] {
   let held = 0;
@@ -98,13 +118,14 @@ it('collects two arenas at a time while a large keyspace shrinks', () => {
 });
 
 it.each([
-  ['a second of full load', true, 0, [9]],
+  ['a second of full load with page faults', true, 5, [10]],
+  ['no full load without them', true, 3, []],
   ['long values', false, 50, [1]],
   ['nothing else', false, 40, []],
 ])('released memory is kept from the first time of %s on', (_, isBusy, step, expected) => {
   const found: number[] = [];
   let check = 0;
   const load = new HeavyLoad(() => found.push(check));
-  for (; check < 30; check++) load.check(isBusy, check * step * MiB);
+  for (; check < 30; check++) load.check(isBusy, (check * step * MiB) / 4096);
   expect(found).toEqual(expected);
 });
