@@ -17,6 +17,11 @@ const growthBytesMin = 64 * 1024 * 1024;
  * for a collection in small steps, while the event loop is nearly idle.
  */
 const earlyShare = 1 / 8;
+/**
+ * Number of idle checks after the last growth at which one more collection begins. By then the node
+ * has released its unused buffers (limits.idleBuffersMs).
+ */
+const lastCollectionChecks = 150;
 /** Shares of the time for which an idle and a busy event loop work. */
 const idleUtilization = 0.15;
 const busyUtilization = 0.8;
@@ -45,6 +50,7 @@ export class GrowthLimit {
   /** Memory in use, with as little garbage as was ever seen since the last collection. */
   private leastBytes: number;
   private isCollecting = false;
+  private idleChecks = 0;
 
   constructor(
     private readonly used: () => number,
@@ -59,10 +65,14 @@ export class GrowthLimit {
     this.leastBytes = Math.min(this.leastBytes, bytes);
     const growth = bytes - this.leastBytes;
     const most = Math.max(growthBytesMin, this.leastBytes * growthOfUsed);
+    const hasGrown = growth > most * earlyShare;
+    if (hasGrown) this.idleChecks = 0;
     if (growth > most) {
       this.collect();
       this.leastBytes = this.used();
-    } else if (growth > most * earlyShare && isIdle && !this.isCollecting) void this.collectEarly();
+    } else if (isIdle && !this.isCollecting) {
+      if (hasGrown || ++this.idleChecks === lastCollectionChecks) void this.collectEarly();
+    }
   }
 
   private async collectEarly(): Promise<void> {

@@ -15,6 +15,7 @@ import type { NodeConfig } from '../settings/node-config.js';
 import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
 import { clockSlewMaxMs } from './consensus/wall-correction.js';
+import { releaseIdleBuffers } from './idle-buffers.js';
 import { LogOpener } from './log-opener.js';
 import { LogRunner } from './log-runner.js';
 import { Broadcast } from './members/broadcast.js';
@@ -88,6 +89,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private readonly removalDetector: RemovalDetector;
   private readonly leaderZone: LeaderZone;
   private endZoneChecks: () => void = () => {};
+  private endIdleChecks: () => void = () => {};
   private surplusMemory: SurplusMemory | null = null;
   private readonly peerManager: PeerManager;
   private readonly lease: LeaseGuard;
@@ -330,6 +332,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.peerManager.start(hasMembership);
     this.ticker.start();
     this.endZoneChecks = this.clock.every(leaderZoneCheckMs, () => this.leaderZone.check());
+    const core = () => this.driver?.core ?? null;
+    this.endIdleChecks = releaseIdleBuffers(this.clock, core, this.parts.queue);
     this.surplusMemory = new SurplusMemory(this.clock, () => this.parts.state.machine.keyspace);
     this.hooks.logger.info(
       {
@@ -416,6 +420,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     if (this.stopped) return;
     this.stopped = true;
     this.endZoneChecks();
+    this.endIdleChecks();
     this.surplusMemory?.stop();
     this.peerManager.stop();
     const { clock, reconciler, driver } = this;

@@ -296,6 +296,11 @@ export class RaftCore {
     log.evict(config.logWindowBytesMax);
   }
 
+  /** Evicts applied entries from memory down to this size. New entries fill the window again. */
+  shrinkWindow(bytesMax: number): void {
+    this.state.log.evict(bytesMax);
+  }
+
   /**
    * Reports ticks that were not counted because the process was paused. Followers may have waited
    * for this leader in that time, so it sends a heartbeat soon.

@@ -16,11 +16,22 @@ export class ReplyMemory {
   private readonly free: Buffer[][] = [];
   /** Total size of the free buffers. */
   freeBytes = 0;
+  /** Time of the first check since a buffer was taken, or null if there was none yet. */
+  private unusedSinceMs: number | null = null;
+
+  /** Call regularly. Releases the free buffers if none was taken for some seconds. */
+  check(nowMs: number): void {
+    this.unusedSinceMs ??= nowMs;
+    if (this.freeBytes === 0 || nowMs - this.unusedSinceMs < limits.idleBuffersMs) return;
+    this.free.length = 0;
+    this.freeBytes = 0;
+  }
 
   /** Returns a buffer of at least this size. Its content is arbitrary. */
   take(bytes: number): Buffer {
     const bits = Math.max(smallestBits, 32 - Math.clz32(Math.max(0, bytes - extraBytes - 1)));
     const size = 2 ** bits + extraBytes;
+    this.unusedSinceMs = null;
     const buffer = this.free[bits - smallestBits]?.pop();
     if (buffer === undefined) return Buffer.allocUnsafeSlow(size);
     this.freeBytes -= size;

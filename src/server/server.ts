@@ -150,6 +150,7 @@ function ownChecks(server: Server): readonly (() => void)[] {
     }),
     faults.guarded('measuring the machine', () => machineUsage.sample(clock.monotonicMs())),
     () => clientScheduler.wakeParked(),
+    () => server.streamedReplies.memory.check(clock.monotonicMs()),
     () => void acl.confirmations.confirmWaiting(),
     () => maintenance.tick(),
     () => tracking.tick(),

@@ -105,6 +105,12 @@ export class BatchWriter {
     return this.commandCount === 0 && this.marks.length === 0;
   }
 
+  /** Releases the buffer if it has grown and holds no batch. */
+  shrink(): void {
+    if (!this.isEmpty || this.buffer.length === initialBytes) return;
+    this.buffer = new Uint8Array(initialBytes);
+  }
+
   begin(): void {
     if (this.isTaken || this.buffer.length > keptBytesMax) {
       this.buffer = new Uint8Array(initialBytes);

@@ -25,6 +25,10 @@ class Memory {
     },
   );
 
+  idle(checks: number): void {
+    for (let check = 0; check < checks; check++) this.limit.check(true);
+  }
+
   /** Adds garbage in steps of 1 MiB, and returns how much there was at most. */
   waste(mebibytes: number, isIdle = false): number {
     let most = 0;
@@ -72,6 +76,18 @@ it('collects in small steps after an eighth of that, while the node is idle', as
   expect(memory.begun).toBe(1);
   await new Promise(setImmediate);
   memory.waste(9, true);
+  expect([memory.begun, memory.collections]).toEqual([2, 0]);
+});
+
+it('collects once more when the node has been idle for 15 seconds, and then rests', async () => {
+  const memory = new Memory();
+  memory.waste(9, true);
+  await new Promise(setImmediate);
+  memory.idle(149);
+  expect(memory.begun).toBe(1);
+  memory.idle(1);
+  await new Promise(setImmediate);
+  memory.idle(1000);
   expect([memory.begun, memory.collections]).toEqual([2, 0]);
 });
 

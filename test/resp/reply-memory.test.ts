@@ -16,6 +16,20 @@ describe('the memory for long replies', () => {
     expect(memory.freeBytes).toBe(0);
   });
 
+  it('releases its free buffers when none was taken for some seconds', () => {
+    const memory = new ReplyMemory();
+    const buffer = memory.take(100_000);
+    memory.give(buffer);
+    memory.check(0);
+    memory.give(memory.take(100_000));
+    memory.check(limits.idleBuffersMs);
+    memory.check(2 * limits.idleBuffersMs - 1);
+    expect(memory.freeBytes).toBe(buffer.length);
+    memory.check(2 * limits.idleBuffersMs);
+    expect(memory.freeBytes).toBe(0);
+    expect(memory.take(100_000)).not.toBe(buffer);
+  });
+
   it('keeps a limited number of free buffers', () => {
     const memory = new ReplyMemory();
     const taken = Array.from({ length: 100 }, () => memory.take(1_000_000));

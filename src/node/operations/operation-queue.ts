@@ -162,6 +162,11 @@ export class OperationQueue {
     return commands;
   }
 
+  /** Releases the memory that long batches have needed. */
+  shrink(): void {
+    this.writer.shrink();
+  }
+
   /** True if writes wait for the end of their batch. */
   get hasForming(): boolean {
     return !this.writer.isEmpty;

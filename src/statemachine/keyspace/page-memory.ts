@@ -131,26 +131,16 @@ export class PageMemory {
   }
 
   /**
-   * Returns true if the page is part of an arena. It may be reused after give(), so no reference
-   * may be kept.
+   * Releases a page that take() returned, or the beginning of one in an arena. It is reused, so no
+   * reference may be kept. Separate buffers stay for ever: a later one would be at the end of the
+   * allocator's heap, and keep all free memory before it from going back to the system.
    */
-  isShared(page: Uint8Array): boolean {
-    return page.byteLength < page.buffer.byteLength;
-  }
-
-  /**
-   * Releases a page that take() returned, or the beginning of one in an arena. `isKept` is true if
-   * a view may still read it, which is only allowed for separate buffers.
-   */
-  give(page: Uint8Array, isKept = false): void {
+  give(page: Uint8Array): void {
     this.taken--;
     const arena = this.arenas.get(page.buffer);
     if (arena !== undefined) {
       arena.free.push(new Uint8Array(arena.buffer, page.byteOffset, this.pageBytes));
       if (arena !== this.leaving) this.reusable.add(arena);
-    } else if (isKept) {
-      this.alone--;
-      this.allocated--;
     } else this.spare.push(page);
   }
 

@@ -84,15 +84,14 @@ it.each(cases)(
   900_000,
 );
 
-it('when maxmemory is lowered from 1 GB to 100 MB, at most a quarter is left', async () => {
+it('when maxmemory is lowered from 1 GB to 100 MB, at most twice that is left', async () => {
   const node = await start();
   await node.client.config('SET', 'maxmemory', '1gb', 'maxmemory-policy', 'volatile-tlru');
   // The keys that stay are in all pages.
   const ttl = (number: number) => (number % 20 > 0 ? ['EX', '10000'] : []);
   await node.send(1_000_000, (number) => ['set', `k${number}`, value, ...ttl(number)]);
-  const full = await node.growth();
   await node.client.config('SET', 'maxmemory', '100mb');
-  await node.shrinksTo(full / 4);
+  await node.shrinksTo(200 * MiB);
   expect(await node.memory('used_memory')).toBeLessThanOrEqual(100 * MiB);
   expect(await node.backupBytes()).toBeLessThan(130 * MiB);
 }, 900_000);

@@ -16,7 +16,7 @@ describe('PageMemory', () => {
   it('returns separate buffers first and then pages of arenas, which never overlap', () => {
     const memory = new PageMemory(pageBytes, alone);
     const pages = Array.from({ length: alone + perArena + 1 }, () => memory.take());
-    expect(pages.map((page) => memory.isShared(page))).toEqual([
+    expect(pages.map((page) => page.length < page.buffer.byteLength)).toEqual([
       ...new Array(alone).fill(false),
       ...new Array(perArena + 1).fill(true),
     ]);
@@ -64,10 +64,12 @@ describe('PageMemory', () => {
     expect(region.total('allocatedBytes')).toBe((alone + perArena) * pageBytes);
   });
 
-  it('a view keeps the contents of a removed page although its memory is reused', () => {
+  it.each([
+    ['separate buffer', 0],
+    ['page of an arena', alone + perArena - 1],
+  ])('a view keeps the contents of a removed %s although it is reused', (_, last) => {
     const views = new OpenViews();
     const region = new PagedRegion(views, 7, pageBytes, pageBytes / 2);
-    const last = alone + perArena - 1;
     for (let page = 0; page <= last; page++) region.addPage(page);
     region.bytes[last]!.fill(1);
     const kept: Uint8Array[] = [];
@@ -123,13 +125,11 @@ describe('PageMemory', () => {
   });
 });
 
-it('released separate buffers are reused, unless a view may read them', () => {
+it('released separate buffers are reused', () => {
   const memory = new PageMemory(1024, 4);
   const pages = [1, 2, 3].map((value) => memory.take().fill(value));
   for (const page of pages) memory.give(page);
   const again = [1, 2, 3].map(() => memory.take());
   expect(again.filter((page) => pages.includes(page)).length).toBe(3);
   expect(again.flatMap((page) => [page[0], page.at(-1)])).toEqual(Array(6).fill(0));
-  memory.give(again[0]!, true);
-  expect(memory.take() === again[0]).toBe(false);
 });

@@ -1,0 +1,27 @@
+/**
+ * Releases the buffers of writes while none arrive. They are the newest in the heap of the
+ * allocator, which returns memory to the system only from its end. So they hold far more than their
+ * own size.
+ */
+import { limits } from '../limits.js';
+import type { Clock } from '../ports.js';
+import type { RaftCore } from '../raft/raft.js';
+import type { OperationQueue } from './operations/operation-queue.js';
+
+/** Returns the function that ends the checks. `core` returns null while the node has no log. */
+export function releaseIdleBuffers(
+  clock: Pick<Clock, 'every'>,
+  core: () => Pick<RaftCore, 'lastLogIndex' | 'shrinkWindow'> | null,
+  queue: Pick<OperationQueue, 'shrink'>,
+): () => void {
+  let lastIndex = -1;
+  return clock.every(limits.idleBuffersMs, () => {
+    const log = core();
+    if (log === null) return;
+    if (log.lastLogIndex === lastIndex) {
+      log.shrinkWindow(limits.idleLogWindowBytes);
+      queue.shrink();
+    }
+    lastIndex = log.lastLogIndex;
+  });
+}
