@@ -29,6 +29,7 @@ import {
   workloadNames,
 } from './profile.js';
 import { QueueWorkload } from './queues/queue-workload.js';
+import { namesOlderNodes } from './refusals.js';
 import { ReplacingClient } from './replacing-client.js';
 import { type Command, ErrorReply, type Reply } from './resp.js';
 import { Scheduler } from './scheduler.js';
@@ -314,7 +315,8 @@ export class Simulation implements Recovered {
       const { leader } = this.nemesis;
       if (leader !== null) {
         this.pool.ask(leader, command, (reply) => {
-          if (!(reply instanceof ErrorReply)) answer = reply;
+          const isLast = !(reply instanceof ErrorReply) || namesOlderNodes(reply.text, this.nodes);
+          if (isLast) answer = reply;
         });
       }
       this.scheduler.after(retryMs, send);
