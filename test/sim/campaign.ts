@@ -4,7 +4,7 @@ import { noTotals, sum, type Totals } from './covered.js';
 import type { Failure } from './verdict.js';
 
 export interface CampaignOptions {
-  /** The option of the simulator, see simulators.ts. */
+  /** The options of the simulator, see simulators.ts. */
   readonly simulator: string;
   readonly firstSeed: number;
   /** Maximum number of seeds. */
@@ -66,7 +66,7 @@ class Campaign {
   private workInProcess(): Promise<void> {
     const child = fork(
       new URL('./campaign-worker.js', import.meta.url),
-      this.options.simulator === '' ? [] : [this.options.simulator.trim()],
+      this.options.simulator.split(' ').filter(Boolean),
     );
     let given: readonly number[] = [];
     return new Promise((resolve, reject) => {

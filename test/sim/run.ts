@@ -1,7 +1,6 @@
 /**
- * `node dist/test/sim/run.js --seed 7 [--without 3,5] [--links | --queues]`: runs one seed,
- * without some of its faults; explains a failure and exits 1. With --links it runs linked clusters,
- * and with --queues workers that wait for jobs.
+ * `node dist/test/sim/run.js --seed 7 [--without 3,5] [--links | --queues] [--leases]`: runs one
+ * seed, without some of its faults; explains a failure and exits 1. soak.ts describes the options.
  */
 import { parseArgs } from 'node:util';
 import { SimFailure } from './failure.js';

@@ -99,7 +99,8 @@ export class SimClock implements Clock {
   }
 
   promptly(input: () => void): void {
-    input();
+    this.queue.promptly(input);
+    this.host.settled();
   }
 
   nextIteration(run: () => void): void {

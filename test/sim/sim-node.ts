@@ -226,7 +226,7 @@ export class SimNode {
       clock,
       chance,
       directory: this.directory(life, clock),
-      transport: this.gated(this.transport),
+      transport: this.gated(this.transport, clock),
       server: (services) => {
         this.membership = services.membership;
         return this.createServer(config, hooks, services, { clock, chance });
@@ -388,13 +388,16 @@ export class SimNode {
   }
 
   /** Wraps the transport so that received messages wait while the process is paused. */
-  private gated(transport: SimTransport): SimTransport {
+  private gated(transport: SimTransport, clock: Clock): SimTransport {
     const start = transport.start.bind(transport);
-    transport.start = (handler) => start(this.gate(handler));
+    transport.start = (handler) => start(this.gate(handler, clock));
     return transport;
   }
 
-  private gate(handler: TransportHandler): TransportHandler {
+  private gate(handler: TransportHandler, clock: Clock): TransportHandler {
+    // A real node ends its iteration after a read from a peer, which may hold several messages.
+    const receive = (input: () => void) =>
+      this.enter(() => (this.options.random(2) === 0 ? clock.promptly(input) : input()));
     return {
       hello: () => handler.hello(),
       admit: (peer) => handler.admit(peer),
@@ -402,9 +405,9 @@ export class SimNode {
       onPeerDown: (peer) => this.enter(() => handler.onPeerDown(peer)),
       onPeerAlive: (peer) => this.enter(() => handler.onPeerAlive(peer)),
       peersMayBeBusy: () => handler.peersMayBeBusy(),
-      onMessages: (from, messages) => this.enter(() => handler.onMessages(from, messages)),
+      onMessages: (from, messages) => receive(() => handler.onMessages(from, messages)),
       onApplication: (from, group, payload) =>
-        this.enter(() => handler.onApplication(from, group, payload)),
+        receive(() => handler.onApplication(from, group, payload)),
       onSnapshot: (from, group, term, meta, chunks) =>
         new Promise((resolve, reject) => {
           this.enter(() => {

@@ -6,7 +6,7 @@ import { queueProfileOf, simulateQueues } from './queues/queue-simulation.js';
 import { simulate } from './simulation.js';
 
 export interface Simulator {
-  /** The option that selects it in these programs, after a space. */
+  /** The options that select it in these programs, each after a space. */
   readonly option: string;
   readonly profileOf: (seed: number) => {
     readonly faults: readonly { readonly number: number }[];
@@ -31,12 +31,6 @@ const withLeases = (profile: Profile): Profile => ({
   },
 });
 
-export const leasesEverywhere: Simulator = {
-  option: ' --leases',
-  profileOf,
-  run: (seed, without = new Set()) => simulate(seed, { without, change: withLeases }),
-};
-
 export const linkedClusters: Simulator = {
   option: ' --links',
   profileOf: linkedProfileOf,
@@ -49,9 +43,28 @@ export const waitingWorkers: Simulator = {
   run: simulateQueues,
 };
 
+const leasesEverywhere: Simulator = {
+  option: ' --leases',
+  profileOf: (seed) => withLeases(profileOf(seed)),
+  run: (seed, without = new Set()) => simulate(seed, { without, change: withLeases }),
+};
+
+const linkedWithLeases: Simulator = {
+  option: ' --links --leases',
+  profileOf: (seed) => linkedProfileOf(seed, ['lease-all']),
+  run: (seed, without) => simulateLinks(seed, without, linkedProfileOf(seed, ['lease-all'])),
+};
+
+const workersWithLeases: Simulator = {
+  option: ' --queues --leases',
+  profileOf: (seed) => queueProfileOf(seed, ['lease-all']),
+  run: (seed, without) => simulateQueues(seed, without, queueProfileOf(seed, ['lease-all'])),
+};
+
 /** Returns the simulator that these options of the command line select. */
 export function simulatorFor({ links = false, queues = false, leases = false }): Simulator {
-  if (links) return linkedClusters;
-  if (leases) return leasesEverywhere;
-  return queues ? waitingWorkers : oneCluster;
+  if (links && queues) throw new Error('--links and --queues are two simulators: choose one');
+  if (links) return leases ? linkedWithLeases : linkedClusters;
+  if (queues) return leases ? workersWithLeases : waitingWorkers;
+  return leases ? leasesEverywhere : oneCluster;
 }

@@ -1,8 +1,8 @@
 /**
  * `node dist/test/sim/soak.js [--minutes N | --seconds N] [--seeds N] [--first-seed S]
- * [--workers K] [--links | --queues | --leases] [--json]`: runs seeds from S on and prints what was
+ * [--workers K] [--links | --queues] [--leases] [--json]`: runs seeds from S on and prints what was
  * covered. Exit code 1 when a seed failed, with one line for each that repeats it. With --links it
- * runs linked clusters, with --queues workers that wait for jobs, and with --leases `lease-all`.
+ * runs linked clusters, and with --queues workers that wait for jobs. --leases sets `lease-all`.
  */
 import { parseArgs } from 'node:util';
 import { runCampaign } from './campaign.js';

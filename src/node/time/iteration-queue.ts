@@ -11,12 +11,8 @@ export class IterationQueue {
   private readonly apply: (() => void)[] = [];
   private readonly clients: (() => void)[] = [];
 
+  /** True from the first work or prompt input of an iteration until all has run. */
   private begun = false;
-
-  /** True from the first work of an iteration until all has run. */
-  get hasBegun(): boolean {
-    return this.begun;
-  }
 
   /**
    * Adds work. Returns true for the first one of an iteration. The caller must then schedule run().
@@ -32,6 +28,17 @@ export class IterationQueue {
   run(): void {
     for (let next = this.take(); next !== undefined; next = this.take()) next();
     this.begun = false;
+  }
+
+  /** Calls `input`. If the iteration begins with it, the work that it adds runs right after it. */
+  promptly(input: () => void): void {
+    if (this.begun) return input();
+    this.begun = true;
+    try {
+      input();
+    } finally {
+      this.run();
+    }
   }
 
   private take(): (() => void) | undefined {

@@ -12,7 +12,6 @@ import { ProcessorLoad } from './processor-load.js';
 export class SystemClock implements Clock {
   private readonly queue = new IterationQueue();
   private readonly runIteration = () => this.queue.run();
-  private isPrompt = false;
 
   private readonly load = new ProcessorLoad({
     monotonicMs: () => this.monotonicMs(),
@@ -76,19 +75,12 @@ export class SystemClock implements Clock {
   }
 
   endOfIteration(run: () => void, stage: IterationStage = 'work'): void {
-    if (this.queue.push(run, stage) && !this.isPrompt) setImmediate(this.runIteration);
+    if (this.queue.push(run, stage)) setImmediate(this.runIteration);
   }
 
   /** The way through the event loop is about a tenth of the time of a single read or write. */
   promptly(input: () => void): void {
-    if (this.queue.hasBegun) return input();
-    this.isPrompt = true;
-    try {
-      input();
-    } finally {
-      this.isPrompt = false;
-      this.queue.run();
-    }
+    this.queue.promptly(input);
   }
 
   nextIteration(run: () => void): void {

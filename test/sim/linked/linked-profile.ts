@@ -43,7 +43,7 @@ export interface LinkedProfile {
   readonly faults: readonly LinkedFault[];
 }
 
-export function linkedProfileOf(seed: number): LinkedProfile {
+export function linkedProfileOf(seed: number, reads = consistencies): LinkedProfile {
   const random = stream(seed, 30);
   const pick = <T>(...values: readonly T[]) => values[random(values.length)]!;
   const count = pick(2, 3, 3);
@@ -61,7 +61,7 @@ export function linkedProfileOf(seed: number): LinkedProfile {
     settings: sizes.map(() => ({
       'election-timeout-ms': '100',
       'heartbeat-interval-ms': '20',
-      'read-consistency': pick(...consistencies),
+      'read-consistency': pick(...reads),
       ...(isEvicting && random(2) === 0 ? { maxkeys: String(10 + random(20)) } : {}),
     })),
     isEvicting,

@@ -44,8 +44,8 @@ const toleranceMs = 100;
 export async function simulateLinks(
   seed: number,
   without: ReadonlySet<number> = new Set(),
+  profile = linkedProfileOf(seed),
 ): Promise<LinkedReport> {
-  const profile = linkedProfileOf(seed);
   const faults = profile.faults.filter(({ number }) => !without.has(number));
   const scheduler = new Scheduler(stepsMax);
   const restoreTime = forbidRealTime();

@@ -52,14 +52,14 @@ const stepsMax = 3_000_000;
 const beginMs = 10_000;
 const faultsMs = 3000;
 
-export function queueProfileOf(seed: number): QueueProfile {
+export function queueProfileOf(seed: number, reads = consistencies): QueueProfile {
   const random = stream(seed, 60);
   const pick = <T>(...values: readonly T[]) => values[random(values.length)]!;
   const drawn = habits.filter(() => random(2) === 0);
   // With `return-on-reset`, a worker that resets its connection gets the job again.
   const lostPops = drawn.includes('reset') ? 'return' : pick('return', 'return-on-reset');
   const timing = { 'election-timeout-ms': '100', 'heartbeat-interval-ms': '20' };
-  const settings = { ...timing, 'lost-pops': lostPops, 'read-consistency': pick(...consistencies) };
+  const settings = { ...timing, 'lost-pops': lostPops, 'read-consistency': pick(...reads) };
   return {
     seed,
     linked: {
@@ -88,8 +88,8 @@ export function queueProfileOf(seed: number): QueueProfile {
 export async function simulateQueues(
   seed: number,
   without: ReadonlySet<number> = new Set(),
+  profile = queueProfileOf(seed),
 ): Promise<QueueReport> {
-  const profile = queueProfileOf(seed);
   const faults = profile.faults.filter(({ number }) => !without.has(number));
   const scheduler = new Scheduler(stepsMax);
   const restoreTime = forbidRealTime();
