@@ -28,7 +28,7 @@ import { HandedOut } from './handed-out/handed-out.js';
 import { chunksOf, HandedOutRestorer } from './handed-out/stored-handed-out.js';
 import { Steps } from './keyspace/compaction/steps.js';
 import { DATABASES_MAX } from './keyspace/databases.js';
-import { AHEAD_MAX } from './keyspace/hash-index.js';
+import { AHEAD_MAX } from './keyspace/key-prefetcher.js';
 import { Keyspace } from './keyspace/keyspace.js';
 import { specByName, specByOpcode } from './keyspace-commands.js';
 import type { Homes } from './links/homes.js';

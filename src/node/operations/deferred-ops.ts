@@ -8,7 +8,7 @@
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import { Args } from '../../resp/args.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
-import { AHEAD_MAX } from '../../statemachine/keyspace/hash-index.js';
+import { AHEAD_MAX } from '../../statemachine/keyspace/key-prefetcher.js';
 
 /** Null for a reply, whose encoded bytes are argument 0. */
 export type DeferredSpec = KeyspaceSpec | SessionReadSpec | null;

@@ -11,7 +11,7 @@ import type { Origin } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import { Args } from '../../resp/args.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
-import { AHEAD_MAX } from '../../statemachine/keyspace/hash-index.js';
+import { AHEAD_MAX } from '../../statemachine/keyspace/key-prefetcher.js';
 import { DeferredOps, type Prefetch } from './deferred-ops.js';
 import type { Execute } from './operation-queue.js';
 

@@ -4,32 +4,15 @@
  * Compaction removes buckets in the same way. A bucket holds slot + 1.
  */
 import { limits } from '../../limits.js';
-import type { Args } from '../../resp/args.js';
 import { equalBytes } from '../bytes/byte-ranges.js';
 import { type Header, Int } from './header.js';
-import { hashKey, linearBucket, linearParent } from './key-hash.js';
+import { linearBucket, linearParent } from './key-hash.js';
 import type { PagedInts } from './paged-region.js';
-import {
-  ABSENT,
-  Field,
-  isLargeIn,
-  keyLengthOf,
-  keyWord,
-  type RecordTable,
-} from './record-table.js';
+import { ABSENT, Field, isLargeIn, keyWord, type RecordTable } from './record-table.js';
 import type { BlockStore } from './slab.js';
-
-/** Maximum number of keys that are prefetched together. */
-export const AHEAD_MAX = 16;
-/** Maximum number of bytes to prefetch per entry. The processor prefetches the rest by itself. */
-const AHEAD_BYTES = 160;
 
 export class HashIndex {
   private readonly ints: Int32Array;
-  private readonly hashes = new Int32Array(AHEAD_MAX);
-  private readonly slots = new Int32Array(AHEAD_MAX);
-  /** Depends on the prefetched bytes, so that the compiler does not remove the reads. */
-  private read = 0;
 
   constructor(
     readonly buckets: PagedInts,
@@ -62,61 +45,6 @@ export class HashIndex {
       slot = words[at + Field.next]! - 1;
     }
     return ABSENT;
-  }
-
-  /**
-   * Reads for several keys what find() will read, one step at a time for all of them, and what
-   * add() will read for those that do not exist. The processor then waits for memory once per step
-   * instead of once per step and key.
-   */
-  prefetch(keys: Args, internal: number): void {
-    const { records, buckets, hashes, slots } = this;
-    const count = Math.min(keys.count, AHEAD_MAX);
-    const bucketCount = this.ints[Int.bucketCount]!;
-    for (let at = 0; at < count; at++) {
-      const hash = hashKey(keys.bytes, keys.start(at), keys.end(at), internal);
-      hashes[at] = hash;
-      slots[at] = buckets.get(linearBucket(hash, bucketCount)) - 1;
-    }
-    for (let at = 0; at < count; at++) {
-      const slot = slots[at]!;
-      if (slot === ABSENT) continue;
-      const words = records.page(slot);
-      const record = records.at(slot);
-      if (words[record + Field.hash] !== hashes[at]) slots[at] = words[record + Field.next]! - 1;
-    }
-    let added = 0;
-    for (let at = 0; at < count; at++) {
-      const slot = slots[at]!;
-      if (slot === ABSENT || !this.readBlock(slot, hashes[at]!)) added++;
-    }
-    this.readSplits(added);
-  }
-
-  /** Reads the first record of each bucket that is split when this number of keys is added. */
-  private readSplits(added: number): void {
-    const { ints, buckets, records } = this;
-    const end = ints[Int.size]! + added;
-    for (let bucket = ints[Int.bucketCount]!; bucket < end; bucket++) {
-      const slot = buckets.get(linearParent(bucket)) - 1;
-      if (slot !== ABSENT) this.read ^= records.get(slot, Field.hash);
-    }
-  }
-
-  /** Reads the block of a key, unless it has another hash. Returns true if it was read. */
-  private readBlock(slot: number, hash: number): boolean {
-    const { records, blocks } = this;
-    const words = records.page(slot);
-    const at = records.at(slot);
-    if (words[at + Field.hash] !== hash) return false;
-    const address = words[at + Field.address]!;
-    const large = isLargeIn(words[at + Field.flags]!);
-    const buffer = blocks.buffer(address, large);
-    const start = blocks.start(address, large);
-    const length = keyLengthOf(words[at + Field.key]!) + words[at + Field.valueLength]!;
-    const last = start + Math.min(Math.max(length, 1), AHEAD_BYTES) - 1;
-    this.read ^= buffer[start]! ^ buffer[(start + last) >>> 1]! ^ buffer[last]!;
-    return true;
   }
 
   /** Returns true if the key of the record at `at` begins with these bytes. */
