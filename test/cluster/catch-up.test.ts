@@ -32,6 +32,14 @@ it('a follower does not ignore a sync token that it cannot check', async () => {
   expect([status, String(body)]).toEqual([503, expect.stringContaining('upstash-sync-token')]);
 });
 
+it('a follower does not call a position of the feed too old that it has not reached', async () => {
+  const node = await lagging();
+  await cluster.leader.command('SET', 'key', 'value');
+  const after = cluster.leader.group.appliedIndex;
+  const { status, body } = await node.http('GET', `/v1/changes?after=${after}`);
+  expect([status, String(body)]).toEqual([503, expect.stringContaining('not know all changes')]);
+});
+
 it('a leader that hands over is not sure before its successor has answered', async () => {
   const { leader, followers } = cluster;
   const successor = followers[0]!;
