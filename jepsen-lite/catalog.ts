@@ -54,13 +54,14 @@ export const workloadNames: readonly string[] = [
   'eviction',
   'forward',
   'leases',
+  'leases-io',
 ];
 
 /**
  * Returns the kinds of cluster that the workloads need. Eviction would delete the keys of other
  * workloads, so it has a cluster of its own. `forward` runs all of them through followers, with
- * reads after READONLY that are never stale, and through I/O processes. `leases` does the same with
- * reads from the memory of each node.
+ * reads after READONLY that are never stale, and through I/O processes. `leases-io` does the same
+ * with reads from the memory of each node, and `leases` without I/O processes.
  */
 export function kindsFor(names: readonly string[]): Kind[] {
   const named = names.flatMap((name) => plain[name] ?? []);
@@ -79,9 +80,13 @@ export function kindsFor(names: readonly string[]): Kind[] {
     const near = names.includes('near-caches') ? [nearCaches({ evicts: true })] : [];
     kinds.push({ name: 'eviction', settings, workloads: [eviction, ...near], forward: false });
   }
+  const leases = ['follower-writes=forward', 'read-consistency=lease-all'];
   if (names.includes('leases')) {
-    const settings = ['follower-writes=forward', 'read-consistency=lease-all'];
-    kinds.push({ name: 'leases', settings, workloads, forward: true });
+    kinds.push({ name: 'leases', settings: leases, workloads, forward: true });
+  }
+  if (names.includes('leases-io')) {
+    const settings = [...leases, 'io-processes=2'];
+    kinds.push({ name: 'leases-io', settings, workloads, forward: true });
   }
   return kinds;
 }
