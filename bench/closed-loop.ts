@@ -6,7 +6,7 @@
  * load redis-server, but several nodes answer far more.
  */
 import { Worker } from 'node:worker_threads';
-import { cpuSeconds, type LoadResult, loadResult, type Recorded } from './load-result.js';
+import { type LoadResult, loadResult, type Recorded, watchCpu } from './load-result.js';
 import type { LoadRequest, LoadTask } from './load-thread.js';
 import type { Load } from './loads.js';
 import type { Peer } from './peers/process.js';
@@ -43,9 +43,9 @@ export async function closedLoop(
     await all((thread) => thread.ask('run'));
     await pause(warmUpMs);
     await all((thread) => thread.ask('start'));
-    const cpuBefore = cpuSeconds(peer.pids());
+    const cpuUse = watchCpu(peer.pids());
     await pause(measureMs);
-    const cpuUsed = cpuSeconds(peer.pids()) - cpuBefore;
+    const cpuUsed = cpuUse();
     return loadResult((await all((thread) => thread.ask('stop'))) as Recorded[], cpuUsed);
   };
   try {

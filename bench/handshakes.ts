@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
-import { type LoadResult, loadResult, Recorder } from './load-result.js';
+import { type LoadResult, loadResult, Recorder, watchCpu } from './load-result.js';
 import { startCluster } from './peers/cluster.js';
 import { type Report, tableHead, tableRow } from './report.js';
 import { type Files, writeCertificates } from './tls.js';
@@ -57,8 +57,9 @@ async function measure({ ca, cert, key }: Files, ioProcesses: number): Promise<L
     await connectMany(tlsPort, context, warmUpConnections, recorder);
     recorder.start();
     const before = threadSeconds(runner.pid);
+    const cpuUse = watchCpu([]);
     await connectMany(tlsPort, context, measuredConnections, recorder);
-    return loadResult([recorder.stop()], threadSeconds(runner.pid) - before);
+    return loadResult([recorder.stop()], { ...cpuUse(), peer: threadSeconds(runner.pid) - before });
   } finally {
     await cluster.stop();
   }

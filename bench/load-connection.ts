@@ -25,11 +25,11 @@ export class LoadConnection {
   private readonly socket: net.Socket;
   private readonly counter = new ReplyCounter();
   private expected = 0;
-  private received: (chunk: Buffer) => void = () => {};
+  private received: (size: number) => void = () => {};
 
   private constructor(port: number, tlsCa: string | null) {
     const callback = (bytes: number) => {
-      this.received(readBuffer.subarray(0, bytes));
+      this.received(bytes);
       return true;
     };
     const onread = { buffer: readBuffer, callback };
@@ -53,9 +53,9 @@ export class LoadConnection {
   /** Calls `replied` with the number of replies each chunk of the socket ended. */
   listen(replied: (replies: number) => void, failed: (error: Error) => void): void {
     this.socket.removeAllListeners('error').on('error', failed);
-    this.received = (chunk) => {
+    this.received = (size) => {
       try {
-        const replies = this.counter.feed(chunk);
+        const replies = this.counter.feed(readBuffer, size);
         if (replies > 0) replied(replies);
       } catch (error) {
         failed(error as Error);

@@ -10,6 +10,8 @@ export interface LoadResult {
   readonly maxMs: number;
   /** CPU seconds of all processes of the peer per million operations. */
   readonly cpuSecondsPerMillion: number;
+  /** The same for this process, which makes the load. If it is higher, it may limit the rate. */
+  readonly loadCpuSecondsPerMillion: number;
 }
 
 /** The measurements of one thread of a load. */
@@ -46,9 +48,21 @@ export class Recorder {
   }
 }
 
+/** The CPU seconds that the peer and this process have used. */
+export interface CpuUse {
+  readonly peer: number;
+  readonly load: number;
+}
+
+/** Returns a function that tells the use from now on. */
+export function watchCpu(pids: readonly number[]): () => CpuUse {
+  const [peer, load] = [cpuSeconds(pids), cpuSeconds([process.pid])];
+  return () => ({ peer: cpuSeconds(pids) - peer, load: cpuSeconds([process.pid]) - load });
+}
+
 /** A recorder that also looks at what the peer takes. */
 export class Measurement extends Recorder {
-  private cpuAtStart = 0;
+  private cpuUse = watchCpu([]);
 
   constructor(private readonly pids: readonly number[]) {
     super();
@@ -56,16 +70,15 @@ export class Measurement extends Recorder {
 
   override start(): void {
     super.start();
-    this.cpuAtStart = cpuSeconds(this.pids);
+    this.cpuUse = watchCpu(this.pids);
   }
 
   result(): LoadResult {
-    return loadResult([this.stop()], cpuSeconds(this.pids) - this.cpuAtStart);
+    return loadResult([this.stop()], this.cpuUse());
   }
 }
 
-/** `cpuSecondsUsed`: by the peer, in the time of the threads. */
-export function loadResult(threads: readonly Recorded[], cpuSecondsUsed: number): LoadResult {
+export function loadResult(threads: readonly Recorded[], cpuUse: CpuUse): LoadResult {
   const histogram = createHistogram();
   let operations = 0;
   let opsPerSecond = 0;
@@ -82,7 +95,8 @@ export function loadResult(threads: readonly Recorded[], cpuSecondsUsed: number)
     p99Ms: percentile(99),
     p999Ms: percentile(99.9),
     maxMs: histogram.max / 1e6,
-    cpuSecondsPerMillion: (cpuSecondsUsed * 1e6) / operations,
+    cpuSecondsPerMillion: (cpuUse.peer * 1e6) / operations,
+    loadCpuSecondsPerMillion: (cpuUse.load * 1e6) / operations,
   };
 }
 
@@ -117,5 +131,6 @@ export function medianResult(results: readonly LoadResult[]): LoadResult {
     p999Ms: of((r) => r.p999Ms),
     maxMs: of((r) => r.maxMs),
     cpuSecondsPerMillion: of((r) => r.cpuSecondsPerMillion),
+    loadCpuSecondsPerMillion: of((r) => r.loadCpuSecondsPerMillion),
   };
 }

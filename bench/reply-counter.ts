@@ -1,46 +1,52 @@
 /**
- * Counts complete RESP2 replies in a stream without looking at what they hold. An error reply
- * ends the run: a bench of errors measures nothing.
+ * Counts complete RESP2 replies in a stream without looking at what they hold. It allocates
+ * nothing, so that counting a reply costs less than making it. An error reply ends the run: a bench
+ * of errors measures nothing.
  */
-const [plus, minus, colon, dollar, star, newline] = [43, 45, 58, 36, 42, 10];
+const [minus, dollar, star, zero, nine, newline] = [45, 36, 42, 48, 57, 10];
+const noType = 0;
 
 export class ReplyCounter {
   /** Bytes of a bulk string, with its line end, that have not come yet. */
   private skip = 0;
   /** Elements of arrays still to come before the reply is complete. */
   private elements = 0;
-  private line = '';
+  /** The first byte of the current line. */
+  private type = noType;
+  /** The length that the current line states so far. That of nil is negative. */
+  private length = 0;
+  private error = '';
 
-  /** Complete replies that `chunk` ended. */
-  feed(chunk: Buffer): number {
+  /** Returns the number of replies that the first `size` bytes complete. */
+  feed(bytes: Uint8Array, size: number): number {
     let done = 0;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < size; ) {
       if (this.skip > 0) {
-        const step = Math.min(this.skip, chunk.length - at);
+        const step = Math.min(this.skip, size - at);
         this.skip -= step;
         at += step;
         if (this.skip === 0) done += this.ended();
         continue;
       }
-      const end = chunk.indexOf(newline, at);
-      if (end < 0) {
-        this.line += chunk.toString('latin1', at);
-        return done;
-      }
-      done += this.header(chunk, at, end);
-      at = end + 1;
+      const byte = bytes[at++]!;
+      if (this.type === noType) this.type = byte;
+      else if (byte === newline) done += this.lineEnded();
+      else if (this.type === minus) this.error += String.fromCharCode(byte);
+      else if (this.type === dollar || this.type === star) this.readLength(byte);
     }
     return done;
   }
 
-  private header(chunk: Buffer, at: number, end: number): number {
-    const whole = this.line === '' ? null : this.line + chunk.toString('latin1', at, end);
-    this.line = '';
-    const type = whole === null ? chunk[at]! : whole.charCodeAt(0);
-    if (type === plus || type === colon) return this.ended();
-    const text = whole ?? chunk.toString('latin1', at, end);
-    if (type === minus) throw new Error(`an error reply: ${text.trim()}`);
-    const length = Number(text.slice(1));
+  private readLength(byte: number): void {
+    if (byte === minus) this.length = -1;
+    else if (byte >= zero && byte <= nine) this.length = this.length * 10 + byte - zero;
+  }
+
+  private lineEnded(): number {
+    const { type, length } = this;
+    this.type = noType;
+    this.length = 0;
+    if (type === minus) throw new Error(`an error reply: -${this.error.trim()}`);
     if (type === dollar && length >= 0) {
       this.skip = length + 2;
       return 0;

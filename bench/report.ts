@@ -33,7 +33,7 @@ export function newReport(settings: Readonly<Record<string, unknown>>): Report {
   return { machine, settings, rows: [], ratios: [] };
 }
 
-const columns = ['ops/s', 'p50 ms', 'p99 ms', 'p99.9 ms', 'max ms', 'CPU s/M'];
+const columns = ['ops/s', 'p50 ms', 'p99 ms', 'p99.9 ms', 'max ms', 'CPU s/M', 'load s/M'];
 
 export function tableHead(scenario: string): string {
   return `${scenario.padEnd(40)}${columns.map((name) => name.padStart(11)).join('')}`;
@@ -44,6 +44,7 @@ export function tableRow({ peer, result }: Row): string {
     Math.round(result.opsPerSecond).toLocaleString('en'),
     ...[result.p50Ms, result.p99Ms, result.p999Ms, result.maxMs].map((ms) => ms.toFixed(2)),
     result.cpuSecondsPerMillion.toFixed(1),
+    result.loadCpuSecondsPerMillion.toFixed(1),
   ];
   return `  ${peer.padEnd(38)}${numbers.map((text) => text.padStart(11)).join('')}`;
 }

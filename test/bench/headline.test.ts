@@ -7,6 +7,7 @@ import type { Failover, Headline } from '../../bench/headline/results.js';
 
 const rate = (opsPerSecond: number) => ({
   ...{ opsPerSecond, p50Ms: 1, p99Ms: 2.345, p999Ms: 3, maxMs: 4, cpuSecondsPerMillion: 5 },
+  loadCpuSecondsPerMillion: 1,
 });
 const run = (tookMs: number, lost: number): Failover => ({
   ...{ tookMs, endMs: 3000 },
