@@ -40,6 +40,18 @@ it('a distant node answers at once, also while other keys are written', async ()
   expect(await follower.command('GET', 'b')).toBe('2');
 });
 
+it('a distant node answers HTTP at once, also while other keys are written', async () => {
+  const { leader, follower } = await distant();
+  const written = (await leader.connect()).call('SET', 'b', '2');
+  await pass(25);
+  const [answer, ms] = await timed(follower.http('GET', '/v1/keys/a'));
+  expect(answer).toMatchObject({ status: 200 });
+  expect(ms).toBeLessThan(10);
+  await written;
+  const tagAt = async (node: TestNode) => (await node.http('GET', '/v1/keys/b')).headers.etag;
+  expect(await tagAt(follower)).toBe(await tagAt(leader));
+});
+
 it.each([
   ['SET a 2', 'GET a', '2'],
   ['RENAME b a2', 'MGET a a2', ['1', '1']],
@@ -47,11 +59,21 @@ it.each([
   ['SET c 1', 'DBSIZE', 3],
   ['FLUSHALL', 'GET a', null],
   ["EVAL redis.call('DEL','a') 0", 'GET a', null],
+  ['SORT none STORE a', 'EXISTS a', 0],
   ['SET c 1', "EVAL_RO return(redis.call('GET','c')) 0", '1'],
 ])('after %s at the leader, %s at a holder has its effect', async (write, read, reply) => {
   const { leader, follower } = await distant();
   await leader.command(...write.split(' '));
   expect(await follower.command(...read.split(' '))).toEqual(reply);
+});
+
+it('a transaction that only reads sees the last write at a holder', async () => {
+  const { leader, follower } = await distant();
+  const client = await follower.connect();
+  await client.call('MULTI');
+  await client.call('GET', 'a');
+  await leader.command('SET', 'a', '2');
+  expect(await client.call('EXEC')).toEqual(['2']);
 });
 
 it('a holder runs no read with rights that were taken away', async () => {

@@ -124,8 +124,8 @@ export class UnappliedKeys {
 }
 
 /** Returns false if the command may read or change keys that keyPositions() does not find. */
-function hasKnownKeys({ keys, group, container }: SpecBase): boolean {
-  if (group === 'scripting' || group === 'transactions' || container === 'tgcache') return false;
+function hasKnownKeys({ name, keys, group, container }: SpecBase): boolean {
+  if (group === 'scripting' || name === 'exec' || container === 'tgcache') return false;
   return keys.first !== 0 && keys.patternAt === undefined;
 }
 
