@@ -130,7 +130,7 @@ export class Reader extends Client {
     if (outcome.kind !== 'done' || outcome.reply === null) return;
     this.operations++;
     const count = Number.parseInt(String(outcome.reply), 10);
-    if (count < lowest && !register.isExcused) {
+    if (count < lowest && !register.isExcused && !region.mayTakeOlderCopies) {
       const what = `${register.key} went back from ${lowest} to ${count} in ${region.name}`;
       throw new SimFailure('order', what);
     }

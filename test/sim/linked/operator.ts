@@ -234,6 +234,7 @@ export class Operator {
     const sources = this.sourcesOf(region);
     const source = sources[amount % sources.length]!;
     const change = { 'copy-link': 'COPY', 'remove-link': 'REMOVE' }[kind as 'copy-link'] ?? 'PAUSE';
+    if (change === 'REMOVE' && sources.length > 1) region.mayTakeOlderCopies = true;
     await this.ask(region, 'TGCACHE', 'LINK', change, source.name);
     await this.sleep(forMs);
     if (!this.isOver) await this.restoreLink(region, source);

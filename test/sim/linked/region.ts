@@ -39,6 +39,8 @@ export class Region {
   readonly network: Links;
   /** The homes of the prefixes after the last entry that any node has applied. */
   readonly homes = new Map<string, Home>();
+  /** True once a link was removed. Its prefixes then come through a cluster that may be behind. */
+  mayTakeOlderCopies = false;
   private homesText = '';
   private newestIndex = 0;
   private readonly invariants: Invariants;

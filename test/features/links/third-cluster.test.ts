@@ -1,0 +1,51 @@
+/** `ap` has links from the home `eu` and from `us`, which is behind, and removes the first one. */
+
+import { expect, it } from 'vitest';
+import * as features from '../../../src/features/features.js';
+import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
+
+const statusOf = (node: ScenarioNode, link: string) =>
+  node.use(features.links).linkClients.statuses.find(({ name }) => name === link);
+
+async function link(to: ScenarioNode, own: string, from: ScenarioNode, name: string) {
+  const words = [name, `127.0.0.1:${from.port}`, 'AS', own, 'PREFIX', 'k:', 'REPLACE'];
+  await to.command('TGCACHE', 'LINK', 'ADD', ...words);
+  await until(() => ['follows', 'idle'].includes(statusOf(to, name)?.state ?? ''));
+}
+
+async function startWithUsBehind() {
+  const [eu, us, ap] = [await startNode(), await startNode(), await startNode()];
+  await eu.command('SET', 'k:1', 'old');
+  await link(us, 'us', eu, 'eu');
+  await link(ap, 'ap', eu, 'eu');
+  await link(ap, 'ap', us, 'us');
+  await us.command('TGCACHE', 'LINK', 'PAUSE', 'eu');
+  await eu.command('SET', 'k:1', 'new');
+  await eu.command('TGCACHE', 'LINK-WAIT', 'ap', 0);
+  return { eu, us, ap };
+}
+
+async function removeLinkFromHome(ap: ScenarioNode): Promise<void> {
+  await ap.command('TGCACHE', 'LINK', 'REMOVE', 'eu');
+  await until(() => statusOf(ap, 'us')?.state === 'follows');
+}
+
+it('a copy is as old as that of the third cluster, until this one catches up', async () => {
+  const { eu, us, ap } = await startWithUsBehind();
+  await removeLinkFromHome(ap);
+  expect(await ap.command('GET', 'k:1')).toBe('old');
+  await us.command('TGCACHE', 'LINK', 'RESUME', 'eu');
+  await eu.command('TGCACHE', 'LINK-WAIT', 'us', 0);
+  await us.command('TGCACHE', 'LINK-WAIT', 'ap', 0);
+  expect(await ap.command('GET', 'k:1')).toBe('new');
+});
+
+it('no key goes back if the link is paused until the third cluster has everything', async () => {
+  const { eu, us, ap } = await startWithUsBehind();
+  await ap.command('TGCACHE', 'LINK', 'PAUSE', 'eu');
+  await us.command('TGCACHE', 'LINK', 'RESUME', 'eu');
+  expect(await eu.command('TGCACHE', 'LINK-WAIT', 'us', 0)).toBe(1);
+  expect(statusOf(ap, 'us')!.copies).toBe(0);
+  await removeLinkFromHome(ap);
+  expect(await ap.command('GET', 'k:1')).toBe('new');
+});
