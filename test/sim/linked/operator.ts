@@ -25,6 +25,8 @@ export class Operator {
   readonly met: Record<string, number> = {};
   /** Prefixes whose home may still move because of a command whose result is unknown. */
   private readonly moving = new Set<LinkedPrefix>();
+  /** The links that are removed, until they are added again. */
+  private readonly removed = new Set<readonly [region: Region, source: Region]>();
   private isOver = false;
   private readonly strikes: Promise<void>[] = [];
 
@@ -233,11 +235,24 @@ export class Operator {
   private async changeLink(region: Region, { kind, forMs, amount }: LinkedFault): Promise<void> {
     const sources = this.sourcesOf(region);
     const source = sources[amount % sources.length]!;
-    const change = { 'copy-link': 'COPY', 'remove-link': 'REMOVE' }[kind as 'copy-link'] ?? 'PAUSE';
-    if (change === 'REMOVE' && sources.length > 1) region.mayTakeOlderCopies = true;
+    const link = [region, source] as const;
+    const removes = kind === 'remove-link' && link.every((end) => this.linksOf(end) > 1);
+    const change = removes ? 'REMOVE' : kind === 'copy-link' ? 'COPY' : 'PAUSE';
+    if (removes) this.removed.add(link);
+    region.mayTakeOlderCopies ||= removes && sources.length > 1;
     await this.ask(region, 'TGCACHE', 'LINK', change, source.name);
     await this.sleep(forMs);
     if (!this.isOver) await this.restoreLink(region, source);
+    this.removed.delete(link);
+  }
+
+  /**
+   * Counts the links from and to a cluster. It keeps one, or it would forget that it is a home, and
+   * the next link that it adds with REPLACE would replace its keys.
+   */
+  private linksOf(region: Region): number {
+    const removed = [...this.removed].filter((link) => link.includes(region));
+    return 2 * this.sourcesOf(region).length - removed.length;
   }
 
   // The end
