@@ -205,12 +205,14 @@ function limitsOf(random: Random): Record<string, number> {
 
 /** Each node runs the scripts without an end of all clients, so these are ended soon. */
 const scriptCallStepsMax = 2000;
+/** V8 marks the whole heap for each 64 MiB of new buffers, even if they are never touched. */
+const pageArenaBytes = 2 * 1024 * 1024;
 
 /** Applies small limits and returns a function that restores them. */
 export function useLimits(changes: Readonly<Record<string, number>>): () => void {
   const target = limits as unknown as Record<string, number>;
   const before = { ...target };
-  Object.assign(target, { scriptCallStepsMax }, changes);
+  Object.assign(target, { scriptCallStepsMax, pageArenaBytes }, changes);
   return () => Object.assign(target, before);
 }
 

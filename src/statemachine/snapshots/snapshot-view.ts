@@ -4,7 +4,6 @@
  * (paged-region.ts), and it releases them once they have been read.
  */
 
-import { limits } from '../../limits.js';
 import { type Header, INT_COUNT } from '../keyspace/header.js';
 import { type KeyspaceState, Kind } from '../keyspace/keyspace-state.js';
 import type { GranuleKeeper, OpenViews, PagedRegion } from '../keyspace/paged-region.js';
@@ -34,8 +33,9 @@ export class SnapshotView implements GranuleKeeper {
   /** Copied granules by region and page. A single large map would block the node when it grows. */
   private readonly kept: readonly Map<number, Granules>[];
   private readonly parts: Iterator<Part, void, void>;
-  private readonly words: Int32Array;
-  private readonly bytes: Uint8Array;
+  /** The memory of the chunks, which grows to the largest one. */
+  private words = new Int32Array(0);
+  private bytes = new Uint8Array(0);
   private headerSent = false;
   private open = true;
   /** The last part that was read. Granules up to here are no longer needed. */
@@ -53,8 +53,6 @@ export class SnapshotView implements GranuleKeeper {
     this.header = { nums: state.header.nums.slice(), ints: state.header.ints.slice() };
     this.kept = state.regions.map(() => new Map());
     this.parts = snapshotParts(this.header, this.packed, (kind, word) => this.metaWord(kind, word));
-    this.words = new Int32Array((CHUNK_HEADER_BYTES + limits.snapshotChunkBytes) / 4);
-    this.bytes = new Uint8Array(this.words.buffer);
     this.views.open(this);
   }
 
@@ -124,6 +122,7 @@ export class SnapshotView implements GranuleKeeper {
       version >= Version.withRegions ? [ALL_REGIONS] : [],
       version >= Version.compacted ? this.packed : [],
     ];
+    this.makeRoom(fields.reduce((bytes, words) => bytes + words.length * 4, 0));
     let end = 0;
     for (const words of fields) {
       this.words.set(words, (CHUNK_HEADER_BYTES + end) / 4);
@@ -135,6 +134,7 @@ export class SnapshotView implements GranuleKeeper {
   private partChunk(part: Part): Uint8Array {
     const region = this.regions[part.kind]!;
     this.letPassedGo(part);
+    this.makeRoom(part.end - part.start);
     const kept = this.kept[part.kind]!.get(part.page);
     for (let at = part.start; at < part.end; ) {
       const granule = Math.floor(at / region.granuleBytes);
@@ -147,6 +147,12 @@ export class SnapshotView implements GranuleKeeper {
     }
     this.passed = part;
     return this.seal(part);
+  }
+
+  private makeRoom(partBytes: number): void {
+    if (CHUNK_HEADER_BYTES + partBytes <= this.bytes.length) return;
+    this.words = new Int32Array((CHUNK_HEADER_BYTES + partBytes) / 4);
+    this.bytes = new Uint8Array(this.words.buffer);
   }
 
   private letPassedGo(next: Part): void {
