@@ -43,7 +43,8 @@ export class LinkedPrefix {
   /** Called when a cluster has another home for a prefix in its log. */
   check(): void {
     if (this.forced !== null) {
-      if (this.isSettled) this.forced = null;
+      const isTaken = this.forced.homes.get(this.name)?.home === this.forced.name;
+      if (isTaken && this.isSettled) this.forced = null;
       return;
     }
     const own = this.regions.filter(({ name, homes }) => homes.get(this.name)?.home === name);
