@@ -439,9 +439,21 @@ function recordedFor(
   return readersIn(settings).find(({ name }) => name === reader)?.prefixes ?? {};
 }
 
-function servedTo(settings: SharedSettings, { prefixes, reader }: LinkRequest): readonly string[] {
-  const homes = homesFor(settings, reader);
-  return prefixes.filter((prefix) => (homes.get(prefix)?.via.length ?? 0) > 0);
+function servedTo(settings: SharedSettings, asked: LinkRequest): readonly string[] {
+  const homes = homesFor(settings, asked.reader);
+  return asked.prefixes.filter((prefix) => {
+    const home = homes.get(prefix);
+    return home !== undefined && home.via.length > 0 && !isMovingHere(asked, prefix, home);
+  });
+}
+
+/**
+ * Returns true if the other cluster knows before this one that the home moves here. It then has the
+ * last changes of the old home, which are still on their way to this one.
+ */
+function isMovingHere({ homes, source }: LinkRequest, prefix: string, here: Home): boolean {
+  const there = homes[prefix];
+  return there?.home === source && here.home !== source && there.epoch > here.epoch;
 }
 
 /**

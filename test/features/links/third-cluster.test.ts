@@ -1,8 +1,8 @@
-/** `ap` has links from the home `eu` and from `us`, which is behind, and removes the first one. */
+/** A cluster begins to get its copies from one that is behind, instead of from the home `eu`. */
 
 import { expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
+import { pass, type ScenarioNode, scenario, startNode, until } from '../../scenario/index.js';
 
 const statusOf = (node: ScenarioNode, link: string) =>
   node.use(features.links).linkClients.statuses.find(({ name }) => name === link);
@@ -48,4 +48,26 @@ it('no key goes back if the link is paused until the third cluster has everythin
   expect(statusOf(ap, 'us')!.copies).toBe(0);
   await removeLinkFromHome(ap);
   expect(await ap.command('GET', 'k:1')).toBe('new');
+});
+
+it('no key goes back in a cluster that hears of a move before the new home', async () => {
+  const [eu, us, ap] = [await startNode(), await startNode(), await startNode()];
+  await link(us, 'us', eu, 'eu');
+  await link(ap, 'ap', eu, 'eu');
+  await link(us, 'us', ap, 'ap');
+  await link(eu, 'eu', ap, 'ap');
+  scenario().setDistance(eu.region, ap.region, 400);
+  const moved = eu.command('TGCACHE', 'LINK', 'HOME', 'k:', 'ap');
+  const seen: number[] = [];
+  let written = 0;
+  while (ap.machine.homes.here.length === 0 || statusOf(us, 'ap')!.state !== 'follows') {
+    const reply = await eu.command('INCR', 'k:1').catch(String);
+    if (typeof reply === 'number') written = reply;
+    seen.push(Number(await us.command('GET', 'k:1')));
+    await pass(10);
+  }
+  expect(await moved).toBe('OK');
+  expect(seen).toEqual([...seen].sort((one, other) => one - other));
+  expect(written).toBeGreaterThan(0);
+  expect(await us.command('GET', 'k:1')).toBe(String(written));
 });
