@@ -236,7 +236,7 @@ export class Operator {
     const sources = this.sourcesOf(region);
     const source = sources[amount % sources.length]!;
     const link = [region, source] as const;
-    const removes = kind === 'remove-link' && link.every((end) => this.linksOf(end) > 1);
+    const removes = kind === 'remove-link' && link.every((end) => this.mayLoseLink(end));
     const change = removes ? 'REMOVE' : kind === 'copy-link' ? 'COPY' : 'PAUSE';
     if (removes) this.removed.add(link);
     region.mayTakeOlderCopies ||= removes && sources.length > 1;
@@ -247,12 +247,13 @@ export class Operator {
   }
 
   /**
-   * Counts the links from and to a cluster. It keeps one, or it would forget that it is a home, and
-   * the next link that it adds with REPLACE would replace its keys.
+   * A cluster without links forgets the homes, until it hears of them again. If two did that, the
+   * next link that is added with REPLACE would choose the home, and replace the old home's keys.
    */
-  private linksOf(region: Region): number {
+  private mayLoseLink(region: Region): boolean {
     const removed = [...this.removed].filter((link) => link.includes(region));
-    return 2 * this.sourcesOf(region).length - removed.length;
+    const links = 2 * this.sourcesOf(region).length - removed.length;
+    return links > 1 && this.world.prefixes.every(({ name }) => region.homes.has(name));
   }
 
   // The end
