@@ -247,13 +247,14 @@ export class Operator {
   }
 
   /**
-   * A cluster without links forgets the homes, until it hears of them again. If two did that, the
-   * next link that is added with REPLACE would choose the home, and replace the old home's keys.
+   * A cluster without links forgets the homes, until it hears of them again. If no other one knows
+   * a home, the next link that is added with REPLACE chooses another, and replaces its keys.
    */
   private mayLoseLink(region: Region): boolean {
     const removed = [...this.removed].filter((link) => link.includes(region));
     const links = 2 * this.sourcesOf(region).length - removed.length;
-    return links > 1 && this.world.prefixes.every(({ name }) => region.homes.has(name));
+    const isKnown = ({ name, forced }: LinkedPrefix) => region.homes.has(name) && forced === null;
+    return links > 1 && this.world.prefixes.every(isKnown);
   }
 
   // The end
