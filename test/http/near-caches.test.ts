@@ -190,7 +190,7 @@ describe('readers of a feed', () => {
       instances: 2,
       keys: 40,
       folders: [{ folder: 'price%3A', keys: 40 }],
-      reads: { perSecond: expect.closeTo(200, 1), nearShare: 0.9, lagMs: 2.5 },
+      reads: { perSecond: expect.closeTo(200, 1), nearShare: expect.closeTo(0.9, 9), lagMs: 2.5 },
     });
     // It restarted.
     await pass(10_000);
