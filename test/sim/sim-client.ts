@@ -69,6 +69,8 @@ export class SimClient implements Recorder, Workload {
   /** True if the node has said that it is not the leader. */
   private isRedirected = false;
   private watched: Watched | null = null;
+  /** The connections on which a WATCH was refused. Their next EXEC is refused too. */
+  private readonly unwatched = new WeakSet<Connection>();
   private written = 0;
   private askedAt = 0;
   private stopped = false;
@@ -167,7 +169,9 @@ export class SimClient implements Recorder, Workload {
 
   private failed(connection: Connection, request: Request, error: ErrorReply): void {
     const { nodes } = this.options;
-    if (meaningOf(error, nodes) === 'unknown') return;
+    if (request.commands[0]![0] === 'watch') this.unwatched.add(connection);
+    const isAborted = /could not be watched/.test(error.text) && this.unwatched.delete(connection);
+    if (!isAborted && meaningOf(error, nodes) === 'unknown') return;
     for (const operation of request.operations) this.drop(operation);
     if (connection !== this.connection || !/^(MOVED|CLUSTERDOWN) /.test(error.text)) return;
     this.isRedirected = true;
