@@ -76,6 +76,8 @@ interface WaitingClient {
   endedMs: number | null;
   /** True if the log decides how the wait ends, and stores that in the session of the client. */
   endsInLog: boolean;
+  /** True if another wait of this attempt has got an answer, and this one has asked for it too. */
+  asksForAnswer: boolean;
   /** Time in ms that the command took when it found the elements. */
   servedMs: number;
   /** Gives the client a stored reply, or null if it is certain that the command took nothing. */
@@ -250,6 +252,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
       isAnswered: false,
       endedMs: null,
       endsInLog: false,
+      asksForAnswer: false,
       servedMs: 0,
       resolve,
     };
@@ -536,10 +539,15 @@ export class WaitingClients implements KeyListener, BlockingWrites {
 
   private answeredOnce(owner: string, wait: number, answer: string | null, attempt: string): void {
     const waiting = this.attempts.get(attempt);
-    if (waiting === undefined || answer === null) return;
-    if (owner === this.owner && wait === waiting.wait) this.stop(waiting, answer);
-    // The client has waited elsewhere before. The leader still has it in its queue here.
-    else void this.logCommand(waiting, Wait.new);
+    if (waiting === undefined) return;
+    if (answer === null) waiting.asksForAnswer = false;
+    else if (owner === this.owner && wait === waiting.wait) this.stop(waiting, answer);
+    else if (!waiting.asksForAnswer) {
+      // The client has also waited elsewhere, and the leader still has this wait in its queue. Each
+      // command that is logged here shows the answer to the other nodes again, so one must do.
+      waiting.asksForAnswer = true;
+      void this.logCommand(waiting, Wait.new);
+    }
   }
 
   /**
@@ -572,7 +580,10 @@ export class WaitingClients implements KeyListener, BlockingWrites {
         this.withdraw(waiting);
       } else this.send(waiting);
     }
-    for (const waiting of this.attempts.values()) this.findAnswer(waiting);
+    for (const waiting of this.attempts.values()) {
+      waiting.asksForAnswer = false;
+      this.findAnswer(waiting);
+    }
     for (const { owner, wait, answer } of handedOut.all) {
       if (owner !== this.owner || this.settlement.has(wait)) continue;
       this.settlement.open(wait);

@@ -150,6 +150,21 @@ describe('an element of a lost node', () => {
     await until(() => [...leader.use(features.waiting).waitingClients.queue.owners].length === 0);
     expect(await jobs()).toBe(1);
   });
+
+  it('with TGCACHE ONCE is fetched with one entry, however many attempts were made', async () => {
+    const once = ['TGCACHE', 'ONCE', String(await leader.command('TGCACHE', 'SESSION')), '1'];
+    const first = await workers(leader, [...once, ...pop]);
+    const worker = await workers(follower, [...once, ...pop]);
+    follower.pause();
+    await push('job');
+    await expectReply(first, ...job);
+    for (let at = 0; at < 10; at++) expect(await leader.command(...once, ...pop)).toEqual(job);
+    const write = vi.spyOn(follower.group, 'write');
+    follower.resume();
+    await expectReply(worker, ...job);
+    await pass(100);
+    expect(write.mock.calls.filter(([, spec]) => spec === handOutSpec)).toHaveLength(1);
+  });
 });
 
 describe('the clients of a lost node', () => {
