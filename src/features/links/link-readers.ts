@@ -90,7 +90,7 @@ export class LinkReaders {
 
   /** Returns the settings that the first request of a cluster changes, or an error text. */
   private registration(asked: LinkRequest): readonly SettingChange[] | string {
-    const { sharedSettings, group } = this.parts;
+    const { sharedSettings, group, report } = this.parts;
     const own = ownName(sharedSettings);
     if (own !== null && own !== asked.source) {
       return `ERR this cluster is called '${own}', not '${asked.source}'`;
@@ -107,11 +107,14 @@ export class LinkReaders {
       asked.linked.map((prefix) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]),
     );
     const homes = homesIn(sharedSettings);
+    // A cluster that is restored from a backup has another id, and may lack what it once sent.
+    const hasReadHere = asked.from?.cluster === report.clusterId;
     return [
       [ownNameSetting, asked.source],
       [readerPrefix + asked.reader, jsonText(prefixes)],
       ...asked.linked.flatMap((prefix): SettingChange[] => {
-        const next = homeAfter(homes.get(prefix) ?? null, asked.homes[prefix], asked.source);
+        const known = homes.get(prefix) ?? null;
+        const next = homeAfter(known, asked.homes[prefix], asked.source, hasReadHere);
         return next === null ? [] : [[homePrefix + prefix, homeText(next)]];
       }),
     ];
@@ -153,12 +156,19 @@ function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
 /**
  * Returns the home to store, or null if it stays as it is. Without any, this cluster becomes the
  * home. A former home learns from the other cluster that another one has taken its place. A home
- * that has forgotten its epoch, as its last link was removed, learns that too: its next move would
- * otherwise look older than what others know.
+ * that has forgotten its role, as its last link was removed, learns that too, even if a cluster
+ * that is behind has named an earlier home since.
  */
-function homeAfter(known: Home | null, received: Home | undefined, own: string): Home | null {
-  // A cluster becomes a home only with all changes of the last one, which it does not get here.
-  const mayBe = received?.home !== own || known === null || known.home === own;
+function homeAfter(
+  known: Home | null,
+  received: Home | undefined,
+  own: string,
+  hasReadHere: boolean,
+): Home | null {
+  // A cluster becomes a home only with all changes of the last one, which it does not get here. But
+  // it has had them if the copies of the other cluster came from here in that epoch.
+  const wasHome = hasReadHere && received?.via[0] === own;
+  const mayBe = received?.home !== own || known === null || known.home === own || wasHome;
   if (received !== undefined && mayBe && isNewer(received, known)) {
     return { home: received.home, epoch: received.epoch, via: [] };
   }
