@@ -85,10 +85,11 @@ export class Writer extends Client {
     const { regions } = this.world;
     const copy = regions[this.random(regions.length)]!;
     if (copy === home) return;
+    const { endedDetours } = copy;
     const outcome = await this.application.ask(home, ['TGCACHE', 'LINK-WAIT', copy.name, '500']);
     if (outcome.kind !== 'done' || String(outcome.reply) !== '1') return;
     this.waits++;
-    prefix.saw(copy, register, register.count);
+    if (copy.endedDetours === endedDetours) prefix.saw(copy, register, register.count);
   }
 
   /** Writes a key that expires before the end of the run. */
@@ -126,11 +127,13 @@ export class Reader extends Client {
     const register = strings[random(Math.max(1, strings.length))];
     if (register === undefined) return;
     const lowest = prefix.lowest(region, register);
+    const { endedDetours } = region;
     const outcome = await this.application.ask(region, ['GET', register.key]);
     if (outcome.kind !== 'done' || outcome.reply === null) return;
     this.operations++;
     const count = Number.parseInt(String(outcome.reply), 10);
-    if (count < lowest && !register.isExcused && !region.mayTakeOlderCopies) {
+    if (region.detours > 0 || region.endedDetours > endedDetours) return;
+    if (count < lowest && !register.isExcused) {
       const what = `${register.key} went back from ${lowest} to ${count} in ${region.name}`;
       throw new SimFailure('order', what);
     }

@@ -239,11 +239,16 @@ export class Operator {
     const removes = kind === 'remove-link' && link.every((end) => this.mayLoseLink(end));
     const change = removes ? 'REMOVE' : kind === 'copy-link' ? 'COPY' : 'PAUSE';
     if (removes) this.removed.add(link);
-    region.mayTakeOlderCopies ||= removes && sources.length > 1;
+    const isDetour = removes && sources.length > 1;
+    if (isDetour) region.detours++;
     await this.ask(region, 'TGCACHE', 'LINK', change, source.name);
     await this.sleep(forMs);
-    if (!this.isOver) await this.restoreLink(region, source);
+    if (this.isOver) return;
+    await this.restoreLink(region, source);
     this.removed.delete(link);
+    if (!isDetour) return;
+    region.detours--;
+    region.endedDetours++;
   }
 
   /**

@@ -3,6 +3,9 @@ import { SimFailure } from '../failure.js';
 import type { Region } from './region.js';
 import type { Register } from './register.js';
 
+const placeOf = ({ name, endedDetours }: Region, { key }: Register) =>
+  `${name} ${endedDetours} ${key}`;
+
 export class LinkedPrefix {
   /** All keys that were written since the beginning. */
   readonly registers: Register[] = [];
@@ -62,11 +65,11 @@ export class LinkedPrefix {
 
   /** Returns the lowest number that a read of this key may return in the cluster from now on. */
   lowest(region: Region, register: Register): number {
-    return this.seen.get(`${region.name} ${register.key}`) ?? 0;
+    return this.seen.get(placeOf(region, register)) ?? 0;
   }
 
   saw(region: Region, register: Register, count: number): void {
-    const place = `${region.name} ${register.key}`;
+    const place = placeOf(region, register);
     this.seen.set(place, Math.max(count, this.seen.get(place) ?? 0));
   }
 }

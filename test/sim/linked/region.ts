@@ -39,8 +39,10 @@ export class Region {
   readonly network: Links;
   /** The homes of the prefixes after the last entry that any node has applied. */
   readonly homes = new Map<string, Home>();
-  /** True once a link was removed. Its prefixes then come through a cluster that may be behind. */
-  mayTakeOlderCopies = false;
+  /** Number of links that are removed. Their prefixes come through a cluster that may be behind. */
+  detours = 0;
+  /** Number of these links that are back. Keys may be older than what was read before. */
+  endedDetours = 0;
   private homesText = '';
   private newestIndex = 0;
   private readonly invariants: Invariants;
