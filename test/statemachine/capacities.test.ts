@@ -2,6 +2,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
 import { limits } from '../../src/limits.js';
+import { UnappliedKeys } from '../../src/node/operations/unapplied-keys.js';
+import type { RaftCore } from '../../src/raft/raft.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { nullSink, type StreamedReply } from '../../src/resp/reply-sink.js';
 import { levelSetting } from '../../src/statemachine/batch-format.js';
@@ -39,6 +41,12 @@ function use(changes: Readonly<Record<string, number>>): void {
 function leaveNoPage(machine: CommandMachine): void {
   const slabPagesMax = blocksOf(machine).pages.pageCount + 4;
   use({ slabPagesMax, reservedPages: slabPagesMax, removalPages: 0 });
+}
+
+/** Returns true if a follower in this state can tell which keys stay as they are. */
+function mayUseLease({ machine }: CommandMachine): boolean {
+  const core = { term: 1, lastLogIndex: machine.appliedIndex };
+  return new UnappliedKeys().check(core as RaftCore, machine);
 }
 
 describe('a write that needs more pages than are left', () => {
@@ -114,10 +122,14 @@ describe('a write that needs more pages than are left', () => {
     const { keyspace } = machine.machine;
     expect([keyspace.expired, keyspace.expiredMembers]).toEqual([1, 0]);
     expect(machine.run('HEXISTS', 'copy0', expiring[0]!)).toBe(':0\r\n');
+    expect(mayUseLease(machine)).toBe(false);
+    expect(mayUseLease(restored(machine))).toBe(false);
     use({ slabPagesMax: 1000 });
+    expect(mayUseLease(machine)).toBe(false);
     machine.nowMs += limits.expiryRetryMs;
     for (let entry = 0; entry < 20; entry++) machine.run('DBSIZE');
     expect(keyspace.expiredMembers).toBe(11 * expiring.length);
+    expect(mayUseLease(machine)).toBe(true);
   });
 });
 

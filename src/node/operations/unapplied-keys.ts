@@ -47,8 +47,8 @@ export class UnappliedKeys {
     const isSame = core.term === this.term && keyspace === this.keyspace;
     if (isSame && this.applied === appliedIndex && this.scanned === last) return true;
     this.applied = -1;
-    // In these two states every entry changes deadlines of keys that it does not name.
-    if (keyspace.isCorrecting || keyspace.isSweeping) return false;
+    // In these states every entry may change deadlines or fields of keys that it does not name.
+    if (keyspace.isCorrecting || keyspace.isSweeping || keyspace.hasLateTimers) return false;
     if (last - appliedIndex > limits.leaseUnappliedEntriesMax) return false;
     if (!isSame) {
       // Entries may have been replaced.
