@@ -123,8 +123,8 @@ export class WaitingClients implements KeyListener, BlockingWrites {
   private readonly waits = new Map<number, WaitingClient>();
   /** The newest wait of each client. */
   private readonly byClient = new Map<Client, WaitingClient>();
-  /** Those of TGCACHE ONCE, by the name of the attempt. */
-  private readonly attempts = new Map<string, WaitingClient>();
+  /** Those of TGCACHE ONCE, by the name of the attempt. It may come over several connections. */
+  private readonly attempts = new Map<string, Set<WaitingClient>>();
   /** The waits about which the leader must learn something. */
   private readonly unsent = new Set<WaitingClient>();
   private last = 0;
@@ -261,7 +261,8 @@ export class WaitingClients implements KeyListener, BlockingWrites {
     listeners.use(this, true);
     listeners.use(this.settlement, true);
     if (attempt !== null) {
-      this.attempts.set(attemptName(...waiting.attempt), waiting);
+      const name = attemptName(...waiting.attempt);
+      this.attempts.set(name, (this.attempts.get(name) ?? new Set()).add(waiting));
       this.findAnswer(waiting);
     }
     this.unsent.add(waiting);
@@ -339,7 +340,8 @@ export class WaitingClients implements KeyListener, BlockingWrites {
     this.ending.delete(waiting);
     if (this.byClient.get(client) === waiting) this.byClient.delete(client);
     const name = attemptName(...attempt);
-    if (this.attempts.get(name) === waiting) this.attempts.delete(name);
+    const ofAttempt = this.attempts.get(name);
+    if (ofAttempt?.delete(waiting) && ofAttempt.size === 0) this.attempts.delete(name);
     const isUnread = isAnswered || answer === null || isError(answer);
     if (isUnread && this.settlement.has(wait)) this.settlement.settle('return', wait);
     this.answer(waiting, answer);
@@ -538,15 +540,15 @@ export class WaitingClients implements KeyListener, BlockingWrites {
   }
 
   private answeredOnce(owner: string, wait: number, answer: string | null, attempt: string): void {
-    const waiting = this.attempts.get(attempt);
-    if (waiting === undefined) return;
-    if (answer === null) waiting.asksForAnswer = false;
-    else if (owner === this.owner && wait === waiting.wait) this.stop(waiting, answer);
-    else if (!waiting.asksForAnswer) {
-      // The client has also waited elsewhere, and the leader still has this wait in its queue. Each
-      // command that is logged here shows the answer to the other nodes again, so one must do.
-      waiting.asksForAnswer = true;
-      void this.logCommand(waiting, Wait.new);
+    for (const waiting of [...(this.attempts.get(attempt) ?? [])]) {
+      if (answer === null) waiting.asksForAnswer = false;
+      else if (owner === this.owner && wait === waiting.wait) this.stop(waiting, answer);
+      else if (!waiting.asksForAnswer) {
+        // Another wait has got the answer, and the leader still has this one in its queue. Each
+        // command that is logged here shows the answer to all other waits again, so one must do.
+        waiting.asksForAnswer = true;
+        void this.logCommand(waiting, Wait.new);
+      }
     }
   }
 
@@ -580,7 +582,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
         this.withdraw(waiting);
       } else this.send(waiting);
     }
-    for (const waiting of this.attempts.values()) {
+    for (const waiting of [...this.waits.values()].filter(isNumbered)) {
       waiting.asksForAnswer = false;
       this.findAnswer(waiting);
     }

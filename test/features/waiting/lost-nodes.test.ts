@@ -165,6 +165,15 @@ describe('an element of a lost node', () => {
     await pass(100);
     expect(write.mock.calls.filter(([, spec]) => spec === handOutSpec)).toHaveLength(1);
   });
+
+  it('with TGCACHE ONCE is the answer on each connection that waits with that number', async () => {
+    const once = ['TGCACHE', 'ONCE', String(await leader.command('TGCACHE', 'SESSION')), '1'];
+    const clients = [await follower.connect(), await follower.connect()];
+    for (const client of clients) client.send(encode(...once, ...pop));
+    await until(() => blockedAt(follower).length === 2);
+    await push('job');
+    for (const client of clients) await expectReply(client, ...job);
+  });
 });
 
 describe('the clients of a lost node', () => {
