@@ -19,7 +19,7 @@ import { jsonText } from '../../statemachine/links/stored-texts.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
 import type { LinkRequest } from './link-messages.js';
 import { LinkReader, type LinkReaderParts } from './link-reader.js';
-import { homesIn, ownName, readerPrefix, readersIn } from './link-settings.js';
+import { homesIn, linksIn, ownName, readerPrefix, readersIn } from './link-settings.js';
 
 /** The request to other nodes for the readers that are connected there. */
 export const linkReaders = 'link-readers';
@@ -90,7 +90,7 @@ export class LinkReaders {
 
   /** Returns the settings that the first request of a cluster changes, or an error text. */
   private registration(asked: LinkRequest): readonly SettingChange[] | string {
-    const { sharedSettings, group, report } = this.parts;
+    const { sharedSettings, group } = this.parts;
     const own = ownName(sharedSettings);
     if (own !== null && own !== asked.source) {
       return `ERR this cluster is called '${own}', not '${asked.source}'`;
@@ -107,17 +107,27 @@ export class LinkReaders {
       asked.linked.map((prefix) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]),
     );
     const homes = homesIn(sharedSettings);
-    // A cluster that is restored from a backup has another id, and may lack what it once sent.
-    const hasReadHere = asked.from?.cluster === report.clusterId;
     return [
       [ownNameSetting, asked.source],
       [readerPrefix + asked.reader, jsonText(prefixes)],
       ...asked.linked.flatMap((prefix): SettingChange[] => {
         const known = homes.get(prefix) ?? null;
-        const next = homeAfter(known, asked.homes[prefix], asked.source, hasReadHere);
+        const wasHome = this.hasKeysOfHome(asked, prefix);
+        const next = homeAfter(known, asked.homes[prefix], asked.source, wasHome);
         return next === null ? [] : [[homePrefix + prefix, homeText(next)]];
       }),
     ];
+  }
+
+  /**
+   * Returns true if the other cluster has its copies from this one as their home, and no link can
+   * have replaced the keys here since. A cluster that is restored from a backup has another id.
+   */
+  private hasKeysOfHome({ source, homes, has, from }: LinkRequest, prefix: string): boolean {
+    const { sharedSettings, report } = this.parts;
+    if (homes[prefix]?.via[0] !== source) return false;
+    if (from?.cluster !== report.clusterId || !has.includes(prefix)) return false;
+    return ![...linksIn(sharedSettings).values()].some(({ prefixes }) => prefixes.includes(prefix));
   }
 
   /**
@@ -163,11 +173,9 @@ function homeAfter(
   known: Home | null,
   received: Home | undefined,
   own: string,
-  hasReadHere: boolean,
+  wasHome: boolean,
 ): Home | null {
-  // A cluster becomes a home only with all changes of the last one, which it does not get here. But
-  // it has had them if the copies of the other cluster came from here in that epoch.
-  const wasHome = hasReadHere && received?.via[0] === own;
+  // A cluster becomes a home only with all changes of the last one, which it does not get here.
   const mayBe = received?.home !== own || known === null || known.home === own || wasHome;
   if (received !== undefined && mayBe && isNewer(received, known)) {
     return { home: received.home, epoch: received.epoch, via: [] };

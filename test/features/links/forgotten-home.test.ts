@@ -19,8 +19,9 @@ function open(node: ScenarioNode, reader: string, more: Partial<LinkRequest>) {
   return node.command('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(request));
 }
 
-async function startWithEarlierHome() {
+async function startWithEarlierHome(before = async (_eu: ScenarioNode) => {}) {
   const [eu, us] = [await startNode(), await startNode()];
+  await before(eu);
   await add(us, 'us', eu, 'eu');
   await until(() => stateOf(us) === 'follows');
   await add(eu, 'eu', us, 'us');
@@ -45,14 +46,35 @@ it('it is the home again when a cluster that has copied from it connects', async
 });
 
 it.each([
-  ['has only heard of the move', 'eu', true],
-  ['has copied from the cluster before it was restored', 'us', false],
-])('only FORCE makes it the home if the other cluster %s', async (_, first, isSameCluster) => {
-  const { us } = await startWithEarlierHome();
-  const cluster = isSameCluster ? us.parts.report.clusterId! : 'another';
+  ['the other cluster has only heard of the move', { first: 'eu' }],
+  ['the other cluster copied before this one was restored', { cluster: 'another' }],
+  ['the other cluster has been idle here since then', { has: [] }],
+  ['a link may have replaced its keys', { isLinked: true }],
+])('only FORCE makes it the home if %s', async (_, differences) => {
+  const { eu, us } = await startWithEarlierHome();
+  const proof = { first: 'us', cluster: us.parts.report.clusterId!, has: ['k:'], isLinked: false };
+  const { first, cluster, has, isLinked } = { ...proof, ...differences };
+  if (isLinked) await add(us, 'us', eu, 'eu');
   const homes = { 'k:': { home: 'us', epoch: 2, via: [first] } };
-  await open(us, 'eu', { homes, from: { cluster, at: '1' } });
+  await open(us, 'eu', { homes, has, from: { cluster, at: '1' } });
   await expect(us.command('SET', 'k:2', 'v')).rejects.toThrow('NOTHOME');
   await link(us, 'HOME', 'k:', 'us', 'FORCE', 'INCOMPLETE');
   expect(await us.command('SET', 'k:2', 'v')).toBe('OK');
+});
+
+it('it does not replace newer keys of others with older ones that it has copied', async () => {
+  const ap = await startNode();
+  const { eu, us } = await startWithEarlierHome(async (home) => {
+    await home.command('SET', 'k:1', 'old');
+    await add(ap, 'ap', home, 'eu');
+    await until(() => stateOf(ap) === 'follows');
+    await link(ap, 'PAUSE', 'eu');
+  });
+  await add(us, 'us', ap, 'ap');
+  await until(() => stateOf(us) === 'follows');
+  await link(eu, 'RESUME', 'us');
+  await until(() => stateOf(eu) === 'idle');
+  expect([await us.command('GET', 'k:1'), await eu.command('GET', 'k:1')]).toEqual(['old', 'kept']);
+  await link(eu, 'HOME', 'k:', 'eu', 'FORCE', 'INCOMPLETE');
+  expect(await eu.command('APPEND', 'k:1', '!')).toBe('kept!'.length);
 });
