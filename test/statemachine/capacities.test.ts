@@ -123,13 +123,17 @@ describe('a write that needs more pages than are left', () => {
     expect([keyspace.expired, keyspace.expiredMembers]).toEqual([1, 0]);
     expect(machine.run('HEXISTS', 'copy0', expiring[0]!)).toBe(':0\r\n');
     expect(mayUseLease(machine)).toBe(false);
-    expect(mayUseLease(restored(machine))).toBe(false);
     use({ slabPagesMax: 1000 });
+    keyspace.listen(null);
     expect(mayUseLease(machine)).toBe(false);
+    expect(mayUseLease(restored(machine))).toBe(false);
     machine.nowMs += limits.expiryRetryMs;
     for (let entry = 0; entry < 20; entry++) machine.run('DBSIZE');
     expect(keyspace.expiredMembers).toBe(11 * expiring.length);
     expect(mayUseLease(machine)).toBe(true);
+    expect(mayUseLease(restored(machine))).toBe(true);
+    machine.run('SET', 'long', 'v', 'EX', '3600');
+    expect(mayUseLease(restored(machine))).toBe(true);
   });
 });
 

@@ -22,8 +22,6 @@ const EXPIRED_PER_VICTIM = 16;
 const evictionKindsLevel = 6;
 
 export class SpaceReclaimer {
-  /** The time to which the removal of members was last postponed. Snapshots do not contain it. */
-  postponedToMs = 0;
   private readonly nums: Float64Array;
   private readonly ints: Int32Array;
 
@@ -138,8 +136,7 @@ export class SpaceReclaimer {
     const allowed = level < capacityLevel ? most : Math.min(most, capacity.removableMembers);
     if (allowed === 0) {
       // Shared nodes would have to be copied. Until pages are free, reads hide the members.
-      this.postponedToMs = Math.ceil(this.nums[Num.nowMs]!) + limits.expiryRetryMs;
-      this.entries.setMemberDue(slot, this.postponedToMs);
+      this.entries.setMemberDue(slot, this.state.postponeTimers());
       return 0;
     }
     this.openMembers(slot);

@@ -65,6 +65,8 @@ export class KeyspaceRestorer {
     fillUp(regions[Kind.slab]!, header.ints[Int.slabPages]!);
     fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
     this.state.blocks.recount();
+    // The snapshot does not say whether timers were postponed just before it was taken.
+    this.state.postponeTimers();
     return new Keyspace(this.state, names);
   }
 
