@@ -236,7 +236,10 @@ export class Operator {
     const sources = this.sourcesOf(region);
     const source = sources[amount % sources.length]!;
     const link = [region, source] as const;
-    const removes = kind === 'remove-link' && link.every((end) => this.mayLoseLink(end));
+    const removes =
+      kind === 'remove-link' &&
+      link.every((end) => this.mayLoseLink(end)) &&
+      ![...this.removed].some(([other]) => other === region);
     const change = removes ? 'REMOVE' : kind === 'copy-link' ? 'COPY' : 'PAUSE';
     if (removes) this.removed.add(link);
     const isDetour = removes && sources.length > 1;
@@ -253,7 +256,8 @@ export class Operator {
 
   /**
    * A cluster without links forgets the homes, until it hears of them again. If no other one knows
-   * a home, the next link that is added with REPLACE chooses another, and replaces its keys.
+   * a home, the next link that is added with REPLACE chooses another, and replaces its keys. A
+   * removal also forgets the reader, so a cluster removes only one of its own links at a time.
    */
   private mayLoseLink(region: Region): boolean {
     const removed = [...this.removed].filter((link) => link.includes(region));
