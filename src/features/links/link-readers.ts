@@ -19,7 +19,7 @@ import { jsonText } from '../../statemachine/links/stored-texts.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
 import type { LinkRequest } from './link-messages.js';
 import { LinkReader, type LinkReaderParts } from './link-reader.js';
-import { homesIn, linksIn, ownName, readerPrefix, readersIn } from './link-settings.js';
+import { homesIn, leftHomeOf, ownName, readerPrefix, readersIn } from './link-settings.js';
 
 /** The request to other nodes for the readers that are connected there. */
 export const linkReaders = 'link-readers';
@@ -111,23 +111,11 @@ export class LinkReaders {
       [ownNameSetting, asked.source],
       [readerPrefix + asked.reader, jsonText(prefixes)],
       ...asked.linked.flatMap((prefix): SettingChange[] => {
-        const known = homes.get(prefix) ?? null;
-        const wasHome = this.hasKeysOfHome(asked, prefix);
-        const next = homeAfter(known, asked.homes[prefix], asked.source, wasHome);
+        const left = leftHomeOf(sharedSettings, prefix);
+        const next = homeAfter(homes.get(prefix) ?? null, left, asked.homes[prefix], asked.source);
         return next === null ? [] : [[homePrefix + prefix, homeText(next)]];
       }),
     ];
-  }
-
-  /**
-   * Returns true if the other cluster has its copies from this one as their home, and no link can
-   * have replaced the keys here since. A cluster that is restored from a backup has another id.
-   */
-  private hasKeysOfHome({ source, homes, has, from }: LinkRequest, prefix: string): boolean {
-    const { sharedSettings, report } = this.parts;
-    if (homes[prefix]?.via[0] !== source) return false;
-    if (from?.cluster !== report.clusterId || !has.includes(prefix)) return false;
-    return ![...linksIn(sharedSettings).values()].some(({ prefixes }) => prefixes.includes(prefix));
   }
 
   /**
@@ -166,17 +154,19 @@ function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
 /**
  * Returns the home to store, or null if it stays as it is. Without any, this cluster becomes the
  * home. A former home learns from the other cluster that another one has taken its place. A home
- * that has forgotten its role, as its last link was removed, learns that too, even if a cluster
- * that is behind has named an earlier home since.
+ * that has forgotten its epoch, as its last link was removed, learns that too: its next move would
+ * otherwise look older than what others know.
  */
 function homeAfter(
   known: Home | null,
+  left: Home | null,
   received: Home | undefined,
   own: string,
-  wasHome: boolean,
 ): Home | null {
+  // The keys here were last copied from another home, so the other cluster may be behind.
+  if (known === null && left !== null && received?.home === own) return left;
   // A cluster becomes a home only with all changes of the last one, which it does not get here.
-  const mayBe = received?.home !== own || known === null || known.home === own || wasHome;
+  const mayBe = received?.home !== own || known === null || known.home === own;
   if (received !== undefined && mayBe && isNewer(received, known)) {
     return { home: received.home, epoch: received.epoch, via: [] };
   }

@@ -1,8 +1,9 @@
 /**
  * The shared settings of links as objects. `link-name` is the name of this cluster, `link:NAME`
  * describes the link from another one, `link-position:NAME` how far it has come, `link-reader:NAME`
- * a cluster that copies keys from here, `link-home:PREFIX` where keys are written, and
- * `link-move:PREFIX` a move that is being prepared. Prefixes are texts of encodePrefix().
+ * a cluster that copies keys from here, `link-home:PREFIX` where keys are written, `link-left:PREFIX`
+ * the home when the last link from it was removed, and `link-move:PREFIX` a move that is being
+ * prepared. Prefixes are texts of encodePrefix().
  */
 
 import type { SharedSettings } from '../../group/group.js';
@@ -19,6 +20,7 @@ import { jsonIn } from '../../statemachine/links/stored-texts.js';
 import type { LinkRequest } from './link-messages.js';
 
 export const readerPrefix = 'link-reader:';
+export const leftPrefix = 'link-left:';
 export const movePrefix = 'link-move:';
 
 /** A link that brings keys from another cluster. */
@@ -102,6 +104,11 @@ export function movesIn(settings: Settings): ReadonlyMap<string, PreparedMove> {
 
 export function homesIn(settings: Settings): ReadonlyMap<string, Home> {
   return new Map(objectsIn(settings, homePrefix, homeIn));
+}
+
+/** Returns the other cluster that was the home when this one stopped copying the prefix, or null. */
+export function leftHomeOf(settings: Settings, prefix: string): Home | null {
+  return homeIn(settings.clusterSetting(leftPrefix + prefix) ?? '');
 }
 
 /**

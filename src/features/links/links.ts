@@ -29,6 +29,7 @@ import {
   isWhole,
   type LinkDefinition,
   type LinkedReader,
+  leftPrefix,
   linksIn,
   movePrefix,
   movesIn,
@@ -238,12 +239,16 @@ export class Links {
         ([prefix, { to }]) => !readers.some((each) => each.name === to && prefix in each.prefixes),
       )
       .map(([prefix]) => [movePrefix + prefix, '']);
-    for (const [prefix, { home }] of homesIn(sharedSettings)) {
+    for (const [prefix, { home, epoch }] of homesIn(sharedSettings)) {
       const isIn = ({ prefixes }: LinkDefinition) => prefixes.includes(prefix);
       if (links.some(isIn)) continue;
       const reader = readers.find(({ prefixes }) => prefix in prefixes);
-      if (reader === undefined) unused.push([homePrefix + prefix, '']);
-      else if (home !== own && before.some(isIn)) {
+      const leaves = home !== own && before.some(isIn);
+      if (reader === undefined) {
+        unused.push([homePrefix + prefix, '']);
+        if (leaves) unused.push([leftPrefix + prefix, homeText({ home, epoch, via: [] })]);
+        else if (home === own) unused.push([leftPrefix + prefix, '']);
+      } else if (leaves) {
         return (
           `ERR the cluster '${reader.name}' copies '${prefix}' from here, and no other link ` +
           `would bring these keys: remove the link in '${reader.name}' first, or move the home here`

@@ -1,80 +1,136 @@
-/** The home `us` removes all its links, and a cluster that is behind names an earlier home. */
+/** The cluster `us` removes all its links, and then hears of the homes from clusters that are behind. */
 
-import { expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import type { LinkRequest } from '../../../src/features/links/link-messages.js';
 import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
 
-const stateOf = (node: ScenarioNode) => node.use(features.links).linkClients.statuses[0]?.state;
-const link = (node: ScenarioNode, ...words: string[]) => node.command('TGCACHE', 'LINK', ...words);
-const add = (to: ScenarioNode, own: string, from: ScenarioNode, name: string) =>
-  link(to, 'ADD', name, `127.0.0.1:${from.port}`, 'AS', own, 'PREFIX', 'k:', 'REPLACE');
+type Name = 'eu' | 'us' | 'ap' | 'sa';
 
-/** Registers another cluster that knows this home. */
-function open(node: ScenarioNode, reader: string, more: Partial<LinkRequest>) {
-  const request: LinkRequest = {
-    ...{ reader, source: 'us', linked: ['k:'], prefixes: [], from: null, has: [], homes: {} },
-    ...{ copies: [], copiesAgain: false, bytesPerSecond: 0, ...more },
-  };
-  return node.command('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(request));
+let clusters: Record<Name, ScenarioNode>;
+
+const run = (name: Name, ...words: string[]) => clusters[name].command(...words);
+const link = (name: Name, ...words: string[]) => run(name, 'TGCACHE', 'LINK', ...words);
+const statusesOf = (name: Name) => clusters[name].use(features.links).linkClients.statuses;
+const isHome = (name: Name) => clusters[name].machine.homes.here.length === 1;
+const refuses = (name: Name) => expect(run(name, 'SET', 'k:2', 'v')).rejects.toThrow('NOTHOME');
+
+function reach(to: Name, from: Name, state: string): Promise<void> {
+  return until(() => statusesOf(to).find(({ name }) => name === from)?.state === state);
 }
 
-async function startWithEarlierHome(before = async (_eu: ScenarioNode) => {}) {
+async function add(to: Name, from: Name, state = 'follows'): Promise<void> {
+  const server = `127.0.0.1:${clusters[from].port}`;
+  await link(to, 'ADD', from, server, 'AS', to, 'PREFIX', 'k:', 'REPLACE');
+  await reach(to, from, state);
+}
+
+async function move(from: Name, to: Name): Promise<void> {
+  await add(to, from);
+  await add(from, to, 'idle');
+  await link(from, 'HOME', 'k:', to);
+  await until(() => isHome(to));
+}
+
+async function resume(to: Name, from: Name, state: string): Promise<void> {
+  await link(to, 'RESUME', from);
+  await reach(to, from, state);
+}
+
+/** `ap` takes `eu` for the home, and `eu` takes `us` for it, which is true. Both are paused. */
+beforeEach(async () => {
   const [eu, us] = [await startNode(), await startNode()];
-  await before(eu);
-  await add(us, 'us', eu, 'eu');
-  await until(() => stateOf(us) === 'follows');
-  await add(eu, 'eu', us, 'us');
-  await link(eu, 'HOME', 'k:', 'us');
-  await until(() => us.machine.homes.here.length === 1);
-  await us.command('SET', 'k:1', 'kept');
-  await us.command('TGCACHE', 'LINK-WAIT', 'eu', 0);
-  await link(eu, 'PAUSE', 'us');
-  await link(us, 'REMOVE', 'eu');
-  await open(us, 'ap', { homes: { 'k:': { home: 'eu', epoch: 1, via: ['eu'] } } });
-  await expect(us.command('SET', 'k:2', 'v')).rejects.toThrow('NOTHOME');
-  return { eu, us };
+  clusters = { eu, us, ap: await startNode(), sa: await startNode() };
+  await run('eu', 'SET', 'k:1', 'old');
+  await add('ap', 'eu');
+  await link('ap', 'PAUSE', 'eu');
+  await move('eu', 'us');
+  await run('us', 'SET', 'k:1', 'kept');
+  await run('us', 'TGCACHE', 'LINK-WAIT', 'eu', '0');
+  await link('eu', 'PAUSE', 'us');
+});
+
+it('it is the home again if the first reader says so', async () => {
+  await link('us', 'REMOVE', 'eu');
+  await resume('eu', 'us', 'follows');
+  await run('us', 'SET', 'k:2', 'new');
+  await run('us', 'TGCACHE', 'LINK-WAIT', 'eu', '0');
+  expect(await run('eu', 'MGET', 'k:1', 'k:2')).toEqual(['kept', 'new']);
+});
+
+it('it refuses writes if the first reader names an earlier home', async () => {
+  await link('us', 'REMOVE', 'eu');
+  await add('ap', 'us', 'idle');
+  await resume('eu', 'us', 'idle');
+  await refuses('us');
+  expect([await run('us', 'GET', 'k:1'), await run('eu', 'GET', 'k:1')]).toEqual(['kept', 'kept']);
+});
+
+it('it does not replace the keys of a cluster that was forced meanwhile', async () => {
+  await link('us', 'REMOVE', 'eu');
+  await add('ap', 'us', 'idle');
+  await link('ap', 'HOME', 'k:', 'ap', 'FORCE');
+  await run('ap', 'SET', 'k:1', 'newest');
+  await resume('eu', 'us', 'idle');
+  await refuses('us');
+  expect(await run('ap', 'APPEND', 'k:1', '!')).toBe('newest!'.length);
+});
+
+it.each([false, true])(
+  'it does not pass on older keys that it has copied since (an earlier home was named: %s)',
+  async (wasNamed) => {
+    await link('us', 'REMOVE', 'eu');
+    await add('us', 'ap');
+    await link('us', 'REMOVE', 'ap');
+    if (wasNamed) await add('ap', 'us', 'idle');
+    await resume('eu', 'us', 'idle');
+    await refuses('us');
+    expect([await run('us', 'GET', 'k:1'), await run('eu', 'GET', 'k:1')]).toEqual(['old', 'kept']);
+  },
+);
+
+async function leaveAfterNextMove(): Promise<void> {
+  await move('us', 'sa');
+  await run('sa', 'SET', 'k:1', 'newest');
+  await link('sa', 'PAUSE', 'us');
+  await link('us', 'REMOVE', 'eu');
+  await link('us', 'REMOVE', 'sa');
 }
 
-it('it is the home again when a cluster that has copied from it connects', async () => {
-  const { eu, us } = await startWithEarlierHome();
-  await link(eu, 'RESUME', 'us');
-  await until(() => us.machine.homes.here.length === 1);
-  await us.command('SET', 'k:2', 'new');
-  await us.command('TGCACHE', 'LINK-WAIT', 'eu', 0);
-  expect(await eu.command('MGET', 'k:1', 'k:2')).toEqual(['kept', 'new']);
-});
+it.each([false, true])(
+  'it does not become a second home after it has moved the home on (an earlier home was named: %s)',
+  async (wasNamed) => {
+    await leaveAfterNextMove();
+    if (wasNamed) await add('ap', 'us', 'idle');
+    await resume('eu', 'us', 'idle');
+    await refuses('us');
+    expect(await run('sa', 'SET', 'k:2', 'v')).toBe('OK');
+  },
+);
 
-it.each([
-  ['the other cluster has only heard of the move', { first: 'eu' }],
-  ['the other cluster copied before this one was restored', { cluster: 'another' }],
-  ['the other cluster has been idle here since then', { has: [] }],
-  ['a link may have replaced its keys', { isLinked: true }],
-])('only FORCE makes it the home if %s', async (_, differences) => {
-  const { eu, us } = await startWithEarlierHome();
-  const proof = { first: 'us', cluster: us.parts.report.clusterId!, has: ['k:'], isLinked: false };
-  const { first, cluster, has, isLinked } = { ...proof, ...differences };
-  if (isLinked) await add(us, 'us', eu, 'eu');
-  const homes = { 'k:': { home: 'us', epoch: 2, via: [first] } };
-  await open(us, 'eu', { homes, has, from: { cluster, at: '1' } });
-  await expect(us.command('SET', 'k:2', 'v')).rejects.toThrow('NOTHOME');
-  await link(us, 'HOME', 'k:', 'us', 'FORCE', 'INCOMPLETE');
-  expect(await us.command('SET', 'k:2', 'v')).toBe('OK');
-});
-
-it('it does not replace newer keys of others with older ones that it has copied', async () => {
-  const ap = await startNode();
-  const { eu, us } = await startWithEarlierHome(async (home) => {
-    await home.command('SET', 'k:1', 'old');
-    await add(ap, 'ap', home, 'eu');
-    await until(() => stateOf(ap) === 'follows');
-    await link(ap, 'PAUSE', 'eu');
-  });
-  await add(us, 'us', ap, 'ap');
-  await until(() => stateOf(us) === 'follows');
-  await link(eu, 'RESUME', 'us');
-  await until(() => stateOf(eu) === 'idle');
-  expect([await us.command('GET', 'k:1'), await eu.command('GET', 'k:1')]).toEqual(['old', 'kept']);
-  await link(eu, 'HOME', 'k:', 'eu', 'FORCE', 'INCOMPLETE');
-  expect(await eu.command('APPEND', 'k:1', '!')).toBe('kept!'.length);
-});
+it.each(['us', 'eu', 'ap', 'sa'] as const)(
+  'clusters that disagree follow %s when all links are removed and added again',
+  async (home) => {
+    await leaveAfterNextMove();
+    await add('ap', 'us', 'idle');
+    await resume('eu', 'us', 'idle');
+    const value = await run(home, 'GET', 'k:1');
+    await link('ap', 'REMOVE', 'us');
+    await link('ap', 'REMOVE', 'eu');
+    await link('eu', 'REMOVE', 'us');
+    await link('sa', 'REMOVE', 'us');
+    const others = (Object.keys(clusters) as Name[]).filter((name) => name !== home);
+    for (const name of others) await add(name, home);
+    await run(home, 'SET', 'k:3', 'new');
+    for (const name of others) {
+      await run(home, 'TGCACHE', 'LINK-WAIT', name, '0');
+      expect(await run(name, 'MGET', 'k:1', 'k:3')).toEqual([value, 'new']);
+      await refuses(name);
+    }
+    // The home keeps its role when it is reminded of it.
+    await link(others[0]!, 'PAUSE', home);
+    for (const name of others.slice(1)) await link(name, 'REMOVE', home);
+    await link(home, 'REMOVE', others[0]!);
+    await resume(others[0]!, home, 'follows');
+    expect(isHome(home)).toBe(true);
+  },
+);
