@@ -159,12 +159,15 @@ function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
  */
 function homeAfter(
   known: Home | null,
-  left: Home | null,
+  left: string | null,
   received: Home | undefined,
   own: string,
 ): Home | null {
-  // The keys here were last copied from another home, so the other cluster may be behind.
-  if (known === null && left !== null && received?.home === own) return left;
+  // The keys here were last copied from another home, so the other cluster may be behind. Epochs
+  // begin again with new links, so that home gets one that wins against no other.
+  if (known === null && left !== null && received?.home === own) {
+    return { home: left, epoch: 0, via: [] };
+  }
   // A cluster becomes a home only with all changes of the last one, which it does not get here.
   const mayBe = received?.home !== own || known === null || known.home === own;
   if (received !== undefined && mayBe && isNewer(received, known)) {

@@ -107,8 +107,8 @@ export function homesIn(settings: Settings): ReadonlyMap<string, Home> {
 }
 
 /** Returns the other cluster that was the home when this one stopped copying the prefix, or null. */
-export function leftHomeOf(settings: Settings, prefix: string): Home | null {
-  return homeIn(settings.clusterSetting(leftPrefix + prefix) ?? '');
+export function leftHomeOf(settings: Settings, prefix: string): string | null {
+  return settings.clusterSetting(leftPrefix + prefix);
 }
 
 /**

@@ -239,14 +239,14 @@ export class Links {
         ([prefix, { to }]) => !readers.some((each) => each.name === to && prefix in each.prefixes),
       )
       .map(([prefix]) => [movePrefix + prefix, '']);
-    for (const [prefix, { home, epoch }] of homesIn(sharedSettings)) {
+    for (const [prefix, { home }] of homesIn(sharedSettings)) {
       const isIn = ({ prefixes }: LinkDefinition) => prefixes.includes(prefix);
       if (links.some(isIn)) continue;
       const reader = readers.find(({ prefixes }) => prefix in prefixes);
       const leaves = home !== own && before.some(isIn);
       if (reader === undefined) {
         unused.push([homePrefix + prefix, '']);
-        if (leaves) unused.push([leftPrefix + prefix, homeText({ home, epoch, via: [] })]);
+        if (leaves) unused.push([leftPrefix + prefix, home]);
         else if (home === own) unused.push([leftPrefix + prefix, '']);
       } else if (leaves) {
         return (

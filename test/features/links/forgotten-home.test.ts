@@ -1,10 +1,11 @@
 /** The cluster `us` removes all its links, and then hears of the homes from clusters that are behind. */
 
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
 
-type Name = 'eu' | 'us' | 'ap' | 'sa';
+const names = ['eu', 'us', 'ap', 'sa'] as const;
+type Name = (typeof names)[number];
 
 let clusters: Record<Name, ScenarioNode>;
 
@@ -107,30 +108,83 @@ it.each([false, true])(
   },
 );
 
-it.each(['us', 'eu', 'ap', 'sa'] as const)(
-  'clusters that disagree follow %s when all links are removed and added again',
-  async (home) => {
+it('FORCE makes it the home with the keys that it has copied', async () => {
+  await link('us', 'REMOVE', 'eu');
+  await add('us', 'ap');
+  await link('us', 'REMOVE', 'ap');
+  await resume('eu', 'us', 'idle');
+  await link('us', 'HOME', 'k:', 'us', 'FORCE', 'INCOMPLETE');
+  await run('us', 'SET', 'k:2', 'new');
+  await reach('eu', 'us', 'follows');
+  await run('us', 'TGCACHE', 'LINK-WAIT', 'eu', '0');
+  expect(await run('eu', 'MGET', 'k:1', 'k:2')).toEqual(['old', 'new']);
+});
+
+it('the home that it has left does not win against that of new links', async () => {
+  await leaveAfterNextMove();
+  await startAgainFrom('us');
+  await link('eu', 'PAUSE', 'us');
+  await link('sa', 'REMOVE', 'us');
+  await link('ap', 'HOME', 'k:', 'ap', 'FORCE');
+  await until(() => !isHome('us'));
+  await link('ap', 'PAUSE', 'us');
+  await link('us', 'REMOVE', 'ap');
+  await link('us', 'REMOVE', 'eu');
+  await resume('eu', 'us', 'idle');
+  await resume('ap', 'us', 'idle');
+  expect(clusters.us.machine.homes.elsewhere).toMatchObject([{ home: 'ap' }]);
+  expect(await run('ap', 'SET', 'k:2', 'v')).toBe('OK');
+});
+
+/** Does what the manual advises for clusters that disagree about the home. */
+async function startAgainFrom(home: Name): Promise<void> {
+  const reportOf = (name: Name) => clusters[name].use(features.links).links.report();
+  const sourcesOf = async (name: Name) => (await reportOf(name)).links.map((each) => each.name);
+  for (const name of names) {
+    for (const source of await sourcesOf(name)) await link(name, 'PAUSE', source);
+  }
+  for (const name of names) {
+    const sources = await sourcesOf(name);
+    const readers = (await reportOf(name)).readers.filter((each) => !sources.includes(each));
+    for (const other of [...readers, ...sources]) await link(name, 'REMOVE', other);
+  }
+  for (const name of names) if (name !== home) await add(name, home);
+}
+
+const disagreements = {
+  async 'after another move'() {
     await leaveAfterNextMove();
     await add('ap', 'us', 'idle');
     await resume('eu', 'us', 'idle');
-    const value = await run(home, 'GET', 'k:1');
-    await link('ap', 'REMOVE', 'us');
+  },
+  async 'in a ring'() {
+    await run('us', 'SET', 'k:1', 'newest');
+    await link('us', 'REMOVE', 'eu');
+    await add('ap', 'us', 'idle');
     await link('ap', 'REMOVE', 'eu');
+    await add('eu', 'ap', 'idle');
     await link('eu', 'REMOVE', 'us');
-    await link('sa', 'REMOVE', 'us');
-    const others = (Object.keys(clusters) as Name[]).filter((name) => name !== home);
-    for (const name of others) await add(name, home);
+    await add('us', 'eu', 'idle');
+  },
+};
+
+describe.each(Object.entries(disagreements))('clusters that disagree %s', (_, disagree) => {
+  it.each(['us', 'eu'] as const)('follow %s when their links are added again', async (home) => {
+    await disagree();
+    const value = await run(home, 'GET', 'k:1');
+    await startAgainFrom(home);
     await run(home, 'SET', 'k:3', 'new');
-    for (const name of others) {
+    const [first, ...rest] = names.filter((name) => name !== home) as [Name, ...Name[]];
+    for (const name of [first, ...rest]) {
       await run(home, 'TGCACHE', 'LINK-WAIT', name, '0');
       expect(await run(name, 'MGET', 'k:1', 'k:3')).toEqual([value, 'new']);
       await refuses(name);
     }
-    // The home keeps its role when it is reminded of it.
-    await link(others[0]!, 'PAUSE', home);
-    for (const name of others.slice(1)) await link(name, 'REMOVE', home);
-    await link(home, 'REMOVE', others[0]!);
-    await resume(others[0]!, home, 'follows');
+    // The home that it had left before does not keep it from being reminded of its role.
+    await link(first, 'PAUSE', home);
+    for (const name of rest) await link(name, 'REMOVE', home);
+    await link(home, 'REMOVE', first);
+    await resume(first, home, 'follows');
     expect(isHome(home)).toBe(true);
-  },
-);
+  });
+});
