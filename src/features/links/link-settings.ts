@@ -1,9 +1,9 @@
 /**
  * The shared settings of links as objects. `link-name` is the name of this cluster, `link:NAME`
  * describes the link from another one, `link-position:NAME` how far it has come, `link-reader:NAME`
- * a cluster that copies keys from here, `link-home:PREFIX` where keys are written, `link-left:PREFIX`
- * the home when the last link from it was removed, and `link-move:PREFIX` a move that is being
- * prepared. Prefixes are texts of encodePrefix().
+ * a cluster that copies keys from here, `link-home:PREFIX` where keys are written,
+ * `link-left:PREFIX` the home when the last link from it was removed, and `link-move:PREFIX` a move
+ * that is being prepared. Prefixes are texts of encodePrefix().
  */
 
 import type { SharedSettings } from '../../group/group.js';
@@ -106,7 +106,7 @@ export function homesIn(settings: Settings): ReadonlyMap<string, Home> {
   return new Map(objectsIn(settings, homePrefix, homeIn));
 }
 
-/** Returns the other cluster that was the home when this one stopped copying the prefix, or null. */
+/** Returns the cluster that was the home when this one stopped copying the prefix, or null. */
 export function leftHomeOf(settings: Settings, prefix: string): string | null {
   return settings.clusterSetting(leftPrefix + prefix);
 }

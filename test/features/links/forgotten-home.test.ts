@@ -1,4 +1,4 @@
-/** The cluster `us` removes all its links, and then hears of the homes from clusters that are behind. */
+/** The cluster `us` removes all its links, and then hears of the homes from lagging clusters. */
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
