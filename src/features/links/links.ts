@@ -103,8 +103,14 @@ export class Links {
 
   private async replacesKeys(link: NewLink, prefixes: readonly string[]): Promise<boolean> {
     if (!(await this.hasKeys(prefixes))) return false;
-    const known = homesIn(this.parts.sharedSettings);
-    const shared = prefixes.filter((prefix) => known.has(prefix));
+    const { sharedSettings } = this.parts;
+    const known = homesIn(sharedSettings);
+    const linked = [...linksIn(sharedSettings).values()].flatMap((each) => each.prefixes);
+    // Keys that no link brings may have been written here, even if the home is elsewhere now.
+    const shared = prefixes.filter((prefix) => {
+      const home = known.get(prefix)?.home;
+      return home !== undefined && (home === ownName(sharedSettings) || linked.includes(prefix));
+    });
     if (shared.length === 0) return true;
     const reply = await this.parts.linkClients.ask(link, [
       ...['TGCACHE', 'LINK-READ', 'HOMES', ...shared],

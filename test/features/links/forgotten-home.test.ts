@@ -108,6 +108,20 @@ it.each([false, true])(
   },
 );
 
+it.each([
+  ['the home that it has left', 'eu', 'sa'],
+  ['a home that a reader names', 'ap', 'eu'],
+] as const)('its own writes are not taken for copies from %s', async (_, reader, home) => {
+  await leaveAfterNextMove();
+  await run('us', 'SET', 'k:1', 'own');
+  await (reader === 'eu' ? resume('eu', 'us', 'idle') : add('ap', 'us', 'idle'));
+  expect(clusters.us.machine.homes.elsewhere).toMatchObject([{ home }]);
+  const source = home === 'sa' ? 'sa' : 'ap';
+  const server = `127.0.0.1:${clusters[source].port}`;
+  await expect(link('us', 'ADD', source, server, 'PREFIX', 'k:')).rejects.toThrow('add REPLACE');
+  expect(await run('us', 'GET', 'k:1')).toBe('own');
+});
+
 it('FORCE makes it the home with the keys that it has copied', async () => {
   await link('us', 'REMOVE', 'eu');
   await add('us', 'ap');

@@ -365,6 +365,10 @@ it('replaces copies by those from the same home without a question', async () =>
   const ask = vi.spyOn(node.use(features.links).linkClients, 'ask');
   onTestFinished(() => ask.mockRestore());
   const add = () => link('ADD', 'oc', 'host:1', 'PREFIX', 'j:');
+  // The key was written here, so it only counts as a copy once a link may replace it.
+  ask.mockResolvedValue(JSON.stringify({ homes: { 'j:': known } }));
+  await expect(add()).rejects.toThrow(/there are keys under these prefixes/);
+  await link('ADD', 'sa', 'host:1', 'PREFIX', 'j:', 'REPLACE');
   for (const answer of [
     new NoAnswer('silence', false),
     JSON.stringify({ homes: { 'j:': { ...known, home: 'oc' } } }),
@@ -377,6 +381,7 @@ it('replaces copies by those from the same home without a question', async () =>
   expect(await add()).toBe('OK');
   await reader.call('TGCACHE', 'LINK-READ', 'CLOSE', 'us');
   await link('REMOVE', 'oc');
+  await link('REMOVE', 'sa');
 });
 
 it('moves a home once if two operators move it at the same time', async () => {
