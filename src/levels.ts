@@ -65,6 +65,7 @@ export const levels: readonly Level[] = [
       'read leases at all nodes; ' +
       'compaction of pages and tables; `server` in scripts and functions',
   },
+  { level: 7, brought: 'the evictions that a write causes never take its own keys' },
 ];
 
 export const firstLevel = 1;

@@ -26,6 +26,7 @@ const commits = {
   '0.2.0': '4bd3346df888b7e8eb778c4c058c7bb2341766dd',
   '0.3.0': '7f41d8fd71c5ed9b39717ba2fe49f15012112a92',
   '0.4.0': 'e205af47ce85c5c7b2d5084b9c0827e469a5f992',
+  '0.5.0': '3348d26f60dd8a6cfd4960f7915fb190013ae679',
 } as const;
 export type Release = keyof typeof commits;
 
@@ -35,6 +36,7 @@ export const releases: readonly (readonly [Release, level: number])[] = [
   ['0.2.0', 3],
   ['0.3.0', 4],
   ['0.4.0', 5],
+  ['0.5.0', 6],
 ];
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
