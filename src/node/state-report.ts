@@ -119,7 +119,7 @@ export class StateReport implements GroupReport {
     const { consensus, clock, freshness } = this.options;
     const { driver } = consensus;
     if (driver === null) return null;
-    const behindMs = clock.monotonicMs() - freshness.freshAtMs;
+    const behindMs = clock.elapsedMs() - freshness.freshAtMs;
     return memberStatusOf(driver.core.status(), behindMs, driver.times.newestRoundTripMs);
   }
 

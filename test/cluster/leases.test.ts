@@ -164,7 +164,9 @@ describe('the pause of writes', () => {
   );
 
   it.each(['leader', 'follower'])('is short when the %s is stopped', async (role) => {
-    const ms = await pauseAfter(leases, ({ leader, followers }) => {
+    const ms = await pauseAfter(leases, ({ leader, followers, links }) => {
+      // With equal delays, messages keep their order, as they do on a real connection.
+      links.delayMinMs = links.delayMaxMs;
       void (role === 'leader' ? leader : followers[1]!).stop();
     });
     expect(ms).toBeLessThan(50);
@@ -213,4 +215,64 @@ it('a node keeps the promise that release 0.4.0 has stored, once', async () => {
   expect(node.sim.core).toBeNull();
   await cluster.ready();
   expect(node.sim.disk.leasePromiseMs).toBe(0);
+});
+
+describe.each(['leader', 'follower'] as const)('the lease of a suspended %s ends', (role) => {
+  it.each([
+    ['the uptime', 0],
+    ['only the wall clock', 1],
+  ])('if %s shows the suspend', async (_, lostShare) => {
+    const { cluster, [role]: node } = await distant();
+    const reader = await node.connect();
+    await getLeases(node);
+    const fromMs = now();
+    node.pause();
+    cluster.isolate(node);
+    const other = cluster.followers[1]!;
+    while ((await other.command('SET', 'a', '2')) !== 'OK') await pass(50);
+    node.sim.suspendedMs += now() - fromMs;
+    node.sim.lostMs += lostShare * (now() - fromMs);
+    const read = reader.call('GET', 'a');
+    node.resume();
+    await pass(100);
+    cluster.heal();
+    expect(await read).toBe('2');
+  });
+});
+
+it('a lease that is on its way during a suspend is not used, and the next one is', async () => {
+  const { cluster, leader, follower } = await distant();
+  await pass(2 * limits.leaseMs);
+  const first = (await follower.connect()).call('GET', 'a');
+  await pass(10);
+  const fromMs = now();
+  follower.pause();
+  await pass(100);
+  cluster.isolate(follower);
+  await leader.command('SET', 'a', '2');
+  follower.sim.suspendedMs += now() - fromMs;
+  follower.sim.lostMs += now() - fromMs;
+  follower.resume();
+  await first;
+  const second = follower.command('GET', 'a');
+  await pass(100);
+  cluster.heal();
+  expect(await second).toBe('2');
+  await pass(10 * limits.leaseMs);
+  await getLeases(follower);
+});
+
+it('a suspend counts towards max-staleness-ms', async () => {
+  const set = { 'read-consistency': 'local', 'max-staleness-ms': '1000' };
+  const cluster = await startCluster({ set });
+  const follower = cluster.followers[0]!;
+  await cluster.leader.command('SET', 'a', '1');
+  await pass(500);
+  expect(await follower.command('GET', 'a')).toBe('1');
+  follower.pause();
+  cluster.isolate(follower);
+  await pass(1100);
+  follower.sim.suspendedMs += 1100;
+  follower.resume();
+  await expect(follower.command('GET', 'a')).rejects.toThrow(/^TRYAGAIN/);
 });

@@ -10,7 +10,7 @@ import type { Clock } from '../../ports.js';
 import type { Contact, LogIndex } from '../../raft/types.js';
 
 export interface FreshnessOptions {
-  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly clock: Pick<Clock, 'elapsedMs'>;
   /** Null while there is no leader. */
   readonly contact: () => Contact | null;
   readonly lastApplied: () => LogIndex;
@@ -25,7 +25,7 @@ interface Mark extends Pick<Contact, 'term' | 'round'> {
 }
 
 export class Freshness {
-  /** Monotonic time at which the applied state was certainly current. It never goes back. */
+  /** Elapsed time at which the applied state was certainly current. It never goes back. */
   freshAtMs = Number.NEGATIVE_INFINITY;
   private mark: Mark | null = null;
   /** Index that must be applied for the state to be as new as the mark. */
@@ -36,7 +36,7 @@ export class Freshness {
   /** Returns true if the applied state was current at most `ms` ago, as far as this node knows. */
   isWithin(ms: number): boolean {
     // Reads the clock again, because this iteration may have begun before the process was paused.
-    return this.options.clock.monotonicMs() - this.freshAtMs <= ms;
+    return this.options.clock.elapsedMs() - this.freshAtMs <= ms;
   }
 
   /** Call it on every tick. */
@@ -49,7 +49,7 @@ export class Freshness {
   }
 
   private begin({ term, round }: Contact): void {
-    this.mark = { term, round, atMs: this.options.clock.monotonicMs() };
+    this.mark = { term, round, atMs: this.options.clock.elapsedMs() };
     this.target = null;
   }
 

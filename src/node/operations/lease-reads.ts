@@ -13,6 +13,7 @@ import type { Args } from '../../resp/args.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
+import { clockJumpMs } from '../time/elapsed-time.js';
 import type { ReadTime } from './read-time.js';
 import { UnappliedKeys } from './unapplied-keys.js';
 
@@ -20,7 +21,7 @@ export interface LeaseReadsOptions {
   readonly state: AppliedState;
   readonly consensus: Pick<Consensus, 'core' | 'driver'>;
   readonly readTime: Pick<ReadTime, 'isPresentAt'>;
-  readonly clock: Pick<Clock, 'elapsedMs'>;
+  readonly clock: Pick<Clock, 'elapsedMs' | 'wallMs'>;
 }
 
 /** Members below this level do not know leases (levels.ts). */
@@ -37,6 +38,10 @@ const fastestLogClock = 1.03;
 export class LeaseReads {
   private readonly unapplied = new UnappliedKeys();
   private askedMs = Number.NEGATIVE_INFINITY;
+  /** How far the wall clock was ahead of the elapsed time after its last jump. */
+  private wallAheadMs = 0;
+  /** Leases that were asked for up to this time have ended with that jump. */
+  private endedThroughMs = Number.NEGATIVE_INFINITY;
   private reads = 0;
 
   constructor(private readonly options: LeaseReadsOptions) {}
@@ -49,7 +54,7 @@ export class LeaseReads {
     const core = consensus.core!;
     const { lease } = core;
     const nowMs = clock.elapsedMs();
-    const ageMs = lease === null ? Number.POSITIVE_INFINITY : nowMs - lease.askedMs;
+    const ageMs = this.ageOf(lease, nowMs);
     if (ageMs > renewedShare * limits.leaseMs) this.ask(nowMs);
     if (lease === null || !this.isValid(ageMs) || !this.hasApplied(lease, core)) return false;
     const mayRun =
@@ -59,6 +64,20 @@ export class LeaseReads {
           this.unapplied.leaveAlone(spec, args, database, this.logMsAt(lease, ageMs));
     if (mayRun) this.reads++;
     return mayRun;
+  }
+
+  /**
+   * Returns Infinity if the age is not known. A jump of the wall clock may be the only sign of a
+   * suspend, so it ends the lease, and also those that are still on their way.
+   */
+  private ageOf(lease: Lease | null, nowMs: number): number {
+    const aheadMs = this.options.clock.wallMs() - nowMs;
+    if (Math.abs(aheadMs - this.wallAheadMs) > clockJumpMs) {
+      this.wallAheadMs = aheadMs;
+      this.endedThroughMs = this.askedMs;
+    }
+    if (lease === null || lease.askedMs <= this.endedThroughMs) return Number.POSITIVE_INFINITY;
+    return nowMs - lease.askedMs;
   }
 
   private isValid(ageMs: number): boolean {
@@ -77,8 +96,9 @@ export class LeaseReads {
 
   private ask(nowMs: number): void {
     if (nowMs - this.askedMs < askedAgainShare * limits.leaseMs) return;
-    this.askedMs = nowMs;
     this.options.consensus.driver!.act((core) => core.requestLease());
+    // This is not earlier than the time that the core has put into the request.
+    this.askedMs = this.options.clock.elapsedMs();
   }
 
   /** True while the leader may count this node as a holder. */
@@ -92,7 +112,7 @@ export class LeaseReads {
     const lease = core?.lease ?? null;
     const waits = [...(core?.leaseWaitsMs ?? [])];
     return {
-      isHeld: lease !== null && this.isValid(clock.elapsedMs() - lease.askedMs),
+      isHeld: this.isValid(this.ageOf(lease, clock.elapsedMs())),
       reads: this.reads,
       holders: core?.leaseHolders ?? [],
       waitedMs: Object.fromEntries(waits.map(([id, ms]) => [id, Math.round(ms)])),

@@ -21,7 +21,8 @@ export class SystemClock implements Clock {
   private readonly elapsed = new ElapsedTime({
     wallMs: () => this.wallMs(),
     monotonicMs: () => this.monotonicMs(),
-    uptimeMs: () => uptime() * 1000,
+    // On macOS the monotonic clock counts sleep, and the uptime drifts with the wall clock.
+    uptimeMs: () => (process.platform === 'darwin' ? this.monotonicMs() : uptime() * 1000),
   });
 
   wallMs(): number {

@@ -6,7 +6,7 @@ function follower() {
   const state = { nowMs: 1000, lastApplied: 5 };
   let contact: Contact | null = null;
   const freshness = new Freshness({
-    clock: { monotonicMs: () => state.nowMs },
+    clock: { elapsedMs: () => state.nowMs },
     contact: () => contact,
     lastApplied: () => state.lastApplied,
   });

@@ -10,7 +10,7 @@ class Machine extends FakeClock {
     uptimeMs: () => {
       this.asked++;
       // In hundredths of a second, as Linux tells it.
-      return Math.floor((this.monotonic + this.suspended + 70_000) / 10) * 10;
+      return Math.floor((this.monotonic + this.suspended + 70_030) / 10) * 10;
     },
   });
 }
@@ -37,5 +37,29 @@ it('follows no wall clock that is set, and asks for the uptime only then', () =>
     machine.elapsed.nowMs();
   }
   expect(machine.elapsed.nowMs() - before).toBe(6000);
-  expect(machine.asked).toBe(2);
+  expect(machine.asked).toBe(3);
+});
+
+it.each([30, 380, 850])('counts a suspend of %i ms', (ms) => {
+  const machine = new Machine();
+  const before = machine.elapsed.nowMs();
+  machine.suspended += ms;
+  machine.wall += ms;
+  expect(machine.elapsed.nowMs() - before).toBeGreaterThanOrEqual(ms - 20);
+  expect(machine.elapsed.nowMs() - before).toBeLessThanOrEqual(ms);
+});
+
+it.each([10, 1000])('does not take an uptime in steps of %i ms for a suspend', (stepMs) => {
+  const clock = new FakeClock();
+  clock.pass(999);
+  const elapsed = new ElapsedTime({
+    wallMs: () => clock.wall,
+    monotonicMs: () => clock.monotonic,
+    uptimeMs: () => Math.floor(clock.monotonic / stepMs) * stepMs,
+  });
+  for (let round = 0; round < 1000; round++) {
+    clock.pass(7);
+    clock.wall += 2000;
+    expect(elapsed.nowMs()).toBe(clock.monotonic);
+  }
 });
