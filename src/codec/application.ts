@@ -18,6 +18,8 @@ export const ApplicationKind = {
   answer: 11,
   forwardBatch: 12,
   forwardBatchRefused: 13,
+  clockQuestion: 14,
+  clockAnswer: 15,
 } as const;
 
 export const newestApplicationKind = Math.max(...Object.values(ApplicationKind));
@@ -62,6 +64,39 @@ export function encodeWallClock(unixMs: number): Uint8Array {
 
 export function decodeWallClock(reader: ByteReader): number {
   return reader.integer();
+}
+
+/** Asks a node for its clocks. `askedMs` is a time of the sender, which returns in the answer. */
+export function encodeClockQuestion(askedMs: number): Uint8Array {
+  const message = begin('clockQuestion');
+  message.integer(askedMs);
+  return message.take();
+}
+
+export function decodeClockQuestion(reader: ByteReader): number {
+  return reader.integer();
+}
+
+export interface ClockAnswer {
+  readonly askedMs: number;
+  readonly unixMs: number;
+  /** The time of the log, or null if the sender does not know it. */
+  readonly logMs: number | null;
+}
+
+export function encodeClockAnswer({ askedMs, unixMs, logMs }: ClockAnswer): Uint8Array {
+  const message = begin('clockAnswer');
+  message.integer(askedMs);
+  message.integer(unixMs);
+  message.integer(logMs ?? -1);
+  return message.take();
+}
+
+export function decodeClockAnswer(reader: ByteReader): ClockAnswer {
+  const askedMs = reader.integer();
+  const unixMs = reader.integer();
+  const logMs = reader.integer(-1);
+  return { askedMs, unixMs, logMs: logMs < 0 ? null : logMs };
 }
 
 export interface Published {

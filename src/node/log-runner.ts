@@ -34,6 +34,7 @@ import { LeadershipRecorder } from './shared-settings/leadership-recorder.js';
 import { finishRestore, type Recovered } from './snapshots/recovery.js';
 import { Snapshotter } from './snapshots/snapshotter.js';
 import { Arrivals } from './time/arrivals.js';
+import type { ClockStarter } from './time/clock-starter.js';
 import type { LogClock } from './time/log-clock.js';
 
 export interface LogRunnerOptions {
@@ -47,6 +48,7 @@ export interface LogRunnerOptions {
   readonly transport: Transport;
   readonly clock: Clock;
   readonly logClock: LogClock;
+  readonly clockStarter: ClockStarter;
   /** Unix time in ms by the wall clocks of the cluster, or null if it is not known. */
   readonly wallMs: () => number | null;
   readonly reconciler: MemberReconciler;
@@ -160,7 +162,7 @@ export class LogRunner {
   }
 
   private makeApplier(replayThrough: LogIndex, loadedThrough: LogIndex): Applier {
-    const { parts, logClock } = this.options;
+    const { parts, logClock, clockStarter } = this.options;
     const { state, consensus, hooks, queue, reads, sent, proposer, sharedSettings, logWatch } =
       parts;
     return new Applier({
@@ -174,6 +176,7 @@ export class LogRunner {
       sharedSettings,
       logWatch,
       logClock,
+      clockStarter,
       arrivals: this.arrivals,
       onApplied: (index, bytes) => this.snapshotter.applied(index, bytes),
       replayThrough,
@@ -297,16 +300,14 @@ export class LogRunner {
   }
 
   private roleChanged(change: RoleChange): void {
-    const { parts, logClock, onRole } = this.options;
+    const { parts, onRole } = this.options;
     if (change.role === 'leader') {
-      logClock.elected();
       const { core } = this.driver;
       if ((core.status().election?.before ?? null) === null)
         parts.hooks.electedFirst(core.lastLogIndex);
       parts.users.leads(core);
-      parts.state.whenApplied(core.lastLogIndex, () => {
-        if (parts.users.appliedThrough(parts.state.machine.appliedIndex)) parts.signal.changed();
-      });
+      const { term } = core;
+      parts.state.whenApplied(core.lastLogIndex, () => this.earlierTermsApplied(term));
       this.recorder.elected();
     } else {
       parts.sharedSettings.leadershipLost();
@@ -319,11 +320,25 @@ export class LogRunner {
     onRole(change);
   }
 
+  /** Called when the log is applied as far as it went when this node was elected in `term`. */
+  private earlierTermsApplied(term: Term): void {
+    const { parts, clockStarter } = this.options;
+    const { consensus, users, state, signal } = parts;
+    const startsClock = !consensus.hasTime && consensus.isLeader && this.driver.core.term === term;
+    if (startsClock) {
+      // Any of these entries may have corrected the wall clock.
+      clockStarter.lead(state.machine.keyspace);
+      // Reads that wait at any node may run right before the first write, so the time comes first.
+      parts.readTime.floor();
+    }
+    if (users.appliedThrough(state.machine.appliedIndex) || startsClock) signal.changed();
+  }
+
   private writeFirstSettings(): void {
     const { parts, level, firstSettings } = this.options;
     const { core } = this.driver;
     if (this.settingsProposed || core.role !== 'leader' || !core.readyToServe) return;
-    if (parts.state.machine.settingsInitialised) return;
+    if (parts.state.machine.settingsInitialised || !parts.consensus.hasTime) return;
     this.settingsProposed = true;
     void parts.sharedSettings.propose(firstSettings()).then((refusal) => {
       if (refusal !== null) this.settingsProposed = false;
@@ -352,7 +367,7 @@ const emptyConfiguration: Configuration = { voters: [], outgoing: [], learners: 
 
 function raftConfig(options: LogRunnerOptions) {
   const { id, incarnation, groupId, electionTicks, heartbeatTicks, random } = options;
-  const { clock, logClock } = options;
+  const { clock, logClock, clockStarter } = options;
   const { consensus, state } = options.parts;
   return {
     id,
@@ -360,7 +375,12 @@ function raftConfig(options: LogRunnerOptions) {
     group: groupId,
     leaseMs: limits.leaseMs,
     nowMs: () => clock.elapsedMs(),
-    logMs: () => Math.max(logClock.now(), consensus.lastStampMs, state.machine.nowMs),
+    // While the time is not known, the holder of a lease must count every deadline as passed.
+    logMs: () =>
+      logClock.isRunning
+        ? Math.max(logClock.now(), consensus.lastStampMs, state.machine.nowMs)
+        : Number.MAX_SAFE_INTEGER,
+    mayLead: () => clockStarter.mayLead(),
     electionTicks,
     heartbeatTicks,
     random,

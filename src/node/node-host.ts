@@ -36,9 +36,10 @@ import { PeerEvents } from './peer-events.js';
 import { ClusterLevel } from './shared-settings/cluster-level.js';
 import type { Recovered } from './snapshots/recovery.js';
 import { SurplusMemory } from './surplus-memory.js';
+import { ClockStarter } from './time/clock-starter.js';
 import { LogClock } from './time/log-clock.js';
 import { Ticker, tickMs } from './time/ticker.js';
-import { WallClocks } from './time/wall-clocks.js';
+import { WallClocks, type WallClocksOptions } from './time/wall-clocks.js';
 
 interface Stores {
   readonly logStore: LogStore;
@@ -74,6 +75,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private readonly clock: Clock;
   private readonly wallClocks: WallClocks;
   private readonly logClock: LogClock;
+  private readonly clockStarter: ClockStarter;
   private readonly directory: NodeAdapters['directory'];
   private readonly transport: NodeAdapters['transport'];
   readonly server: Server;
@@ -108,8 +110,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.random = (bound) => chance.below(bound);
     this.directory = directory;
     this.transport = adapters.transport;
-    this.wallClocks = this.makeWallClocks();
+    this.wallClocks = new WallClocks(this.clockOptions());
     this.logClock = this.makeLogClock();
+    this.clockStarter = this.makeClockStarter();
     this.failed = new Promise((resolve) => {
       this.resolveFailed = resolve;
     });
@@ -252,13 +255,23 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     return new Questions({ self: this.config.id, clock: this.clock, leader, send, answer });
   }
 
-  private makeWallClocks(): WallClocks {
-    return new WallClocks({
+  private clockOptions(): WallClocksOptions {
+    return {
       self: this.config.id,
       clock: this.clock,
       voters: () => this.core?.configuration.voters ?? [],
       send: (to, payload) => this.transport.sendApplication(to, theGroupId, payload),
       logger: this.hooks.logger,
+    };
+  }
+
+  private makeClockStarter(): ClockStarter {
+    return new ClockStarter({
+      ...this.clockOptions(),
+      logClock: this.logClock,
+      wallClocks: this.wallClocks,
+      leader: () => this.parts.consensus.leader,
+      electionTimeoutMs: this.config.settings.number('election-timeout-ms'),
     });
   }
 
@@ -346,7 +359,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   private makePeerEvents(): PeerEvents {
     const { clock, hooks, view, reconciler, peerManager, parts, server } = this;
-    const { broadcast, questions, wallClocks } = this;
+    const { broadcast, questions, wallClocks, clockStarter } = this;
     return new PeerEvents({
       clock,
       view,
@@ -356,6 +369,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       broadcast,
       questions,
       wallClocks,
+      clockStarter,
       logger: hooks.logger,
       signal: parts.signal,
       runner: () => this.runner,
@@ -437,6 +451,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   private tick(): void {
     this.wallClocks.tick();
+    this.clockStarter.tick();
     this.broadcast.exchange.tick();
     this.runner?.tick();
     if (this.core === null || !this.removalDetector.tick(this.core)) return;
@@ -459,6 +474,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       transport: this.transport,
       clock,
       logClock: this.logClock,
+      clockStarter: this.clockStarter,
       wallMs: () => this.wallClocks.nowMs(),
       reconciler: this.reconciler,
       spares: this.spares,

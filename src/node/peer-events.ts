@@ -14,6 +14,7 @@ import type { MemberReconciler } from './members/member-reconciler.js';
 import type { PeerManager } from './members/peer-manager.js';
 import type { Questions } from './members/questions.js';
 import type { ClientServer } from './node-ports.js';
+import type { ClockStarter } from './time/clock-starter.js';
 import type { WallClocks } from './time/wall-clocks.js';
 
 export interface PeerEventsOptions {
@@ -25,6 +26,7 @@ export interface PeerEventsOptions {
   readonly broadcast: Broadcast;
   readonly questions: Questions;
   readonly wallClocks: WallClocks;
+  readonly clockStarter: ClockStarter;
   readonly signal: ChangeSignal;
   readonly server: Pick<ClientServer, 'deliver'>;
   /** Returns null until the node has a log. */
@@ -58,6 +60,7 @@ export class PeerEvents implements TransportHandler {
     options.broadcast.exchange.peerUp(peer.nodeId);
     options.questions.peerUp(peer.nodeId);
     options.wallClocks.peerUp(peer.nodeId);
+    options.clockStarter.peerUp(peer);
     if (runner === null) options.onPeerBeforeLog(peer);
     else runner.peerUp();
     options.signal.changed();
@@ -68,6 +71,7 @@ export class PeerEvents implements TransportHandler {
     view.peerDown(peer, clock.wallMs());
     reconciler.peerDown(peer);
     wallClocks.peerDown(peer);
+    this.options.clockStarter.peerDown(peer);
     broadcast.exchange.peerDown(peer);
     questions.peerDown(peer);
     this.runner?.peerDown(peer);
@@ -86,7 +90,7 @@ export class PeerEvents implements TransportHandler {
   }
 
   onApplication(from: NodeId, _group: GroupId, payload: Uint8Array): void {
-    const { server, broadcast, questions, wallClocks } = this.options;
+    const { server, broadcast, questions, wallClocks, clockStarter } = this.options;
     const reader = new ByteReader(payload);
     const kind = reader.u8();
     switch (kind) {
@@ -100,6 +104,10 @@ export class PeerEvents implements TransportHandler {
         return questions.receivedAnswer(from, reader);
       case ApplicationKind.wallClock:
         return wallClocks.heard(from, reader);
+      case ApplicationKind.clockQuestion:
+        return clockStarter.receivedQuestion(from, reader);
+      case ApplicationKind.clockAnswer:
+        return clockStarter.receivedAnswer(from, reader);
       default:
         this.runner?.application(from, kind, reader);
     }

@@ -77,8 +77,9 @@ export class Candidate {
     if (!this.votes.has(from)) this.votes.set(from, granted);
     const outcome = voteOutcome(this.state.configurations.latest, this.votes);
     if (outcome === 'lost') this.roles.becomeFollower(this.state.term, null);
-    else if (outcome === 'won' && this.preVote) this.roles.becomeCandidate(false);
-    else if (outcome === 'won') this.roles.becomeLeader();
+    if (outcome !== 'won') return;
+    if (!this.preVote) this.roles.becomeLeader();
+    else if (this.state.config.mayLead()) this.roles.becomeCandidate(false);
   }
 
   private get askedTerm(): Term {

@@ -15,6 +15,8 @@ export interface RaftConfig {
   readonly nowMs: () => number;
   /** Returns the time of the log on a leader, which it sends with each lease. */
   readonly logMs: () => number;
+  /** Asked when a pre-vote is won. If it returns false, no election follows in this attempt. */
+  readonly mayLead: () => boolean;
   /** Minimum election timeout. Each timeout is chosen from [electionTicks, 2 * electionTicks). */
   readonly electionTicks: number;
   readonly heartbeatTicks: number;

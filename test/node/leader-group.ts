@@ -34,6 +34,7 @@ export function leaderGroup(
   more: { readonly leaseValid?: () => boolean; readonly askRound?: () => void } = {},
 ): LeaderGroup {
   const logClock = new LogClock(clock, () => clock.wallMs());
+  logClock.start(clock.wallMs());
   const parts: NodeParts = new NodeParts({
     plainTextPeers: () => 0,
     clockAheadMs: () => 0,
@@ -65,6 +66,7 @@ export function leaderGroup(
   const applier = new Applier({
     ...parts,
     logClock,
+    clockStarter: { isLeaderOlder: false },
     arrivals: new Arrivals(),
     onApplied: () => {},
     replayThrough: 0,

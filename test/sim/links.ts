@@ -18,6 +18,8 @@ export class Links {
   delayMinMs = 0;
   delayMaxMs = 1;
   packets = 0;
+  /** No node connects before this time, so that days without nodes take no steps. */
+  idleUntil = 0;
   private readonly cuts = new Set<string>();
   /** Clogged paths with their additional delay in ms. */
   private readonly clogs = new Map<string, number>();
@@ -124,7 +126,7 @@ export class Links {
   }
 
   private keepConnecting(): void {
-    this.scheduler.after(reconnectMs, () => {
+    this.scheduler.after(Math.max(reconnectMs, this.idleUntil - this.scheduler.now), () => {
       this.network.deliver();
       this.keepConnecting();
     });

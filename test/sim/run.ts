@@ -1,6 +1,7 @@
 /**
- * `node dist/test/sim/run.js --seed 7 [--without 3,5] [--links | --queues] [--leases]`: runs one
- * seed, without some of its faults; explains a failure and exits 1. soak.ts describes the options.
+ * `node dist/test/sim/run.js --seed 7 [--without 3,5] [--links | --queues | --outages] [--leases]`:
+ * runs one seed, without some of its faults; explains a failure and exits 1. soak.ts describes the
+ * options.
  */
 import { parseArgs } from 'node:util';
 import { SimFailure } from './failure.js';
@@ -21,6 +22,7 @@ const { values } = parseArgs({
     without: { type: 'string', default: '' },
     links: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
+    outages: { type: 'boolean', default: false },
     leases: { type: 'boolean', default: false },
   },
 });

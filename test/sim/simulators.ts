@@ -1,6 +1,7 @@
-/** What run.js and soak.js can simulate: one cluster, linked ones, or one with job queues. */
+/** What run.js and soak.js can simulate: one cluster, linked ones, job queues, or outages. */
 import { linkedProfileOf } from './linked/linked-profile.js';
 import { simulateLinks } from './linked/linked-simulation.js';
+import { outageProfileOf, simulateOutages } from './outages.js';
 import { type Profile, profileOf } from './profile.js';
 import { queueProfileOf, simulateQueues } from './queues/queue-simulation.js';
 import { simulate } from './simulation.js';
@@ -43,6 +44,18 @@ export const waitingWorkers: Simulator = {
   run: simulateQueues,
 };
 
+export const restartsOfAll: Simulator = {
+  option: ' --outages',
+  profileOf: outageProfileOf,
+  run: simulateOutages,
+};
+
+const restartsWithLeases: Simulator = {
+  option: ' --outages --leases',
+  profileOf: (seed) => outageProfileOf(seed, ['lease-all']),
+  run: (seed, without) => simulateOutages(seed, without, outageProfileOf(seed, ['lease-all'])),
+};
+
 const leasesEverywhere: Simulator = {
   option: ' --leases',
   profileOf: (seed) => withLeases(profileOf(seed)),
@@ -62,8 +75,15 @@ const workersWithLeases: Simulator = {
 };
 
 /** Returns the simulator that these options of the command line select. */
-export function simulatorFor({ links = false, queues = false, leases = false }): Simulator {
-  if (links && queues) throw new Error('--links and --queues are two simulators: choose one');
+export function simulatorFor({
+  links = false,
+  queues = false,
+  outages = false,
+  leases = false,
+}): Simulator {
+  if ([links, queues, outages].filter(Boolean).length > 1)
+    throw new Error('--links, --queues and --outages are different simulators: choose one');
+  if (outages) return leases ? restartsWithLeases : restartsOfAll;
   if (links) return leases ? linkedWithLeases : linkedClusters;
   if (queues) return leases ? workersWithLeases : waitingWorkers;
   return leases ? leasesEverywhere : oneCluster;

@@ -12,7 +12,7 @@ import type { RaftDriver } from './raft-driver.js';
 
 export interface ConsensusOptions {
   readonly state: AppliedState;
-  readonly logClock: Pick<LogClock, 'now'>;
+  readonly logClock: Pick<LogClock, 'now' | 'isRunning'>;
   readonly randomU32: () => number;
 }
 
@@ -31,6 +31,11 @@ export class Consensus {
 
   get isLeader(): boolean {
     return this.driver?.core.role === 'leader';
+  }
+
+  /** False until this process has learned the time of the log. It proposes nothing before. */
+  get hasTime(): boolean {
+    return this.options.logClock.isRunning;
   }
 
   /** Null if no leader is known. */
@@ -74,6 +79,7 @@ export class Consensus {
    * kept, because it is never applied and the pulse would wait for it forever.
    */
   propose(data: Uint8Array, stampMs: number, room = 0): Proposal {
+    if (!this.hasTime) return { ok: false, reason: 'overloaded' };
     const proposal = this.driver!.propose(data, room);
     if (proposal.ok) this.lastStampMs = stampMs;
     return proposal;

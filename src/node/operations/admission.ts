@@ -27,7 +27,7 @@ export interface AdmissionOptions {
   readonly hooks: Pick<Hooks, 'gates'>;
   /**
    * True if this leader has applied the limits and all changes of users that earlier leaders
-   * acknowledged.
+   * acknowledged, and knows the time of the log.
    */
   readonly settingsApplied: () => boolean;
 }

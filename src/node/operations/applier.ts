@@ -15,11 +15,11 @@ import type { LogWatch } from '../consensus/log-watch.js';
 import type { EntryApplier } from '../consensus/raft-driver.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Arrivals } from '../time/arrivals.js';
+import type { ClockStarter } from '../time/clock-starter.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { Hooks } from './hooks.js';
 import type { OperationQueue } from './operation-queue.js';
 import type { Proposer } from './proposer.js';
-import { staleMs } from './pulse.js';
 import type { SentBatches } from './sent-batches.js';
 import type { WaitingReads } from './waiting-reads.js';
 
@@ -27,7 +27,7 @@ import type { WaitingReads } from './waiting-reads.js';
 const entryOverheadBytes = 64;
 
 export interface ApplierOptions {
-  readonly consensus: Pick<Consensus, 'isLeader'>;
+  readonly consensus: Pick<Consensus, 'isLeader' | 'core'>;
   readonly state: AppliedState;
   readonly hooks: Pick<Hooks, 'meter' | 'applyingOrigin'>;
   readonly queue: OperationQueue;
@@ -36,6 +36,7 @@ export interface ApplierOptions {
   readonly proposer: Pick<Proposer, 'scheduleIterationEnd'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'check' | 'settingsKnown'>;
   readonly logClock: LogClock;
+  readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
   readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
   readonly arrivals: Pick<Arrivals, 'take'>;
   /** Called with the size of each applied entry in the log. */
@@ -125,18 +126,18 @@ export class Applier implements EntryApplier {
   private observeTime(entry: Entry): void {
     const { state, consensus, sharedSettings, logClock, logWatch, arrivals } = this.options;
     const isReplay = entry.index <= this.options.replayThrough;
-    const { nowMs, keyspace } = state.machine;
+    const { nowMs } = state.machine;
     const cameMs = arrivals.take(entry.index);
     logWatch.applied(entry, cameMs, isReplay);
-    if (isReplay) logClock.replayed(nowMs, undefined, cameMs);
-    else if (sharedSettings.settingsKnown !== 'current') {
-      // The entry was committed before this node connected. Pulses keep such timestamps recent
-      // while there are deadlines.
-      logClock.replayed(nowMs, keyspace.nextDueMs() === 0 ? undefined : 2 * staleMs, cameMs);
-    } else if (entry.kind === 'command') {
-      if (consensus.isLeader) logClock.led(nowMs, cameMs);
-      else logClock.observed(nowMs, cameMs);
-    }
+    if (entry.kind !== 'command') return;
+    const isCurrent =
+      !isReplay &&
+      entry.term === consensus.core!.term &&
+      sharedSettings.settingsKnown === 'current' &&
+      (logClock.isRunning || this.options.clockStarter.isLeaderOlder);
+    if (!isCurrent) logClock.replayed(nowMs, cameMs);
+    else if (consensus.isLeader) logClock.led(nowMs, cameMs);
+    else logClock.observed(nowMs, cameMs);
   }
 
   appliedThrough(index: LogIndex): void {

@@ -1,9 +1,8 @@
 /**
  * Keeps the log's time current where it matters. When a deadline has passed and no entry has a
  * later time, the leader proposes a small pulse entry. While there are future deadlines, it also
- * proposes one at intervals. Otherwise a node that joined while the log was idle would know no
- * recent time, and as the next leader would continue from a timestamp of hours ago or from its own
- * wall clock. Nothing is proposed for an idle cache without deadlines.
+ * proposes one at intervals. Otherwise the clocks of the nodes would drift apart while the log is
+ * idle. Nothing is proposed for an idle cache without deadlines.
  */
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
@@ -11,7 +10,7 @@ import { tickMs } from '../time/ticker.js';
 import type { OperationQueue } from './operation-queue.js';
 
 /** Maximum age of the newest timestamp in an idle log while there are deadlines. */
-export const staleMs = 10_000;
+const staleMs = 10_000;
 
 export interface PulseOptions {
   readonly state: Pick<AppliedState, 'machine' | 'loading'>;

@@ -40,7 +40,7 @@ export class ReadTime {
   isPresentAt(nowMs: number): boolean {
     const { state, consensus, logClock } = this.options;
     if (nowMs < this.presentUntilMs) return true;
-    if (state.loading) return false;
+    if (state.loading || !consensus.hasTime) return false;
     const { keyspace } = state.machine;
     const dueMs = keyspace.nextDueMs();
     // Before that, entries of earlier leaders with other deadlines may not be applied yet.
@@ -57,7 +57,7 @@ export class ReadTime {
   floor(): LogIndex {
     const { state, consensus, clock, logClock } = this.options;
     if (!consensus.isLeader || this.isPresentAt(clock.elapsedMs())) return 0;
-    if (state.loading) return Number.POSITIVE_INFINITY;
+    if (state.loading || !consensus.hasTime) return Number.POSITIVE_INFINITY;
     // An entry that has waited long for its commit has an old time.
     const isLogged = logClock.now() - consensus.lastStampMs <= lateMsMax;
     if (!isLogged && !consensus.pulse().ok) return Number.POSITIVE_INFINITY;

@@ -238,8 +238,8 @@ export class ReplicatedGroup implements Group {
 
   /** See AdmissionOptions.settingsApplied. */
   get hasAppliedSettings(): boolean {
-    const { users, state } = this.options;
-    return users.known && state.machine.settingsInitialised;
+    const { users, state, consensus } = this.options;
+    return users.known && state.machine.settingsInitialised && consensus.hasTime;
   }
 
   /** True while operations for the leader must wait. */

@@ -1,9 +1,8 @@
 /**
  * The time that leaders write into the log. It advances from the last current timestamp that this
  * node has seen, so neither a change of leader nor a jump of the wall clock changes the TTL of
- * keys. It approaches the wall clock by at most 1 % of the elapsed time. Only a leader that has
- * seen no current timestamp since its start takes over the wall clock, because time has passed
- * while the whole cluster was down.
+ * keys. It approaches the wall clock by at most 1 % of the elapsed time. ClockStarter gives it
+ * its first value.
  */
 import type { Clock } from '../../ports.js';
 
@@ -22,11 +21,8 @@ const lateMsMax = 20_000;
 
 export class LogClock {
   private value = 0;
-  private mayBegin = false;
   private atMs = 0;
   private live = false;
-  /** Maximum age of the newest replayed timestamp. */
-  private ageMsMax = Number.POSITIVE_INFINITY;
   /** Lower bound of the log's time at a certain elapsed time. */
   private lowerBound: { readonly value: number; readonly atMs: number } | null = null;
   /** Elapsed time since which all timestamps were below that lower bound, or NaN. */
@@ -44,31 +40,26 @@ export class LogClock {
     private readonly slewMaxMs: () => number = () => Number.POSITIVE_INFINITY,
   ) {}
 
-  /**
-   * Called when this node becomes the leader. It may use the wall clock if it has seen no current
-   * timestamp.
-   */
-  elected(): void {
-    this.mayBegin = true;
+  /** False until this process has learned the time of the log. It logs no timestamp before. */
+  get isRunning(): boolean {
+    return this.live;
+  }
+
+  /** Starts the clock of a leader. */
+  start(logMs: number): void {
+    this.set(logMs);
   }
 
   /**
-   * Handles a timestamp from before this node's start, from its own disk or from an entry that it
-   * missed. It is a lower bound, not the current time. It may arrive when the clock is already
-   * running, if only the next leader commits the entry. A wall clock by which the timestamp is
-   * older than `ageMsMax` is wrong.
+   * Handles a timestamp of any age: from this node's disk, from an entry that it missed, or from an
+   * earlier leader. It is a lower bound, not the current time.
    *
    * `cameMs`, here and below, is the value of Clock.elapsedMs() when the entry arrived at this
-   * node. Its timestamp was the log's time then.
+   * node. The log's time had reached its timestamp then.
    */
-  replayed(
-    stampMs: number,
-    ageMsMax = Number.POSITIVE_INFINITY,
-    cameMs = this.clock.elapsedMs(),
-  ): void {
-    if (this.live) return this.led(stampMs, cameMs);
-    if (stampMs > this.value) this.value = stampMs;
-    this.ageMsMax = ageMsMax;
+  replayed(stampMs: number, cameMs = this.clock.elapsedMs()): void {
+    if (!this.live) this.value = Math.max(this.value, stampMs);
+    else if (stampMs + (this.clock.elapsedMs() - cameMs) > this.now()) this.led(stampMs, cameMs);
   }
 
   /**
@@ -97,12 +88,8 @@ export class LogClock {
    * Returns the log's time as whole Unix ms. It never goes back between two observed timestamps.
    */
   now(): number {
-    if (!this.live) {
-      // Before this node has had contact with others, reads get an estimate on which nothing
-      // depends.
-      if (!this.mayBegin) return Math.floor(this.guess());
-      this.set(this.guess());
-    }
+    // Until the clock runs, reads get an estimate on which no expiry depends.
+    if (!this.live) return Math.floor(Math.max(this.value, this.wall() ?? 0));
     const now = this.clock.elapsedMs();
     const elapsed = Math.max(0, now - this.atMs);
     const free = this.value + elapsed;
@@ -125,13 +112,6 @@ export class LogClock {
     const value = this.isLate ? before : stampMs;
     this.lowerBound = { value, atMs };
     return value;
-  }
-
-  /** Estimates the time before any current timestamp was seen. */
-  private guess(): number {
-    const wall = this.wall() ?? this.value;
-    const isBelieved = wall >= this.value && wall - this.value <= this.ageMsMax;
-    return isBelieved ? wall : this.value;
   }
 
   private set(value: number): void {

@@ -26,7 +26,7 @@ interface Report {
 /** Maximum difference between correct clocks. */
 export const clockToleranceMs = 2000;
 const reportEveryMs = 5000;
-const validMs = 3 * reportEveryMs;
+export const reportValidMs = 3 * reportEveryMs;
 /** A difference must last this long before it is reported, as clocks are corrected one by one. */
 const reportedAfterMs = 20_000;
 /** Time for which a result is cached, because it is needed in every event loop iteration. */
@@ -66,7 +66,7 @@ export class WallClocks {
   /** Returns how far the clock of this node is ahead of those of most voters, in ms. */
   get aheadMs(): number {
     const own = this.ownOffset;
-    const known = this.offsets(this.options.clock.monotonicMs());
+    const known = this.offsets();
     return Math.round(own - (this.find(known) ?? known[Math.floor(known.length / 2)]!));
   }
 
@@ -108,7 +108,7 @@ export class WallClocks {
     const { clock } = this.options;
     const nowMs = clock.monotonicMs();
     if (nowMs - this.foundAtMs > foundMsMax) {
-      this.found = this.find(this.offsets(nowMs));
+      this.found = this.find(this.offsets());
       this.foundAtMs = nowMs;
     }
     return this.found === null ? null : this.found + clock.elapsedMs();
@@ -119,7 +119,17 @@ export class WallClocks {
     return clock.wallMs() - clock.elapsedMs();
   }
 
-  private get needed(): number {
+  /** Returns how far the wall clock of a node is ahead of the elapsed time here, or null. */
+  offsetOf(id: NodeId): number | null {
+    const { self, clock } = this.options;
+    if (id === self) return this.ownOffset;
+    const report = this.reports.get(id);
+    const isValid = report !== undefined && clock.monotonicMs() - report.atMs <= reportValidMs;
+    return isValid ? report.aheadMs : null;
+  }
+
+  /** The size of a majority of the voters. */
+  get needed(): number {
     return Math.floor(this.options.voters().length / 2) + 1;
   }
 
@@ -127,15 +137,9 @@ export class WallClocks {
    * Returns the known offsets of the voters in order. Returns only that of this node if too few
    * nodes have reported theirs.
    */
-  private offsets(nowMs: number): readonly number[] {
-    const { self, voters } = this.options;
-    const own = this.ownOffset;
-    const known = voters().flatMap((id) => {
-      if (id === self) return [own];
-      const report = this.reports.get(id);
-      return report === undefined || nowMs - report.atMs > validMs ? [] : [report.aheadMs];
-    });
-    return known.length < this.needed ? [own] : known.sort((a, b) => a - b);
+  private offsets(): readonly number[] {
+    const known = this.options.voters().flatMap((id) => this.offsetOf(id) ?? []);
+    return known.length < this.needed ? [this.ownOffset] : known.sort((a, b) => a - b);
   }
 
   /** Finds the offset on which a majority agrees. */

@@ -4,33 +4,25 @@ import { FakeClock } from '../fake-clock.js';
 
 const hourMs = 3_600_000;
 
-/** The log clock of a leader whose wall clock agrees with those of all other nodes. */
-function logClockOf(clock: FakeClock): LogClock {
-  const log = new LogClock(clock, () => clock.wall);
-  log.elected();
+/** A log clock whose wall clock agrees with those of all other nodes. */
+const logClockOf = (clock: FakeClock) => new LogClock(clock, () => clock.wall);
+
+function leaderClockOf(clock: FakeClock): LogClock {
+  const log = logClockOf(clock);
+  log.start(clock.wall);
   return log;
 }
 
 describe('LogClock', () => {
-  it('takes the wall clock when no leader was heard since the start', () => {
-    const clock = new FakeClock();
-    const log = logClockOf(clock);
-    log.replayed(clock.wall - 5000);
-    expect(log.now()).toBe(clock.wall);
-  });
-
-  it('rests on no wall clock before this node leads: it may not have met the others', () => {
+  it('estimates by the wall clock until it is started, and then no longer jumps with it', () => {
     const clock = new FakeClock();
     let wall = clock.wall + 5 * hourMs;
     const log = new LogClock(clock, () => wall);
     log.replayed(clock.wall - 5000);
-    expect(log.now()).toBe(wall);
-    log.replayed(clock.wall - 4000);
-    wall = clock.wall;
-    log.elected();
-    expect(log.now()).toBe(clock.wall);
+    expect([log.now(), log.isRunning]).toEqual([wall, false]);
+    log.start(clock.wall);
     wall += 5 * hourMs;
-    expect(log.now()).toBe(clock.wall);
+    expect([log.now(), log.isRunning]).toEqual([clock.wall, true]);
   });
 
   it('does not go behind what its own disk holds', () => {
@@ -40,18 +32,16 @@ describe('LogClock', () => {
     expect(log.now()).toBe(clock.wall + hourMs);
   });
 
-  it('takes the wall clock when all it heard are entries that it missed, a while ago', () => {
+  it('is not set back by old entries, however long it takes to apply them', () => {
     const clock = new FakeClock();
     const log = logClockOf(clock);
-    log.replayed(clock.wall - 5000, 20_000);
+    log.observed(clock.wall);
+    for (let second = 0; second < 30; second++) {
+      clock.pass(1000);
+      log.replayed(clock.wall - hourMs);
+    }
+    log.observed(clock.wall - 3000);
     expect(log.now()).toBe(clock.wall);
-  });
-
-  it('requirement 32: does not believe a wall clock that makes such entries too old', () => {
-    const clock = new FakeClock();
-    const log = logClockOf(clock);
-    log.replayed(clock.wall - hourMs, 20_000);
-    expect(log.now()).toBe(clock.wall - hourMs);
   });
 
   it('requirement 32: goes on from the last stamps, its own wall clock an hour ahead', () => {
@@ -67,7 +57,7 @@ describe('LogClock', () => {
 
   it('goes on from what an earlier leader stamped an hour ahead, once that is applied', () => {
     const clock = new FakeClock();
-    const log = logClockOf(clock);
+    const log = leaderClockOf(clock);
     const stamp = log.now() + hourMs;
     log.led(stamp);
     clock.pass(10_000);
@@ -79,7 +69,7 @@ describe('LogClock', () => {
 
   it('goes on from what its own disk held and only the next leader committed', () => {
     const clock = new FakeClock();
-    const log = logClockOf(clock);
+    const log = leaderClockOf(clock);
     const stamp = log.now() + hourMs;
     log.replayed(stamp);
     clock.pass(10_000);
@@ -98,7 +88,7 @@ describe('LogClock', () => {
 
   it('does not go back to a stamp of its own that is applied after it was deposed', () => {
     const clock = new FakeClock();
-    const log = logClockOf(clock);
+    const log = leaderClockOf(clock);
     const first = log.now();
     log.led(first);
     clock.pass(10_000);
@@ -138,7 +128,7 @@ describe('LogClock', () => {
 
   it('takes its own wall clock back when a leader turns up that is an hour behind', () => {
     const clock = new FakeClock();
-    const log = logClockOf(clock);
+    const log = leaderClockOf(clock);
     const stamp = log.now() - hourMs;
     clock.pass(1000);
     log.observed(stamp);
@@ -147,7 +137,7 @@ describe('LogClock', () => {
 
   it('is not faster than a leader that leans towards an earlier wall clock', () => {
     const [slow, fast] = [new FakeClock(), new FakeClock()];
-    const [leader, follower] = [logClockOf(slow), logClockOf(fast)];
+    const [leader, follower] = [leaderClockOf(slow), logClockOf(fast)];
     leader.led(leader.now());
     slow.wall -= hourMs;
     fast.wall += hourMs;
@@ -161,7 +151,7 @@ describe('LogClock', () => {
 
   it('requirements 32, 60: keeps its rate when the wall clock jumps', () => {
     const clock = new FakeClock();
-    const log = logClockOf(clock);
+    const log = leaderClockOf(clock);
     const start = log.now();
     for (let second = 1; second <= 100; second++) {
       clock.pass(1000);
@@ -174,7 +164,7 @@ describe('LogClock', () => {
 
   it('never goes back while it leans towards an earlier wall clock', () => {
     const clock = new FakeClock();
-    const log = logClockOf(clock);
+    const log = leaderClockOf(clock);
     let last = log.now();
     clock.wall -= hourMs;
     for (let step = 0; step < 1000; step++) {

@@ -1,6 +1,7 @@
-/** Bugs of time, which show only in runs of several minutes (ttl-clocks.ts). */
+/** Bugs of time, which show only in runs of minutes (ttl-clocks.ts) or days (outages.ts). */
 
 import { WallCorrection } from '../../../src/node/consensus/wall-correction.js';
+import { ClockStarter } from '../../../src/node/time/clock-starter.js';
 import { LogClock } from '../../../src/node/time/log-clock.js';
 import { WallClocks } from '../../../src/node/time/wall-clocks.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
@@ -44,4 +45,5 @@ export const clockBugs = {
         return Math.floor(this.wall() ?? 0);
       },
   ),
+  'a leader waits for no clock': replace(ClockStarter, 'mayLead', () => () => true),
 } satisfies Record<string, Plant>;

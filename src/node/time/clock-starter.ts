@@ -1,0 +1,189 @@
+/**
+ * Starts the LogClock of a new process, which does not know how long it was down. Until then it
+ * asks its peers for their clocks. A follower takes the time of its leader. A leader continues the
+ * time of a voter that kept running, or takes the time that a majority of the wall clocks has
+ * reached. Timestamps and unrequested reports are only lower bounds, as they may be read late.
+ */
+import {
+  ApplicationKind,
+  decodeClockAnswer,
+  decodeClockQuestion,
+  encodeClockAnswer,
+  encodeClockQuestion,
+} from '../../codec/application.js';
+import type { ByteReader } from '../../codec/byte-cursor.js';
+import type { PeerHello } from '../../ports.js';
+import type { NodeId } from '../../raft/types.js';
+import type { LogClock } from './log-clock.js';
+import {
+  clockToleranceMs,
+  reportValidMs,
+  type WallClocks,
+  type WallClocksOptions,
+} from './wall-clocks.js';
+
+export interface ClockStarterOptions extends WallClocksOptions {
+  readonly logClock: LogClock;
+  readonly wallClocks: Pick<WallClocks, 'offsetOf' | 'needed'>;
+  readonly leader: () => NodeId | null;
+  readonly electionTimeoutMs: number;
+}
+
+/** The clocks of one node, as their differences to the elapsed time at this node, in ms. */
+interface Reading {
+  readonly wall: number;
+  /** Null if its LogClock does not run. */
+  readonly log: number | null;
+  /** False if the message may have been delayed, so that the clocks may be much further. */
+  readonly isPrompt: boolean;
+}
+
+/** A node waits for clocks that would settle a disagreement for this many election timeouts. */
+const waitTimeouts = 10;
+const askEveryMsMax = 200;
+
+export class ClockStarter {
+  /** Connected peers, and whether their release answers questions for its clocks. */
+  private readonly peers = new Map<NodeId, boolean>();
+  /** An answer stays valid when its node goes down. */
+  private readonly answers = new Map<NodeId, Reading & { readonly atMs: number }>();
+  private askedAtMs = 0;
+  private waitedMs = 0;
+  /** When this node last refused to lead, or null. */
+  private refusedAtMs: number | null = null;
+
+  constructor(private readonly options: ClockStarterOptions) {}
+
+  peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
+    this.peers.set(nodeId, messageKinds >= ApplicationKind.clockAnswer);
+    if (!this.options.logClock.isRunning) this.ask(nodeId);
+  }
+
+  peerDown(id: NodeId): void {
+    this.peers.delete(id);
+  }
+
+  /** True if the leader is of release 0.5.0 or older, so that only its timestamps show its time. */
+  get isLeaderOlder(): boolean {
+    const leader = this.options.leader();
+    return leader !== null && this.peers.get(leader) === false;
+  }
+
+  tick(): void {
+    const { clock, logClock, electionTimeoutMs } = this.options;
+    if (logClock.isRunning || this.followLeader()) return;
+    const nowMs = clock.elapsedMs();
+    if (nowMs - this.askedAtMs < Math.min(askEveryMsMax, electionTimeoutMs / 2)) return;
+    this.askedAtMs = nowMs;
+    for (const id of this.peers.keys()) this.ask(id);
+  }
+
+  private ask(id: NodeId): void {
+    const { clock, send } = this.options;
+    if (this.peers.get(id)) send(id, encodeClockQuestion(Math.floor(clock.elapsedMs())));
+  }
+
+  receivedQuestion(from: NodeId, reader: ByteReader): void {
+    const { clock, logClock, send } = this.options;
+    const askedMs = decodeClockQuestion(reader);
+    const unixMs = Math.max(0, Math.floor(clock.wallMs()));
+    const logMs = logClock.isRunning ? logClock.now() : null;
+    send(from, encodeClockAnswer({ askedMs, unixMs, logMs }));
+  }
+
+  receivedAnswer(from: NodeId, reader: ByteReader): void {
+    const { clock, logClock, electionTimeoutMs } = this.options;
+    const { askedMs, unixMs, logMs } = decodeClockAnswer(reader);
+    if (logClock.isRunning) return;
+    const ownMs = clock.wallMs();
+    const atMs = clock.elapsedMs();
+    const delayMsMax = atMs - askedMs;
+    const isPrompt = delayMsMax <= electionTimeoutMs / 2;
+    if (!isPrompt && this.readingOf(from)?.isPrompt) return;
+    // If the delay explains the difference, the clocks are equal, and the own one has no delay.
+    const isEqual = isPrompt && ownMs >= unixMs && ownMs <= unixMs + delayMsMax;
+    const wall = (isEqual ? ownMs : unixMs) - atMs;
+    this.answers.set(from, { wall, log: logMs === null ? null : logMs - atMs, isPrompt, atMs });
+  }
+
+  /** Starts the clock with the time of the leader. Returns false if that is not known. */
+  private followLeader(): boolean {
+    const { clock, logClock } = this.options;
+    const leader = this.options.leader();
+    const reading = leader === null ? null : this.readingOf(leader);
+    if (reading === null || reading.log === null || !reading.isPrompt) return false;
+    logClock.observed(reading.log + clock.elapsedMs());
+    return true;
+  }
+
+  /**
+   * Called when this node could win an election. Returns false while it waits for further clocks.
+   * The time cannot be moved forward later, as that would end the TTLs that were set meanwhile.
+   */
+  mayLead(): boolean {
+    const { clock, logClock, electionTimeoutMs, logger } = this.options;
+    if (logClock.isRunning || this.isTimeKnown) return true;
+    const nowMs = clock.elapsedMs();
+    const beforeMs = this.waitedMs;
+    // Elections follow each other within two timeouts. In a longer gap this node was not waiting.
+    this.waitedMs += Math.min(nowMs - (this.refusedAtMs ?? nowMs), 2 * electionTimeoutMs);
+    this.refusedAtMs = nowMs;
+    if (beforeMs < electionTimeoutMs && this.waitedMs >= electionTimeoutMs) {
+      logger.warn(
+        'the election waits because the wall clocks of the nodes disagree or are reported late: ' +
+          'start the other members, and check that NTP works on all machines',
+      );
+    }
+    return this.waitedMs >= waitTimeouts * electionTimeoutMs;
+  }
+
+  /** True if the clocks that are still missing could change the time only slightly. */
+  private get isTimeKnown(): boolean {
+    const { voters, wallClocks } = this.options;
+    const { needed } = wallClocks;
+    const prompt = this.readings().filter(({ isPrompt }) => isPrompt);
+    if (prompt.some(({ log }) => log !== null)) return true;
+    if (prompt.length < needed) return false;
+    const missing = voters().length - prompt.length;
+    return prompt[needed - 1 - missing]!.wall - prompt[needed - 1]!.wall <= clockToleranceMs;
+  }
+
+  /** Starts the clock of a leader that has applied the entries of all earlier leaders. */
+  lead(applied: { readonly nowMs: number; readonly wallAheadMs: number }): void {
+    const { clock, logClock, wallClocks, logger } = this.options;
+    const { needed } = wallClocks;
+    if (this.waitedMs > 0 && !this.isTimeKnown) {
+      logger.warn(
+        'it is not known how long the cluster was down, so keys from before may expire at the ' +
+          'wrong time: check that NTP works on all machines',
+      );
+    }
+    const readings = this.readings();
+    const nowMs = clock.elapsedMs();
+    const running = readings.flatMap(({ log }) => (log === null ? [] : [log + nowMs]));
+    const walls = readings
+      .filter(({ log }) => log === null)
+      .map(({ wall }) => wall + nowMs - applied.wallAheadMs);
+    // A clock that shows a time before the last entry is wrong, unless a majority says so.
+    const possible = walls.filter((ms) => ms >= applied.nowMs - clockToleranceMs);
+    const ignoresWrong = running.length === 0 && walls.length - possible.length < needed;
+    const reachedMs = ignoresWrong ? possible.slice(0, needed).at(-1) : walls[needed - 1];
+    logClock.start(Math.max(applied.nowMs, reachedMs ?? 0, ...running));
+  }
+
+  /** Returns the known clocks of the voters, the latest wall clock first. */
+  private readings(): Reading[] {
+    const known = this.options.voters().flatMap((id) => this.readingOf(id) ?? []);
+    return known.sort((a, b) => b.wall - a.wall);
+  }
+
+  private readingOf(id: NodeId): Reading | null {
+    const { self, clock, wallClocks } = this.options;
+    const answer = this.answers.get(id);
+    if (answer !== undefined && clock.elapsedMs() - answer.atMs <= reportValidMs) return answer;
+    const wall = wallClocks.offsetOf(id);
+    // An older release sends nothing better than its reports.
+    const isPrompt = id === self || this.peers.get(id) === false;
+    return wall === null ? null : { wall, log: null, isPrompt };
+  }
+}

@@ -1,0 +1,113 @@
+/** TTLs after a restart of all nodes. test/sim/outages.ts draws the order of events. */
+import { expect, it } from 'vitest';
+import { now, pass, startCluster, until } from '../scenario/index.js';
+import type { TestNode } from '../scenario/test-node.js';
+
+const hourMs = 3_600_000;
+const set = { 'election-timeout-ms': '1000', 'heartbeat-interval-ms': '100' };
+
+/** Writes a key, and returns a function that says by how many ms it ends too late at a node. */
+async function writeKey(leader: TestNode) {
+  await leader.command('SET', 'key', 'v', 'PX', 600_000);
+  const endMs = now() + 600_000;
+  return async (node: TestNode) => Number(await node.command('PTTL', 'key')) - (endMs - now());
+}
+
+/** All nodes are down for 30 seconds. Their wall clocks are then wrong by these times. */
+async function outage(...offsetsMs: number[]) {
+  const cluster = await startCluster({ nodes: offsetsMs.length, set });
+  const { nodes } = cluster;
+  await cluster.leader.command('SET', 'session', 'v', 'EX', 10);
+  const lateMsAt = await writeKey(cluster.leader);
+  for (const node of nodes) node.crash();
+  await pass(30_000);
+  for (const [at, node] of nodes.entries()) node.sim.wallOffsetMs = offsetsMs[at]!;
+  const hasLeader = () => nodes.some(({ sim }) => sim.core?.readyToServe);
+  const expectLate = async (ms: number) => {
+    await until(hasLeader);
+    await pass(500);
+    expect(await nodes[0]!.command('GET', 'session')).toBeNull();
+    expect(await lateMsAt(nodes[0]!)).toBeCloseTo(ms, -2);
+  };
+  const start = (...some: number[]) => Promise.all(some.map((at) => nodes[at]!.start()));
+  return { nodes, hasLeader, expectLate, start };
+}
+
+it.each([
+  [[0, 3000, -3000]],
+  [[hourMs, 0, 0]],
+  [[-hourMs, 0, 0]],
+  [[-hourMs, 0]],
+  [[hourMs, hourMs, -hourMs, 0, -hourMs]],
+])('the outage counts with wall clocks that are off by %j ms', async (offsetsMs) => {
+  const { start, expectLate } = await outage(...offsetsMs);
+  await start(...offsetsMs.keys());
+  await expectLate(0);
+});
+
+it('two clocks that agree do not wait for the third', async () => {
+  const { start, hasLeader, expectLate } = await outage(0, 0, hourMs);
+  await start(0, 1);
+  await pass(1000);
+  expect(hasLeader()).toBe(true);
+  await expectLate(0);
+});
+
+it.each([hourMs, -25_000])('two clocks that differ by %i ms wait for the third', async (ms) => {
+  const { start, hasLeader, expectLate } = await outage(0, ms, 0);
+  await start(0);
+  await pass(20_000);
+  await start(1);
+  await pass(9800);
+  expect(hasLeader()).toBe(false);
+  await start(2);
+  await expectLate(0);
+});
+
+it.each([
+  ['ahead', hourMs, 0],
+  ['behind', -15_000, 15_000],
+  ['before the last entry', -hourMs, 0],
+])('without the third, no key ends early by a clock that is %s', async (_, offsetMs, lateMs) => {
+  const { nodes, start, hasLeader, expectLate } = await outage(0, offsetMs, 0);
+  await start(0, 1);
+  await pass(13_000);
+  expect(hasLeader()).toBe(true);
+  await expectLate(lateMs);
+  const logs = JSON.stringify(nodes.map(({ log }) => log));
+  expect(logs).toContain('the election waits because the wall clocks');
+  expect(logs).toContain('it is not known how long the cluster was down');
+});
+
+it('a correction of the wall clock in the last entry is not taken for an outage', async () => {
+  const cluster = await startCluster({ set });
+  const { nodes, leader } = cluster;
+  const lateMsAt = await writeKey(leader);
+  for (const node of nodes) node.sim.wallOffsetMs = hourMs;
+  await pass(15_000);
+  await until(() => leader.machine.keyspace.wallAheadMs !== 0);
+  for (const node of nodes) node.crash();
+  await Promise.all(nodes.map((node) => node.start()));
+  await cluster.ready();
+  expect(await lateMsAt(cluster.leader)).toBeCloseTo(0, -2);
+});
+
+it.each([hourMs, -hourMs])(
+  'requirement 32: a restarted leader continues the time of the others, its clock off by %i ms',
+  async (offsetMs) => {
+    const cluster = await startCluster({ set });
+    const { leader } = cluster;
+    const [lagging, lost] = [cluster.followers[0]!, cluster.followers[1]!];
+    cluster.isolate(lagging);
+    const lateMsAt = await writeKey(leader);
+    leader.crash();
+    lost.crash();
+    await pass(30_000);
+    cluster.heal();
+    leader.sim.wallOffsetMs = offsetMs;
+    await leader.start();
+    await pass(3000);
+    expect(leader.group.isLeader).toBe(true);
+    expect(await lateMsAt(leader)).toBeCloseTo(0, -2);
+  },
+);
