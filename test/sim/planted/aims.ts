@@ -1,7 +1,7 @@
 /** The runs in which planted bugs are hunted. Each makes likely what some of the bugs need. */
 
 import { simulateLinks } from '../linked/linked-simulation.js';
-import { simulateOutages } from '../outages.js';
+import { outageProfileOf, simulateOutages } from '../outages.js';
 import { tinyPages } from '../tiny-pages.js';
 import { simulateTrouble, type Trouble } from '../troubles.js';
 import { TtlClocks } from '../ttl-clocks.js';
@@ -94,7 +94,17 @@ export const aims = {
   'a step of one clock': (seed) => new TtlClocks(seed, { voters: 3, kind: 'step' }).run(),
   'a suspended machine': (seed) => new TtlClocks(seed, { voters: 1, kind: 'suspend-all' }).run(),
   'any wrong clocks': (seed) => new TtlClocks(seed).run(),
-  outages: (seed) => simulateOutages(seed),
+  'outages with late nodes': (seed) => {
+    const { cluster, faults } = outageProfileOf(seed);
+    const late = faults.map((outage) => ({
+      ...outage,
+      nodes: outage.nodes.map((node, at) => ({
+        ...node,
+        ...{ wallOffsetMs: at === 1 ? -2500 : 0, startMs: at > cluster.voters / 2 ? 4000 : 0 },
+      })),
+    }));
+    return simulateOutages(seed, undefined, { cluster, faults: late });
+  },
   links: (seed) => simulateLinks(seed),
 } satisfies Record<string, Aim>;
 

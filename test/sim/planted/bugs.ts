@@ -87,7 +87,7 @@ export const aimAt: Readonly<Record<BugName, AimName>> = {
   'a correction moves no deadline': 'any wrong clocks',
   'suspended time does not count': 'a suspended machine',
   'the log follows the wall clock': 'any wrong clocks',
-  'a leader waits for no clock': 'outages',
+  'a leader waits for no clock': 'outages with late nodes',
   'a copy accepts writes': 'links',
   'elements are not kept until their clients have them': 'lost workers',
   'elements of lost nodes do not return': 'lost workers',
