@@ -392,6 +392,8 @@ export interface GroupHooks {
    * or if no command is being applied.
    */
   readonly applyingOrigin: Origin | null;
+  /** The tracker of the read that is running outside of the log; null if there is none. */
+  readonly readTracker: ReadTracker | null;
 }
 
 /** The replicated keyspace, as the server and the features use it. */

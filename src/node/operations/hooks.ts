@@ -6,6 +6,7 @@ import type {
   ExecutionMeter,
   GroupHooks,
   Origin,
+  ReadTracker,
   WriteFollower,
   WriteGate,
   WriteHold,
@@ -22,6 +23,7 @@ export class Hooks implements GroupHooks {
   followers: readonly WriteFollower[] = [];
   meter: ExecutionMeter | null = null;
   applyingOrigin: Origin | null = null;
+  readTracker: ReadTracker | null = null;
   private readonly electionWatchers: ((lastIndex: LogIndex) => void)[] = [];
 
   constructor(

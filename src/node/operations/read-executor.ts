@@ -11,7 +11,7 @@ import type { Hooks } from './hooks.js';
 
 export interface ReadExecutorOptions {
   readonly state: AppliedState;
-  readonly hooks: Pick<Hooks, 'meter'>;
+  readonly hooks: Pick<Hooks, 'meter' | 'readTracker'>;
   readonly clock: Pick<Clock, 'endOfIteration'>;
   readonly logClock: Pick<LogClock, 'now'>;
   readonly randomU32: () => number;
@@ -39,7 +39,8 @@ export class ReadExecutor {
   };
 
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
-    const { meter } = this.options.hooks;
+    const { hooks } = this.options;
+    const { meter } = hooks;
     const begun = meter === null ? 0 : meter.begin(spec, args);
     const { state, randomU32 } = this.options;
     const { machine } = state;
@@ -52,6 +53,8 @@ export class ReadExecutor {
     if (spec.kind === 'session-read') spec.run(origin, context, args, origin.reply);
     else {
       assert(spec.kind === 'read', `${spec.name} is no read`);
+      const { tracker } = origin;
+      if (tracker !== null) hooks.readTracker = tracker;
       try {
         spec.read(context, args, origin.reply);
       } catch (error) {
@@ -60,7 +63,10 @@ export class ReadExecutor {
         if (mayRunScripts || origin.fail === undefined) throw error;
         origin.fail(`the command ${fullName(spec)}`, error);
       }
-      origin.tracker?.read(spec, args);
+      if (tracker !== null) {
+        hooks.readTracker = null;
+        origin.tracker?.read(spec, args);
+      }
     }
     machine.keyspace.settled();
     meter?.end(origin, spec, args, begun);

@@ -53,7 +53,8 @@ export class ServerScriptHost implements ScriptHost {
 
   /** The client that sent the script may cache the keys that the script read. */
   read(spec: SpecBase, args: Args): void {
-    this.server.group.hooks.applyingOrigin?.tracker?.read(spec, args);
+    const { readTracker, applyingOrigin } = this.server.group.hooks;
+    (readTracker ?? applyingOrigin?.tracker)?.read(spec, args);
   }
 
   /** Sends messages at the end of the event loop iteration, so that none ends up inside a reply. */

@@ -379,6 +379,11 @@ class TrackingState {
   }
 }
 
+/** Returns no keys for a script, because each command that it sends reports its own. */
+function readKeys(spec: SpecBase, args: Args): string[] {
+  return spec.group === 'scripting' ? [] : keyTexts(spec, args);
+}
+
 /** Registers the keys that a tracking client reads. */
 class ClientTracker implements ReadTracker {
   constructor(
@@ -391,7 +396,10 @@ class ClientTracker implements ReadTracker {
    * mode, CLIENT CACHING decides that for one operation.
    */
   private mayCache(): boolean {
-    const { optIn, optOut } = this.tracking.modeOf(this.client)!;
+    const mode = this.tracking.modeOf(this.client);
+    // An invalidation may have closed the client while its script runs.
+    if (mode === null) return false;
+    const { optIn, optOut } = mode;
     const isChosen = this.client.session.caching === 'pending';
     return optIn ? isChosen : !(optOut && isChosen);
   }
@@ -399,14 +407,14 @@ class ClientTracker implements ReadTracker {
   read(spec: SpecBase, args: Args): void {
     if (isExec(spec)) return this.beforeTransaction(args);
     if (!spec.flags.includes('readonly') || !this.mayCache()) return;
-    this.tracking.remember(this.client, keyTexts(spec, args));
+    this.tracking.remember(this.client, readKeys(spec, args));
   }
 
   beforeTransaction(args: Args): void {
     if (!this.mayCache()) return;
     forEachQueued(args, (opcode, queued) => {
       const spec = specByOpcode(opcode);
-      if (spec.kind === 'read') this.tracking.remember(this.client, keyTexts(spec, queued));
+      if (spec.kind === 'read') this.tracking.remember(this.client, readKeys(spec, queued));
     });
   }
 }

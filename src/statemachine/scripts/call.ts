@@ -259,7 +259,7 @@ function execute(
   if (spec.kind === 'read') {
     if (run.host.isWatched) show(run, fullName(spec), args);
     spec.read(run.context, args, reply);
-    if (run.context.isApplied) run.host.read(spec, args);
+    run.host.read(spec, args);
     return null;
   }
   const { writes, effects } = run;

@@ -36,7 +36,7 @@ export interface ScriptHost {
    * Reports a command that a script sends. `name` and `isApplied` are as in Rights and rightsOf().
    */
   called(name: string, args: Args, database: number, isApplied: boolean): void;
-  /** Reports that a command of an applied script has read keys. */
+  /** Reports that a command of a script has read keys. */
   read(spec: SpecBase, args: Args): void;
   /**
    * PUBLISH and SPUBLISH: every node sends the message to its own clients. Called when the script
