@@ -42,6 +42,7 @@ export class PrefixIndex<T> {
     const count = (this.lengths.get(length) ?? 0) + more;
     if (count > 0) this.lengths.set(length, count);
     else this.lengths.delete(length);
-    this.longest = Math.max(0, ...this.lengths.keys());
+    if (count > 0) this.longest = Math.max(this.longest, length);
+    else if (length === this.longest) this.longest = Math.max(0, ...this.lengths.keys());
   }
 }

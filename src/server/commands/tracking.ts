@@ -128,10 +128,30 @@ function switched(current: TrackingMode | null, request: Request): string | null
   return null;
 }
 
+/** Up to this number of new prefixes, comparing each with all others costs less than sorting. */
+const comparedPrefixesMax = 16;
+
+/** Returns the prefixes that begin with another one, or with which another one begins. */
+function overlapping(prefixes: readonly string[]): ReadonlySet<string> {
+  const found = new Set<string>();
+  let shortest: string | null = null;
+  // In this order, a text is followed by all that begin with it.
+  for (const prefix of [...prefixes].sort()) {
+    if (shortest !== null && prefix.startsWith(shortest)) found.add(shortest).add(prefix);
+    else shortest = prefix;
+  }
+  return found;
+}
+
 function overlap(current: TrackingMode | null, { prefixes }: Request): string | null {
   const tail = 'Prefixes for a single client must not overlap.';
   const overlaps = (a: string, b: string) => a.startsWith(b) || b.startsWith(a);
+  const suspects =
+    prefixes.length > comparedPrefixesMax
+      ? overlapping(prefixes.concat(current?.prefixes ?? []))
+      : new Set(prefixes);
   for (const [at, prefix] of prefixes.entries()) {
+    if (!suspects.has(prefix)) continue;
     const old = current?.prefixes.find((known) => overlaps(known, prefix));
     if (old !== undefined) {
       return `ERR Prefix '${prefix}' overlaps with an existing prefix '${old}'. ${tail}`;

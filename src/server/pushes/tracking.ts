@@ -150,16 +150,22 @@ export class Tracking implements KeyListener {
     return this.tracked.get(client.id)?.redirectBroken ?? false;
   }
 
-  /** A client that tracks already remains the holder of its keys. */
+  /**
+   * A client that tracks already remains the holder of its keys. The prefixes of its new mode begin
+   * with those that it has.
+   */
   enable(client: Client, mode: TrackingMode): void {
     if (this.tracked.size === 0) {
       this.heldSinceMs = this.parts.clock.monotonicMs();
       this.parts.listeners.use(this, true);
     }
-    const before = this.modeOf(client);
-    if (before?.broadcast === true) this.broadcasts.remove(client.id, before.prefixes);
+    const known = this.modeOf(client)?.prefixes.length ?? 0;
     this.tracked.set(client.id, new TrackingState(mode));
-    if (mode.broadcast) this.broadcasts.add(client.id, mode.prefixes);
+    if (mode.broadcast && (known === 0 || mode.prefixes.length > known)) {
+      // The first prefixes of a client replace its interest in all keys.
+      if (known === 0) this.broadcasts.remove(client.id, []);
+      this.broadcasts.add(client.id, mode.prefixes.slice(known));
+    }
     client.tracker = mode.broadcast ? null : new ClientTracker(this, client);
   }
 
