@@ -147,6 +147,8 @@ export class WaitingClients implements KeyListener, BlockingWrites {
   private readonly specs = new Map<SpecBase, LocalSpec>();
   /** Monotonic time at which a command for a client of this node began to run, or null. */
   private servingSinceMs: number | null = null;
+  /** The wait whose command is running, and whose push messages are held back, or null. */
+  private serving: WaitingClient | null = null;
   /** Identifies the users with which the rights of all clients were last checked. */
   private usersMark = 0;
   /** Monotonic time at which a client was last given an element that left its key. */
@@ -504,11 +506,23 @@ export class WaitingClients implements KeyListener, BlockingWrites {
 
   // KeyListener
 
-  handingOut(owner: string): void {
-    if (owner === this.owner) this.servingSinceMs = this.parts.clock.monotonicMs();
+  handingOut(owner: string, wait: number): void {
+    if (owner !== this.owner) return;
+    this.servingSinceMs = this.parts.clock.monotonicMs();
+    const waiting = this.waits.get(wait);
+    if (waiting === undefined || waiting.isAnswered) return;
+    // As with any other command, the invalidations that it causes follow its reply.
+    waiting.client.replies.holdPushes();
+    this.serving = waiting;
   }
 
   handedOut(owner: string, wait: number, answer: string | null, attempt?: string): void {
+    this.takeAnswer(owner, wait, answer, attempt);
+    if (this.serving?.isAnswered === false) this.serving.client.replies.end();
+    this.serving = null;
+  }
+
+  private takeAnswer(owner: string, wait: number, answer: string | null, attempt?: string): void {
     const served = owner === this.owner ? this.waits.get(wait) : undefined;
     if (served !== undefined && this.servingSinceMs !== null) {
       served.servedMs = this.parts.clock.monotonicMs() - this.servingSinceMs;

@@ -49,6 +49,11 @@ export class ReplyQueue {
     return this.sink;
   }
 
+  /** Holds push messages back until end(), because a reply is decided but not written yet. */
+  holdPushes(): void {
+    this.isReplying = true;
+  }
+
   /** Ends the reply and appends the push messages that arrived while it was written. */
   end(): void {
     this.isReplying = false;
