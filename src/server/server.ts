@@ -44,6 +44,7 @@ import { PubSub } from './pushes/pubsub.js';
 import { ServerScriptHost } from './pushes/server-script-host.js';
 import { announceLeaders } from './pushes/switch-master.js';
 import { Tracking } from './pushes/tracking.js';
+import { ShownRole } from './shown-role.js';
 import { shutDown } from './shutdown.js';
 import { countReplicas, replicasWith } from './stored-writes.js';
 
@@ -235,13 +236,15 @@ function createBasics(options: ServerOptions) {
   const { nodeId, group, sharedSettings, clock, chance, settings, others, onFault } = options;
   const clients = new Map<number, Client>();
   const live = new LiveSettings(settings, sharedSettings);
+  const requests = new NodeRequests(nodeId, others);
   return {
     /** The clients of this node, by id. */
     clients,
     live,
     table: new CommandTable(),
     extensions: new Extensions(),
-    requests: new NodeRequests(nodeId, others),
+    requests,
+    shownRole: new ShownRole({ group, clock, live, requests }),
     faults: new Faults({ clock, onFault }),
     clientScheduler: new ClientScheduler(clock),
     senders: new Senders(nodeId, chance),

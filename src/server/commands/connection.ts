@@ -20,6 +20,7 @@ import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { Monitors } from '../pushes/monitors.js';
 import type { PubSub } from '../pushes/pubsub.js';
 import type { Tracking } from '../pushes/tracking.js';
+import type { ShownRole } from '../shown-role.js';
 import { redisVersion } from './info.js';
 import { moduleList } from './modules.js';
 
@@ -30,6 +31,7 @@ export interface ConnectionCommandParts {
   readonly sharedSettings: SharedSettings;
   readonly dispatcher: Dispatcher;
   readonly acl: Acl;
+  readonly shownRole: ShownRole;
   readonly live: Pick<LiveSettings, 'isStandalone'>;
   readonly monitors: Monitors;
   readonly pubsub: PubSub;
@@ -271,7 +273,7 @@ function hello(
     proto: options.protocol,
     id: client.id,
     mode: parts.live.isStandalone ? 'standalone' : 'cluster',
-    role: parts.group.isLeader || parts.live.isStandalone ? 'master' : 'replica',
+    role: parts.shownRole.isMasterFor(client) ? 'master' : 'replica',
     modules: moduleList,
     availability_zone: zone,
   });

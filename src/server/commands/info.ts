@@ -21,6 +21,7 @@ import type { ServerStats } from '../metrics/stats.js';
 import type { UsageMeter } from '../metrics/usage.js';
 import type { PubSub } from '../pushes/pubsub.js';
 import type { Tracking } from '../pushes/tracking.js';
+import type { ShownRole } from '../shown-role.js';
 import { moduleInfo } from './modules.js';
 import { lastSaveSeconds } from './persistence.js';
 
@@ -35,6 +36,7 @@ export interface InfoCommandParts {
   readonly settings: SettingsAccess;
   readonly clock: Clock;
   readonly clients: ReadonlyMap<number, Client>;
+  readonly shownRole: ShownRole;
   readonly live: LiveSettings;
   readonly acl: Acl;
   readonly stats: ServerStats;
@@ -469,7 +471,7 @@ function replication(parts: InfoCommandParts, client: Client): Fields {
   const { report, nodeId } = parts;
   const group = seenBy(client, parts.group);
   const { isStandalone } = parts.live;
-  const isMaster = group.isLeader || isStandalone;
+  const isMaster = parts.shownRole.isMasterFor(client);
   const leader = leaderNode(group);
   const offset = selfNode(group)?.offset ?? 0;
   const received = report.receivedBytes();

@@ -14,14 +14,17 @@ import {
 import type { Args } from '../../resp/args.js';
 import { type Fields, type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Client } from '../clients/client.js';
 import type { LiveSettings } from '../live-settings.js';
-import { container, type LocalSpec, local } from '../local-spec.js';
+import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
 import { masterName } from '../pushes/switch-master.js';
+import type { ShownRole } from '../shown-role.js';
 
 /** The parts of the server that these commands use. */
 export interface SentinelCommandParts {
   readonly nodeId: string;
   readonly group: Group;
+  readonly shownRole: ShownRole;
   readonly live: Pick<LiveSettings, 'isStandalone'>;
 }
 
@@ -39,16 +42,14 @@ export function sentinelCommands(parts: SentinelCommandParts): LocalSpec[] {
     name: string,
     summary: string,
     unknown: (reply: ReplySink) => void,
-    run: (reply: ReplySink, seen: GroupView) => void,
+    run: (reply: ReplySink, seen: GroupView, client: Client) => Outcome,
   ) =>
-    local(name, 3, { ...shared, summary, syntax: 'master-name' }, (client, args, reply) => {
-      if (isMaster(args)) run(reply, seenBy(client, group));
-      else unknown(reply);
-    });
+    local(name, 3, { ...shared, summary, syntax: 'master-name' }, (client, args, reply) =>
+      isMaster(args) ? run(reply, seenBy(client, group), client) : unknown(reply),
+    );
   const replicas = (name: string) =>
-    about(name, 'Lists the replicas of a master.', noSuchMaster, (reply, seen) =>
-      // Clients would refuse a replica that says that it is a master.
-      list(parts.live.isStandalone ? [] : replicaNodes(seen), 'slave', seen, reply),
+    about(name, 'Lists the replicas of a master.', noSuchMaster, (reply, seen, client) =>
+      listReplicas(parts, client, seen, reply),
     );
   return [
     container('sentinel', { ...shared, summary: 'A container for Sentinel commands.' }, [
@@ -91,6 +92,22 @@ export function sentinelCommands(parts: SentinelCommandParts): LocalSpec[] {
       ),
     ]),
   ];
+}
+
+/** Leaves out nodes that would call themselves masters, because clients refuse such replicas. */
+function listReplicas(
+  { live, shownRole }: SentinelCommandParts,
+  client: Client,
+  seen: GroupView,
+  reply: ReplySink,
+): Outcome {
+  if (!live.isStandalone) return list(replicaNodes(seen), 'slave', seen, reply);
+  // A transaction cannot wait for other nodes.
+  if (client.session.queued !== null) return reply.array(0);
+  return shownRole.announce(client).then((ids) => {
+    const ready = replicaNodes(seen).filter(({ id }) => ids.has(id));
+    list(ready, 'slave', seen, client.reply);
+  });
 }
 
 function isMaster(args: Args): boolean {

@@ -1,7 +1,7 @@
 /** TIME, ROLE, LOLWUT, SHUTDOWN, TGCACHE and MODULE. */
 
 import type { Group, GroupReport } from '../../group/group.js';
-import { type GroupView, leaderNode, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
+import { leaderNode, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { writeValue } from '../../resp/reply-fields.js';
@@ -11,6 +11,7 @@ import type { Client } from '../clients/client.js';
 import type { Extensions } from '../extensions.js';
 import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
+import type { ShownRole } from '../shown-role.js';
 import { type ClusterCommandParts, slotsForTools } from './cluster.js';
 import { redisVersion } from './info.js';
 import { type MemberCommandParts, memberCommands } from './member.js';
@@ -25,6 +26,7 @@ export interface ServerCommandParts
     OnceCommandParts,
     TokenCommandParts {
   readonly extensions: Extensions;
+  readonly shownRole: ShownRole;
   readonly live: Pick<LiveSettings, 'isStandalone'>;
   readonly onShutdown: () => void;
   readonly group: Group;
@@ -63,7 +65,7 @@ export function serverCommands(parts: ServerCommandParts): LocalSpec[] {
         since: '2.8.12',
         summary: 'Returns the replication role.',
       },
-      (client, _args, reply) => role(seenBy(client, parts.group), parts.live.isStandalone, reply),
+      (client, _args, reply) => role(parts, client, reply),
     ),
     local(
       'lolwut',
@@ -174,14 +176,15 @@ function art(): string {
 }
 
 /** Implements ROLE. */
-function role(group: GroupView, isStandalone: boolean, reply: ReplySink): void {
+function role(parts: ServerCommandParts, client: Client, reply: ReplySink): void {
+  const group = seenBy(client, parts.group);
   const offset = selfNode(group)?.offset ?? 0;
-  if (isStandalone) return writeValue(reply, ['master', offset, []]);
-  if (!group.isLeader) {
+  if (!parts.shownRole.isMasterFor(client)) {
     const leader = leaderNode(group);
     const state = leader === null ? 'connect' : 'connected';
     return writeValue(reply, ['slave', leader?.host ?? '', leader?.port ?? 0, state, offset]);
   }
+  if (parts.live.isStandalone) return writeValue(reply, ['master', offset, []]);
   const replicas = replicaNodes(group).filter((node) => node.connected);
   const rows = replicas.map((node) => [node.host, String(node.port), String(node.offset)]);
   writeValue(reply, ['master', offset, rows]);
