@@ -126,6 +126,7 @@ export class Dispatcher {
     const spec = resolve(named, args, client.session.queued !== null);
     if (typeof spec === 'string') return this.refuse(client, spec, named);
     if (spec === this.once) return this.dispatchOnce(client, spec, args);
+    client.lastSpec = spec;
     if (!client.isAuthenticated && !spec.flags.includes('no_auth')) {
       return this.refuse(client, noAuth, spec);
     }
@@ -161,7 +162,6 @@ export class Dispatcher {
       return this.enqueue(client, spec, args);
     }
     if (client.isBehind && !hasShortReply(spec)) return 'unread';
-    client.lastSpec = spec;
     return this.execute(client, spec, args);
   }
 

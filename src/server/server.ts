@@ -188,6 +188,7 @@ function createParts(options: ServerOptions) {
     clients,
     table,
     describe,
+    unsubscribe: (client: Client) => pubsub.forget(client),
   });
   const dispatcher = new Dispatcher({
     nodeId,

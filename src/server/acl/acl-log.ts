@@ -40,20 +40,16 @@ export class AclLog {
     const [known] = at < 0 ? [] : this.entries.splice(at, 1);
     const { id = this.nextId++, count = 0, createdMs = nowMs } = known ?? {};
     this.entries.unshift({ ...event, id, count: count + 1, createdMs, updatedMs: nowMs });
-    this.trim();
+    // A lower limit removes nothing until the next event.
+    if (this.entries.length > this.entriesMax()) this.entries.length = this.entriesMax();
   }
 
   newest(count: number): readonly AclLogEntry[] {
-    this.trim();
     return this.entries.slice(0, count);
   }
 
   clear(): void {
     this.entries = [];
-  }
-
-  private trim(): void {
-    if (this.entries.length > this.entriesMax()) this.entries.length = this.entriesMax();
   }
 }
 

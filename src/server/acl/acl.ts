@@ -65,6 +65,8 @@ export interface AclParts {
   readonly table: { readonly all: readonly ListedCommand[] };
   /** Describes a client for ACL LOG. */
   describe(client: AclClient): string;
+  /** Ends all subscriptions of a client. */
+  unsubscribe(client: AclClient): void;
 }
 
 /** The initial rules of the default user (Redis: ACLCreateDefaultUser). */
@@ -523,9 +525,12 @@ export class Acl {
     for (const client of [...this.parts.clients.values()]) {
       const { user } = client.session;
       const isGone = changed.has(user) && user.deleted;
-      // A client that deletes its own user still receives the reply.
-      if (isGone && client.stall === 'busy') client.finish();
-      else if (isGone || !client.subscriptions.areAllowed(changed)) client.close();
+      if (!isGone && client.subscriptions.areAllowed(changed)) continue;
+      // A client that changes its own user still receives the reply, but no more messages.
+      if (client.stall === 'busy' && (isGone || client.lastSpec?.container === 'acl')) {
+        this.parts.unsubscribe(client);
+        client.finish();
+      } else client.close();
     }
   }
 
