@@ -111,8 +111,9 @@ export function filteredClients(
 ): readonly Client[] | string {
   const { idMin, badId } = rulesOf[command];
   let skipsOwn: boolean = rulesOf[command].skipsOwn;
-  /** If a filter is given twice, the last one counts. */
+  /** If a filter is given twice, the last one counts. Only ids add up. */
   const filters = new Map<string, Matches>();
+  const [wanted, unwanted] = [new Set<number>(), new Set<number>()];
   for (let at = 2; at < args.count; at += 2) {
     if (at + 1 >= args.count) return syntaxError;
     const [word, value] = [args.text(at, shownMax).toUpperCase(), args.text(at + 1)];
@@ -126,7 +127,8 @@ export function filteredClients(
     if (name === 'ID') {
       const texts = [value];
       while (at + 2 < args.count && isInteger(args.text(at + 2))) texts.push(args.text(++at + 1));
-      const ids = new Set(texts.map(Number));
+      const ids = word === 'ID' ? wanted : unwanted;
+      for (const text of texts) ids.add(Number(text));
       const isValid = texts.every((text) => isInteger(text) && Number(text) >= idMin);
       matches = isValid ? ({ id }) => ids.has(id) : badId;
     } else matches = (ages.get(word) ?? properties.get(name))?.(value, parts) ?? syntaxError;

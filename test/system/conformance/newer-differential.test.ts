@@ -100,6 +100,7 @@ it('CLIENT LIST and CLIENT KILL choose the clients that Valkey chooses', async (
     ...['IP 127.0.0.1', 'NOT-IP 127.0.0.1', 'NOT-ADDR x', 'LADDR x', 'CAPA r', 'NOT-CAPA r'],
     ...['IDLE 900', 'IDLE 0', 'MAXAGE 900', 'MAXAGE x', 'NOT-IDLE 1', 'SKIPME yes', 'SKIPME x'],
     ...['ID $0 $2', 'NOT-ID $0 $1 DB 0', 'NAME a NAME b', 'NAME'],
+    ...['ID $0 ID $2', 'NOT-ID $0 NOT-ID $1', 'ID $0 NOT-ID $0 ID $1'],
   ];
   const chosen = async (server: { readonly port: number }) => {
     const setups = [
