@@ -140,6 +140,11 @@ export interface KeySpec {
    * that needs most permissions.
    */
   readonly useOf?: (args: Args) => KeyUse;
+  /**
+   * Returns the use for COMMAND GETKEYSANDFLAGS, if Redis asks for fewer permissions than `useOf`.
+   * It lets users compare a value that they may not read, which reveals the value.
+   */
+  readonly shownUseOf?: (args: Args) => KeyUse;
 }
 
 export type CommandGroup =

@@ -73,6 +73,13 @@ function countedKeys(countAt: number | undefined, args: Args): number {
   return Number(parseInt64(args.bytes, args.start(countAt), args.end(countAt)) ?? 0);
 }
 
+/** Returns true if the command gives a number of keys that is not positive, or that it lacks. */
+export function hasWrongKeyCount({ keys }: Pick<SpecBase, 'keys'>, args: Args): boolean {
+  if (keys.countAt === undefined) return false;
+  const count = countedKeys(keys.countAt, args);
+  return count < 1 || keys.first + (count - 1) * keys.step >= args.count;
+}
+
 /** Returns the keys as latin1 text. */
 export function keyTexts(spec: Pick<SpecBase, 'keys'>, args: Args): string[] {
   return keyPositions(spec, args).map((index) => args.text(index));

@@ -70,6 +70,11 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['restore', 'Unpacks at most 1,024 MB of compressed strings.'],
   ['set', 'Has `IFEQ`, `IFNE`, `IFDEQ` and `IFDNE` of later releases.'],
   ['delifeq delex msetex increx digest', 'As in later releases of Redis or Valkey.'],
+  [
+    'set delex',
+    'A condition on the value needs the permission to read the key, because it reveals the ' +
+      'value. Redis does not ask for it, and `COMMAND GETKEYSANDFLAGS` answers as there.',
+  ],
   ['bitop', 'Has `DIFF`, `DIFF1`, `ANDOR` and `ONE` of Redis 8.8.'],
   ['bitcount', 'Accepts a start without an end.'],
   ['hrandfield srandmember zrandmember', 'Repeats at most 100,000 members.'],

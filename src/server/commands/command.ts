@@ -13,7 +13,13 @@ import {
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { fullName, type KeySpec, type KeyUse } from '../../statemachine/command-spec.js';
 import { noKeys, oneKey } from '../../statemachine/commands/spec-helpers.js';
-import { keyPositions, storedUse, useOfKey, usesOf } from '../../statemachine/key-arguments.js';
+import {
+  hasWrongKeyCount,
+  keyPositions,
+  storedUse,
+  useOfKey,
+  usesOf,
+} from '../../statemachine/key-arguments.js';
 import { type AnySpec, arityFits, type CommandTable, subcommandsOf } from '../command-table.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { withoutAttempt } from '../once.js';
@@ -263,7 +269,9 @@ function callIn(parts: CommandCommandParts, given: Args): Call | string {
   if (!arityFits(spec.arity, args.count)) {
     return 'ERR Invalid number of arguments specified for command';
   }
-  return { spec, args, keys: keyPositions(spec, args) };
+  if (!hasWrongKeyCount(spec, args)) return { spec, args, keys: keyPositions(spec, args) };
+  const needsKeys = !spec.flags.includes('no_mandatory_keys');
+  return needsKeys ? 'ERR Invalid arguments specified for command' : { spec, args, keys: [] };
 }
 
 function getKeys(parts: CommandCommandParts, given: Args, reply: ReplySink): void {
@@ -282,6 +290,7 @@ function getKeysAndFlags(parts: CommandCommandParts, given: Args, reply: ReplySi
   for (const [nth, index] of keys.entries()) {
     reply.array(2);
     reply.bulk(args.bytes, args.start(index), args.end(index));
-    writeValue(reply, statuses(useOfKey(spec, args, nth).split(' ')));
+    const use = spec.keys.shownUseOf?.(args) ?? useOfKey(spec, args, nth);
+    writeValue(reply, statuses(use.split(' ')));
   }
 }

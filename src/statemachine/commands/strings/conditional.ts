@@ -111,6 +111,7 @@ export const conditionalCommands: readonly KeyspaceSpec[] = [
       keys: {
         ...withKeyUses(oneKey, 'RW access delete'),
         useOf: (args) => (args.count === 2 ? 'RM delete' : 'RW access delete'),
+        shownUseOf: (args) => (args.count === 2 ? 'RM delete' : 'RW delete'),
       },
       since: '8.4.0',
       complexity: 'O(N)',

@@ -12,6 +12,10 @@ import { conditionAt, valueConditionHolds } from './value-condition.js';
 const setKeys: KeySpec = {
   ...withKeyUses(oneKey, 'RW access update'),
   useOf: (args) => (returnsOldValue(args) ? 'RW access update' : 'OW update'),
+  shownUseOf: (args) => {
+    for (let at = 3; at < args.count; at++) if (args.is(at, 'GET')) return 'RW access update';
+    return returnsOldValue(args) ? 'RW update' : 'OW update';
+  },
 };
 
 /**
