@@ -248,8 +248,10 @@ export function fullName({
   return unnamed === true ? container : `${container}|${name}`;
 }
 
-/** What is known about scripts before they run. */
+/** What all commands can know about scripts. */
 export interface KnownScripts {
+  /** True while a script or function runs. */
+  readonly isRunning: boolean;
   /** Returns true if the script in argument `at` cannot take long. */
   isQuick(args: Args, at: number): boolean;
   /** Does the same for a script that is named by its SHA-1. */

@@ -7,6 +7,8 @@ import type { Args } from '../../resp/args.js';
 import type { ReadContext } from '../command-spec.js';
 
 export const newerLevel = 6;
+/** From this level on, refusals and rare results that differ in Redis 8.8 are as there. */
+export const redis8Level = 7;
 
 /** Returns the level whose options a read accepts. Only a logged one must be equal on all nodes. */
 export const levelOfRead = ({ isApplied, level }: Pick<ReadContext, 'isApplied' | 'level'>) =>

@@ -112,6 +112,11 @@ const simple: Readonly<Record<string, Simple>> = {
   spublish: publish('shard'),
 };
 
+/** The numbers of arguments of those that have a fixed one, with the name. */
+const simpleArities: ReadonlyMap<string, number> = new Map(
+  Object.entries({ echo: 2, time: 1, select: 2, publish: 3, spublish: 3 }),
+);
+
 /** DEBUG PROTOCOL, to test how scripts convert replies. */
 const sample: Simple = (_run, words, reply) => {
   const name = words[2]!.toLowerCase();
@@ -163,6 +168,12 @@ export class ScriptCommands {
     return isOutside(words[0]!.toLowerCase(), this.level) ? null : this.specOf(words);
   }
 
+  /** Returns true if scripts can send this command, but not with this number of arguments. */
+  hasWrongCount(words: readonly string[]): boolean {
+    const arity = this.sent(words)?.arity ?? simpleArities.get(words[0]!.toLowerCase());
+    return arity !== undefined && !fitsArity(arity, words.length);
+  }
+
   /** Returns a command that was found by its first word alone. */
   knownAs(word: string): KeyspaceSpec | undefined {
     return this.known.get(word);
@@ -211,7 +222,7 @@ function publish(kind: ScriptMessage['kind']): Simple {
   };
 }
 
-function fitsArity({ arity }: KeyspaceSpec, count: number): boolean {
+function fitsArity(arity: number, count: number): boolean {
   return arity >= 0 ? count === arity : count >= -arity;
 }
 
@@ -251,7 +262,7 @@ function execute(
   words: readonly string[],
   reply: ReplySink,
 ): string | null {
-  if (!fitsArity(spec, words.length)) return wrongCount;
+  if (!fitsArity(spec.arity, words.length)) return wrongCount;
   if (spec.flags.includes('noscript')) return 'ERR This Redis command is not allowed from script';
   const args = run.args.of(words);
   const refusal = run.rights && refusalOf(run.rights, fullName(spec), args);

@@ -4,7 +4,7 @@ import { limits } from '../../limits.js';
 import { textOfFraction } from '../../resp/double-text.js';
 import { sha1Hex } from '../bytes/sha1.js';
 import { CapacityError } from '../capacity-error.js';
-import { newerLevel } from '../commands/newer-options.js';
+import { newerLevel, redis8Level } from '../commands/newer-options.js';
 import type { Arguments } from '../lua/library/arguments.js';
 import { define } from '../lua/library/library.js';
 import { type Machine, textOf } from '../lua/machine.js';
@@ -227,6 +227,9 @@ export class RedisLibrary {
     const words = this.words(given);
     const name = commands.nameOf(words);
     if (name === null) throw this.failure('Invalid command passed to redis.acl_check_cmd()');
+    if (commands.level >= redis8Level && commands.hasWrongCount(words)) {
+      throw this.failure('Wrong number of args for redis.acl_check_cmd()');
+    }
     const running = run();
     return running?.rights?.allows(name, running.args.of(words)) ?? true;
   }

@@ -45,6 +45,7 @@ export class Scripts implements KnownScripts {
   rights: Rights | null = null;
   /** Receives the effects of scripts on this node. */
   host = noHost;
+  isRunning = false;
   private readonly args = new ScriptArgs();
   /** The Lua machines, oldest first. */
   private readonly engines: Engine[] = [];
@@ -201,7 +202,9 @@ export class Scripts implements KnownScripts {
     const running = this.prepare(context, writes, flags);
     if (typeof running === 'string') return reply.error(running);
     engine.setArguments(given);
+    this.isRunning = true;
     const value = engine.run(sha, running, () => first(main()));
+    this.isRunning = false;
     engine.reply(value, reply);
   }
 
@@ -217,7 +220,9 @@ export class Scripts implements KnownScripts {
     if (found === null) return reply.error('ERR Function not found');
     const running = this.prepare(context, writes, found.flags);
     if (typeof running === 'string') return reply.error(running);
+    this.isRunning = true;
     this.functions.run(found, given, running, reply);
+    this.isRunning = false;
   }
 
   /** Returns an error text if the flags of the script do not allow this call. */

@@ -13,6 +13,7 @@ import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
 import { ListItems } from '../../keyspace/trees/list-items.js';
 import { wrongType } from '../key-access.js';
 import { chooseEncoding, growing, listLevel } from '../lists/list-values.js';
+import { levelOfRead, redis8Level } from '../newer-options.js';
 import { oneKey, readSpec, writeSpec } from '../spec-helpers.js';
 import { sendStreamed } from '../streamed-replies.js';
 import { handleOf, storeTree } from '../tree-access.js';
@@ -65,6 +66,12 @@ function lookUps(options: SortOptions, count: number): number {
   return weighed + options.gets.length * limited(options, count).count;
 }
 
+/** As in Redis, scripts and STORE get the members of a set in an order without chance. */
+function withFixedOrder(options: SortOptions, members: Members): SortOptions {
+  const isArbitrary = !options.isSorted && !members.isOrdered;
+  return isArbitrary ? { ...options, by: 0, isSorted: true, isAlpha: true } : options;
+}
+
 function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortOptions): void {
   const members = openMembers(context, args, reply, options);
   if (members === undefined) return;
@@ -77,7 +84,9 @@ function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortO
     );
   }
   const isLong = members.collection.tree.charge > limits.streamedPieceBytes;
-  sendStreamed(new SortReply(new Sorting(context, args, options, members)), isLong, reply);
+  const isFixed = context.scripts.isRunning && levelOfRead(context) >= redis8Level;
+  const used = isFixed ? withFixedOrder(options, members) : options;
+  sendStreamed(new SortReply(new Sorting(context, args, used, members)), isLong, reply);
 }
 
 /** SORT ... STORE writes the result to a list. */
@@ -89,10 +98,7 @@ function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void
   const result = context.keyspace.collection(ListItems);
   if (members === null) result.create();
   else {
-    // As in Redis, the members of a set are stored in an order that does not depend on chance.
-    const isArbitrary = !options.isSorted && !members.isOrdered;
-    const used = isArbitrary ? { ...options, by: 0, isSorted: true, isAlpha: true } : options;
-    const sorting = new Sorting(context, args, used, members);
+    const sorting = new Sorting(context, args, withFixedOrder(options, members), members);
     const error = sorting.finish();
     if (error !== null) return reply.error(error);
     // The members have been read, so their object can be used for the result.

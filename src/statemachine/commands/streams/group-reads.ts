@@ -249,7 +249,9 @@ function infoStream(context: ReadContext, args: Args, reply: ReplySink): void {
 function producerFacts(context: ReadContext, { producers }: StreamItems) {
   const { settings } = producers;
   if (settings === null) return [];
-  const counts = producers.countsFrom(oldestKept(settings, wallMs(context)));
+  // The time of the log stands still while no client writes.
+  const unixMs = Math.floor(context.clockMs + context.keyspace.wallAheadMs);
+  const counts = producers.countsFrom(oldestKept(settings, unixMs));
   return Object.entries({
     ...{ 'idmp-duration': settings.seconds, 'idmp-maxsize': settings.messagesMax },
     ...{ 'pids-tracked': counts.producers, 'iids-tracked': counts.messages },

@@ -7,7 +7,7 @@ import { parseInt64 } from '../../bytes/numbers.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { removeKey } from '../key-access.js';
-import { levelIf, levelOfRead, newerLevel } from '../newer-options.js';
+import { levelIf, levelOfRead, newerLevel, redis8Level } from '../newer-options.js';
 import {
   notAnInteger,
   oneKey,
@@ -87,18 +87,24 @@ function countRange(args: Args, level: number): BitRange | null | string {
   const from = integerAt(args, 2);
   const to = args.count === 3 ? -1 : integerAt(args, 3);
   if (from === null || to === null) return notAnInteger;
-  if (from < 0 && to < 0 && from > to) return null;
   const inBits = countsInBits(args, 4);
+  if (inBits === null && level >= redis8Level) return syntaxError;
+  if (from < 0 && to < 0 && from > to) return null;
   return inBits === null ? syntaxError : { from, to, inBits };
 }
 
-/** As in Redis, the range is only checked if the key exists. */
+/** Returns true for the error of a range, unless that is only reported if the key is a string. */
+function failsAtOnce(context: ReadContext, range: BitRange | string | null): boolean {
+  return typeof range === 'string' && levelOfRead(context) >= redis8Level;
+}
+
 function bitCount(context: ReadContext, args: Args, reply: ReplySink): void {
+  const range = countRange(args, levelOfRead(context));
+  if (failsAtOnce(context, range)) return reply.error(range as string);
   const { keyspace } = context;
   const slot = findString(context, args, 1, reply);
   if (slot === null) return;
   if (slot === ABSENT) return reply.integer(0);
-  const range = countRange(args, levelOfRead(context));
   if (typeof range === 'string') return reply.error(range);
   const bits = range === null ? null : bitsWithin(range, keyspace.valueLength(slot));
   if (bits === null) return reply.integer(0);
@@ -154,11 +160,12 @@ function bitPos(context: ReadContext, args: Args, reply: ReplySink): void {
   const bit = integerAt(args, 2);
   if (bit === null) return reply.error(notAnInteger);
   if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
+  const range = searchRange(args);
+  if (failsAtOnce(context, range)) return reply.error(range as string);
   const { keyspace } = context;
   const slot = findString(context, args, 1, reply);
   if (slot === null) return;
   if (slot === ABSENT) return reply.integer(bit === 1 ? -1 : 0);
-  const range = searchRange(args);
   if (typeof range === 'string') return reply.error(range);
   const length = keyspace.valueLength(slot);
   const bits = bitsWithin(range, length);

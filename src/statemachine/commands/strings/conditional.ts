@@ -5,11 +5,12 @@ import { parseInt64 } from '../../bytes/numbers.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { checkExpire, dueOf } from '../expire-time.js';
-import { removeKey } from '../key-access.js';
+import { removeKey, wrongType } from '../key-access.js';
+import { redis8Level } from '../newer-options.js';
 import { noCheck, oneKey, readSpec, syntaxError, withKeyUses, writeSpec } from '../spec-helpers.js';
 import { setExpiring } from './set.js';
 import { type StringOptions, stringOptions } from './string-options.js';
-import { findString, peekString } from './string-values.js';
+import { findString, isString, peekString } from './string-values.js';
 import { conditionAt, digestOfValue, valueConditionHolds, valueIs } from './value-condition.js';
 
 const int32Max = 2 ** 31 - 1;
@@ -22,20 +23,23 @@ function deleteIfEqual(context: ApplyContext, args: Args, reply: ReplySink): voi
   reply.integer(equal ? 1 : 0);
 }
 
+const invalidCondition = 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE';
+const notString = 'ERR Key should be of string type if conditions are specified';
+
 function checkDelEx(args: Args): string | null {
   if (args.count === 2) return null;
   if (args.count !== 4) return "ERR wrong number of arguments for 'delex' command";
-  return conditionAt(args, 2) === null
-    ? 'ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE'
-    : null;
+  return conditionAt(args, 2) === null ? invalidCondition : null;
 }
 
 /** Without a condition, DELEX deletes keys of any type. */
 function delEx(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const slot = args.count === 2 ? context.peek(args, 1) : peekString(context, args, 1, reply);
-  if (slot === null) return;
+  const slot = context.peek(args, 1);
   if (slot === ABSENT) return reply.integer(0);
   if (args.count === 4) {
+    if (!isString(context, slot)) {
+      return reply.error(context.level < redis8Level ? wrongType : notString);
+    }
     const condition = { word: conditionAt(args, 2)!, value: 3 };
     const holds = valueConditionHolds(context, args, condition, slot);
     if (typeof holds === 'string') return reply.error(holds);
