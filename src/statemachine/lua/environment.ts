@@ -20,7 +20,8 @@ export interface Environment {
   begin(seed: number): void;
 }
 
-export function environmentOf(machine: Machine): Environment {
+/** `hasArrayMarks` is that of jsonLibrary(). */
+export function environmentOf(machine: Machine, hasArrayMarks = true): Environment {
   const globals = new Table();
   const chance = new Chance();
   const names = new Names();
@@ -32,7 +33,7 @@ export function environmentOf(machine: Machine): Environment {
     table: libraryOf(machine, tableFunctions(machine)),
     math: libraryOf(machine, mathFunctions(chance), mathConstants),
     bit: libraryOf(machine, bitFunctions),
-    cjson: jsonLibrary(machine, json),
+    cjson: jsonLibrary(machine, json, hasArrayMarks),
     cmsgpack: libraryOf(machine, packFunctions, packConstants),
     struct: libraryOf(machine, structFunctions),
   };

@@ -6,6 +6,7 @@
 import { limits } from '../../limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { CapacityError } from '../capacity-error.js';
+import { redis8Level } from '../commands/newer-options.js';
 import { type Environment, environmentOf } from '../lua/environment.js';
 import { define } from '../lua/library/library.js';
 import { Machine } from '../lua/machine.js';
@@ -66,7 +67,7 @@ export class Engine {
   ) {
     const machine = new Machine(level >= revisedLevel);
     this.machine = machine;
-    this.environment = environmentOf(machine);
+    this.environment = environmentOf(machine, level >= redis8Level);
     this.redis = new RedisLibrary({
       machine,
       commands: new ScriptCommands(find, level),

@@ -5,10 +5,13 @@ import { Table } from '../table.js';
 import { Opaque, type Value } from '../value.js';
 
 export const jsonNull = new Opaque('null');
+/** The field of a metatable that makes cjson.encode() write its table as an array. */
+export const arrayMark = '__is_cjson_array';
 
 export interface ReaderSettings {
   readonly decodeDepth: number;
   readonly decodesInvalid: boolean;
+  readonly marksArrays: boolean;
 }
 
 /** Stack space for each nested table. */
@@ -233,6 +236,12 @@ export class JsonReader {
   }
 
   private fillList(table: Table, depth: number): void {
+    if (this.settings.marksArrays) {
+      this.machine.took(valueSteps);
+      table.meta = new Table();
+      table.meta.set(arrayMark, true);
+      table.meta.isFixed = true;
+    }
     if (this.is('T_ARR_END')) return;
     for (;;) {
       table.list.push(this.value(depth + 1));

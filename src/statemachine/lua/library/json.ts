@@ -4,7 +4,7 @@ import { textOfNumber } from '../numbers.js';
 import { Table } from '../table.js';
 import { typeName, type Value } from '../value.js';
 import type { Arguments } from './arguments.js';
-import { JsonReader, jsonNull, levelBytes } from './json-reader.js';
+import { arrayMark, JsonReader, jsonNull, levelBytes } from './json-reader.js';
 import { type Functions, libraryOf } from './library.js';
 
 const escapes: Readonly<Record<string, string>> = {
@@ -39,6 +39,8 @@ export class JsonSettings {
   sparseSafe = 10;
   encodesInvalid: boolean | 'null' = false;
   decodesInvalid = true;
+  /** Whether decoded arrays get a metatable, so that empty ones are encoded as arrays again. */
+  marksArrays = false;
   /** This setting has no effect. */
   keepsBuffer = true;
 
@@ -54,6 +56,7 @@ class Encoder {
   constructor(
     private readonly machine: Machine,
     private readonly settings: JsonSettings,
+    private readonly hasArrayMarks: boolean,
   ) {}
 
   encode(value: Value, depth = 0): string {
@@ -84,9 +87,10 @@ class Encoder {
       throw this.machine.fault(`Cannot serialise, excessive nesting (${depth})`);
     }
     if (depth * levelBytes > this.machine.stackLeft) throw this.machine.fault('stack overflow');
-    const length = this.lengthOfList(table);
+    const isMarked = this.isMarked(table, depth);
+    const length = isMarked ? table.length : this.lengthOfList(table);
     const parts: string[] = [];
-    if (length > 0) {
+    if (isMarked || length > 0) {
       for (let at = 1; at <= length; at++) parts.push(this.encode(table.get(at), depth));
       return `[${parts.join()}]`;
     }
@@ -95,6 +99,18 @@ class Encoder {
       parts.push(`${this.key(key)}:${this.encode(table.valueAt(place), depth)}`);
     }
     return `{${parts.join()}}`;
+  }
+
+  private isMarked({ meta }: Table, depth: number): boolean {
+    if (meta === null || !this.hasArrayMarks) return false;
+    const { machine } = this;
+    const { stackLeft, site } = machine;
+    // The lookup may call a function, which needs its stack space in addition to the encoder's.
+    machine.takeRoom(depth * levelBytes);
+    const mark = machine.index(meta, arrayMark);
+    machine.stackLeft = stackLeft;
+    machine.site = site;
+    return mark !== undefined && mark !== false;
   }
 
   private key(key: Value): string {
@@ -129,7 +145,7 @@ invalidNumbers.set('null', 'null');
 const intMax = 2 ** 31 - 1;
 
 /** The functions that change settings. Each returns the resulting value. */
-function settingFunctions(settings: JsonSettings): Functions {
+function settingFunctions(settings: JsonSettings, hasArrayMarks: boolean): Functions {
   const checked = (given: Arguments, most: number) => {
     settings.isChanged = true;
     if (given.count > most) throw given.fault(most + 1, 'found too many arguments');
@@ -152,7 +168,13 @@ function settingFunctions(settings: JsonSettings): Functions {
     if (found === undefined) throw given.fault(1, `invalid option '${named}'`);
     return found;
   };
+  const markArrays = (given: Arguments) => {
+    checked(given, 1);
+    settings.marksArrays = choice(given, settings.marksArrays, switches);
+    return settings.marksArrays;
+  };
   return {
+    ...(hasArrayMarks ? { decode_array_with_array_mt: markArrays } : {}),
     encode_max_depth: (given) => {
       checked(given, 1);
       settings.encodeDepth = whole(given, 1, settings.encodeDepth, 1);
@@ -196,14 +218,19 @@ function settingFunctions(settings: JsonSettings): Functions {
 /** Steps for creating a library. */
 const librarySteps = 200;
 
-export function jsonLibrary(machine: Machine, settings: JsonSettings): Table {
+/** `hasArrayMarks` is true if metatables can mark tables as arrays, as in Redis 8. */
+export function jsonLibrary(
+  machine: Machine,
+  settings: JsonSettings,
+  hasArrayMarks: boolean,
+): Table {
   const only = (given: Arguments): Value => {
     if (given.count === 1) return given.values[0];
     throw given.fault(1, 'expected 1 argument');
   };
   const functions: Functions = {
     encode: (given) => {
-      const json = new Encoder(machine, settings).encode(only(given));
+      const json = new Encoder(machine, settings, hasArrayMarks).encode(only(given));
       machine.making(json.length);
       return json;
     },
@@ -216,10 +243,10 @@ export function jsonLibrary(machine: Machine, settings: JsonSettings): Table {
       }
       return new JsonReader(machine, settings, text).decode();
     },
-    ...settingFunctions(settings),
+    ...settingFunctions(settings, hasArrayMarks),
     new: () => {
       machine.took(librarySteps);
-      return jsonLibrary(machine, new JsonSettings());
+      return jsonLibrary(machine, new JsonSettings(), hasArrayMarks);
     },
   };
   const constants = { null: jsonNull, _NAME: 'cjson', _VERSION: '2.1.0' };
