@@ -10,6 +10,7 @@ import type {
 } from '../../command-spec.js';
 import { HashItems } from '../../keyspace/trees/hash-items.js';
 import { dueOf, type ExpireUnit } from '../expire-time.js';
+import { redis8Level } from '../newer-options.js';
 import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../spec-helpers.js';
 import {
   expireField,
@@ -22,6 +23,7 @@ import {
   withOptionsFirst,
 } from './field-arguments.js';
 import { changeHash, finds, hashLevel, openHash, shrinking } from './hash-values.js';
+import { conditionsError, noFieldCount } from './option-errors.js';
 
 const described = {
   group: 'hash',
@@ -44,9 +46,13 @@ function conditionOf(args: Args): Condition | null {
   return null;
 }
 
-/** Returns the argument that must be FIELDS. */
-function fieldsAt(args: Args): number {
-  return conditionOf(args) === null ? 3 : 4;
+/** Returns the argument that must be FIELDS. Redis 8.8 accepts a repeated condition. */
+function fieldsAt(args: Args, level: number): number {
+  const condition = conditionOf(args);
+  if (condition === null) return 3;
+  let at = 4;
+  while (level >= redis8Level && at < args.count && args.is(at, condition)) at++;
+  return at;
 }
 
 /** `current` is 0 if the field has no deadline. LT treats that as an infinite one. */
@@ -67,18 +73,22 @@ function allows(condition: Condition | null, current: number, due: number): bool
 
 function hexpire(
   context: ApplyContext,
-  args: Args,
+  given: Args,
   reply: ReplySink,
   unit: ExpireUnit,
   command: string,
 ): void {
+  const { level } = context;
+  const args = withOptionsFirst(given, form, level);
   const argumentError = () =>
     timeError(args, 2, unit, command, context) ??
-    fieldsError(args, fieldsAt(args), 'ERR Parameter `numFields` should be greater than 0');
+    (level < redis8Level
+      ? fieldsError(args, fieldsAt(args, level), noFieldCount)
+      : conditionsError(given, form));
   if (!isValid(context, args, reply, argumentError)) return;
   const deadline = dueOf(context, args, 2, unit);
   const condition = conditionOf(args);
-  const first = fieldsAt(args) + 2;
+  const first = fieldsAt(args, level) + 2;
   changeHash(context, args, reply, (hash) => {
     const outcomes = new Set<string>();
     reply.array(args.count - first);
@@ -108,15 +118,14 @@ function expireSpec(opcode: number, command: string, unit: ExpireUnit, word: str
       keys: withKeyUses(oneKey, 'RW update'),
       resultBytes: (context, given) => {
         const args = withOptionsFirst(given, form, context.level);
-        return longestValue(context, args, fieldsAt(args) + 2);
+        return longestValue(context, args, fieldsAt(args, context.level) + 2);
       },
       levelOf: levelOfOrder(form),
       summary: 'Sets the expiration time of fields of a hash.',
       syntax: `key ${word} [NX | XX | GT | LT] FIELDS numfields field [field ...]`,
     },
     noCheck,
-    (context, args, reply) =>
-      hexpire(context, withOptionsFirst(args, form, context.level), reply, unit, command),
+    (context, args, reply) => hexpire(context, args, reply, unit, command),
   );
 }
 

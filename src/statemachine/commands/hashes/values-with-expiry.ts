@@ -7,7 +7,7 @@ import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { HashItems } from '../../keyspace/trees/hash-items.js';
 import { dueOf, type ExpireUnit, unitAt } from '../expire-time.js';
-import { levelOfParser, newerLevel } from '../newer-options.js';
+import { levelOfParser, newerLevel, redis8Level } from '../newer-options.js';
 import { noCheck, oneKey, syntaxError, withKeyUses, writeSpec } from '../spec-helpers.js';
 import {
   expireField,
@@ -28,6 +28,7 @@ import {
   shrinking,
   updateField,
 } from './hash-values.js';
+import { optionsError } from './option-errors.js';
 
 const described = {
   group: 'hash',
@@ -57,7 +58,7 @@ interface SetOptions {
   first: number;
 }
 
-/** Returns an error text if the arguments are invalid. Errors come in the order of Redis. */
+/** Returns an error text if the arguments are invalid, as members below level 7 do. */
 function setOptions(args: Args, level: number): SetOptions | string {
   const found: SetOptions = {
     ofKey: null,
@@ -158,9 +159,11 @@ function readFieldsAt(args: Args): number {
 function hgetex(context: ApplyContext, given: Args, reply: ReplySink): void {
   const args = withOptionsFirst(given, getForm, context.level);
   const unit = unitAt(args, 2);
-  const argumentError = () =>
-    (unit === null ? null : timeError(args, 3, unit, 'hgetex', context)) ??
-    fieldsError(args, readFieldsAt(args));
+  const argumentError = () => {
+    if (context.level >= redis8Level) return optionsError(given, getForm, 'hgetex', context);
+    const ofTime = unit === null ? null : timeError(args, 3, unit, 'hgetex', context);
+    return ofTime ?? fieldsError(args, readFieldsAt(args));
+  };
   if (!isValid(context, args, reply, argumentError)) return;
   const deadline = unit === null ? 0 : dueOf(context, args, 3, unit);
   const persists = args.is(2, 'PERSIST');
@@ -215,6 +218,7 @@ export const valuesWithExpiry: readonly WriteSpec[] = [
         'PXAT unix-time-milliseconds | KEEPTTL] FIELDS numfields field value [field value ...]',
     },
     (args, level) => {
+      if (level >= redis8Level) return optionsError(args, setForm, 'hsetex');
       const options = checkedSet(args, level);
       return typeof options === 'string' ? options : null;
     },

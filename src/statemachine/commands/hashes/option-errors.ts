@@ -1,0 +1,96 @@
+/**
+ * The errors of Redis 8.8 for HEXPIRE, HGETEX and HSETEX, whose options and fields may come in any
+ * order. The first wrong argument decides the error.
+ */
+import type { Args } from '../../../resp/args.js';
+import type { ReadContext } from '../../command-spec.js';
+import { unitAt } from '../expire-time.js';
+import { integerAt, syntaxError } from '../spec-helpers.js';
+import { type OptionForm, timeError } from './field-arguments.js';
+
+export const noFieldCount = 'ERR Parameter `numFields` should be greater than 0';
+const fieldCountMax = 2 ** 31 - 1;
+
+interface Grammar {
+  readonly form: OptionForm;
+  /** Returns the error if only this number of arguments follows FIELDS, or null. */
+  shortError(left: number): string | null;
+  readonly countError: string;
+  /** Checks an option. Returns the number of its arguments with the word, or an error text. */
+  option(word: string, at: number): number | string;
+}
+
+function firstError(args: Args, grammar: Grammar): string | null {
+  const { first, words } = grammar.form;
+  let hasFields = false;
+  for (let at = first; at < args.count; ) {
+    const word = words.find((each) => args.is(at, each));
+    if (word === undefined) {
+      if (!args.is(at, 'FIELDS')) return `ERR unknown argument: ${args.printed(at)}`;
+      if (hasFields) return 'ERR FIELDS keyword specified multiple times';
+      hasFields = true;
+    }
+    const length =
+      word === undefined ? lengthOfFields(args, at, grammar) : grammar.option(word, at);
+    if (typeof length === 'string') return length;
+    at += length;
+  }
+  return hasFields ? null : 'ERR missing FIELDS argument';
+}
+
+/** Returns the number of arguments from FIELDS to its last field, or an error text. */
+function lengthOfFields(args: Args, at: number, grammar: Grammar): number | string {
+  const error = grammar.shortError(args.count - at - 1);
+  if (error !== null) return error;
+  const count = integerAt(args, at + 1) ?? 0;
+  if (count < 1 || count > fieldCountMax) return grammar.countError;
+  const length = 2 + count * grammar.form.step;
+  return at + length > args.count ? 'ERR wrong number of arguments' : length;
+}
+
+/** Checks what follows the time of HEXPIRE and its variants. Returns an error text or null. */
+export function conditionsError(args: Args, form: OptionForm): string | null {
+  const conditions = new Set<string>();
+  const error = firstError(args, {
+    form,
+    shortError: (left) =>
+      left < 2 ? 'ERR FIELDS requires at least numfields and one field argument' : null,
+    countError: noFieldCount,
+    option(word) {
+      conditions.add(word);
+      return 1;
+    },
+  });
+  return error ?? (conditions.size > 1 ? 'ERR Multiple condition flags specified' : null);
+}
+
+/** Does the same for all arguments of HGETEX and HSETEX. `context` is that of timeError(). */
+export function optionsError(
+  args: Args,
+  form: OptionForm,
+  command: 'hgetex' | 'hsetex',
+  context?: ReadContext,
+): string | null {
+  const ofTime = `EX, PX, EXAT, PXAT or ${command === 'hgetex' ? 'PERSIST' : 'KEEPTTL'}`;
+  const seen = new Set<string>();
+  return firstError(args, {
+    form,
+    shortError: (left) =>
+      left < 1 ? `ERR wrong number of arguments for '${command}' command` : null,
+    countError: 'ERR invalid number of fields',
+    option(word, at) {
+      // Only Valkey has these two.
+      if (word === 'NX' || word === 'XX') {
+        seen.add(word);
+        return seen.has('NX') && seen.has('XX') ? syntaxError : 1;
+      }
+      const choice = word === 'FNX' || word === 'FXX' ? 'FXX or FNX' : ofTime;
+      if (seen.has(choice)) return `ERR Only one of ${choice} arguments can be specified`;
+      seen.add(choice);
+      const unit = unitAt(args, at);
+      if (unit === null) return 1;
+      if (at + 1 === args.count) return 'ERR missing expire time';
+      return timeError(args, at + 1, unit, command, context) ?? 2;
+    },
+  });
+}
