@@ -237,15 +237,17 @@ function notYet(...empty: readonly string[]): Schema {
 }
 
 /**
- * Formats the letters like Redis (keyspaceEventsFlagsToString). "A" does not include "n", so "n" is
- * kept.
+ * Formats the letters like Redis (keyspaceEventsFlagsToString). "A" does not include "n", "o" and
+ * "c", so they are kept. "a" stands for arrays, which do not exist here.
  */
 const eventClasses: Schema = z
   .string()
-  .regex(/^[Ag$lshzxetdnKEm]*$/, { message: "must contain only the letters 'Ag$lshzxeKEtmdn'" })
+  .regex(/^[Ag$lshzxetdanocKEmSTIV]*$/, {
+    message: "must contain only the letters 'Ag$lshzxeKEtmdnocaSTIV'",
+  })
   .transform((text) => {
     const all = text.includes('A') || [...'g$lshzxetd'].every((letter) => text.includes(letter));
-    const order = all ? 'AnKEm' : 'g$lshzxetdnKEm';
+    const order = all ? 'AnocKEmSTIV' : 'g$lshzxetdanocKEmSTIV';
     return [...order].filter((letter) => letter === 'A' || text.includes(letter)).join('');
   });
 

@@ -16,6 +16,7 @@ import {
 } from '../../settings/settings-access.js';
 import { noKeys } from '../../statemachine/commands/spec-helpers.js';
 import { keepSpec } from '../../statemachine/keyspace-commands.js';
+import { raiseLevelSpec } from '../../statemachine/raise-level.js';
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import { clusterEnabled, type LiveSettings } from '../live-settings.js';
@@ -26,6 +27,7 @@ import {
   adoptKeyEvents,
   followKeyEvents,
   keyEventsSetting,
+  levelOfKeyEvents,
   sharedKeyEvents,
 } from './key-events-setting.js';
 
@@ -264,6 +266,12 @@ async function olderMemberError(
   const standalone = { keys: noKeys, name: clusterEnabled, level: standaloneLevel };
   if (values.get(clusterEnabled) === 'no' && olderNodes(group, standalone, args).length > 0) {
     return refusalText('older-member', seen, standalone, args);
+  }
+  const level = levelOfKeyEvents(values.get(keyEventsSetting) ?? '');
+  if (level > group.level) {
+    const raised = await new LogWriter(group, clock).write(raiseLevelSpec, ['raise-level']);
+    const events = { keys: noKeys, name: keyEventsSetting, level };
+    if ('refusal' in raised) return refusalText(raised.refusal, seen, events, args);
   }
   if ((values.get(keepPrefixes) ?? '') === '') return null;
   // Keeping no key is refused if a member runs a version that cannot keep keys.

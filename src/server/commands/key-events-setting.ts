@@ -3,7 +3,9 @@
  * and then subscribe at any node. Until then each node has the value of its flags and file.
  */
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
+import { firstLevel } from '../../levels.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
+import { redis8Level } from '../../statemachine/commands/newer-options.js';
 import type { LiveSettings } from '../live-settings.js';
 
 export const keyEventsSetting = 'notify-keyspace-events';
@@ -14,6 +16,11 @@ interface Parts {
   readonly sharedSettings: SharedSettings;
   readonly settings: SettingsAccess;
   readonly live: Pick<LiveSettings, 'refresh'>;
+}
+
+/** Returns the level from which members know all letters of this value. */
+export function levelOfKeyEvents(value: string): number {
+  return /[aocSTIV]/.test(value) ? redis8Level : firstLevel;
 }
 
 /** Returns what the log stores for this value. */

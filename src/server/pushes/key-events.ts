@@ -3,6 +3,8 @@
  * applies commands. Messages are sent when the reply of the command is complete, at the latest at
  * the end of the event loop iteration, so that none ends up inside a reply.
  */
+
+import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { EventClass, KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import type { LiveSettings } from '../live-settings.js';
@@ -21,13 +23,32 @@ interface KeyEvent {
   /** Latin1 text. */
   readonly key: string;
   readonly database: number;
+  /** Set if the event is for the channels that name fields of hashes. */
+  readonly fields?: readonly string[];
 }
 
-/** The classes that "A" includes: all except "m" and "n". */
+/** The classes that "A" includes: all except "m", "n", "o" and "c". */
 const classesOfA = 'g$lshzxetd';
+/** Redis reports an overwritten key after these events, and before those of other commands. */
+const beforeOverwritten: ReadonlySet<string> = new Set([
+  'rename_from',
+  'rename_to',
+  'copy_to',
+  'restore',
+]);
+
+function textOf(bytes: Uint8Array, start = 0, end = bytes.length): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
+}
+
+const withLength = (text: string) => `${text.length}:${text}`;
 
 export class KeyEvents implements KeyListener {
   private waiting: KeyEvent[] = [];
+  /** The events of an overwritten key, until the event of its command decides their position. */
+  private held: KeyEvent[] = [];
+  /** What the waiting events count towards `limits.eventFieldBytesMax`. */
+  private fieldBytes = 0;
   /** Number of waiting events that come from final changes. */
   private final = 0;
   private scheduled = false;
@@ -35,16 +56,27 @@ export class KeyEvents implements KeyListener {
     this.scheduled = false;
     this.settled();
   };
+  /** These two are separate, so that the keyspace does their work only if the setting asks. */
+  private readonly ofOverwrites: KeyListener = {
+    overwritten: (key, database, isOtherType) => this.holdOverwrite(key, database, isOtherType),
+    settled: () => this.settled(),
+  };
+  private readonly ofFields: KeyListener = {
+    fieldEvent: (name, key, database, fields) => this.addFields(name, key, database, fields),
+    settled: () => this.settled(),
+  };
 
   constructor(private readonly parts: KeyEventsParts) {}
 
-  /**
-   * Listens while the setting contains at least one class of events and at least one of the two
-   * kinds of channels.
-   */
+  /** Listens while the setting contains a class of events, and a kind of channels for it. */
   follow(): void {
     const { live, listeners } = this.parts;
-    listeners.use(this, /[KE]/.test(live.keyEvents) && /[^KE]/.test(live.keyEvents));
+    const flags = live.keyEvents;
+    const wantsKeys = /[KE]/.test(flags) && /[^KESTIV]/.test(flags);
+    const wantsFields = /[STIV]/.test(flags) && /[Ah]/.test(flags);
+    listeners.use(this, wantsKeys || wantsFields);
+    listeners.use(this.ofOverwrites, wantsKeys && /[oc]/.test(flags));
+    listeners.use(this.ofFields, wantsFields);
   }
 
   event(
@@ -55,33 +87,90 @@ export class KeyEvents implements KeyListener {
     end: number,
     database: number,
   ): void {
+    if (this.held.length > 0 && !beforeOverwritten.has(name)) this.release();
     const flags = this.parts.live.keyEvents;
     const chosen = flags.includes(kind) || (flags.includes('A') && classesOfA.includes(kind));
-    if (!chosen || !this.parts.pubsub.hasListeners) return;
-    const key = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start);
-    this.waiting.push({ name, key: key.toString('latin1'), database });
+    if (chosen && this.parts.pubsub.hasListeners) {
+      this.add({ name, key: textOf(bytes, start, end), database });
+    }
+    if (name !== 'rename_from') this.release();
+  }
+
+  private holdOverwrite(bytes: Uint8Array, database: number, isOtherType: boolean): void {
+    const { live, pubsub } = this.parts;
+    if (!pubsub.hasListeners) return;
+    const key = textOf(bytes);
+    if (live.keyEvents.includes('o')) this.held.push({ name: 'overwritten', key, database });
+    if (isOtherType && live.keyEvents.includes('c')) {
+      this.held.push({ name: 'type_changed', key, database });
+    }
+  }
+
+  private release(): void {
+    if (this.held.length === 0) return;
+    for (const event of this.held) this.add(event);
+    this.held = [];
+  }
+
+  private addFields(
+    name: string,
+    key: Uint8Array,
+    database: number,
+    fields: readonly Uint8Array[],
+  ): void {
+    if (!this.parts.pubsub.hasListeners) return;
+    const bytes = fields.reduce((sum, field) => sum + key.length + field.length, 0);
+    if (this.fieldBytes + bytes > limits.eventFieldBytesMax) return;
+    this.fieldBytes += bytes;
+    this.add({ name, key: textOf(key), database, fields: fields.map((field) => textOf(field)) });
+  }
+
+  private add(event: KeyEvent): void {
+    this.waiting.push(event);
     if (this.scheduled) return;
     this.scheduled = true;
     this.parts.clock.endOfIteration(this.flushNow);
   }
 
   undoable(): void {
+    this.release();
     this.final = this.waiting.length;
   }
 
   undone(): void {
+    this.held = [];
     this.waiting.length = this.final;
   }
 
   settled(): void {
+    this.release();
+    this.fieldBytes = 0;
     if (this.waiting.length === 0) return;
     const events = this.waiting;
     this.waiting = [];
-    const flags = this.parts.live.keyEvents;
-    for (const { name, key, database } of events) {
-      if (flags.includes('K')) this.give(`__keyspace@${database}__:${key}`, name);
-      if (flags.includes('E')) this.give(`__keyevent@${database}__:${name}`, key);
+    for (const event of events) {
+      if (event.fields === undefined) this.giveKey(event);
+      else this.giveFields(event, event.fields);
     }
+  }
+
+  private giveKey({ name, key, database }: KeyEvent): void {
+    const flags = this.parts.live.keyEvents;
+    if (flags.includes('K')) this.give(`__keyspace@${database}__:${key}`, name);
+    if (flags.includes('E')) this.give(`__keyevent@${database}__:${name}`, key);
+  }
+
+  private giveFields({ name, key, database }: KeyEvent, fields: readonly string[]): void {
+    const flags = this.parts.live.keyEvents;
+    const at = `@${database}__:`;
+    const list = fields.map(withLength).join();
+    if (flags.includes('S')) this.give(`__subkeyspace${at}${key}`, `${name}|${list}`);
+    if (flags.includes('T')) this.give(`__subkeyevent${at}${name}`, `${withLength(key)}|${list}`);
+    // A line break in the key would make the name of the channel ambiguous.
+    if (flags.includes('I') && !key.includes('\n')) {
+      for (const field of fields) this.give(`__subkeyspaceitem${at}${key}\n${field}`, name);
+    }
+    if (flags.includes('V')) this.give(`__subkeyspaceevent${at}${name}|${key}`, list);
   }
 
   private give(channel: string, payload: string): void {

@@ -32,10 +32,27 @@ function allMembers(listeners: readonly MemberListener[]): MemberListener {
   };
 }
 
+/** Returns those of the costly methods that a listener has, so that the keyspace skips the rest. */
+function allDetails(listeners: readonly KeyListener[]): Partial<KeyListener> {
+  const details: Partial<KeyListener> = {};
+  if (listeners.some((listener) => listener.overwritten !== undefined)) {
+    details.overwritten = (key, database, isOtherType) => {
+      for (const listener of listeners) listener.overwritten?.(key, database, isOtherType);
+    };
+  }
+  if (listeners.some((listener) => listener.fieldEvent !== undefined)) {
+    details.fieldEvent = (name, key, database, fields) => {
+      for (const listener of listeners) listener.fieldEvent?.(name, key, database, fields);
+    };
+  }
+  return details;
+}
+
 function all(listeners: readonly KeyListener[]): KeyListener {
   const members = listeners.flatMap((listener) => listener.members ?? []);
   return {
     ...(members.length === 0 ? {} : { members: allMembers(members) }),
+    ...allDetails(listeners),
     slotChanged(slot) {
       for (const listener of listeners) listener.slotChanged?.(slot);
     },

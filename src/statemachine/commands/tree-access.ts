@@ -59,6 +59,8 @@ export interface TreeKind {
   readonly event: EventClass;
   /** False for commands that only remove members, which must work when memory is full. */
   readonly grows: boolean;
+  /** Called after each event that changeTree() reports for the change. */
+  readonly afterEvent?: (name: string) => void;
 }
 
 /**
@@ -71,7 +73,7 @@ export function changeTree<Opened extends Collection>(
   context: ApplyContext,
   args: Args,
   reply: ReplySink,
-  { code, event, grows }: TreeKind,
+  { code, event, grows, afterEvent }: TreeKind,
   collection: Opened,
   change: (opened: Opened) => string | readonly string[] | null,
   key = 1,
@@ -96,8 +98,10 @@ export function changeTree<Opened extends Collection>(
   } else if (collection.isRemoved || (names === null && collection.count === 0)) {
     keyspace.dropTree(handleOf(collection));
   } else context.put(args, key, handleOf(collection), 0, code);
-  if (typeof names === 'string') context.notify(event, names, args, key);
-  else for (const name of names ?? []) context.notify(event, name, args, key);
+  for (const name of typeof names === 'string' ? [names] : (names ?? [])) {
+    context.notify(event, name, args, key);
+    afterEvent?.(name);
+  }
   if (slot !== ABSENT && collection.isRemoved) removeKey(context, args, key, slot);
 }
 

@@ -44,6 +44,10 @@ export interface KeyListener {
     end: number,
     database: number,
   ): void;
+  /** A new value replaces the whole value of a key. The event of the command follows. */
+  overwritten?(key: Uint8Array, database: number, isOtherType: boolean): void;
+  /** Names the fields of a hash that the event just reported is about. */
+  fieldEvent?(name: string, key: Uint8Array, database: number, fields: readonly Uint8Array[]): void;
   /** A command has changed a consumer group, perhaps without an event. */
   regrouped?(bytes: Uint8Array, start: number, end: number, database: number): void;
   /** A command of the log looked for a key that does not exist. It may have been evicted. */

@@ -140,7 +140,8 @@ export class SpaceReclaimer {
       return 0;
     }
     this.openMembers(slot);
-    const removed = expiring.removeExpired(allowed);
+    const fields: Uint8Array[] | null = this.entries.reportsFields ? [] : null;
+    const removed = expiring.removeExpired(allowed, fields);
     if (removed === 0) {
       this.entries.setMemberDue(slot, expiring.nextDueMs);
       return 0;
@@ -148,6 +149,7 @@ export class SpaceReclaimer {
     this.nums[Num.expiredMembers] = this.nums[Num.expiredMembers]! + removed;
     this.entries.saveTree(slot, expiring);
     this.entries.reportEvent(slot, 'h', 'hexpired');
+    if (fields !== null) this.entries.reportFields(slot, 'hexpired', fields);
     if (expiring.count > 0) return removed;
     this.policy.leaving(slot);
     this.entries.dropEmpty(slot);

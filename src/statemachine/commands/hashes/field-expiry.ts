@@ -8,7 +8,7 @@ import type {
   ReadSpec,
   WriteSpec,
 } from '../../command-spec.js';
-import { HashItems } from '../../keyspace/trees/hash-items.js';
+import type { HashItems } from '../../keyspace/trees/hash-items.js';
 import { dueOf, type ExpireUnit } from '../expire-time.js';
 import { redis8Level } from '../newer-options.js';
 import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../spec-helpers.js';
@@ -22,7 +22,14 @@ import {
   timeError,
   withOptionsFirst,
 } from './field-arguments.js';
-import { changeHash, finds, hashLevel, openHash, shrinking } from './hash-values.js';
+import {
+  type ChangedFields,
+  changeHash,
+  finds,
+  hashLevel,
+  openHash,
+  shrinking,
+} from './hash-values.js';
 import { conditionsError, noFieldCount } from './option-errors.js';
 
 const described = {
@@ -89,7 +96,7 @@ function hexpire(
   const deadline = dueOf(context, args, 2, unit);
   const condition = conditionOf(args);
   const first = fieldsAt(args, level) + 2;
-  changeHash(context, args, reply, (hash) => {
+  changeHash(context, args, reply, (hash, changed) => {
     const outcomes = new Set<string>();
     reply.array(args.count - first);
     for (let at = first; at < args.count; at++) {
@@ -99,6 +106,7 @@ function hexpire(
       } else {
         const outcome = expireField(context, args, at, deadline);
         outcomes.add(outcome);
+        changed?.push(at);
         reply.integer(outcome === 'deleted' ? Result.deleted : Result.done);
       }
     }
@@ -160,8 +168,7 @@ const seconds = (ms: number) => Math.ceil(ms / 1000);
 
 function hpersist(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (!isValid(context, args, reply, () => fieldsError(args, 2))) return;
-  const persist = () => {
-    const hash = context.keyspace.collection(HashItems);
+  const persist = (hash: HashItems, changed: ChangedFields) => {
     let isChanged = false;
     reply.array(args.count - 4);
     for (let at = 4; at < args.count; at++) {
@@ -171,6 +178,7 @@ function hpersist(context: ApplyContext, args: Args, reply: ReplySink): void {
         hash.setDeadline(args.bytes, args.start(at), args.end(at), 0);
         reply.integer(Result.done);
         isChanged = true;
+        changed?.push(at);
       }
     }
     return isChanged ? 'hpersist' : null;

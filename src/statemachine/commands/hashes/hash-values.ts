@@ -53,6 +53,9 @@ const growing: TreeKind = { code: hashCode, event: 'h', grows: true };
 /** The kind for commands that only remove fields. */
 export const shrinking: TreeKind = { ...growing, grows: false };
 
+/** Collects the positions of the fields that a command changes; null if no listener needs them. */
+export type ChangedFields = number[] | null;
+
 /**
  * Changes the hash in argument 1, which is created if necessary. `change` returns the events to
  * report, or null if nothing has changed.
@@ -61,10 +64,20 @@ export function changeHash(
   context: ApplyContext,
   args: Args,
   reply: ReplySink,
-  change: (hash: HashItems) => string | readonly string[] | null,
+  change: (hash: HashItems, changed: ChangedFields) => string | readonly string[] | null,
   kind: TreeKind = growing,
 ): void {
-  changeTree(context, args, reply, kind, context.keyspace.collection(HashItems), change);
+  const { keyspace, database } = context;
+  const hash = keyspace.collection(HashItems);
+  if (keyspace.listener?.fieldEvent === undefined) {
+    return changeTree(context, args, reply, kind, hash, () => change(hash, null));
+  }
+  const changed: number[] = [];
+  const afterEvent = (name: string) => {
+    const fields = changed.map((at) => args.view(at));
+    keyspace.listener?.fieldEvent?.(name, args.view(1), database, fields);
+  };
+  changeTree(context, args, reply, { ...kind, afterEvent }, hash, () => change(hash, changed));
 }
 
 /**

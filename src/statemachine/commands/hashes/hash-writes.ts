@@ -12,7 +12,14 @@ import { addInt64, type Int64, parseInt64 } from '../../bytes/numbers.js';
 import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
 import { noCheck, notAnInteger, oneKey, withKeyUses, writeSpec } from '../spec-helpers.js';
-import { changeHash, hashLevel, setField, shrinking, updateField } from './hash-values.js';
+import {
+  type ChangedFields,
+  changeHash,
+  hashLevel,
+  setField,
+  shrinking,
+  updateField,
+} from './hash-values.js';
 
 const described = { group: 'hash', level: hashLevel, flags: ['denyoom', 'fast'] } as const;
 const updates = withKeyUses(oneKey, 'RW update');
@@ -26,10 +33,11 @@ function checkPairs(name: string): WriteSpec['check'] {
 /** Returns the number of new fields. */
 function setFields(context: ApplyContext, args: Args, reply: ReplySink): number | null {
   let added: number | null = null;
-  changeHash(context, args, reply, (hash) => {
+  changeHash(context, args, reply, (hash, changed) => {
     added = 0;
     for (let at = 2; at < args.count; at += 2) {
       if (setField(hash, args, at, args.bytes, args.start(at + 1), args.end(at + 1))) added++;
+      changed?.push(at);
     }
     return 'hset';
   });
@@ -46,20 +54,23 @@ function hmset(context: ApplyContext, args: Args, reply: ReplySink): void {
 }
 
 function hsetnx(context: ApplyContext, args: Args, reply: ReplySink): void {
-  changeHash(context, args, reply, (hash) => {
+  changeHash(context, args, reply, (hash, changed) => {
     const isHeld = hash.find(args.bytes, args.start(2), args.end(2));
     reply.integer(isHeld ? 0 : 1);
     if (isHeld) return null;
     setField(hash, args, 2, args.bytes, args.start(3), args.end(3));
+    changed?.push(2);
     return 'hset';
   });
 }
 
 function hdel(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const deleteFields = (hash: HashItems) => {
+  const deleteFields = (hash: HashItems, changed: ChangedFields) => {
     let deleted = 0;
     for (let at = 2; at < args.count && hash.count > 0; at++) {
-      if (hash.delete(args.bytes, args.start(at), args.end(at))) deleted++;
+      if (!hash.delete(args.bytes, args.start(at), args.end(at))) continue;
+      deleted++;
+      changed?.push(at);
     }
     reply.integer(deleted);
     return deleted > 0 ? 'hdel' : null;
@@ -83,7 +94,7 @@ function storeNumber(hash: HashItems, args: Args, text: string): void {
 const delta = (args: Args) => parseInt64(args.bytes, args.start(3), args.end(3));
 
 function hincrby(context: ApplyContext, args: Args, reply: ReplySink): void {
-  changeHash(context, args, reply, (hash) => {
+  changeHash(context, args, reply, (hash, changed) => {
     const held = heldValue(hash, args);
     const value: Int64 | null = held === null ? 0 : parseInt64(held, 0, held.length);
     const sum = value === null ? null : addInt64(value, delta(args)!);
@@ -92,6 +103,7 @@ function hincrby(context: ApplyContext, args: Args, reply: ReplySink): void {
     if (sum === null) return null;
     storeNumber(hash, args, String(sum));
     reply.integer(sum);
+    changed?.push(2);
     return 'hincrby';
   });
 }
@@ -103,7 +115,7 @@ function checkFloat(args: Args): string | null {
 }
 
 function hincrbyfloat(context: ApplyContext, args: Args, reply: ReplySink): void {
-  changeHash(context, args, reply, (hash) => {
+  changeHash(context, args, reply, (hash, changed) => {
     const held = heldValue(hash, args);
     const value = held === null ? zero : parseLongDouble(held);
     const by = parseLongDouble(args.view(3)) as LongDouble;
@@ -119,6 +131,7 @@ function hincrbyfloat(context: ApplyContext, args: Args, reply: ReplySink): void
     const text = formatLongDouble(sum);
     storeNumber(hash, args, text);
     reply.text(text);
+    changed?.push(2);
     return 'hincrbyfloat';
   });
 }

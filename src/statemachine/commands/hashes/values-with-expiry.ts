@@ -5,7 +5,7 @@ import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { HashItems } from '../../keyspace/trees/hash-items.js';
+import type { HashItems } from '../../keyspace/trees/hash-items.js';
 import { dueOf, type ExpireUnit, unitAt } from '../expire-time.js';
 import { levelOfParser, newerLevel, redis8Level } from '../newer-options.js';
 import { noCheck, oneKey, syntaxError, withKeyUses, writeSpec } from '../spec-helpers.js';
@@ -20,6 +20,7 @@ import {
   withOptionsFirst,
 } from './field-arguments.js';
 import {
+  type ChangedFields,
   changeHash,
   finds,
   hashLevel,
@@ -123,7 +124,7 @@ function hsetex(context: ApplyContext, given: Args, reply: ReplySink): void {
   const deadline = unit === null ? 0 : dueOf(context, args, timeAt, unit);
   const isNewKey = context.peek(args, 1) === ABSENT;
   let isEmptied = false;
-  changeHash(context, args, reply, (hash) => {
+  changeHash(context, args, reply, (hash, changed) => {
     if (ofKey !== null && isNewKey !== (ofKey === 'NX')) {
       reply.integer(0);
       return null;
@@ -137,12 +138,14 @@ function hsetex(context: ApplyContext, given: Args, reply: ReplySink): void {
     const isPast = unit !== null && deadline <= context.nowMs;
     for (let at = first; at < args.count; at += 2) {
       const value = [args.bytes, args.start(at + 1), args.end(at + 1)] as const;
+      changed?.push(at);
       if (isPast) hash.delete(args.bytes, args.start(at), args.end(at));
       else if (keepsDeadlines) updateField(hash, args, at, ...value);
       else setField(hash, args, at, ...value, deadline);
     }
     reply.integer(1);
     isEmptied = hash.count === 0;
+    if (isNewKey && isEmptied) context.notify('n', 'new', args, 1);
     if (unit === null) return 'hset';
     return ['hset', isPast ? 'hdel' : 'hexpire'];
   });
@@ -168,8 +171,7 @@ function hgetex(context: ApplyContext, given: Args, reply: ReplySink): void {
   const deadline = unit === null ? 0 : dueOf(context, args, 3, unit);
   const persists = args.is(2, 'PERSIST');
   const first = readFieldsAt(args) + 2;
-  const read = () => {
-    const hash = context.keyspace.collection(HashItems);
+  const read = (hash: HashItems, changed: ChangedFields) => {
     let event: string | null = null;
     reply.array(args.count - first);
     for (let at = first; at < args.count; at++) {
@@ -177,9 +179,11 @@ function hgetex(context: ApplyContext, given: Args, reply: ReplySink): void {
       if (!finds(hash, args, at)) continue;
       if (unit !== null) {
         event = expireField(context, args, at, deadline) === 'deleted' ? 'hdel' : 'hexpire';
+        changed?.push(at);
       } else if (persists && hash.deadline !== 0) {
         hash.setDeadline(args.bytes, args.start(at), args.end(at), 0);
         event = 'hpersist';
+        changed?.push(at);
       }
     }
     return event;
@@ -189,13 +193,14 @@ function hgetex(context: ApplyContext, given: Args, reply: ReplySink): void {
 
 function hgetdel(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (!isValid(context, args, reply, () => fieldsError(args, 2))) return;
-  const take = () => {
-    const hash = context.keyspace.collection(HashItems);
+  const take = (hash: HashItems, changed: ChangedFields) => {
     let isChanged = false;
     reply.array(args.count - 4);
     for (let at = 4; at < args.count; at++) {
       replyValue(context, hash, args, at, reply);
-      if (hash.delete(args.bytes, args.start(at), args.end(at))) isChanged = true;
+      if (!hash.delete(args.bytes, args.start(at), args.end(at))) continue;
+      isChanged = true;
+      changed?.push(at);
     }
     return isChanged ? 'hdel' : null;
   };

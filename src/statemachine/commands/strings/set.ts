@@ -6,7 +6,7 @@ import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { checkExpire, dueOf, type ExpireUnit } from '../expire-time.js';
 import { noCheck, oneKey, pairKeys, syntaxError, withKeyUses, writeSpec } from '../spec-helpers.js';
 import { type StringOptions, stringOptions } from './string-options.js';
-import { peekString, replyString } from './string-values.js';
+import { isString, peekString, replyString } from './string-values.js';
 import { conditionAt, valueConditionHolds } from './value-condition.js';
 
 const setKeys: KeySpec = {
@@ -61,7 +61,10 @@ export function setExpiring(
   if (expired) {
     const slot = context.peek(args, key);
     if (slot === ABSENT) context.notify('n', 'new', args, key);
-    else keyspace.remove(slot);
+    else {
+      keyspace.listener?.overwritten?.(args.view(key), context.database, !isString(context, slot));
+      keyspace.remove(slot);
+    }
   } else context.putArgument(args, key, value, dueMs);
   context.notify('$', 'set', args, key);
   context.notify('g', 'expire', args, key);
