@@ -218,6 +218,8 @@ export interface DatabaseInfo {
   readonly database: number;
   readonly keys: number;
   readonly keysWithTtl: number;
+  /** Number of hashes with fields that expire. */
+  readonly timedValues: number;
 }
 
 export interface KeyspaceInfo {
@@ -239,6 +241,9 @@ export interface KeyspaceInfo {
   readonly expired: number;
   /** Number of expired fields of hashes. */
   readonly expiredMembers: number;
+  /** Those of both that no command removed, since this node loaded its state. */
+  readonly activelyExpired: number;
+  readonly activelyExpiredMembers: number;
   readonly evicted: number;
   /** Those of them without a TTL of their own, since clients first waited for a queue. */
   readonly evictedWithoutTtl: number;

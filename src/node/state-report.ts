@@ -153,6 +153,8 @@ export class StateReport implements GroupReport {
       keptBytes: keyspace.keptBytes,
       expired: keyspace.expired,
       expiredMembers: keyspace.expiredMembers,
+      activelyExpired: keyspace.activelyExpired,
+      activelyExpiredMembers: keyspace.activelyExpiredMembers,
       evicted: keyspace.evicted,
       evictedWithoutTtl: keyspace.evictedWithoutTtl,
       hits: machine.hits,
@@ -249,7 +251,12 @@ function databasesOf(keyspace: Keyspace): DatabaseInfo[] {
   for (let database = 0; database < DATABASES_MAX; database++) {
     const keys = keyspace.sizeOf(database);
     if (keys === 0) continue;
-    found.push({ database, keys, keysWithTtl: keyspace.keysWithTtlOf(database) });
+    found.push({
+      database,
+      keys,
+      keysWithTtl: keyspace.keysWithTtlOf(database),
+      timedValues: keyspace.timedValuesOf(database),
+    });
   }
   return found;
 }

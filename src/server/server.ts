@@ -256,6 +256,8 @@ function createBasics(options: ServerOptions) {
     streamedReplies: new StreamedReplies(clock),
     checks: new PeriodicChecks(clock, clients),
     clusterMap: new ClusterMap(group, live),
+    /** The state of BGREWRITEAOF, which INFO shows. */
+    logRewrite: { isRunning: false, savesNext: false },
     /**
      * The address and ports on which this node listens for Redis clients. RespListener sets them. A
      * port that does not exist is 0.

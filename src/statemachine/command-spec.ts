@@ -10,6 +10,7 @@ import type { ReplySink } from '../resp/reply-sink.js';
 import type { HandedOut, Undo } from './handed-out/handed-out.js';
 import type { EventClass } from './keyspace/key-listener.js';
 import type {
+  ExpiryCounts,
   KeepingKeyspace,
   MutableKeyspace,
   MutableTrees,
@@ -291,6 +292,7 @@ export interface ApplyContext extends ReadContext {
   readonly keyspace: MutableKeyspace &
     MutableTrees &
     KeepingKeyspace &
+    ExpiryCounts &
     UndoableChanges &
     StreamedView;
   /** Commands may use the databases below this number, which is a setting. */

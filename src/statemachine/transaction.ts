@@ -101,6 +101,11 @@ export class TransactionBuilder {
     return this.watches.size;
   }
 
+  /** The watched keys, each with its database. */
+  get watchedNames(): Iterable<string> {
+    return this.watches.keys();
+  }
+
   get commandCount(): number {
     return this.commands.length;
   }

@@ -139,6 +139,14 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['pubsub|numsub', 'Includes all nodes, so ask only one.'],
   ['select', 'Clients in cluster mode use only database 0.'],
   ['client|list client|kill', 'Has all filters of Valkey 9.1, also with `NOT-`.'],
+  [
+    'info',
+    '`expired_keys_active` and `expired_subkeys_active` count since the node loaded its data.',
+  ],
+  [
+    'client|list client|info',
+    '`tot-cmds` counts commands when they arrive. `tot-net-in` and `tot-net-out` leave out HTTP.',
+  ],
   ['replicaof slaveof', 'Use [`tgcache-node member`](command-line.md#member).'],
   [
     'tgcache|get',

@@ -104,7 +104,7 @@ export interface ClientParts {
     LiveSettings,
     'normalOutput' | 'pubsubOutput' | 'followerWrites' | 'isStandalone'
   >;
-  readonly stats: { commands: number; noteError(text: string): void };
+  readonly stats: { commands: number; outputDisconnections: number; noteError(text: string): void };
   readonly acl: {
     readonly openLogin: Login;
     refusal(client: Client, spec: SpecBase, args: Args): string | null;
@@ -140,6 +140,9 @@ export class Client implements Origin, Subscriber {
   lastSpec: SpecBase | null = null;
   /** Number of commands that the client has sent. */
   commands = 0;
+  /** Numbers of bytes that its RESP connection has received and sent. */
+  receivedBytes = 0;
+  sentBytes = 0;
   /**
    * Monotonic time in milliseconds at which commands stop waiting for a leader or for free
    * capacity. Later commands share this deadline. 0 if no command has waited since the last one
@@ -522,7 +525,7 @@ export class Client implements Origin, Subscriber {
 
   /** Called when there is output to send, or when the client may be finished. */
   scheduleFlush(): void {
-    if (this.replies.length > this.outputLimit.hardBytes) this.close();
+    if (this.replies.length > this.outputLimit.hardBytes) this.closeAtOutputLimit();
     else this.flushSoon();
   }
 
@@ -576,6 +579,11 @@ export class Client implements Origin, Subscriber {
     this.session.blocked?.end();
     this.link.close();
     this.parts.onClose(this);
+  }
+
+  closeAtOutputLimit(): void {
+    if (!this.closed) this.parts.stats.outputDisconnections++;
+    this.close();
   }
 
   /** Closes the client after an exception in the work `what`, as a reply may be half written. */

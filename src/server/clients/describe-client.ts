@@ -48,6 +48,7 @@ export function describeClient(client: Client, tracking: TrackingModes, nowMs: n
     ['psub', subscriptions.patterns.size],
     ['ssub', subscriptions.shards.size],
     ['multi', session.queued === null ? -1 : session.queued.length],
+    ['watch', session.transaction.watchCount],
     // Like in Redis, the command of a blocked client is no longer in its buffer.
     ['qbuf', session.blocked === null ? client.queryBufferBytes : client.queryBytes],
     ['qbuf-free', 0],
@@ -66,6 +67,9 @@ export function describeClient(client: Client, tracking: TrackingModes, nowMs: n
     ['resp', client.protocol],
     ['lib-name', session.libraryName],
     ['lib-ver', session.libraryVersion],
+    ['tot-net-in', client.receivedBytes],
+    ['tot-net-out', client.sentBytes],
+    ['tot-cmds', client.commands],
   ];
   return fields.map(([name, value]) => `${name}=${value}`).join(' ');
 }

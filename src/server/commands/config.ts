@@ -272,6 +272,7 @@ async function olderMemberError(
     const raised = await new LogWriter(group, clock).write(raiseLevelSpec, ['raise-level']);
     const events = { keys: noKeys, name: keyEventsSetting, level };
     if ('refusal' in raised) return refusalText(raised.refusal, seen, events, args);
+    if (raised.reply instanceof Error) return raised.reply.message;
   }
   if ((values.get(keepPrefixes) ?? '') === '') return null;
   // Keeping no key is refused if a member runs a version that cannot keep keys.

@@ -1,7 +1,7 @@
 /** INFO. The sections and their fields have the order of Redis, followed by those of tgcache. */
 
 import { arch, platform, release, totalmem } from 'node:os';
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group, GroupReport, KeyspaceInfo, SharedSettings } from '../../group/group.js';
 import type { CertificateFacts, LeaseReport } from '../../group/node-reports.js';
 import { leaderNode, redisNodeId, replicaNodes, seenBy, selfNode } from '../../group/nodes.js';
 import type { Clock } from '../../ports.js';
@@ -23,7 +23,7 @@ import type { PubSub } from '../pushes/pubsub.js';
 import type { Tracking } from '../pushes/tracking.js';
 import type { ShownRole } from '../shown-role.js';
 import { moduleInfo } from './modules.js';
-import { lastSaveSeconds } from './persistence.js';
+import { type LogRewrite, lastSaveSeconds } from './persistence.js';
 
 /** The parts of the server that these commands use. */
 export interface InfoCommandParts {
@@ -40,6 +40,7 @@ export interface InfoCommandParts {
   readonly live: LiveSettings;
   readonly acl: Acl;
   readonly stats: ServerStats;
+  readonly logRewrite: LogRewrite;
   readonly machineUsage: MachineUsage;
   readonly usage: UsageMeter;
   readonly pause: ClientPause;
@@ -194,11 +195,13 @@ function clientStats(parts: InfoCommandParts): Fields {
   let listening = 0;
   let mostInput = 0;
   let mostOutput = 0;
+  const watched = new Set<string>();
   for (const client of clients.values()) {
     const { stall, session, subscriptions } = client;
     if (stall === 'wait' || session.blocked !== null) blocked++;
     if (session.blocked?.isLimited === true) limited++;
     if (session.watchCount > 0) watching++;
+    for (const name of session.transaction.watchedNames) watched.add(name);
     if (subscriptions.any) listening++;
     mostInput = Math.max(mostInput, client.queryBytes);
     mostOutput = Math.max(mostOutput, client.outputBytes);
@@ -214,6 +217,7 @@ function clientStats(parts: InfoCommandParts): Fields {
     ['pubsub_clients', listening],
     ['watching_clients', watching],
     ['clients_in_timeout_table', limited],
+    ['total_watched_keys', watched.size],
     ['paused_reason', pause.kind === null ? 'none' : 'client_pause'],
     ['paused_actions', pause.kind ?? 'none'],
     ['paused_timeout_milliseconds', pause.leftMs],
@@ -368,10 +372,10 @@ function persistence(parts: InfoCommandParts): Fields {
     ['rdb_last_load_keys_expired', 0],
     ['rdb_last_load_keys_loaded', 0],
     ['aof_enabled', 1],
-    ['aof_rewrite_in_progress', 0],
+    ['aof_rewrite_in_progress', parts.logRewrite.isRunning ? 1 : 0],
     ['aof_rewrite_scheduled', 0],
     ['aof_last_rewrite_time_sec', -1],
-    ['aof_current_rewrite_time_sec', -1],
+    ['aof_current_rewrite_time_sec', parts.logRewrite.isRunning ? seconds(currentMs) : -1],
     ['aof_last_bgrewrite_status', 'ok'],
     ['aof_last_write_status', 'ok'],
     ['aof_last_cow_size', 0],
@@ -398,11 +402,23 @@ function cpu(): Fields {
   ];
 }
 
+function expiryStats(ofKeys: KeyspaceInfo): Fields {
+  return [
+    ['expired_subkeys', ofKeys.expiredMembers],
+    ['expired_subkeys_active', ofKeys.activelyExpiredMembers],
+    ['expired_keys', ofKeys.expired],
+    ['expired_keys_active', ofKeys.activelyExpired],
+    ['expired_stale_perc', '0.00'],
+    ['expired_time_cap_reached_count', 0],
+    ['expire_cycle_cpu_milliseconds', 0],
+  ];
+}
+
 function stats(parts: InfoCommandParts): Fields {
   const { stats: counted, report, pubsub, tracking } = parts;
   const { denied } = parts.acl.log;
-  const { expired, expiredMembers, evicted, evictedWithoutTtl, hits, misses } =
-    report.keyspaceInfo();
+  const ofKeys = report.keyspaceInfo();
+  const { evicted, evictedWithoutTtl, hits, misses } = ofKeys;
   const delay = counted.loopDelay.late;
   return [
     ['total_connections_received', counted.connections],
@@ -420,11 +436,7 @@ function stats(parts: InfoCommandParts): Fields {
     ['sync_full', 0],
     ['sync_partial_ok', 0],
     ['sync_partial_err', 0],
-    ['expired_subkeys', expiredMembers],
-    ['expired_keys', expired],
-    ['expired_stale_perc', '0.00'],
-    ['expired_time_cap_reached_count', 0],
-    ['expire_cycle_cpu_milliseconds', 0],
+    ...expiryStats(ofKeys),
     ['evicted_keys', evicted],
     ['evicted_keys_without_ttl', evictedWithoutTtl],
     ['evicted_clients', 0],
@@ -450,12 +462,14 @@ function stats(parts: InfoCommandParts): Fields {
     ['tracking_total_bytes', tracking.tableBytes],
     ['tracking_total_prefixes', tracking.prefixCount],
     ['unexpected_error_replies', 0],
-    ['total_error_replies', counted.errors],
+    ['total_error_replies', counted.errors + counted.caughtErrors],
     ['dump_payload_sanitizations', 0],
     ['total_reads_processed', counted.reads],
     ['total_writes_processed', counted.writes],
     ['io_threaded_reads_processed', 0],
     ['io_threaded_writes_processed', 0],
+    ['client_query_buffer_limit_disconnections', counted.inputDisconnections],
+    ['client_output_buffer_limit_disconnections', counted.outputDisconnections],
     ['reply_buffer_shrinks', 0],
     ['reply_buffer_expands', 0],
     ['acl_access_denied_auth', denied.auth],
@@ -552,8 +566,8 @@ function latencystats({ usage, settings }: InfoCommandParts): Fields {
 function keyspace({ report }: InfoCommandParts): Fields {
   return report
     .keyspaceInfo()
-    .databases.map(({ database, keys, keysWithTtl }) => [
+    .databases.map(({ database, keys, keysWithTtl, timedValues }) => [
       `db${database}`,
-      `keys=${keys},expires=${keysWithTtl},avg_ttl=0`,
+      `keys=${keys},expires=${keysWithTtl},avg_ttl=0,subexpiry=${timedValues}`,
     ]);
 }

@@ -18,6 +18,7 @@ export interface PersistenceCommandParts {
   readonly sharedSettings: SharedSettings;
   readonly report: GroupReport;
   readonly stats: ServerStats;
+  readonly logRewrite: LogRewrite;
 }
 
 const shared = {
@@ -27,7 +28,7 @@ const shared = {
 } as const;
 
 export function persistenceCommands(parts: PersistenceCommandParts): LocalSpec[] {
-  const rewrite: LogRewrite = { isRunning: false, savesNext: false };
+  const rewrite = parts.logRewrite;
   return [
     local(
       'lastsave',
@@ -101,7 +102,7 @@ function begun(client: Client): string {
 }
 
 /** Whether a BGREWRITEAOF is running, and whether a BGSAVE waits for its end. */
-interface LogRewrite {
+export interface LogRewrite {
   isRunning: boolean;
   savesNext: boolean;
 }

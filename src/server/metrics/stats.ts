@@ -23,6 +23,11 @@ export class ServerStats {
   inputBytes = 0;
   outputBytes = 0;
   errors = 0;
+  /** Number of errors that only scripts have received. */
+  caughtErrors = 0;
+  /** Numbers of clients that were closed at the limits for their output and their input. */
+  outputDisconnections = 0;
+  inputDisconnections = 0;
   /** Number of errors by code, for INFO errorstats. */
   readonly errorsByCode = new Map<string, number>();
   readonly loopDelay: LoopDelay;
@@ -45,6 +50,15 @@ export class ServerStats {
   /** `text` begins with the error code, as in "ERR syntax error". */
   noteError(text: string): void {
     this.errors++;
+    this.countCode(text);
+  }
+
+  noteCaughtError(text: string): void {
+    this.caughtErrors++;
+    this.countCode(text);
+  }
+
+  private countCode(text: string): void {
     const space = text.indexOf(' ');
     const code = space < 0 ? text : text.slice(0, space);
     const count = this.errorsByCode.get(code);
@@ -84,6 +98,9 @@ export class ServerStats {
     this.reads = 0;
     this.writes = 0;
     this.errors = 0;
+    this.caughtErrors = 0;
+    this.outputDisconnections = 0;
+    this.inputDisconnections = 0;
     this.errorsByCode.clear();
     this.samples.length = 0;
     this.loopDelay.reset();

@@ -12,6 +12,7 @@ import type { Rights, ScriptHost, ScriptMessage } from '../../statemachine/scrip
 import type { Acl } from '../acl/acl.js';
 import { rightsOf, senderIn } from '../acl/script-rights.js';
 import type { CommandTable } from '../command-table.js';
+import type { ServerStats } from '../metrics/stats.js';
 import type { Monitors } from './monitors.js';
 import type { PubSub } from './pubsub.js';
 
@@ -21,6 +22,7 @@ interface Outside {
   readonly group: Group;
   readonly monitors: Monitors;
   readonly pubsub: PubSub;
+  readonly stats: ServerStats;
   readonly table: CommandTable;
 }
 
@@ -55,6 +57,12 @@ export class ServerScriptHost implements ScriptHost {
   read(spec: SpecBase, args: Args): void {
     const { readTracker, applyingOrigin } = this.server.group.hooks;
     (readTracker ?? applyingOrigin?.tracker)?.read(spec, args);
+  }
+
+  /** Like other errors, it counts only at the node of the client. */
+  caught(text: string, isApplied: boolean): void {
+    const { group, stats } = this.server;
+    if (!isApplied || group.hooks.applyingOrigin !== null) stats.noteCaughtError(text);
   }
 
   /** Sends messages at the end of the event loop iteration, so that none ends up inside a reply. */

@@ -42,7 +42,10 @@ export interface RespConnectionParts {
   readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration' | 'wallMs'>;
   readonly connections: Pick<Connections, 'admit'>;
   readonly live: Pick<LiveSettings, 'bulkBytesMax' | 'queryBytesMax' | 'certificateUserPart'>;
-  readonly stats: Pick<ServerStats, 'inputBytes' | 'reads' | 'outputBytes' | 'writes'>;
+  readonly stats: Pick<
+    ServerStats,
+    'inputBytes' | 'reads' | 'outputBytes' | 'writes' | 'inputDisconnections'
+  >;
   readonly answerTimes: ResponseTimes;
   readonly streamedReplies: StreamedReplies;
 }
@@ -110,6 +113,7 @@ export class RespConnection implements ClientLink {
     const { client } = this;
     const { stats } = this.server;
     stats.inputBytes += bytes.length;
+    client.receivedBytes += bytes.length;
     stats.reads++;
     client.markActive();
     if (client.isEnding) return;
@@ -217,6 +221,7 @@ export class RespConnection implements ClientLink {
     const sent = writeFirstNow(this.socket, bytes, length);
     if (sent > 0) stats.writes++;
     stats.outputBytes += sent;
+    this.client.sentBytes += sent;
     return sent;
   };
 
@@ -263,6 +268,7 @@ export class RespConnection implements ClientLink {
     const sent = writeNow(this.socket, parts);
     if (sent > 0) stats.writes++;
     stats.outputBytes += sent;
+    this.client.sentBytes += sent;
     return piece.takeBack(partsAfter(parts, sent));
   }
 
@@ -274,10 +280,11 @@ export class RespConnection implements ClientLink {
     if (parts.length > 1) socket.cork();
     for (const part of parts) {
       stats.outputBytes += part.length;
+      this.client.sentBytes += part.length;
       socket.write(part, this.onSent);
     }
     if (parts.length > 1) socket.uncork();
-    if (socket.writableLength > this.client.outputLimit.hardBytes) this.client.close();
+    if (socket.writableLength > this.client.outputLimit.hardBytes) this.client.closeAtOutputLimit();
     else this.recycle();
   }
 
@@ -313,10 +320,10 @@ export class RespConnection implements ClientLink {
     const { client } = this;
     const { softBytes, softMs } = client.outputLimit;
     const unread = client.output.length + this.socket.writableLength;
-    if (client.outputBytes > limits.connectionOutputHardMax) client.close();
+    if (client.outputBytes > limits.connectionOutputHardMax) client.closeAtOutputLimit();
     else if (softBytes === 0 || unread <= softBytes) this.overSoftSinceMs = 0;
     else if (this.overSoftSinceMs === 0) this.overSoftSinceMs = nowMs;
-    else if (nowMs - this.overSoftSinceMs > softMs) client.close();
+    else if (nowMs - this.overSoftSinceMs > softMs) client.closeAtOutputLimit();
   }
 
   // End of the connection
@@ -324,6 +331,7 @@ export class RespConnection implements ClientLink {
   /** The error must follow the replies to pending commands. The last of them calls this again. */
   private endBroken(): void {
     const { client } = this;
+    if (this.parser.tooLarge) this.server.stats.inputDisconnections++;
     if (this.parser.error === null) return client.close();
     if (client.pending > 0) return;
     client.replyError(`ERR Protocol error: ${this.parser.error}`);

@@ -113,6 +113,7 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
     context.notify('g', 'restore', args, 1);
   } else {
     if (isTree(type.code)) keyspace.dropTree(value);
+    keyspace.countPast('expired');
     if (slot !== ABSENT) removeKey(context, args, 1, slot);
   }
   reply.ok();

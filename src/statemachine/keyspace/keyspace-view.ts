@@ -164,6 +164,11 @@ export interface UndoableChanges {
   undoChanges(): void;
 }
 
+export interface ExpiryCounts {
+  /** Counts a key or member that is not stored, because a command gave it a time in the past. */
+  countPast(what: 'expired' | 'expiredMembers'): void;
+}
+
 export interface MutableKeyspace extends KeyspaceView {
   /**
    * Inserts or overwrites a key. Frees space first, but never evicts this key. The bytes must not

@@ -4,10 +4,12 @@
  * without a key, which is in the timing wheel among those of keys. So the due time of a key has
  * nothing to do with those of its members. The number of the timer follows the handle of the tree.
  */
+
+import type { Header } from './header.js';
 import { RECORD_BYTES } from './record-pages.js';
 import { ABSENT, Field, type RecordTable } from './record-table.js';
 import type { TimingWheel } from './timing-wheel.js';
-import { HANDLE_BYTES } from './trees/collection.js';
+import { HANDLE_BYTES, isTree } from './trees/collection.js';
 import { setWordAt, wordAt } from './trees/nodes.js';
 
 /** Length of a handle with the number of a timer. */
@@ -17,6 +19,7 @@ export const TIMER_CHARGE = RECORD_BYTES;
 
 /** The parts of a keyspace that timers use. */
 interface TimedState {
+  readonly header: Header;
   readonly records: RecordTable;
   readonly wheel: TimingWheel;
   /** Returns where the value of the slot begins. */
@@ -33,6 +36,19 @@ export class MemberTimers {
     return wordAt(bytes, start + HANDLE_BYTES);
   }
 
+  /** Returns true if the slot has a key with a timer. It reads only the record of that key. */
+  has(slot: number): boolean {
+    const { records } = this.state;
+    if (!records.isHeld(slot) || !isTree(records.typeOf(slot))) return false;
+    return records.get(slot, Field.valueLength) === TIMED_HANDLE_BYTES;
+  }
+
+  /** Adjusts the number of timers in the database of this key. */
+  count(owner: number, difference: number): void {
+    const { header, records } = this.state;
+    header.timed[records.database(owner)]! += difference;
+  }
+
   /** Returns the key to which a timer belongs. */
   ownerOf(timer: number): number {
     return this.state.records.get(timer, Field.address);
@@ -42,6 +58,7 @@ export class MemberTimers {
   add(owner: number, dueMs: number): void {
     const { records, wheel } = this.state;
     const timer = records.allocateTimer(owner);
+    this.count(owner, 1);
     records.setDue(timer, dueMs, false);
     wheel.add(timer);
     const { bytes, start } = this.state.valueAt(owner);
@@ -57,6 +74,7 @@ export class MemberTimers {
   }
 
   remove(timer: number): void {
+    this.count(this.ownerOf(timer), -1);
     this.state.wheel.remove(timer);
     this.state.records.release(timer);
   }

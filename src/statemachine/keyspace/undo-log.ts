@@ -44,6 +44,7 @@ export class UndoLog {
   private used = 0;
   private readonly nums: Float64Array;
   private readonly ints: Int32Array;
+  private readonly timed: Int32Array;
 
   constructor(
     private readonly regions: readonly RegionUndo[],
@@ -51,11 +52,13 @@ export class UndoLog {
   ) {
     this.nums = new Float64Array(header.nums.length);
     this.ints = new Int32Array(header.ints.length);
+    this.timed = new Int32Array(header.timed.length);
   }
 
   begin(): void {
     this.nums.set(this.header.nums);
     this.ints.set(this.header.ints);
+    this.timed.set(this.header.timed);
     for (const region of this.regions) region.begin(this);
   }
 
@@ -73,6 +76,7 @@ export class UndoLog {
     for (const region of this.regions) region.end();
     this.header.nums.set(this.nums);
     this.header.ints.set(this.ints);
+    this.header.timed.set(this.timed);
     this.clear();
   }
 

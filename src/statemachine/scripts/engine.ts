@@ -134,9 +134,11 @@ export class Engine {
     const database = running?.context.database ?? 0;
     try {
       const value = work();
+      redis.end(value);
       this.keep(running);
       return value;
     } catch (error) {
+      redis.end(error instanceof LuaError ? error.value : undefined);
       const what = this.textOf(error);
       const isUndone = running !== null && this.level >= undoLevel && isLimit(error);
       if (isUndone) this.undo(running);

@@ -38,6 +38,8 @@ export interface ScriptHost {
   called(name: string, args: Args, database: number, isApplied: boolean): void;
   /** Reports that a command of a script has read keys. */
   read(spec: SpecBase, args: Args): void;
+  /** Reports the error of a command, unless it is also the reply of the script. */
+  caught(text: string, isApplied: boolean): void;
   /**
    * PUBLISH and SPUBLISH: every node sends the message to its own clients. Called when the script
    * has ended.
@@ -58,6 +60,7 @@ export const noHost: ScriptHost = {
   isWatched: false,
   called: () => {},
   read: () => {},
+  caught: () => {},
   published: () => {},
   logged: () => {},
 };

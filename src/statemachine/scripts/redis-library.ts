@@ -68,6 +68,8 @@ export class RedisLibrary {
   protocol: 2 | 3 = 2;
   /** Null below `undoLevel`. */
   private readonly costs: CallCosts | null;
+  /** The newest error of a command, until it is known whether the script replies with it. */
+  private lastError: { readonly table: Table; readonly text: string } | null = null;
 
   constructor(private readonly parts: RedisLibraryParts) {
     const { commands, machine } = parts;
@@ -105,6 +107,23 @@ export class RedisLibrary {
   begin(): void {
     this.protocol = 2;
     this.costs?.begin();
+  }
+
+  /** Call with the value that a script has returned or raised. */
+  end(result: Value): void {
+    if (this.lastError?.table !== result) this.reportError();
+    this.lastError = null;
+  }
+
+  private reportError(): void {
+    if (this.lastError === null) return;
+    const { host, context } = this.parts.run()!;
+    host.caught(this.lastError.text, context.isApplied);
+  }
+
+  private noteError(table: Table): void {
+    this.reportError();
+    this.lastError = { table, text: table.get('err') as string };
   }
 
   /** Errors of Redis are tables with the field `err`. */
@@ -164,6 +183,7 @@ export class RedisLibrary {
       }
       reply = refusal === null ? sink.value : tableWith('err', refusal);
       isError = refusal !== null || sink.isError;
+      if (isError) this.noteError(reply as Table);
     } catch (error) {
       // redis.pcall also returns errors in its arguments instead of raising them.
       if (!(error instanceof LuaError && error.value instanceof Table)) throw error;

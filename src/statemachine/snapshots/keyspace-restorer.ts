@@ -40,6 +40,8 @@ export class KeyspaceRestorer {
   private parts: Iterator<Part, void, void> | null = null;
   /** The length of each page of records that is packed, otherwise 0. */
   private packed: Int32Array = new Int32Array(0);
+  /** The timers of the slots below this one are counted. */
+  private countedSlots = 0;
 
   /** @param verifies False if the caller has found that the chunks are not damaged. */
   constructor(private readonly verifies = true) {}
@@ -65,9 +67,19 @@ export class KeyspaceRestorer {
     fillUp(regions[Kind.slab]!, header.ints[Int.slabPages]!);
     fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
     this.state.blocks.recount();
+    this.countTimers(this.state);
     // The snapshot does not say whether timers were postponed just before it was taken.
     this.state.postponeTimers();
     return new Keyspace(this.state, names);
+  }
+
+  /** Counts the timers in the pages of records that are new. Call it when all pages are whole. */
+  private countTimers({ records, timers, header }: KeyspaceState): void {
+    const end = Math.min(records.region.pageCount * PAGE_SLOTS, header.ints[Int.slotLimit]!);
+    for (let slot = this.countedSlots; slot < end; slot++) {
+      if (timers.has(slot)) timers.count(slot, 1);
+    }
+    this.countedSlots = end;
   }
 
   private readHeader(words: Int32Array): void {
@@ -91,6 +103,7 @@ export class KeyspaceRestorer {
     if (payload.length * 4 !== end - start) throw corrupt('length of a chunk');
     const region = state.regions[kind]!;
     if (start === 0) {
+      this.countTimers(state);
       fillUp(region, page);
       const packedLength = kind === Kind.records ? this.packed[page] : 0;
       region.addPage(page, packedLength || pageBytes(state, region, page));

@@ -50,7 +50,11 @@ export class SnapshotView implements GranuleKeeper {
     this.packed = Int32Array.from(records.region.bytes, ({ length }, page) =>
       records.isPacked(page) ? length : 0,
     );
-    this.header = { nums: state.header.nums.slice(), ints: state.header.ints.slice() };
+    this.header = {
+      nums: state.header.nums.slice(),
+      ints: state.header.ints.slice(),
+      timed: state.header.timed.slice(),
+    };
     this.kept = state.regions.map(() => new Map());
     this.parts = snapshotParts(this.header, this.packed, (kind, word) => this.metaWord(kind, word));
     this.views.open(this);

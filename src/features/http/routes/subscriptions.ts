@@ -54,7 +54,7 @@ async function subscribe(exchange: Exchange, command: string): Promise<void> {
   const send = (push: Reply) => {
     response.write(encode(push));
     // Like any subscriber, a client that reads too slowly is disconnected.
-    if (response.writableLength > client.outputLimit.hardBytes) client.close();
+    if (response.writableLength > client.outputLimit.hardBytes) client.closeAtOutputLimit();
   };
   // Messages may arrive together with the reply to the command.
   const early: Reply[] = [];

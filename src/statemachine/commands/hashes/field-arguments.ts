@@ -135,6 +135,7 @@ export function expireField(
   const range = [args.bytes, args.start(field), args.end(field)] as const;
   if (deadline <= nowMs) {
     hash.delete(...range);
+    keyspace.countPast('expiredMembers');
     return 'deleted';
   }
   hash.setDeadline(...range, deadline);

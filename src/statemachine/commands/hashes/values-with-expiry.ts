@@ -139,8 +139,10 @@ function hsetex(context: ApplyContext, given: Args, reply: ReplySink): void {
     for (let at = first; at < args.count; at += 2) {
       const value = [args.bytes, args.start(at + 1), args.end(at + 1)] as const;
       changed?.push(at);
-      if (isPast) hash.delete(args.bytes, args.start(at), args.end(at));
-      else if (keepsDeadlines) updateField(hash, args, at, ...value);
+      if (isPast) {
+        hash.delete(args.bytes, args.start(at), args.end(at));
+        context.keyspace.countPast('expiredMembers');
+      } else if (keepsDeadlines) updateField(hash, args, at, ...value);
       else setField(hash, args, at, ...value, deadline);
     }
     reply.integer(1);

@@ -29,7 +29,7 @@ import { replyEntries, replyPicked } from './entry-replies.js';
 import { entriesMax, lagOf, type OpenGroup, openGroup, pieceEntries } from './group-values.js';
 import { SteppedReply } from './stepped-reply.js';
 import { intervalEnd, intervalStart } from './stream-id-arguments.js';
-import { openStream, streamLevel, wallMs } from './stream-values.js';
+import { openStream, streamLevel } from './stream-values.js';
 
 const described = { group: 'stream', level: streamLevel, since: '5.0.0', flags: [] } as const;
 

@@ -59,6 +59,7 @@ export function setExpiring(
   const { keyspace, nowMs } = context;
   const expired = dueMs <= nowMs;
   if (expired) {
+    keyspace.countPast('expired');
     const slot = context.peek(args, key);
     if (slot === ABSENT) context.notify('n', 'new', args, key);
     else {
