@@ -66,7 +66,7 @@ describe('cluster-enabled no', () => {
     const node = cluster.followers[0]!;
     const master = await node.command('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'tgcache');
     expect(master).toEqual(['127.0.0.1', String(cluster.leader.port)]);
-    expect(await node.command('SENTINEL', 'REPLICAS', 'tgcache')).toEqual([]);
+    expect(await node.command('SENTINEL', 'REPLICAS', 'tgcache')).toHaveLength(2);
 
     for (const first of [['READONLY'], ['TGCACHE', 'FORWARD']] as const) {
       const client = await node.connect();

@@ -26,6 +26,8 @@ export class BitCommandGenerator {
   constructor(
     private readonly random: Random,
     private readonly key: () => string,
+    /** Only for a comparison with Redis 8, as Redis 7.0 checks a range after the key. */
+    private readonly hasWrongRanges = false,
   ) {}
 
   next(): Command {
@@ -57,6 +59,12 @@ export class BitCommandGenerator {
   }
 
   private range(): string[] {
+    const range = this.anyRange();
+    const isValid = range.every((word) => /^(-?\d+|bit|byte)$/i.test(word));
+    return isValid || this.hasWrongRanges ? range : [];
+  }
+
+  private anyRange(): string[] {
     const kind = this.random(10);
     if (kind === 0) return [];
     if (kind === 1) return [this.edge()];

@@ -297,7 +297,9 @@ describe('the log of denied commands', () => {
     for (let at = 0; at < 9; at++) log.note({ ...event, object: `c${at}` }, at);
     expect(log.newest(10).map(({ object }) => object)).toEqual(['c8', 'c7', 'c6']);
     most = 1;
+    expect(log.newest(10)).toHaveLength(3);
+    log.note(event, 9);
     expect(log.newest(10)).toHaveLength(1);
-    expect(log.denied.command).toBe(9);
+    expect(log.denied.command).toBe(10);
   });
 });

@@ -145,11 +145,12 @@ describe(`hashes beside Redis ${version}`, () => {
       const replies = await tgcache.ask([
         ['DIGEST', 'h'],
         ['DELIFEQ', 'h', 'v'],
-        ['DELEX', 'h', 'IFEQ', 'v'],
         ['INCREX', 'h'],
         ['SET', 'h', 'v', 'IFNE', 'v'],
       ]);
       for (const { raw } of replies) expect(raw).toMatch(wrongType);
+      const [refused] = await tgcache.ask([['DELEX', 'h', 'IFEQ', 'v']]);
+      expect(refused!.raw).toMatch(/^-ERR Key should be of string type/);
       expect((await tgcache.ask([['HLEN', 'h']]))[0]!.raw).toBe(':1\r\n');
     }));
 

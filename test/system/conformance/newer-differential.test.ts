@@ -1,10 +1,14 @@
 /** The options and commands of Redis 8.8 and Valkey 9.1, compared with these servers. */
+import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { payloadOf } from '../../../src/move/rdb/rdb-writer.js';
+import { Prng } from '../../../src/statemachine/prng.js';
+import { BitCommandGenerator } from '../../conformance/bit-command-generator.js';
 import { newerCommands } from '../../conformance/newer-command-generator.js';
 import { RedisProcess } from '../../conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../conformance/resp-pipe.js';
 import { howMany } from '../../full.js';
+import { Client, encode } from '../../scenario/client.js';
 import { type RealNode, startRealNode } from '../../scenario/real-node.js';
 
 let node: RealNode;
@@ -50,6 +54,99 @@ it.each([
     const commands = newerCommands(name, 2 * seed + protocol, 300);
     expect(await answers(ours, commands)).toEqual(await answers(theirs, commands));
   }
+});
+
+it('commands for fields that expire have the refusals of Redis 8.8', async () => {
+  const prng = new Prng();
+  prng.seed(1);
+  const pick = (from: readonly string[]) => from[prng.next() % from.length]!;
+  const names = [
+    ...['HEXPIRE', 'HPEXPIRE', 'HEXPIREAT', 'HPEXPIREAT', 'HGETEX', 'HGETEX', 'HSETEX', 'HSETEX'],
+    ...['HGETDEL', 'HPERSIST', 'HTTL', 'HPTTL', 'HEXPIRETIME', 'HPEXPIRETIME'],
+  ];
+  const numbers = [
+    '0',
+    '1',
+    '2',
+    '-1',
+    'x',
+    '2147483647',
+    '2147483648',
+    '70368744177664',
+    '9223372036854775807',
+  ];
+  const fields = [
+    'FIELDS 1 a',
+    'FIELDS 1 a b',
+    'fields 2 a GT',
+    'FIELDS #',
+    'FIELDS # a',
+    'FIELDS',
+  ];
+  const ofValues = ['EX 900', 'PX #', 'EXAT #', 'PXAT', 'PERSIST', 'KEEPTTL', 'FNX', 'fxx', 'GT'];
+  const commands = Array.from({ length: howMany(3000, 200_000) }, () => {
+    const name = pick(names);
+    const hasTime = /EXPIRE(AT)?$/.test(name);
+    const options = hasTime ? ['NX', 'nx', 'XX', 'GT', 'LT', 'EX'] : ofValues;
+    const parts = Array.from({ length: 1 + (prng.next() % 4) }, () =>
+      pick([...fields, ...options, '#']),
+    );
+    const time = hasTime ? [pick(['900', '900', '#'])] : [];
+    const line = [name, pick(['h', 'h', 'h', 'none', 'text']), ...time, ...parts].join(' ');
+    return ['DEL h none', 'HSET h a 1', line.replaceAll('#', () => pick(numbers))];
+  });
+  const all = ['SET text 1', ...commands.flat()].map((line) => line.split(' '));
+  const replies = async (server: { readonly port: number }) =>
+    (await answers(await open(server), all)).filter((line) => !line.startsWith('DEL '));
+  const [ours, theirs] = [await replies(node), await replies(servers.redis)];
+  const different = ours.flatMap((line, at) => (line === theirs[at] ? [] : [[line, theirs[at]]]));
+  expect(different.slice(0, 10)).toEqual([]);
+});
+
+it('ranges of bits have the refusals of Redis 8.8, whatever the key holds', async () => {
+  const prng = new Prng();
+  const key = () => ['text', 'list', 'none'][prng.next() % 3]!;
+  const generator = new BitCommandGenerator((below) => prng.next() % below, key, true);
+  const drawn = Array.from({ length: howMany(5000, 100_000) }, () => generator.next());
+  const commands = [
+    ...[['FLUSHALL'], ['SET', 'text', 'some bits'], ['RPUSH', 'list', 'a']],
+    ...drawn.filter(([name]) => name === 'BITCOUNT' || name === 'BITPOS'),
+  ];
+  const [ours, theirs] = [await open(node), await open(servers.redis)];
+  expect(await answers(ours, commands)).toEqual(await answers(theirs, commands));
+});
+
+it('overwritten keys and fields of hashes have the events of Redis 8.8', async () => {
+  const lines = [
+    'SET a 1,SET a 2 EX 99,GETSET a 3,MSET a 1 a 2,MSETEX 1 a 1,INCR a,APPEND a 1,RPUSH l 1',
+    'COPY l a REPLACE,SET b 1,RENAME b a,SORT l STORE a,SADD s 1,SUNIONSTORE a s',
+    'ZUNIONSTORE a 1 s,SET b 1,BITOP NOT a b,PFADD p 1,PFMERGE p p,MULTI,SET s 1,RENAME s t,EXEC',
+    'HSET h a 1 b 2 a 3,HMSET h c 1,HSETNX h c 1,HSETNX h d 1,HINCRBY h a 0,HINCRBYFLOAT h a 1',
+    'HDEL h x d d c,HEXPIRE h 99 FIELDS 3 a x a,HEXPIRE h 99 FIELDS 2 a b NX,HSET h a 1',
+    'HPERSIST h FIELDS 3 a b b,HGETEX h EX 99 FIELDS 2 a x,HGETEX h FIELDS 2 a b PERSIST',
+    'HGETEX h PXAT 1 FIELDS 2 a a,HSETEX h FIELDS 2 a 1 a 2 EX 99,HSETEX h KEEPTTL FIELDS 1 a 1',
+    'HSETEX h PXAT 1 FIELDS 2 a 1 n 2,HSETEX new PXAT 1 FIELDS 1 a 1,HGETDEL h FIELDS 2 x b',
+    'HSET h a 1,HEXPIRE h 0 FIELDS 2 a x,HSET h\nx a 1,HSET h|x a\nb 1',
+  ].flatMap((line) => line.split(','));
+  const eventsAt = async (server: { readonly port: number }) => {
+    const [writer, subscriber] = [
+      await open(server),
+      await Client.on(connect(server.port, '127.0.0.1')),
+    ];
+    const setting = ['CONFIG', 'SET', 'notify-keyspace-events'];
+    await writer.ask([['FLUSHALL'], [...setting, 'KEAnocSTIV']]);
+    subscriber.send(encode('PSUBSCRIBE', '__*'));
+    await subscriber.until(() => subscriber.received !== '');
+    await writer.ask([
+      ...lines.map((line) => line.split(' ')),
+      [...setting, ''],
+      ['PUBLISH', '__', 'end'],
+    ]);
+    await subscriber.until(() => subscriber.received.endsWith('\nend\r\n'));
+    subscriber.close();
+    return subscriber.received.split('pmessage');
+  };
+  expect(await eventsAt(node)).toEqual(await eventsAt(servers.redis));
 });
 
 it('producers and released entries move to Redis 8.8 and back', async () => {

@@ -56,6 +56,27 @@ it.for(releases)(title, async ([release, level]) => {
   }
 });
 
+it('results that follow Redis 8.8 from level 7 on are those of release 0.5.0 before', async () => {
+  const own = new CommandMachine();
+  own.replay(encodeLevel(own.nowMs, 1, 6));
+  const keep = (value: string, ...words: string[]) =>
+    own.run('EVAL', `redis.call('APPEND', 'seen', cjson.encode({${value}}))`, '0', ...words);
+  for (const line of [
+    ...['SADD s c a b', 'SORT s BY no', 'DELEX s IFEQ a', 'SET k v PXAT 1', 'SET k v'],
+    ...['BITCOUNT no x y', 'BITCOUNT k -1 -2 x', 'BITPOS s 1 x', 'HSET h a 1 b 2 c 3'],
+    ...['HEXPIRE h 5 FIELDS 2 a', 'HEXPIRE h 5 NX FIELDS 1', 'HEXPIRE h 5 NX NX FIELDS 1 a'],
+    ...['HGETEX h EX 5 KEEPTTL 1 a', 'HSETEX h FIELDS 1 b 7 KEEP', 'HEXPIRE h 0 FIELDS 1 a'],
+    ...['HEXPIRE h 5 YY FIELDS 1 a', 'HSETEX h PXAT 1 FIELDS 1 b 1'],
+  ]) {
+    keep('redis.pcall(unpack(ARGV))', ...line.split(' '));
+  }
+  keep("redis.acl_check_cmd('GET'), type(cjson.new().decode_array_with_array_mt)");
+  keep('setmetatable({}, {__is_cjson_array = true})');
+  const old = await machineOf(releaseFolder('0.5.0'));
+  for (const entry of own.entries) apply(old, entry);
+  expect(digestOf(own.machine)).toBe(digestOf(old));
+});
+
 it('scripts with newer options do the same as in release 0.4.0 at its level', async () => {
   const own = new CommandMachine();
   own.replay(encodeLevel(own.nowMs, 1, 5));
