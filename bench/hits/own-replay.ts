@@ -2,12 +2,14 @@
  * Replays a trace on the state machine as a node does: writes are entries of the log, GETs are
  * local reads, their touches are logged at the end of each window, and a pulse follows a deadline.
  */
+import { newestLevel } from '../../src/levels.js';
 import { TouchWindow } from '../../src/node/operations/touches.js';
 import { tickMs } from '../../src/node/time/ticker.js';
 import { Args } from '../../src/resp/args.js';
 import { nullSink } from '../../src/resp/reply-sink.js';
 import {
   BatchWriter,
+  encodeLevel,
   encodePulse,
   encodeSettings,
   encodeTouchEntry,
@@ -57,6 +59,7 @@ export class OwnReplay {
       ['maxmemory', String(bytes)],
       ['maxmemory-policy', options.policy],
     ] as const;
+    this.entry(encodeLevel(epochMs, 0, newestLevel()));
     this.entry(encodeSettings(epochMs, 0, settings));
     const { keyspace } = this.machine;
     this.machine.onTouch = (slot) => this.collector.note(keyspace, slot);
