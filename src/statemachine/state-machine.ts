@@ -34,6 +34,7 @@ import { specByName, specByOpcode } from './keyspace-commands.js';
 import type { Homes } from './links/homes.js';
 import { LinkState } from './links/link-state.js';
 import { LocalReadContext, LogApplyContext } from './machine-context.js';
+import { NamedKeys } from './named-keys.js';
 import { AnswerRecorder, replayAnswer } from './once/answers.js';
 import { isHeld, noSpaceToHold } from './once/held-answers.js';
 import { Sessions } from './once/sessions.js';
@@ -94,6 +95,7 @@ export class StateMachine {
   private readonly localContext: LocalReadContext;
   private readonly silentReadContext: LocalReadContext;
   private readonly preparation: Preparation;
+  private readonly namedKeys: NamedKeys;
   private readonly recorder = new AnswerRecorder();
   private readonly heldRecorder = new AnswerRecorder(limits.onceHeldAnswerBytesMax);
   /** The last command of the current entry that was applied, or is being applied. */
@@ -120,6 +122,7 @@ export class StateMachine {
     this.localContext = new LocalReadContext(keyspace, this.scripts);
     this.silentReadContext = new LocalReadContext(keyspace, this.scripts);
     this.preparation = new Preparation(keyspace, (database) => this.presentContext(database));
+    this.namedKeys = new NamedKeys(keyspace, this.args);
     this.useLevel(levelIn(this.settings.get(levelSetting)));
     // The state already is as this setting requires.
     keyspace.names.usePrefixes(this.keptPrefixes);
@@ -296,7 +299,9 @@ export class StateMachine {
   private carryOut(spec: WriteSpec, reply: ReplySink, watcher: TransactionWatcher | null): void {
     if (watcher !== null && spec.opcode === execOpcode) watcher.beforeTransaction(this.args);
     const { changes, size } = this.keyspace;
+    this.keyspace.beginWrite(this.namedKeys.of(spec, this.applyContext.database));
     applyWrite(this.applyContext, spec, this.args, reply);
+    this.keyspace.endWrite();
     if (this.keyspace.changes !== changes || this.keyspace.size !== size) this.changingWrites++;
   }
 

@@ -40,6 +40,17 @@ export function shortageOf({ nums }: Header, usedBytes: number, keys: number): S
   return maxkeys > 0 && keys > maxkeys ? 'keys' : null;
 }
 
+/** Number of keys in a row that TLRU postpones within their queues. */
+export const POSTPONED_IN_PLACE = 16;
+
+/**
+ * Returns after how many postponements in a row every policy has offered each of its keys. TLRU
+ * needs one round to empty probation, and four of the main queue for a key with three uses.
+ */
+export function postponementsMax(keys: number): number {
+  return POSTPONED_IN_PLACE + 5 * keys;
+}
+
 export type EvictionCause =
   /** The key is on probation and was not used twice. */
   | 'unproven'
@@ -89,6 +100,11 @@ export interface EvictionPolicy {
    * the queues.
    */
   victim(protectedSlot: number, shortage: Shortage): number;
+  /**
+   * The slot that victim() returned must stay for now (own-keys.ts), so other keys go before it.
+   * `inRow` counts these calls since the last eviction; see postponementsMax().
+   */
+  postpone(slot: number, inRow: number): void;
   /**
    * Lists the keys that victim() would consider, assuming that nothing is read and each evicted key
    * is replaced by a new one of the same size. Changes nothing. Ends when only keys would follow

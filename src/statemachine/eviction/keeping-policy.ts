@@ -61,6 +61,10 @@ export class KeepingPolicy implements EvictionPolicy {
     return ABSENT;
   }
 
+  postpone(slot: number, inRow: number): void {
+    this.policy.postpone(slot, inRow);
+  }
+
   *preview(): Generator<Previewed> {
     for (const key of this.policy.preview()) {
       if (!this.isSweeping || this.reasonFor(key.slot) === Kept.no) yield key;

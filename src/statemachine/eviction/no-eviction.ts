@@ -35,6 +35,8 @@ export class NoEvictionPolicy implements EvictionPolicy {
     return ABSENT;
   }
 
+  postpone(): void {}
+
   preview(): [] {
     return [];
   }

@@ -1,13 +1,15 @@
 /**
  * The policy `tlru-due`, which follows the strict order: it evicts the key that expires first, and
  * among equal ones the key whose last use is the longest ago. Keys without a due time come last, in
- * the order of their use.
+ * the order of their use. Keys that are postponed wait in the queue of probation.
  */
 
+import { limits } from '../../limits.js';
 import { Int } from '../keyspace/header.js';
 import type { KeyspaceState } from '../keyspace/keyspace-state.js';
 import { ABSENT, Queue } from '../keyspace/record-table.js';
 import type { EvictionPolicy, Previewed } from './eviction.js';
+import { ownKeysLevel } from './own-keys.js';
 
 export class DuePolicy implements EvictionPolicy {
   constructor(private readonly state: KeyspaceState) {}
@@ -23,9 +25,14 @@ export class DuePolicy implements EvictionPolicy {
     const queue = state.records.queue(slot);
     if (queue === Queue.heap) state.heap.touch(slot);
     else if (queue === Queue.main) state.main.moveToHead(slot);
+    else if (queue === Queue.probation && this.hasPostponed) this.requeue(slot);
   }
 
   dueChanged(slot: number, _had: boolean): void {
+    this.requeue(slot);
+  }
+
+  private requeue(slot: number): void {
     this.state.detach(slot);
     this.inserted(slot);
   }
@@ -44,19 +51,49 @@ export class DuePolicy implements EvictionPolicy {
 
   victim(protectedSlot: number): number {
     const { state } = this;
+    if (this.hasPostponed) this.requeuePostponed();
     const first = state.heap.first(protectedSlot);
     if (first !== ABSENT) return first;
     const oldest = state.main.oldest(protectedSlot);
     return oldest !== ABSENT ? oldest : state.probation.oldest(protectedSlot);
   }
 
+  postpone(slot: number): void {
+    this.state.detach(slot);
+    this.state.pushProbation(slot, true);
+  }
+
+  /** During a sweep, the keys on probation may be those of another policy. */
+  private get hasPostponed(): boolean {
+    const { probation, header, level } = this.state;
+    return probation.count > 0 && header.ints[Int.sweepAt]! < 0 && level >= ownKeysLevel;
+  }
+
+  /** Puts back keys that are no longer protected, beginning with those that were first in order. */
+  private requeuePostponed(): void {
+    const { probation, ownKeys } = this.state;
+    for (let step = 0; step < limits.evictionStepsMax; step++) {
+      const slot = probation.oldest(ABSENT);
+      if (slot === ABSENT || ownKeys.has(slot)) return;
+      this.requeue(slot);
+    }
+  }
+
   *preview(): Generator<Previewed> {
-    const { heap, main, probation } = this.state;
+    const { heap, main, probation, records } = this.state;
     const evicted = { uses: null, usesForSize: 0, leaves: true } as const;
+    const others = probation.oldestFirst();
+    let other = others.next().value;
+    // Postponed keys with a due time were the first ones of the heap.
+    while (this.hasPostponed && other !== undefined && records.hasDue(other)) {
+      yield { slot: other, ...evicted, why: 'ends-first' };
+      other = others.next().value;
+    }
     for (const slot of heap.inOrder()) yield { slot, ...evicted, why: 'ends-first' };
     for (const slot of main.oldestFirst()) yield { slot, ...evicted, why: 'idle-longest' };
-    // Another policy put these keys on probation.
-    for (const slot of probation.oldestFirst()) yield { slot, ...evicted, why: 'idle-longest' };
+    for (; other !== undefined; other = others.next().value) {
+      yield { slot: other, ...evicted, why: 'idle-longest' };
+    }
   }
 
   evicting(_slot: number): void {}

@@ -9,7 +9,12 @@ import { isLimited } from '../keyspace/capacity.js';
 import { Int, Num } from '../keyspace/header.js';
 import type { KeyspaceState } from '../keyspace/keyspace-state.js';
 import { ABSENT, Field, Queue } from '../keyspace/record-table.js';
-import type { EvictionPolicy, Previewed, Shortage } from './eviction.js';
+import {
+  type EvictionPolicy,
+  POSTPONED_IN_PLACE,
+  type Previewed,
+  type Shortage,
+} from './eviction.js';
 import { Ghost } from './ghosts.js';
 import { TlruPreview } from './tlru-preview.js';
 import { firstUses, isOverShare, isProven, roundCost } from './tlru-rules.js';
@@ -89,6 +94,19 @@ export class TlruPolicy implements EvictionPolicy {
       if (step >= limits.evictionStepsMax) return slot;
       if (!(fromProbation ? this.promote(slot) : this.spare(slot))) return slot;
     }
+  }
+
+  postpone(slot: number, inRow: number): void {
+    const { state } = this;
+    const queue = state.records.queue(slot) === Queue.main ? state.main : state.probation;
+    if (inRow <= POSTPONED_IN_PLACE) return queue.moveToHead(slot);
+    // This queue may have no other keys, so those of the other queue must be considered too.
+    state.detach(slot);
+    state.main.pushHead(slot);
+    const other = queue === state.main ? state.probation.oldest(ABSENT) : ABSENT;
+    if (other === ABSENT) return;
+    state.detach(other);
+    state.main.pushTail(other);
   }
 
   preview(): Iterable<Previewed> {

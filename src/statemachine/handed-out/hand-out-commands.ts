@@ -56,7 +56,7 @@ export const Wait = {
 
 /** The positions of the session and of the command among the arguments of HAND-OUT. */
 const attemptAt = 4;
-const commandAt = 6;
+export const commandAt = 6;
 /** Session and number of a client that does not use TGCACHE ONCE. */
 export const noAttempt = ['', '0'] as const;
 /** The stored reply of a command that has found nothing. */

@@ -4,8 +4,14 @@
  * call does a bounded amount of work and leaves the rest to later calls, equally on every replica.
  */
 import { limits } from '../../limits.js';
-import { type EvictionPolicy, type Shortage, shortageOf } from '../eviction/eviction.js';
+import {
+  type EvictionPolicy,
+  postponementsMax,
+  type Shortage,
+  shortageOf,
+} from '../eviction/eviction.js';
 import type { KeptNames } from '../eviction/kept-names.js';
+import { type NamedSlots, ownKeysLevel } from '../eviction/own-keys.js';
 import { capacityLevel, isLimited } from './capacity.js';
 import { byWall, imposed } from './deadline.js';
 import type { Entries } from './entries.js';
@@ -17,6 +23,11 @@ import { ABSENT } from './record-table.js';
 const CASCADE_PER_VICTIM = 64;
 /** Maximum number of expired members that are removed instead of a victim. */
 const EXPIRED_PER_VICTIM = 16;
+/** Number of own keys of writes that one call may pass over, unless it may evict even more. */
+const POSTPONED_PER_CALL = 1024;
+
+/** The result of one step of eviction. */
+const Step = { stuck: 0, removed: 1, postponed: 2 } as const;
 
 /** Members below this level count only the number of all evicted keys (levels.ts). */
 const evictionKindsLevel = 6;
@@ -49,6 +60,14 @@ export class SpaceReclaimer {
     }
     this.sweep();
     if (this.shortage(0, 0) !== null) this.make(0, 0, ABSENT);
+    if (!this.areEvictionsOwed) this.state.ownKeys.releaseAll();
+  }
+
+  /** Protects the keys of the write that begins until the limits hold again (rule 7). */
+  beginWrite(named: NamedSlots): void {
+    const { header, level, ownKeys } = this.state;
+    if (level >= ownKeysLevel && isLimited(header))
+      ownKeys.beginWrite(named, this.areEvictionsOwed);
   }
 
   /**
@@ -90,6 +109,10 @@ export class SpaceReclaimer {
   get workOwed(): boolean {
     if (this.expiryOwed || this.ints[Int.sweepAt]! >= 0) return true;
     if (this.ints[WALL_SHIFT_AT] !== 0 || !this.state.graves.isEmpty) return true;
+    return this.areEvictionsOwed;
+  }
+
+  private get areEvictionsOwed(): boolean {
     return this.shortage(0, 0) !== null && this.policy.canEvict();
   }
 
@@ -102,9 +125,12 @@ export class SpaceReclaimer {
     protectedSlot: number,
     most: number = limits.evictPerWriteMax,
   ): void {
-    for (let evicted = 0; evicted < most; evicted++) {
+    for (let evicted = 0, postponed = 0; evicted < most; ) {
       const shortage = this.shortage(bytes, keys);
-      if (shortage === null || !this.evictOne(protectedSlot, shortage)) return;
+      if (shortage === null) return;
+      const step = this.evictOne(protectedSlot, shortage);
+      if (step === Step.removed) evicted++;
+      else if (step === Step.stuck || ++postponed >= Math.max(most, POSTPONED_PER_CALL)) return;
     }
   }
 
@@ -168,23 +194,38 @@ export class SpaceReclaimer {
     return capacity.isExceeded(keys) ? 'capacity' : null;
   }
 
-  private evictOne(protectedSlot: number, shortage: Shortage): boolean {
+  private evictOne(protectedSlot: number, shortage: Shortage): number {
     const due = this.state.wheel.nextDue(this.nums[Num.nowMs]!, CASCADE_PER_VICTIM);
     if (due !== ABSENT && !this.isTimerOf(due, protectedSlot)) {
       this.expireDue(due, EXPIRED_PER_VICTIM);
-      return true;
+      return Step.removed;
     }
     let slot = this.policy.victim(protectedSlot, shortage);
     if (slot === ABSENT && this.ints[Int.sweepAt]! >= 0) {
       this.sweep();
       slot = this.policy.victim(protectedSlot, shortage);
     }
-    if (slot === ABSENT) return false;
+    if (slot === ABSENT) return Step.stuck;
+    if (this.state.ownKeys.has(slot)) return this.postpone(slot);
+    this.nums[Num.postponedInRow] = 0;
     if (this.state.level >= evictionKindsLevel) this.countKindOf(slot);
     this.policy.evicting(slot);
     this.entries.drop(slot, 'evicted');
     this.nums[Num.evicted] = this.nums[Num.evicted]! + 1;
-    return true;
+    return Step.removed;
+  }
+
+  /** Passes over an own key of a write. If there are no other keys, the limits come first. */
+  private postpone(slot: number): number {
+    const { probation, main, heap, ownKeys } = this.state;
+    const inRow = ++this.nums[Num.postponedInRow]!;
+    this.policy.postpone(slot, inRow);
+    if (inRow <= postponementsMax(probation.count + main.count + heap.count)) return Step.postponed;
+    this.nums[Num.postponedInRow] = 0;
+    // After a change of policy, other keys may not be in a queue yet.
+    if (this.ints[Int.sweepAt]! >= 0) this.sweep();
+    else ownKeys.releaseOldest();
+    return Step.postponed;
   }
 
   /** Counts a key that is about to be evicted. */

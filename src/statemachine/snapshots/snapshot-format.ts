@@ -6,8 +6,16 @@
  */
 import { TgError } from '../../errors.js';
 import { limits } from '../../limits.js';
+import { ownKeysLevel } from '../eviction/own-keys.js';
 import { compactionLevel } from '../keyspace/compaction/compaction.js';
-import { EARLY_NUM_COUNT, type Header, Int, NUM_COUNT, SIZE_CLASSES } from '../keyspace/header.js';
+import {
+  COMPACTED_NUM_COUNT,
+  EARLY_NUM_COUNT,
+  type Header,
+  Int,
+  NUM_COUNT,
+  SIZE_CLASSES,
+} from '../keyspace/header.js';
 import { Kind, META_PAGE_BYTES, TABLE_PAGE_BYTES } from '../keyspace/keyspace-state.js';
 import { PAGE_SLOTS, RECORD_BYTES } from '../keyspace/record-pages.js';
 import { classBytes } from '../keyspace/size-classes.js';
@@ -19,19 +27,22 @@ export const SNAPSHOT_MAGIC = 0x534b4754;
  * The versions of the format. The second one, which clusters use from `regionsLevel` on
  * (levels.ts), ends the header with a word that has a bit for each region (Kind) of the snapshot.
  * The third one has the numbers of compaction in the header, and after that word one for each page
- * of records: its length if it is packed, otherwise 0.
+ * of records: its length if it is packed, otherwise 0. The fourth one adds the numbers that
+ * protect the keys of a write from its evictions.
  */
-export const Version = { first: 1, withRegions: 2, compacted: 3 } as const;
+export const Version = { first: 1, withRegions: 2, compacted: 3, withOwnKeys: 4 } as const;
 const regionsLevel = 4;
 
 export function versionAt(level: number): number {
+  if (level >= ownKeysLevel) return Version.withOwnKeys;
   if (level >= compactionLevel) return Version.compacted;
   return level >= regionsLevel ? Version.withRegions : Version.first;
 }
 
 /** Returns how many of the header's `nums` a snapshot of this version has. */
 export function numCountOf(version: number): number {
-  return version >= Version.compacted ? NUM_COUNT : EARLY_NUM_COUNT;
+  if (version >= Version.withOwnKeys) return NUM_COUNT;
+  return version >= Version.compacted ? COMPACTED_NUM_COUNT : EARLY_NUM_COUNT;
 }
 
 /** The bits of the regions that every snapshot has. */
