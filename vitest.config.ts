@@ -14,7 +14,7 @@ const apart = [
   'test/processes/*.test.ts',
   // They replace whole modules.
   'test/settings/replace-file.test.ts',
-  'test/storage/{disk-space,files,owner,write-path}.test.ts',
+  'test/storage/{disk-space,files,opening,owner,write-path}.test.ts',
   'test/storage/{journal-growth,journaled-log,long-journal}.test.ts',
 ];
 /** They run much faster in processes in which no whole nodes have run. */

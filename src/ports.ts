@@ -26,6 +26,12 @@ export interface LogStore {
     onEntries?: (index: LogIndex, bytes: number) => void,
   ): Promise<RestoredLog>;
   /**
+   * The two halves of load(), for stores in which it writes: inspect() changes nothing, and
+   * accept() prepares the log for writes.
+   */
+  inspect?: LogStore['load'];
+  accept?(): Promise<void>;
+  /**
    * Writes atomically. With `write.sync` the data is durable when the promise resolves. The next
    * write may start before this one ends if both only append; they complete in order. After a
    * failed write all later calls are rejected.
@@ -69,6 +75,8 @@ export interface SnapshotStore {
    * several layouts. Rejects as stage() does; the snapshot then stays where it is.
    */
   followLayout?(level: number): Promise<void>;
+  /** Deletes what a crash has left. Nothing is changed before this call or the first stage(). */
+  accept?(): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -127,7 +127,15 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/codec/': ['src/codec/', 'src/raft/types', 'msgpackr', 'node:zlib', ...shared],
   'src/resp/': ['src/resp/', 'redis-parser', ...shared],
-  'src/storage/': ['src/storage/', 'src/codec/', 'classic-level', 'node:zlib', ...disk, ...shared],
+  'src/storage/': [
+    'src/storage/',
+    'src/codec/',
+    'classic-level',
+    'snappyjs',
+    'node:zlib',
+    ...disk,
+    ...shared,
+  ],
   // crypto for the proof of the cluster's secret.
   'src/transport/': [
     'src/transport/',
@@ -487,6 +495,13 @@ describe('habits', () => {
     const pattern = /\b(it|test|describe|context)\.(only|skip|todo|skipIf|runIf)\b|\bretry: \d/;
     const wrong = inFolder('test').filter(({ name, text }) => name !== own && pattern.test(text));
     expect(wrong.map(({ name }) => name)).toEqual([]);
+  });
+
+  it('LevelDB is opened in one place, because its defaults change the data', () => {
+    const places = [...inFolder('src'), ...inFolder('cmd')].flatMap(({ name, text }) =>
+      [...text.matchAll(/new ClassicLevel/g)].map(() => name),
+    );
+    expect(places).toEqual(['src/storage/leveldb-database.ts']);
   });
 
   it('src writes to its log, not to the console', () => {

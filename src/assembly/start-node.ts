@@ -21,11 +21,12 @@ export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<A
       'its owner, and change its mode to 700';
     hooks.logger.warn({ dataDir }, text);
   }
-  const host = new NodeHost(config, hooks, await realAdapters(config, hooks, directory));
+  let host: AssembledNode | null = null;
   try {
+    host = new NodeHost(config, hooks, await realAdapters(config, hooks, directory));
     await host.start();
   } catch (error) {
-    await host.stop();
+    await (host === null ? directory.close() : host.stop());
     throw error;
   }
   return host;

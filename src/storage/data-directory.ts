@@ -10,17 +10,18 @@
 import { utimes } from 'node:fs';
 import { mkdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { readFailed, TgError, writeFailed } from '../errors.js';
+import { TgError, writeFailed } from '../errors.js';
 import type { LogStore, SnapshotStore } from '../ports.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { DurableIndex } from './durable-index.js';
+import { exists } from './files.js';
 import { type Identity, IdentityFile, newIncarnation } from './identity-file.js';
 import { JournaledLogStore } from './journaled-log-store.js';
 import type { Layout } from './layout.js';
 import { LevelDb } from './leveldb-database.js';
 import { LevelDbSnapshotStore } from './leveldb-snapshot-store.js';
 import { makePrivate } from './private-directory.js';
-import { refuseUnfinished, refuseWithoutSpaceForCopy } from './rebuild.js';
+import { ownContents, refuseUnfinished, refuseWithoutSpaceForCopy } from './rebuild.js';
 import { readSealedFile } from './sealed-file.js';
 
 export interface DataDirectoryOptions {
@@ -32,26 +33,18 @@ export interface DataDirectoryOptions {
   readonly rebuilds?: boolean;
 }
 
+/** The files that a directory gets only after its identity and both databases. */
+const filesOfStores = /^(durable|journal|outline|snapshot)-/;
+
 function lostIdentity(dir: string): TgError {
   return new TgError('CORRUPT', `${dir} has data but no identity file`);
 }
 
-/** Throws if the file cannot be checked, because it may exist. */
-async function exists(file: string): Promise<boolean> {
-  try {
-    await stat(file);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw readFailed(file, error);
-  }
-}
-
-/** Only records the layout. The stores move their data at each start that finds it elsewhere. */
+/** Only chooses the layout. The stores move their data at each start that finds it elsewhere. */
 async function changeLayout(dir: string, file: IdentityFile, layout: Layout): Promise<void> {
   if (layout === file.layout) return;
   await refuseWithoutSpaceForCopy(dir);
-  await file.save(file.identity, layout);
+  file.chooseLayout(layout);
 }
 
 export class DataDirectory {
@@ -74,13 +67,15 @@ export class DataDirectory {
     });
     const isPrivate = await makePrivate(dir);
     const fsync = options.durability === 'fsync';
-    const has = (name: string) => exists(path.join(dir, name));
     if (options.rebuilds !== true) await refuseUnfinished(dir);
-    const isNew = !(await has('identity'));
-    if (isNew && ((await has('snapshots')) || (await has('durable-1')))) throw lostIdentity(dir);
+    const names = await ownContents(dir);
+    const isNew = !names.includes('identity');
+    const hasStores = names.some((name) => filesOfStores.test(name));
+    if (isNew && (hasStores || names.includes('snapshots'))) throw lostIdentity(dir);
     // The lock of the database comes first, so that nothing is written while another process uses
     // the directory.
-    const log = await LevelDb.open(path.join(dir, 'log'));
+    const log = await LevelDb.open(path.join(dir, 'log'), isNew);
+    let snapshots: LevelDb | null = null;
     try {
       // A restore may have begun before the directory was locked.
       if (options.rebuilds !== true) await refuseUnfinished(dir);
@@ -88,13 +83,12 @@ export class DataDirectory {
       if (isNew && !(await log.isEmpty())) throw lostIdentity(dir);
       const { nodeId, layout } = options;
       const identity = await IdentityFile.open(dir, nodeId, fsync, layout ?? 'leveldb');
-      const snapshots = await LevelDb.open(path.join(dir, 'snapshots'));
-      await changeLayout(dir, identity, layout ?? identity.layout).catch(async (error: unknown) => {
-        await snapshots.close();
-        throw error;
-      });
+      snapshots = await LevelDb.open(path.join(dir, 'snapshots'), !hasStores);
+      for (const database of [log, snapshots]) await database.removeOtherTrials();
+      await changeLayout(dir, identity, layout ?? identity.layout);
       return new DataDirectory(dir, isPrivate, fsync, identity, log, snapshots);
     } catch (error) {
+      await snapshots?.close();
       await log.close();
       throw error;
     }

@@ -55,7 +55,7 @@ export class DurableIndex {
 
   /** The last entry that is known to be committed. The value may be too low, down to 0. */
   get commit(): LogIndex {
-    return this.#commit;
+    return Math.min(this.#commit, this.#index);
   }
 
   /**
@@ -77,6 +77,8 @@ export class DurableIndex {
 
   record(index: LogIndex): void {
     if (index === this.#index && this.#sequence > 0) return;
+    // A hint that a power failure has left too high must never apply to new entries.
+    if (this.#commit > this.#index) this.recordCommit(this.#index, true);
     const goesBack = index < this.#index;
     this.#sequence++;
     this.#index = index;
@@ -136,7 +138,6 @@ export class DurableIndex {
   private loadCommit(bytes: Buffer): void {
     if (!isSound(bytes, hintAt, hintSumAt)) return;
     this.#commit = bytes.readDoubleLE(hintAt);
-    if (this.#commit > this.#index) this.recordCommit(this.#index, true);
   }
 
   /**

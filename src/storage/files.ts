@@ -1,6 +1,7 @@
 /** Helpers for files and directories: length, content, free space and sync. */
 import { fstatSync, read } from 'node:fs';
 import { open, stat, statfs } from 'node:fs/promises';
+import { readFailed } from '../errors.js';
 
 /**
  * Bytes that a start reads at a time. Longer records are read at once. The buffer is small because
@@ -8,6 +9,18 @@ import { open, stat, statfs } from 'node:fs/promises';
  */
 const readBytes = 1024 * 1024;
 const nothing = Buffer.alloc(0);
+
+/** Throws if the file cannot be checked, because it may exist. */
+export async function exists(file: string): Promise<boolean> {
+  try {
+    await stat(file);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
+    throw readFailed(file, error);
+  }
+}
+
 /** Returns 0 if the file does not exist. */
 export async function lengthOf(file: string): Promise<number> {
   try {

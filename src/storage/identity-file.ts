@@ -26,6 +26,8 @@ interface Stored {
 }
 
 export class IdentityFile {
+  private isLayoutSaved = true;
+
   private constructor(
     private readonly file: string,
     private readonly fsync: boolean,
@@ -63,12 +65,24 @@ export class IdentityFile {
     return made;
   }
 
+  /** The file does not change yet, because the start may still be refused. */
+  chooseLayout(layout: Layout): void {
+    this.current = { ...this.current, layout };
+    this.isLayoutSaved = false;
+  }
+
+  async saveLayout(): Promise<void> {
+    if (!this.isLayoutSaved) await this.save(this.identity);
+  }
+
   /** Resolves when the identity is durable. */
-  async save(identity: Identity, layout = this.layout): Promise<void> {
+  async save(identity: Identity): Promise<void> {
+    const { layout } = this;
     const { nodeId, clusterId, incarnation, term, votedFor } = identity;
     const fields = [nodeId, clusterId, incarnation, term, votedFor, layout];
     await writeSealedFile(this.file, fields, this.fsync);
     this.current = { identity, layout };
+    this.isLayoutSaved = true;
   }
 }
 

@@ -79,6 +79,8 @@ export class Journal {
   private growing: Promise<void> = Promise.resolve();
   /** Stops the growth after the current piece. */
   private growthWaits = false;
+  /** The length of the file does not change before this is true. */
+  private isAccepted = false;
 
   private constructor(
     private readonly options: JournalOptions,
@@ -86,22 +88,34 @@ export class Journal {
     private capacity: number,
   ) {}
 
-  static async open(options: JournalOptions): Promise<Journal> {
+  /** With `onlyReads`, call accept() before the first write. */
+  static async open(options: JournalOptions, onlyReads = false): Promise<Journal> {
     const { file, fsync } = options;
     try {
       // The file may have grown earlier. Records occupy only whole blocks.
       const bytes = Math.floor((await lengthOf(file)) / blockBytes) * blockBytes;
       const { capacityMax } = options;
       const capacity = Math.max(options.capacity, Math.min(bytes, capacityMax));
-      if (fsync) await lengthen(file, capacity);
       const flags = constants.O_RDWR | constants.O_CREAT;
       const fd = openSync(file, fsync ? flags | syncFlag : flags, fileMode);
       const journal = new Journal(options, fd, capacity);
       journal.isFileExtended = bytes > capacity;
+      if (!onlyReads) await journal.accept();
       return journal;
     } catch (error) {
       throw writeFailed(file, error);
     }
+  }
+
+  /** Lets the file get the length of the ring. In a damaged log, that would cut off records. */
+  async accept(): Promise<void> {
+    const { file, fsync } = this.options;
+    try {
+      if (fsync) await lengthen(file, this.capacity);
+    } catch (error) {
+      throw writeFailed(file, error);
+    }
+    this.isAccepted = true;
   }
 
   /**
@@ -227,7 +241,7 @@ export class Journal {
    * Restores the normal length of the ring, and then that of the file, when no long record is left.
    */
   private endExtension(): void {
-    if (!this.isFileExtended) return;
+    if (!this.isFileExtended || !this.isAccepted) return;
     if (this.kept.some(({ bytes }) => this.isLong(bytes))) return;
     this.extended = 0;
     if (this.kept.some((record) => endOf(record) > this.capacity)) return;

@@ -62,6 +62,8 @@ export class JournaledLogStore implements LogStore {
   private moveTimer: NodeJS.Timeout | null = null;
   /** The entries up to this one have waited long enough for a batch. */
   private overdueThrough: LogIndex = 0;
+  /** False while the log was only inspected. */
+  private isAccepted = false;
   private closing = false;
   /** The removal of compacted entries. */
   private removal: Promise<void> = Promise.resolve();
@@ -76,6 +78,15 @@ export class JournaledLogStore implements LogStore {
     windowBytesMax: number,
     look?: (index: LogIndex, bytes: number) => void,
   ): Promise<RestoredLog> {
+    const restored = await this.inspect(windowBytesMax, look);
+    await this.accept();
+    return restored;
+  }
+
+  async inspect(
+    windowBytesMax: number,
+    look?: (index: LogIndex, bytes: number) => void,
+  ): Promise<RestoredLog> {
     const from = (index: LogIndex) => this.entriesFrom(index);
     if (this.journal !== null) {
       return this.log.load(windowBytesMax, { spans: [], from }, this.outline!, look);
@@ -84,18 +95,24 @@ export class JournaledLogStore implements LogStore {
     try {
       const { outline, spans } = await this.recover(journal);
       this.outline = outline;
-      const restored = await this.log.load(windowBytesMax, { spans, from }, outline, look);
-      await this.beginAfterStart();
-      await this.log.removeLeftovers();
-      // The journal has entries after a crash, and the whole log after a change of the layout.
-      while (this.isBuffer && !this.beginsTooLong && (await this.move()));
-      return restored;
+      return await this.log.load(windowBytesMax, { spans, from }, outline, look);
     } catch (error) {
-      // If the log is refused, its files must not change.
       this.journal = null;
       journal.close();
       throw error;
     }
+  }
+
+  async accept(): Promise<void> {
+    if (this.isAccepted) return;
+    await this.options.database.endTrial();
+    await this.options.identity.saveLayout();
+    await this.journal!.accept();
+    await this.beginAfterStart();
+    await this.log.removeLeftovers();
+    // The journal has entries after a crash, and the whole log after a change of the layout.
+    while (this.isBuffer && !this.beginsTooLong && (await this.move()));
+    this.isAccepted = true;
   }
 
   write(write: LogWrite): Promise<void> {
@@ -151,11 +168,12 @@ export class JournaledLogStore implements LogStore {
     await this.removal.catch(() => {});
     await journalStays;
     try {
-      while (this.isBuffer && this.failed === null && (await this.move()));
+      while (this.isAccepted && this.isBuffer && this.failed === null && (await this.move()));
     } finally {
       // Entries that are not in LevelDB stay in the journal for the next start.
       await this.journal.stopGrowing();
       this.journal.close();
+      this.isAccepted = false;
       this.journal = null;
     }
   }
@@ -330,12 +348,13 @@ export class JournaledLogStore implements LogStore {
   // The methods below open the journal and start generations.
 
   private async openJournal(): Promise<Journal> {
-    this.journal = await Journal.open({
+    const options = {
       file: this.options.journalFile,
       capacity: limits.journalBytes,
       capacityMax: this.isBuffer ? limits.journalBytes : limits.journalBytesMax,
       fsync: this.options.fsync,
-    });
+    };
+    this.journal = await Journal.open(options, true);
     return this.journal;
   }
 

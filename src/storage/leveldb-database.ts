@@ -1,13 +1,15 @@
 /**
  * One open LevelDB database. The binding has no backpressure, so callers must wait for each write
  * before the next one. After a failed write all later ones fail, because LevelDB refuses them until
- * it is opened again.
+ * it is opened again. Until its first write it is open on trial, and its files do not change.
  */
-import { type FileHandle, mkdir, open } from 'node:fs/promises';
-import { join } from 'node:path';
+import { type FileHandle, open, rm } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import { readFailed, TgError, writeFailed } from '../errors.js';
-import { checkTables } from './leveldb-tables.js';
+import { diskTrouble, readFailed, TgError, writeFailed } from '../errors.js';
+import { exists, syncDirectory } from './files.js';
+import { checkTables, hasData, manifestName } from './leveldb-tables.js';
+import { createTrial, removeOtherTrials, removeTrial } from './leveldb-trial.js';
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
@@ -48,6 +50,18 @@ export type BatchOperation =
 /** Only one database is closed at a time, so the lock of the other one protects the directory. */
 let reopenings: Promise<void> = Promise.resolve();
 
+/** The folders of the databases that are open here. Their locks exclude only other processes. */
+const openHere = new Set<string>();
+
+type Binding = ClassicLevel<Bytes, Bytes>;
+type Opening = 'new' | 'existing' | 'lock';
+
+interface Trial {
+  readonly folder: string;
+  /** The manifest of the database when its files were linked. */
+  readonly manifest: string;
+}
+
 export class LevelDb {
   #failed: TgError | null = null;
   /** Writes run one after the other. */
@@ -62,30 +76,72 @@ export class LevelDb {
   private reopening: Promise<void> | null = null;
   private readBytes = 0;
   private reclaims = 0;
+  /** True from the first write on, which ends the trial. */
+  private isWritten = false;
+  /**
+   * A file for an additional sync, on systems where the sync of LevelDB leaves data in the cache of
+   * the drive.
+   */
+  private drive: FileHandle | null = null;
 
   private constructor(
     readonly path: string,
-    private readonly db: ClassicLevel<Bytes, Bytes>,
-    /**
-     * A file for an additional sync, on systems where the sync of LevelDB leaves data in the cache
-     * of the drive.
-     */
-    private readonly drive: FileHandle | null,
+    private db: Binding,
+    private trial: Trial | null,
   ) {}
 
-  static async open(path: string): Promise<LevelDb> {
-    await mkdir(path, { recursive: true }).catch((error: unknown) => {
-      throw writeFailed(path, error);
-    });
-    await checkTables(path);
-    const encodings = { keyEncoding: 'view', valueEncoding: 'view' };
-    const db = new ClassicLevel<Bytes, Bytes>(path, { ...encodings, ...tuning });
+  /** The database is created only if `mayCreate` is true and the folder has no data. */
+  static async open(path: string, mayCreate = false): Promise<LevelDb> {
+    if ((await isLocked(path)) || openHere.has(resolve(path))) throw usedByAnother(path);
+    openHere.add(resolve(path));
+    let database: LevelDb | null = null;
     try {
-      await db.open();
+      const isNew = mayCreate && !(await hasData(path));
+      database = isNew ? new LevelDb(path, await create(path), null) : await LevelDb.onTrial(path);
+      await database.refuseChanged();
+      // No later file of the directory may survive a power failure without this database.
+      if (isNew) for (const folder of [path, dirname(path)]) await syncDirectory(folder);
+      database.drive = await driveOf(path);
+      return database;
     } catch (error) {
-      throw openError(path, error);
+      await database?.close();
+      openHere.delete(resolve(path));
+      throw writeFailed(path, error);
     }
-    return new LevelDb(path, db, await driveOf(path));
+  }
+
+  private static async onTrial(path: string): Promise<LevelDb> {
+    const manifest = await manifestName(path);
+    if (manifest === null) {
+      throw new TgError('CORRUPT', `${join(path, 'CURRENT')} is missing or empty`);
+    }
+    const folder = await createTrial(path, await checkTables(path));
+    try {
+      return new LevelDb(path, await openBinding(folder, 'existing'), { folder, manifest });
+    } catch (error) {
+      await removeTrial(folder);
+      if ((await manifestName(path)) !== manifest) throw usedByAnother(path);
+      const { code, message } = openError(path, error);
+      throw new TgError(code, message.replaceAll(folder, path), { cause: error });
+    }
+  }
+
+  /** Throws if another process has opened the database, because the trial shows older data then. */
+  private async refuseChanged(): Promise<void> {
+    const { path, trial } = this;
+    if (trial !== null && (await manifestName(path)) !== trial.manifest) throw usedByAnother(path);
+  }
+
+  /** Call it when both databases of the directory are open, so that no other process uses one. */
+  removeOtherTrials(): Promise<void> {
+    return removeOtherTrials(this.path, this.trial?.folder ?? null);
+  }
+
+  /** Opens the files of the database themselves. Each write does that, if it is necessary. */
+  async endTrial(): Promise<void> {
+    this.isWritten = true;
+    while (this.trial !== null && this.#failed === null) await this.reopen();
+    if (this.#failed !== null) throw this.#failed;
   }
 
   isEmpty(): Promise<boolean> {
@@ -163,6 +219,7 @@ export class LevelDb {
    * in the same tables. Writes continue meanwhile.
    */
   async reclaim(from: Bytes, to: Bytes): Promise<void> {
+    if (this.trial !== null) await this.endTrial();
     await this.run(
       () => this.db.compactRange(from, to),
       (error) => this.fail(error),
@@ -185,6 +242,8 @@ export class LevelDb {
     this.#failed ??= new TgError('STORAGE_FAILED', `${this.path} is closed`);
     await this.db.close();
     await this.drive?.close();
+    if (this.trial !== null) await removeTrial(this.trial.folder);
+    openHere.delete(resolve(this.path));
   }
 
   /** Closes and opens the database as soon as it is not used. A failure is that of the next use. */
@@ -214,6 +273,13 @@ export class LevelDb {
     this.readBytes = 0;
     this.reclaims = 0;
     this.bufferedPart = null;
+    await this.refuseChanged();
+    const ended = this.isWritten ? this.trial : null;
+    if (ended !== null) {
+      await removeTrial(ended.folder);
+      this.trial = null;
+      this.db = newBinding(this.path, 'existing');
+    }
     for (let tries = 1; ; tries++) {
       try {
         return await this.db.open({ createIfMissing: false });
@@ -222,7 +288,7 @@ export class LevelDb {
         const refusal = openError(this.path, error);
         if (refusal.code !== 'DIRECTORY_LOCKED' || tries === lockTries) throw refusal;
       }
-      await new Promise((resolve) => setTimeout(resolve, lockPauseMs));
+      await new Promise((done) => setTimeout(done, lockPauseMs));
     }
   }
 
@@ -231,7 +297,10 @@ export class LevelDb {
   }
 
   private write(work: () => Promise<void>): Promise<void> {
-    const done = this.writes.then(() => this.run(work, (error) => this.fail(error)));
+    const done = this.writes.then(async () => {
+      if (this.trial !== null) await this.endTrial();
+      await this.run(work, (error) => this.fail(error));
+    });
     // The caller gets the error, and so does every later one.
     this.writes = done.catch(() => {});
     return done;
@@ -266,23 +335,53 @@ async function driveOf(folder: string): Promise<FileHandle | null> {
 }
 
 /**
- * Returns whether another process uses the database. Damaged tables do not matter for that, so they
- * are not checked.
+ * The only place that opens LevelDB. With `lock` it always fails: LevelDB takes its lock first, and
+ * then refuses a database that exists as well as one that does not, before it reads anything.
  */
-export async function isLocked(path: string): Promise<boolean> {
-  const db = new ClassicLevel<Bytes, Bytes>(path, { createIfMissing: false });
+function newBinding(folder: string, how: Opening): Binding {
+  return new ClassicLevel<Bytes, Bytes>(folder, {
+    ...tuning,
+    keyEncoding: 'view',
+    valueEncoding: 'view',
+    createIfMissing: how === 'new',
+    errorIfExists: how === 'lock',
+  });
+}
+
+async function openBinding(folder: string, how: Opening): Promise<Binding> {
+  const db = newBinding(folder, how);
+  await db.open();
+  return db;
+}
+
+/** Creates a database in a folder without data, where an earlier attempt may have left files. */
+async function create(path: string, isRepeated = false): Promise<Binding> {
   try {
-    await db.open();
-    await db.close();
-    return false;
+    return await openBinding(path, 'new');
   } catch (error) {
-    return openError(path, error).code === 'DIRECTORY_LOCKED';
+    const refusal = openError(path, error);
+    if (refusal.code !== 'CORRUPT' || isRepeated) throw refusal;
   }
+  // LevelDB does not sync its first manifest, so a power failure may have left it empty.
+  await rm(join(path, 'CURRENT'), { force: true });
+  return create(path, true);
+}
+
+/** Returns whether a process uses the database. Its data is neither read nor changed. */
+export async function isLocked(path: string): Promise<boolean> {
+  if (openHere.has(resolve(path))) return true;
+  if (!(await exists(join(path, 'LOCK')))) return false;
+  const refusal = openError(path, await openBinding(path, 'lock').catch((error: unknown) => error));
+  if (diskTrouble(refusal) !== null) throw refusal;
+  return refusal.code === 'DIRECTORY_LOCKED';
+}
+
+function usedByAnother(path: string): TgError {
+  return new TgError('DIRECTORY_LOCKED', `another process uses ${path}`);
 }
 
 function openError(path: string, error: unknown): TgError {
   const cause = error instanceof Error ? error.cause : undefined;
   const locked = cause instanceof Error && 'code' in cause && cause.code === 'LEVEL_LOCKED';
-  if (!locked) return readFailed(path, error);
-  return new TgError('DIRECTORY_LOCKED', `another process uses ${path}`, { cause: error });
+  return locked ? usedByAnother(path) : readFailed(path, error);
 }

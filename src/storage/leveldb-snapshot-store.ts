@@ -61,6 +61,8 @@ export class LevelDbSnapshotStore implements SnapshotStore {
    */
   private replaced: Stored[] = [];
   private nextId = 1;
+  /** Null as long as nothing may be deleted. */
+  private accepted: Promise<void> | null = null;
 
   private constructor(
     private readonly database: LevelDb,
@@ -80,7 +82,13 @@ export class LevelDbSnapshotStore implements SnapshotStore {
     return store;
   }
 
+  accept(): Promise<void> {
+    this.accepted ??= this.removeLeftovers();
+    return this.accepted;
+  }
+
   async stage(meta: SnapshotMeta, aboutBytes = 0, level = firstLevel): Promise<SnapshotWriter> {
+    await this.accept();
     await this.checkSpace(aboutBytes);
     const { database, group, fsync } = this;
     const id = this.nextId++;
@@ -129,7 +137,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
       const left = this.readers.get(found.id)! - 1;
       if (left > 0) this.readers.set(found.id, left);
       else this.readers.delete(found.id);
-      await this.removeOld();
+      if (this.accepted !== null) await this.removeOld();
     }
   }
 
@@ -249,6 +257,10 @@ export class LevelDbSnapshotStore implements SnapshotStore {
       this.stored.push(stored);
       this.nextId = Math.max(this.nextId, stored.id + 1);
     }
+  }
+
+  /** If damage has taken the manifest of a snapshot, its chunks look like leftovers too. */
+  private async removeLeftovers(): Promise<void> {
     await this.removeAbandoned();
     await this.removeAbandonedFiles();
     await this.removeOld();

@@ -6,9 +6,10 @@
  */
 import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { uncompress } from 'snappyjs';
 import { crc32c } from '../codec/crc32c.js';
 import { readFailed, TgError } from '../errors.js';
-import { FileBytes, newReadMemory } from './files.js';
+import { FileBytes, lengthOf, newReadMemory } from './files.js';
 
 /**
  * The manifest consists of blocks of this size. The header of a record never crosses their border.
@@ -26,6 +27,7 @@ const footerBytes = 48;
 const tableMagic = 0xdb4775248b80fb57n;
 /** Each block is followed by compression u8 and crc32c u32. */
 const blockTailBytes = 5;
+const snappyCompression = 1;
 
 /** Bytes that are read at a time to check that a file is readable. */
 const checkedAtOnce = 1024 * 1024;
@@ -37,28 +39,47 @@ interface Block {
 }
 
 /**
- * Checks the database in this directory. It may not exist yet.
+ * Checks the database in this directory, and returns the names of those of its files that exist.
  *
  * @throws TgError CORRUPT if a table is damaged.
  */
-export async function checkTables(folder: string): Promise<void> {
-  await checkLogs(folder);
+export async function checkTables(folder: string): Promise<string[]> {
+  const names = await namesIn(folder);
+  const logs = names.filter(isLog);
+  await checkLogs(folder, logs);
+  const manifest = await manifestName(folder);
+  const numbers = manifest === null ? [] : tablesOf(await readOrNothing(folder, manifest));
+  const tables = [...numbers].map((table) => `${String(table).padStart(6, '0')}.ldb`);
   // Tables never change after the manifest lists them, so another process may use the database at
   // the same time.
   const memory = newReadMemory();
-  for (const table of tablesOf(await readManifest(folder))) {
-    const file = path.join(folder, `${String(table).padStart(6, '0')}.ldb`);
+  for (const table of tables) {
+    const file = path.join(folder, table);
     if (!(await isWhole(file, memory))) throw new TgError('CORRUPT', `${file} is damaged`);
   }
+  const own = new Set(['CURRENT', manifest, ...logs, ...tables]);
+  return names.filter((name) => own.has(name));
 }
+
+/** Returns false if nothing was ever stored in this folder. */
+export async function hasData(folder: string): Promise<boolean> {
+  for (const name of await namesIn(folder)) {
+    if (name.endsWith('.ldb')) return true;
+    const file = path.join(folder, name);
+    if (isLog(name) && (await orNothing(file, lengthOf(file), 0)) > 0) return true;
+  }
+  return false;
+}
+
+const namesIn = (folder: string) => orNothing(folder, readdir(folder), []);
+const isLog = (name: string) => /^\d+\.log$/.test(name);
 
 /**
  * Checks that the newest data, which is not in a table yet, is readable. Otherwise LevelDB would
  * open without it and then delete it, even if only a file permission was missing.
  */
-async function checkLogs(folder: string): Promise<void> {
-  const names = await orNothing(folder, readdir(folder), []);
-  for (const name of names.filter((each) => /^\d+\.log$/.test(each))) {
+async function checkLogs(folder: string, logs: readonly string[]): Promise<void> {
+  for (const name of logs) {
     const file = path.join(folder, name);
     await orNothing(file, readToEnd(file), undefined);
   }
@@ -87,20 +108,18 @@ async function orNothing<T>(file: string, reading: Promise<T>, nothing: T): Prom
   }
 }
 
-/**
- * Returns an empty buffer if there is no manifest. LevelDB then reports the error or creates a new
- * database.
- */
-async function readManifest(folder: string): Promise<Buffer> {
-  const read = (name: string) => {
-    const file = path.join(folder, name);
-    return orNothing(file, readFile(file), Buffer.alloc(0));
-  };
-  const name = (await read('CURRENT')).toString('latin1');
+function readOrNothing(folder: string, name: string): Promise<Buffer> {
+  const file = path.join(folder, name);
+  return orNothing(file, readFile(file), Buffer.alloc(0));
+}
+
+/** Returns the name in the file `CURRENT`, or null if there is none. Each opening changes it. */
+export async function manifestName(folder: string): Promise<string | null> {
+  const name = (await readOrNothing(folder, 'CURRENT')).toString('latin1');
   if (name !== '' && !/^MANIFEST-\d+\n$/.test(name)) {
     throw new TgError('CORRUPT', `${path.join(folder, 'CURRENT')} is damaged`);
   }
-  return name === '' ? Buffer.alloc(0) : read(name.trimEnd());
+  return name === '' ? null : name.trimEnd();
 }
 
 async function isWhole(file: string, memory: Buffer): Promise<boolean> {
@@ -126,11 +145,18 @@ async function hasWholeBlocks(table: FileBytes): Promise<boolean> {
   // The first index lists the block of the filter, the second one the blocks with data.
   for (const index of [footer.block(), footer.block()]) {
     if (!(await isWholeBlock(table, index))) return false;
-    for (const block of blocksIn(Buffer.from(await table.read(index.at, index.bytes)))) {
+    for (const block of blocksIn(await contentOf(table, index))) {
       if (!(await isWholeBlock(table, block))) return false;
     }
   }
   return true;
+}
+
+/** A restore of release 0.5.0 wrote compressed tables, even if it was not confirmed. */
+async function contentOf(table: FileBytes, { at, bytes }: Block): Promise<Buffer> {
+  const block = await table.read(at, bytes + 1);
+  const stored = block.subarray(0, bytes);
+  return block[bytes] === snappyCompression ? uncompress(stored) : Buffer.from(stored);
 }
 
 async function isWholeBlock(table: FileBytes, { at, bytes }: Block): Promise<boolean> {

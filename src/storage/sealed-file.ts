@@ -16,6 +16,8 @@ export async function writeSealedFile(
 ): Promise<void> {
   const temporary = `${file}.new`;
   try {
+    // A crash may have left this file, also with another owner.
+    await rm(temporary, { force: true });
     const handle = await open(temporary, 'w');
     try {
       await handle.writeFile(seal(fields));
@@ -32,11 +34,6 @@ export async function writeSealedFile(
 
 /** Returns the fields, or null if the file does not exist. */
 export async function readSealedFile(file: string): Promise<unknown[] | null> {
-  try {
-    await rm(`${file}.new`, { force: true });
-  } catch (error) {
-    throw writeFailed(file, error);
-  }
   try {
     return unseal(await readFile(file), file);
   } catch (error) {

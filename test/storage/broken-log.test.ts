@@ -13,6 +13,7 @@ import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { entryKey, hardStateKey } from '../../src/storage/leveldb-keys.js';
 import { append, entryAt, metaAt, range } from '../conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';
+import { afterAllVerbs } from './unchanged.js';
 
 const options = { nodeId: 'n1', durability: 'os' } as const;
 const real = { ...limits };
@@ -117,13 +118,21 @@ describe('a hand-made log', () => {
   ])('requirement 6: is refused when it %s', async (_, how, text) => {
     await build(how.compacted === true);
     await damage(how);
-    await expect(start()).rejects.toMatchObject({ code: 'CORRUPT', message: text });
+    await expect(afterAllVerbs(dir, start)).rejects.toMatchObject({
+      code: 'CORRUPT',
+      message: text,
+    });
   });
 
   it('requirement 6: is refused without the snapshot that it rests on', async () => {
     await build(true);
     rmSync(path.join(dir, 'snapshots'), { recursive: true });
-    await expect(start()).rejects.toMatchObject({
+    await expect(afterAllVerbs(dir, start)).rejects.toMatchObject({
+      code: 'CORRUPT',
+      message: expect.stringContaining('snapshots/CURRENT is missing'),
+    });
+    await (await LevelDb.open(path.join(dir, 'snapshots'), true)).close();
+    await expect(afterAllVerbs(dir, start)).rejects.toMatchObject({
       code: 'CORRUPT',
       message: expect.stringContaining('needs a snapshot at index 5, but the newest one is at 0'),
     });

@@ -1,6 +1,7 @@
 /**
  * A whole data directory, damaged in every way a disk can: what starts holds the same state to the
  * last entry, everything else is refused. Never less data, never a wrong value (requirement 5).
+ * A refusal changes nothing, so the directory is whole again when the damage is undone.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -14,7 +15,6 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TgError } from '../../src/errors.js';
 import { newestLevel } from '../../src/levels.js';
 import { limits } from '../../src/limits.js';
 import { Loading } from '../../src/node/consensus/loading.js';
@@ -33,6 +33,7 @@ import { howMany } from '../full.js';
 import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
+import { afterAllVerbs, codeOf } from './unchanged.js';
 
 const real = { ...limits };
 const options = { nodeId: 'n1', durability: 'os' } as const;
@@ -107,7 +108,7 @@ async function saveSnapshot(directory: DataDirectory, machine: StateMachine): Pr
   await writer.commit();
 }
 
-/** The digest of what a start brings back, or the code of the refusal. */
+/** The digest of what a start brings back. */
 async function outcome(dir: string): Promise<string> {
   let directory: DataDirectory | null = null;
   try {
@@ -119,9 +120,6 @@ async function outcome(dir: string): Promise<string> {
     );
     apply(machine, log.entries);
     return `${digestOf(machine)} ${log.hardState.term} ${log.hardState.votedFor}`;
-  } catch (error) {
-    if (error instanceof TgError) return error.code;
-    throw error;
   } finally {
     await directory?.close();
   }
@@ -156,7 +154,12 @@ describe.each(layouts)('a damaged data directory with storage %s', (layout) => {
     cpSync(dir, copy, { recursive: true });
     if (bytes === null) rmSync(path.join(copy, name));
     else writeFileSync(path.join(copy, name), bytes);
-    return outcome(copy);
+    const found = await afterAllVerbs(copy, () => outcome(copy)).catch(codeOf);
+    if (refusals.includes(found)) {
+      cpSync(path.join(dir, name), path.join(copy, name));
+      expect(await outcome(copy), `${name} is back`).toBe(intact);
+    }
+    return found;
   }
 
   function places(length: number): number[] {

@@ -80,6 +80,7 @@ describe('snapshots', () => {
     writeFileSync(path.join(dir, 'snapshot-1-99'), 'the beginning of another one');
     const again = await open();
     const found = await again.snapshotStore(1);
+    await found.accept!();
     expect(files()).toHaveLength(1);
     expect(await found.latest()).toEqual(metaAt(3, 1));
     await take(found, 5, 2);
@@ -118,6 +119,7 @@ describe('snapshots', () => {
     expect(megabytesIn('snapshots')).toBeGreaterThan(50);
     const again = await open();
     const store = await again.snapshotStore(1);
+    await store.accept!();
     expect(megabytesIn('snapshots')).toBeLessThan(4 + 5);
     let bytes = 0;
     for await (const chunk of store.read(metaAt(1, 1))) bytes += chunk.length;

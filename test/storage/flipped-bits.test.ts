@@ -29,6 +29,7 @@ import { howMany } from '../full.js';
 import { generator } from '../raft/support.js';
 import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
+import { afterAllVerbs, codeOf } from './unchanged.js';
 
 const options = { nodeId: 'n1', durability: 'fsync' } as const;
 const seeds = howMany(1, 8);
@@ -162,16 +163,17 @@ class History {
     await writer.commit();
   }
 
-  /** "whole", the code of the refusal, or what is wrong. */
+  /** Returns "whole" or what is wrong, unless the directory is refused. */
   async found(dir: string): Promise<string> {
     let directory: DataDirectory | null = null;
     try {
       directory = await DataDirectory.open(dir, options);
-      const log = await directory.logStore(1).load(1e9);
+      const store = directory.logStore(1);
+      const log = await store.inspect!(1e9);
       const snapshots = await directory.snapshotStore(1);
       const newest = await snapshots.latest();
       // A node refuses that too (node/snapshots/recovery.ts).
-      if (indexOf(newest) < indexOf(log.snapshot)) return 'CORRUPT';
+      if (indexOf(newest) < indexOf(log.snapshot)) throw new TgError('CORRUPT', 'no snapshot');
       if (newest !== null) {
         for await (const chunk of snapshots.read(newest)) {
           if (!stateAt(newest).equals(chunk)) return `the state at ${indexOf(newest)}`;
@@ -181,14 +183,13 @@ class History {
       const vote = this.directory.identity;
       if (term !== vote.term || votedFor !== vote.votedFor) return `vote ${term} for ${votedFor}`;
       if ((await directory.leasePromiseMs()) !== leaseMs) return 'another promise to leaders';
+      await snapshots.accept!();
+      await store.accept!();
       const last = log.beforeIndex + log.entries.length;
       // A compaction may be undone: the same entries, and more of them.
       if (last !== this.last || log.firstIndex > this.first) return `${log.firstIndex} to ${last}`;
       const other = log.entries.find((entry) => !this.has(entry));
       return other === undefined ? 'whole' : `entry ${other.index} of term ${other.term}`;
-    } catch (error) {
-      if (error instanceof TgError) return error.code;
-      throw error;
     } finally {
       await directory?.close();
     }
@@ -241,7 +242,7 @@ describe.each(layouts)('a stopped node with storage %s and a flipped bit', (layo
         rmSync(copy, { recursive: true, force: true });
         cpSync(history.dir, copy, { recursive: true });
         writeFileSync(path.join(copy, name), bytes);
-        return history.found(copy);
+        return afterAllVerbs(copy, () => history.found(copy)).catch(codeOf);
       };
       const files = readdirSync(history.dir, { recursive: true, encoding: 'utf8' }).filter(
         (name) => statSync(path.join(history.dir, name)).isFile() && !/LOCK|LOG/.test(name),
@@ -262,8 +263,10 @@ describe.each(layouts)('a stopped node with storage %s and a flipped bit', (layo
           expect(['whole', ...refusals], what).toContain(found);
           if (found === 'whole') tried.whole++;
           else tried.refused++;
-          // LevelDB has mended what it could: that must not hide it.
-          expect(['whole', ...refusals], `${what}, again`).toContain(await history.found(copy));
+          // The first start must not hide the damage from the next one.
+          expect(['whole', ...refusals], `${what}, again`).toContain(
+            await history.found(copy).catch(codeOf),
+          );
         }
       }
       expect(tried.refused).toBeGreaterThan(10);

@@ -24,6 +24,7 @@ import { entryKey, journalKey } from '../../src/storage/leveldb-keys.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../conformance/log-store.js';
 import { journalEntriesAfter } from './journal-entries.js';
 import { memoryDir } from './memory-dir.js';
+import { afterAllVerbs } from './unchanged.js';
 
 /** With this layout the entries stay in the journal, also after a stop. */
 const options = { nodeId: 'n1', durability: 'fsync', layout: 'files' } as const;
@@ -144,7 +145,9 @@ describe('the log behind its journal', () => {
     const bytes = readFileSync(ring);
     bytes[2 * blockBytes + 60]! ^= 1;
     writeFileSync(ring, bytes);
-    await expect(indexesIn(left)).rejects.toMatchObject({ code: 'CORRUPT' });
+    await expect(afterAllVerbs(left, () => indexesIn(left))).rejects.toMatchObject({
+      code: 'CORRUPT',
+    });
   });
 });
 
@@ -218,7 +221,7 @@ describe('the journal', () => {
     const bytes = readFileSync(ring);
     bytes[18 * blockBytes + 60]! ^= 1;
     writeFileSync(ring, bytes);
-    await expect(indexesIn(dir)).rejects.toMatchObject({
+    await expect(afterAllVerbs(dir, () => indexesIn(dir))).rejects.toMatchObject({
       code: 'CORRUPT',
       message: expect.stringContaining('entry 20 is missing'),
     });

@@ -18,6 +18,7 @@ import { generator } from '../raft/support.js';
 import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
+import { afterAllVerbs } from './unchanged.js';
 
 interface RingWrite {
   readonly bytes: Buffer;
@@ -300,12 +301,17 @@ describe('a log behind a journal', () => {
       bytes[60]! ^= 1;
       if (damage === 'deleted') rmSync(file);
       else writeFileSync(file, bytes);
-      const again = await DataDirectory.open(left, options);
-      await expect(again.logStore(1).load(1e6)).rejects.toMatchObject({
+      const start = async () => {
+        const again = await DataDirectory.open(left, options);
+        await again
+          .logStore(1)
+          .load(1e6)
+          .finally(() => again.close());
+      };
+      await expect(afterAllVerbs(left, start)).rejects.toMatchObject({
         code: 'CORRUPT',
         message: expect.stringContaining('ends at entry 0 but had promised 4'),
       });
-      await again.close();
     }
     await directory.close();
   });

@@ -65,6 +65,7 @@ async function start(dir: string, layout?: Layout, level = newestLevel()): Promi
   try {
     const snapshots = await directory.snapshotStore(1);
     const log = await directory.logStore(1).load(1e9);
+    await snapshots.accept!();
     await snapshots.followLayout!(level);
     const found: string[] = [];
     for await (const chunk of snapshots.read(snapshot)) found.push(Buffer.from(chunk).toString());

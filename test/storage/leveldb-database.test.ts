@@ -20,7 +20,7 @@ describe('LevelDb', () => {
   it('on macOS: a write that syncs has the drive write down what it keeps', async () => {
     const here = process.platform;
     Object.defineProperty(process, 'platform', { value: 'darwin' });
-    const database = await LevelDb.open(dir).finally(() => {
+    const database = await LevelDb.open(dir, true).finally(() => {
       Object.defineProperty(process, 'platform', { value: here });
     });
     const handle = await open(path.join(dir, 'CURRENT'));
@@ -46,7 +46,7 @@ describe('a database that is opened again', () => {
 
   /** Returns a database from which something was read. */
   async function mapped(): Promise<LevelDb> {
-    const database = await LevelDb.open(dir);
+    const database = await LevelDb.open(dir, true);
     await put(database, 'first');
     await get(database);
     return database;
@@ -92,7 +92,7 @@ describe('a database that is opened again', () => {
   });
 
   it('starts a new manifest, which would otherwise grow with each merge', async () => {
-    const database = await LevelDb.open(dir);
+    const database = await LevelDb.open(dir, true);
     const before = manifest();
     for (let merge = 0; merge < 256; merge++) await database.reclaim(key, key);
     expect(manifest()).not.toBe(before);

@@ -14,7 +14,7 @@ beforeAll(async () => {
   dir = path.join(root, 'whole');
   // Each opening makes a table; the fourth merges them.
   for (let round = 0; round < 6; round++) {
-    const database = await LevelDb.open(dir);
+    const database = await LevelDb.open(dir, true);
     for (let at = 0; at < 40; at++) {
       const key = Buffer.from(`key ${at * (round + 1)}`);
       const value = Buffer.alloc(at * 100, round);

@@ -11,6 +11,7 @@ import { type BatchOperation, LevelDb } from '../../src/storage/leveldb-database
 import { journalKey } from '../../src/storage/leveldb-keys.js';
 import { append, appendOnly, metaAt, range } from '../conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';
+import { afterAllVerbs } from './unchanged.js';
 
 /** These tests change entries in the journal, where only this layout leaves them. */
 const options = { nodeId: 'n1', durability: 'fsync', layout: 'files' } as const;
@@ -85,7 +86,7 @@ describe('the outline of the log', () => {
     before = await named(dir);
     await start(dir, (store) => store.write(truncation()));
     await name(dir, before);
-    await expect(start(dir)).rejects.toMatchObject({
+    await expect(afterAllVerbs(dir, () => start(dir))).rejects.toMatchObject({
       code: 'CORRUPT',
       message: expect.stringContaining('outline-1 tells of a newer log than LevelDB has'),
     });
@@ -104,9 +105,9 @@ describe('the outline of the log', () => {
     // What the older build named is back: LevelDB lost all that came later.
     const lost = { code: 'CORRUPT', message: expect.stringContaining('newer log than LevelDB') };
     await name(copy, left);
-    await expect(start(copy)).rejects.toMatchObject(lost);
+    await expect(afterAllVerbs(copy, () => start(copy))).rejects.toMatchObject(lost);
     await inLevelDb(copy, (database) => database.batch([{ type: 'del', key }], true));
-    await expect(start(copy)).rejects.toMatchObject(lost);
+    await expect(afterAllVerbs(copy, () => start(copy))).rejects.toMatchObject(lost);
     await olderBuild(dir, 'SALTSALT', 6);
     expect(await start(dir)).toBe('1@1 2@1 3@2 4@2 5@2 6@2');
   });
@@ -115,7 +116,7 @@ describe('the outline of the log', () => {
     const dir = newDir();
     await start(dir, async (store) => store.write(append(range(1, 3, 1))));
     rmSync(path.join(dir, 'outline-1'));
-    await expect(start(dir)).rejects.toMatchObject({
+    await expect(afterAllVerbs(dir, () => start(dir))).rejects.toMatchObject({
       code: 'CORRUPT',
       message: expect.stringContaining('outline-1 is missing'),
     });

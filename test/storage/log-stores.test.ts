@@ -10,6 +10,7 @@ import { MemoryDisk } from '../in-memory/memory-disk.js';
 import { MemoryLogStore } from '../in-memory/memory-log-store.js';
 import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
+import { afterAllVerbs } from './unchanged.js';
 
 const options = { nodeId: 'n1', durability: 'os' } as const;
 const made: string[] = [];
@@ -65,7 +66,7 @@ describe('a data directory', () => {
 
   it('requirement 58: a first start that was killed starts again', async () => {
     const dir = newDir();
-    const begun = await LevelDb.open(path.join(dir, 'log'));
+    const begun = await LevelDb.open(path.join(dir, 'log'), true);
     await begun.close();
     const directory = await DataDirectory.open(dir, options);
     expect(directory.identity.clusterId).toBe(null);
@@ -77,7 +78,8 @@ describe('a data directory', () => {
     await written(dir, 5);
     for (const lost of ['identity', 'durable-1', 'snapshots']) {
       rmSync(path.join(dir, lost), { recursive: true });
-      await expect(DataDirectory.open(dir, options)).rejects.toMatchObject({ code: 'CORRUPT' });
+      const start = () => DataDirectory.open(dir, options);
+      await expect(afterAllVerbs(dir, start)).rejects.toMatchObject({ code: 'CORRUPT' });
     }
   });
 

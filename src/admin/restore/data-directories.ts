@@ -82,13 +82,17 @@ export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
   if (unfinished?.by === 'restore') await refuseUnfinished(dataDir);
   const options = { nodeId, durability: 'fsync', rebuilds: true } as const;
   const directory = await DataDirectory.open(dataDir, options);
-  const log = directory.logStore(groupId);
-  const snapshots = await directory.snapshotStore(groupId);
+  const close = async () => {
+    await directory.close();
+    await giveToOwner(dataDir);
+  };
   const marks = {
     begin: (rebuild: Rebuild, stateBytes: number) => beginRebuild(dataDir, rebuild, stateBytes),
     end: () => endRebuild(dataDir),
   };
   try {
+    const log = directory.logStore(groupId);
+    const snapshots = await directory.snapshotStore(groupId);
     const found = await readSurvivor(log, snapshots);
     // An interrupted recovery may have replaced the members in the log.
     const survivor = { ...found, members: unfinished?.members ?? found.members };
@@ -100,13 +104,10 @@ export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
       ...survivor,
       living: (transport) => livingMembers(survivor.members, config, directory.identity, transport),
       recover: () => recoverIn(marks, { directory, log, snapshots }, survivor, peerAddress),
-      close: async () => {
-        await directory.close();
-        await giveToOwner(dataDir);
-      },
+      close,
     };
   } catch (error) {
-    await directory.close();
+    await close();
     throw error;
   }
 }

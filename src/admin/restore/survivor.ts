@@ -4,7 +4,7 @@
  */
 import { limits } from '../../limits.js';
 import { Loading } from '../../node/consensus/loading.js';
-import { recover } from '../../node/snapshots/recovery.js';
+import { inspect } from '../../node/snapshots/recovery.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';
 import type { LogIndex, Member, RestoredLog } from '../../raft/types.js';
 import { nullSink } from '../../resp/reply-sink.js';
@@ -17,11 +17,14 @@ export interface Survivor extends Pick<FirstState, 'machine' | 'term'> {
   readonly members: readonly Member[];
 }
 
-/** Reads the log and the snapshots of a node that does not run, and applies the whole log. */
+/** Reads the stores of a node that does not run without changing them, and applies the log. */
 export async function readSurvivor(log: LogStore, snapshots: SnapshotStore): Promise<Survivor> {
-  const { log: restored, machine } = await recover(log, snapshots, new Loading(Date.now()));
+  const loading = new Loading(Date.now());
+  const { log: restored, machine, replacing } = await inspect(log, snapshots, loading);
+  const { term } = restored.hardState;
+  if (replacing !== null) return { machine, term, members: replacing.configuration.members };
   await applyLog(machine, log, restored.beforeIndex + restored.entries.length);
-  return { machine, term: restored.hardState.term, members: newestMembers(restored) };
+  return { machine, term, members: newestMembers(restored) };
 }
 
 /** Applies the entries of a log up to an index. */

@@ -17,28 +17,49 @@ export interface Recovered {
   readonly snapshotBytes: number;
 }
 
+export interface Inspected extends Recovered {
+  /** The snapshot if it replaces the whole log, otherwise null. */
+  readonly replacing: SnapshotMeta | null;
+}
+
+/** The stores change only after everything was read and found intact. */
 export async function recover(
   logStore: LogStore,
   snapshots: SnapshotStore,
   loading: Loading,
 ): Promise<Recovered> {
+  const found = await inspect(logStore, snapshots, loading);
+  // This comes first, because it may free the space that the log needs.
+  await snapshots.accept?.();
+  await logStore.accept?.();
+  if (found.replacing === null) return found;
+  await logStore.reset(found.replacing);
+  return { ...found, log: await logStore.load(limits.logWindowBytesMax) };
+}
+
+/** Reads and checks the stores without changing them. */
+export async function inspect(
+  logStore: LogStore,
+  snapshots: SnapshotStore,
+  loading: Loading,
+): Promise<Inspected> {
   const latest = await snapshots.latest();
   const snapshotBytes = latest === null ? 0 : await snapshots.byteLength(latest);
   loading.expect(snapshotBytes);
-  let log = await logStore.load(limits.logWindowBytesMax, (index, bytes) => {
+  const read = (logStore.inspect ?? logStore.load).bind(logStore);
+  let log = await read(limits.logWindowBytesMax, (index, bytes) => {
     const isApplied = index > (latest?.lastIncludedIndex ?? 0);
     loading.expect(isApplied ? 2 * bytes : bytes);
     loading.took(bytes);
   });
   checkBase(log, latest);
+  let replacing: SnapshotMeta | null = null;
   if (latest !== null && latest.lastIncludedIndex > (log.snapshot?.lastIncludedIndex ?? 0)) {
     if (matches(log, latest)) log = { ...log, snapshot: latest };
-    else {
-      await logStore.reset(latest);
-      log = await logStore.load(limits.logWindowBytesMax);
-    }
+    else replacing = latest;
   }
-  return { log, machine: await restoreMachine(snapshots, latest, loading), snapshotBytes };
+  const machine = await restoreMachine(snapshots, latest, loading);
+  return { log, machine, snapshotBytes, replacing };
 }
 
 /** Checks that the snapshot under which the log was compacted still exists. */

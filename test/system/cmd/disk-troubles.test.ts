@@ -22,6 +22,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
 import { append, range } from '../../conformance/log-store.js';
 import { layouts } from '../../storage/layouts.js';
+import { contentsOf } from '../../storage/unchanged.js';
 import { freePorts, program, waitFor } from '../harness.js';
 import { needs } from '../tools.js';
 
@@ -154,6 +155,25 @@ describe('damage', () => {
     const { code, said } = await run(process.execPath, [program, ...(await flags(dir, 3)).words]);
     expect(said).toMatch(/Another version wrote this: .* ever ran here, this is damage\. Check/);
     expect(code).toBe(3);
+  });
+
+  it('is refused by each command that takes --data-dir, and no file changes', async () => {
+    const dir = mkdtempSync(path.join(root, 'verbs-'));
+    cpSync(stored, dir, { recursive: true });
+    const restore = ['restore', path.join(dir, 'identity'), '--id', 'n1', '--data-dir', dir];
+    const recover = ['recover', '--yes', '--data-dir', dir];
+    const start = (await flags(dir, 1)).words;
+    const said = async (words: string[]) => (await run(process.execPath, [program, ...words])).said;
+    // A directory that is only being read is locked too.
+    const reading = await DataDirectory.open(dir, { nodeId: 'n1', durability: 'os' });
+    for (const words of [start, restore]) expect(await said(words)).toContain('another process');
+    await reading.close();
+    rmSync(path.join(dir, 'snapshots', 'CURRENT'));
+    const before = contentsOf(dir);
+    for (const words of [start, recover]) expect(await said(words)).toContain('CURRENT is missing');
+    expect(await said(restore)).toContain('Nothing was changed');
+    expect(await said([...restore, '--yes'])).toContain('backup');
+    expect(contentsOf(dir)).toEqual(before);
   });
 
   it('of the only member: there is no advice to delete it', async () => {

@@ -18,7 +18,7 @@ function ownMemory(): number {
 it('keeps nothing of the batches it wrote', async () => {
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-level-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const database = await LevelDb.open(dir);
+  const database = await LevelDb.open(dir, true);
   const value = Buffer.alloc(MiB, 7);
   const write = () => database.batch([{ type: 'put', key: Buffer.from('key'), value }], false);
   for (let warmUp = 0; warmUp < 20; warmUp++) await write();

@@ -1,0 +1,62 @@
+/**
+ * A folder with links to the files of a database, in which LevelDB opens it on trial. LevelDB
+ * cannot only read: each opening turns what it can read of its log into a table, and deletes that
+ * log and all tables that it does not know. But it never writes to a file that it has found, so
+ * here it deletes only links. The file of the lock is linked too, which locks the database itself.
+ */
+import { chown, copyFile, mkdtemp, readdir, rm, stat, symlink } from 'node:fs/promises';
+import path from 'node:path';
+import { writeFailed } from '../errors.js';
+
+const prefix = 'trial-';
+/** The errors of file systems without symbolic links, such as exFAT. */
+const withoutLinks = ['EPERM', 'ENOTSUP', 'ENOSYS'];
+
+/**
+ * Returns the new folder. `files` must be only those that belong to the database, because LevelDB
+ * may give the name of any other one to a new file, and would write it through the link.
+ */
+export async function createTrial(database: string, files: readonly string[]): Promise<string> {
+  let trial: string | null = null;
+  try {
+    trial = await mkdtemp(path.join(database, prefix));
+    await giveToOwnerOf(database, trial);
+    for (const name of ['LOCK', ...files]) await linkOrCopy(database, trial, name);
+    return trial;
+  } catch (error) {
+    if (trial !== null) await removeTrial(trial);
+    throw writeFailed(database, error);
+  }
+}
+
+/** If a command of root is killed, the node must be able to remove the folder. */
+async function giveToOwnerOf(database: string, trial: string): Promise<void> {
+  if (process.geteuid?.() !== 0) return;
+  const { uid, gid } = await stat(database);
+  if (uid !== 0) await chown(trial, uid, gid);
+}
+
+async function linkOrCopy(database: string, trial: string, name: string): Promise<void> {
+  try {
+    await symlink(path.join('..', name), path.join(trial, name));
+  } catch (error) {
+    if (!withoutLinks.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    if (name !== 'LOCK') await copyFile(path.join(database, name), path.join(trial, name));
+  }
+}
+
+export async function removeTrial(trial: string): Promise<void> {
+  try {
+    await rm(trial, { recursive: true, force: true, maxRetries: 3 });
+  } catch (error) {
+    throw writeFailed(trial, error);
+  }
+}
+
+/** Removes the folders that killed processes have left. */
+export async function removeOtherTrials(database: string, own: string | null): Promise<void> {
+  for (const name of await readdir(database)) {
+    const trial = path.join(database, name);
+    if (name.startsWith(prefix) && trial !== own) await removeTrial(trial);
+  }
+}
