@@ -65,7 +65,16 @@ export const levels: readonly Level[] = [
       'read leases at all nodes; ' +
       'compaction of pages and tables; `server` in scripts and functions',
   },
-  { level: 7, brought: 'the evictions that a write causes never take its own keys' },
+  {
+    level: 7,
+    brought:
+      'the evictions that a write causes never take its own keys; ' +
+      'the errors of Redis 8.8 for fields that expire, DELEX, ranges of bits and ' +
+      'redis.acl_check_cmd(); SORT of sets in scripts is alphabetical if it does not sort; ' +
+      'metatables that mark arrays for cjson; ' +
+      'keys and fields that are written with a past time count as expired; ' +
+      'the letters a, o, c, S, T, I and V of `notify-keyspace-events`',
+  },
 ];
 
 export const firstLevel = 1;
