@@ -107,13 +107,22 @@ async function add(given: string, options: JsonOptions & LinkOptions): Promise<v
     ...options,
     linkPassword: password,
   });
-  if (options.json) print(JSON.stringify(row));
-  else if (row.state === 'waits') {
+  if (options.json) return print(JSON.stringify(row));
+  if (row.state === 'waits') {
     const why = row.error === null ? '' : `: ${asTyped(row.error)}`;
-    print(`the link is stored, but has no contact yet${why}`);
+    print(
+      `the link is stored, but ${row.server === null ? 'has no contact yet' : 'is refused'}${why}`,
+    );
   } else
     print(`the link works: it ${row.state === 'idle' ? 'has nothing to copy now' : row.state}`);
+  for (const prefix of row.pending) print(pendingText(prefix));
 }
+
+const pendingText = (prefix: string) =>
+  `'${prefix}' is pending: it cannot be written here, and no link has found its home yet`;
+const withoutLine =
+  'has no line, as its home is from 0.5.0 or older: a new reader with another home is refused, ' +
+  'but do not add a link here from such a cluster';
 
 function seconds(ms: number | null): string {
   return ms === null ? '-' : `${(ms / 1000).toFixed(1)} s`;
@@ -134,7 +143,7 @@ const percent = (share: number) => `${Math.floor(share * 100)} %`;
 async function list(options: JsonOptions): Promise<void> {
   const report = await listLinks(nodesOf(options));
   if (options.json) return print(JSON.stringify(report, null, 2));
-  const { name, links, homes, readers } = report;
+  const { name, links, homes, readers, lines = {}, pending = [] } = report;
   if (name === null) return print('this cluster has no links');
   print(`this cluster is '${name}'`);
   if (links.length > 0) {
@@ -142,7 +151,11 @@ async function list(options: JsonOptions): Promise<void> {
   }
   for (const { name: link, error } of links)
     if (error !== null) print(`${link}: ${asTyped(error)}`);
-  for (const [prefix, home] of Object.entries(homes)) print(`'${prefix}' is written in '${home}'`);
+  for (const [prefix, home] of Object.entries(homes)) {
+    print(`'${prefix}' is written in '${home}'`);
+    if (lines[prefix] === null) print(`'${prefix}' ${withoutLine}`);
+  }
+  for (const prefix of pending) print(pendingText(prefix));
   if (readers.length > 0) print(`copied by ${readers.join(', ')}`);
 }
 

@@ -152,8 +152,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: b, link: eu }
             exp_annotations:
-              summary: The link eu is paused, interrupted or 30 seconds behind
-              action: Check the other cluster and the network between them.
+              summary: The link eu is paused, interrupted, refused or 30 seconds behind
+              action: Run link list, which says why, and what to do if the lines differ.
       - eval_time: 19m
         alertname: TgcacheDiskFull
         exp_alerts:

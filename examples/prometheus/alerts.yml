@@ -68,8 +68,8 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The link {{ $labels.link }} is paused, interrupted or 30 seconds behind"
-          action: Check the other cluster and the network between them.
+          summary: "The link {{ $labels.link }} is paused, interrupted, refused or 30 seconds behind"
+          action: Run link list, which says why, and what to do if the lines differ.
       - alert: TgcacheDiskFull
         expr: tgcache_disk_free_bytes / tgcache_disk_total_bytes < 0.15
         for: 5m

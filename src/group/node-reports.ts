@@ -236,7 +236,8 @@ export interface LinkStatus {
   readonly name: string;
   /**
    * `copies` while all keys are sent, `follows` when it receives changes, `waits` while it is not
-   * connected, and `idle` if all its prefixes have their home here or come through another link.
+   * connected or a prefix is refused, and `idle` if all its prefixes have their home here or come
+   * through another link.
    */
   readonly state: 'copies' | 'follows' | 'waits' | 'paused' | 'idle';
   /** Why it waits; null if it works. */
@@ -268,6 +269,10 @@ export interface LinksReport {
   })[];
   /** The cluster in which the keys under each prefix are written. */
   readonly homes: Readonly<Record<string, string>>;
+  /** The line of each of these homes; null if it dates from a release up to 0.5.0. */
+  readonly lines: Readonly<Record<string, string | null>>;
+  /** The prefixes whose links have not learned the home yet. Their keys cannot be written here. */
+  readonly pending: readonly string[];
   /** The clusters that copy keys from this one. */
   readonly readers: readonly string[];
 }

@@ -318,3 +318,31 @@ describe('a batch of a link', () => {
     expect(lacked).toEqual(['user:evicted']);
   });
 });
+
+describe('the version of the links', () => {
+  const granted = { 'user:': { home: 'us', epoch: 2, via: [], line: 'one' } };
+
+  it.each([
+    [6, 'array 0'],
+    [7, 'error CHANGED another node has changed the links'],
+  ])('decides from level 7 on whether a late batch is written: level %d', (level, reply) => {
+    const linked = reader(level);
+    linked.set('link-version', '', '2');
+    expect(linked.apply({ version: '1' }, [put('user:1', 'late')], granted)).toBe(reply);
+    expect(linked.machine.homes.here).toHaveLength(level === 6 ? 1 : 0);
+  });
+
+  it.each([
+    [6, '2', undefined],
+    [7, '3', 'one'],
+  ])(
+    'grows from level 7 on when the home moves here with its line: level %d',
+    (level, version, line) => {
+      const linked = reader(level);
+      linked.set('link-version', '', '2');
+      linked.apply({ version: '2' }, [], granted);
+      expect(linked.machine.clusterSetting('link-version')).toBe(version);
+      expect(linked.machine.homes.here[0]!.line).toBe(line);
+    },
+  );
+});

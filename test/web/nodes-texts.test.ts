@@ -104,6 +104,12 @@ it.each<[string, string, ClusterNodes, (readonly LinkStatus[])?, (Eviction | nul
     [link('eu', { state: 'waits' })],
   ],
   ['Healthy: any one node can fail.', all, cluster([n1!, n2!, n3!]), [link('eu')]],
+  [
+    'The link eu is refused.',
+    all,
+    cluster([n1!, n2!, n3!]),
+    [link('eu', { state: 'waits', server: 'eu:1' })],
+  ],
   ['The link eu is interrupted.', all, cluster([n1!, n2!, n3!]), [link('eu', { state: 'waits' })]],
   [
     'The link us is 5 minutes behind.',

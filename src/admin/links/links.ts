@@ -35,6 +35,7 @@ export interface LinkRow {
   readonly name: string;
   readonly state: string;
   readonly error: string | null;
+  readonly server: string | null;
   readonly servers: string;
   readonly prefixes: readonly string[];
   readonly share: number;
@@ -43,10 +44,18 @@ export interface LinkRow {
   readonly copies: number;
 }
 
+export interface AddedLink extends LinkRow {
+  /** Its prefixes whose home is not known yet. */
+  readonly pending: readonly string[];
+}
+
 export interface LinksReport {
   readonly name: string | null;
   readonly links: readonly LinkRow[];
   readonly homes: Readonly<Record<string, string>>;
+  /** Nodes up to 0.5.0 report neither of these two. */
+  readonly lines?: Readonly<Record<string, string | null>>;
+  readonly pending?: readonly string[];
   readonly readers: readonly string[];
 }
 
@@ -73,7 +82,7 @@ export async function addLink(
   name: string,
   servers: string,
   options: LinkOptions,
-): Promise<LinkRow> {
+): Promise<AddedLink> {
   const { as, prefix, linkUser, linkPassword: password, rate, replace, drop } = options;
   const option = (word: string, value: string | undefined) =>
     value === undefined ? [] : [word, value];
@@ -92,13 +101,15 @@ export async function addLink(
   return firstContact(nodes, name);
 }
 
-async function firstContact(nodes: NodeFinder, name: string): Promise<LinkRow> {
+async function firstContact(nodes: NodeFinder, name: string): Promise<AddedLink> {
   const untilMs = performance.now() + contactMs;
   for (;;) {
-    const { links } = await listLinks(nodes);
+    const { links, pending = [] } = await listLinks(nodes);
     const row = links.find((link) => link.name === name);
     if (row === undefined) throw new CommandError(`the link '${name}' was removed meanwhile`);
-    if (row.state !== 'waits' || performance.now() > untilMs) return row;
+    if (row.state !== 'waits' || performance.now() > untilMs) {
+      return { ...row, pending: pending.filter((prefix) => row.prefixes.includes(prefix)) };
+    }
     await sleep(pauseMs);
   }
 }

@@ -29,13 +29,16 @@ export const links: HttpFeature<LinkParts> = {
 const memoryOnly = 'the changes for links are only kept in memory, as their files cannot be used';
 
 function create({ server, machine, logger }: FeatureHost): LinkParts {
-  const { group, sharedSettings, report, clock, others, listeners, table } = server;
+  const { group, sharedSettings, report, clock, others, listeners, table, chance } = server;
+  const logWriter = new LogWriter(group, clock);
+  const linkChanges = new LinkChanges({ group, sharedSettings, logWriter, chance });
   const linkClients = new RunningLinks({
     group,
     sharedSettings,
     report,
     clock,
     logger,
+    linkChanges,
     loadCredentials: machine.loadCredentials,
     connect: machine.network.connect,
   });
@@ -43,8 +46,6 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     logger.warn({ error: String(error) }, memoryOnly),
   );
   const changeRecorder = new ChangeRecorder({ group, sharedSettings, listeners, clock, keyLog });
-  const logWriter = new LogWriter(group, clock);
-  const linkChanges = new LinkChanges({ group, sharedSettings, logWriter });
   const linkReaders = new LinkReaders({
     group,
     sharedSettings,
@@ -68,7 +69,7 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     links,
     linkClients,
     linkReaders,
-    subcommands: linkCommands({ group, report, sharedSettings, clock, table, links, linkReaders }),
+    subcommands: linkCommands({ group, report, clock, table, links, linkReaders }),
     answers: {
       [readersRequest]: (upTo) => linkReaders.answer(upTo),
       [linkStatuses]: () => linkClients.statuses,

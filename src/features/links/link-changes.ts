@@ -7,8 +7,15 @@
 import type { Group, SharedSettings } from '../../group/group.js';
 import type { LogWriter } from '../../group/log-writer.js';
 import { refusalText } from '../../group/refusals.js';
+import { limits } from '../../limits.js';
+import type { Chance } from '../../ports.js';
 import { Args } from '../../resp/args.js';
-import { ownNameSetting } from '../../statemachine/links/homes.js';
+import {
+  linesLevel,
+  nextVersion,
+  ownNameSetting,
+  versionSetting,
+} from '../../statemachine/links/homes.js';
 import { linkSetSpec } from '../../statemachine/links/link-commands.js';
 import { isStorable } from '../../statemachine/links/stored-texts.js';
 
@@ -19,9 +26,11 @@ export interface LinkChangesParts {
   readonly group: Group;
   readonly sharedSettings: SharedSettings;
   readonly logWriter: LogWriter;
+  readonly chance: Chance;
 }
 
-const attemptsMax = 10;
+/** An attempt fails only because another change was made, such as that of each reader. */
+const attemptsMax = limits.linkReadersMax;
 const notCurrent = 'TRYAGAIN no leader confirmed in time that this node knows the present links';
 const noArgs = new Args();
 
@@ -35,6 +44,12 @@ export class LinkChanges {
    */
   async catchUp(): Promise<string | null> {
     return (await this.parts.group.catchUp()) ? null : notCurrent;
+  }
+
+  /** Returns the name for a line that begins here, unless a member may not keep it. */
+  newLine(): string | undefined {
+    const { group, chance } = this.parts;
+    return group.level < linesLevel ? undefined : Buffer.from(chance.bytes(8)).toString('hex');
   }
 
   /** Logs an entry that changes nothing. Returns an error text, or null. */
@@ -62,7 +77,10 @@ export class LinkChanges {
         .flatMap(([name, value]) => [name, known(name), value])
         .map((text) => Buffer.from(text, 'latin1'));
       if (words.length === 0) return null;
-      const outcome = await logWriter.write(linkSetSpec, words);
+      // A change also depends on settings that it only reads, and the version stands for these.
+      const version = known(versionSetting);
+      const counted = [versionSetting, version, nextVersion(version)];
+      const outcome = await logWriter.write(linkSetSpec, [...counted, ...words]);
       if ('refusal' in outcome) {
         return refusalText(outcome.refusal, group, linkSetSpec, noArgs);
       }

@@ -5,7 +5,7 @@
  * of the other cluster too.
  */
 
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { GroupReport } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import type { LinkStatus } from '../../group/node-reports.js';
 import { limits } from '../../limits.js';
@@ -17,20 +17,26 @@ import type { Reply } from '../../resp/reply.js';
 import { capacityText } from '../../statemachine/capacity-error.js';
 import { linkApplySpec } from '../../statemachine/keyspace-commands.js';
 import { Form, formText } from '../../statemachine/links/copied-keys.js';
-import { decodePrefix, type Home, isNewer } from '../../statemachine/links/homes.js';
-import type { LinkPosition, NextPosition } from '../../statemachine/links/link-commands.js';
+import { decodePrefix, type Home } from '../../statemachine/links/homes.js';
+import {
+  changedError,
+  type LinkPosition,
+  type NextPosition,
+} from '../../statemachine/links/link-commands.js';
 import { packWords } from '../../statemachine/links/packed-words.js';
 import { deletionsIn, faultIn } from './copied-batch.js';
 import { LackingKeys } from './lacking-keys.js';
+import { refusedText } from './line-texts.js';
+import { foundEmpty } from './lines.js';
 import { LinkConnection, type LinkConnectionParts } from './link-connection.js';
+import { LinkHomes, type LinkHomesParts, Outdated } from './link-homes.js';
 import type { BatchHead, LinkRequest } from './link-messages.js';
 import { batchHeadIn, type Opened, openedIn } from './link-messages.js';
-import { homesIn, type LinkDefinition, ownName, positionOf, prefixesOf } from './link-settings.js';
-import { visitPrefixes } from './prefix-scan.js';
+import { homesIn, type LinkDefinition, ownName, positionOf } from './link-settings.js';
+import { hasKeys, visitPrefixes } from './prefix-scan.js';
+import { standingsIn, stored } from './standings.js';
 
-export interface LinkClientParts extends LinkConnectionParts {
-  readonly group: Group;
-  readonly sharedSettings: SharedSettings;
+export interface LinkClientParts extends LinkConnectionParts, LinkHomesParts {
   readonly report: Pick<GroupReport, 'clusterId'>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -55,7 +61,7 @@ const noPosition: LinkPosition = { batch: 0, at: '', prefixes: [], copy: null };
 /** The connection in use and what it was opened for. */
 interface Session extends Opened {
   readonly connection: LinkConnection;
-  readonly asked: readonly string[];
+  readonly linkHomes: LinkHomes;
   readonly wanted: readonly Uint8Array[];
 }
 
@@ -86,8 +92,6 @@ export class LinkClient {
   /** The position of the last batch, which may be after the stored one. */
   private reached = '';
   private lacking = new LackingKeys();
-  /** The homes that have moved to this cluster, which takes them when it lacks no key. */
-  private offered: Readonly<Record<string, Home>> = {};
   /**
    * If the memory was full: up to this log index of the other cluster only deletions are applied.
    */
@@ -118,7 +122,7 @@ export class LinkClient {
     const isConnected = this.session !== null;
     return {
       ...{ name, error, share, behindEntries, keys, copies },
-      state: isConnected ? this.state : 'waits',
+      state: isConnected && error === null ? this.state : 'waits',
       server: isConnected ? formatHostPort(this.session!.connection.address) : null,
       behindMs: this.behindMs,
       bytes: this.bytes + (connection?.bytes ?? 0),
@@ -145,18 +149,18 @@ export class LinkClient {
   stop(): void {
     this.endChecks();
     this.isStopped = true;
+    this.session?.linkHomes.end();
     this.connection?.close();
     this.wake();
   }
 
-  /** Called when shared settings have changed. Connects again if other prefixes are wanted now. */
+  /** Called when shared settings have changed. Connects again if the homes have changed. */
   check(): void {
     const { session } = this;
     if (session === null) return;
-    const wanted = prefixesOf(this.parts.sharedSettings, this.name);
     const isReset = positionOf(this.parts.sharedSettings, this.name) === null;
-    const wasReset = isReset && this.position !== noPosition;
-    if (wanted.join() !== session.asked.join() || wasReset) session.connection.close();
+    if (isReset && this.position !== noPosition) session.linkHomes.end();
+    if (session.linkHomes.isOutdated()) session.connection.close();
   }
 
   private get servers(): readonly HostPort[] {
@@ -171,9 +175,11 @@ export class LinkClient {
         await this.follow(this.servers[attempt % this.servers.length]!);
         pauseMs = pauseMsMin;
       } catch (error) {
+        const isOutdated = error instanceof Outdated;
         // It is logged when the link does not work for longer (checkDelay).
-        this.error = error instanceof Error ? error.message : String(error);
-        pauseMs = this.keys + this.copies > before ? pauseMsMin : Math.min(2 * pauseMs, pauseMsMax);
+        if (!isOutdated) this.error = error instanceof Error ? error.message : String(error);
+        const hasWorked = isOutdated || this.keys + this.copies > before;
+        pauseMs = hasWorked ? pauseMsMin : Math.min(2 * pauseMs, pauseMsMax);
       }
       this.disconnect();
       if (!this.isStopped) await this.pause(pauseMs);
@@ -200,30 +206,61 @@ export class LinkClient {
 
   /** Copies keys from one node until the connection ends. */
   private async follow(server: HostPort): Promise<void> {
-    const { group, sharedSettings } = this.parts;
+    const { group, sharedSettings, logger } = this.parts;
     if (!(await group.catchUp())) throw new Error('this cluster has no leader');
+    await this.checkPending();
     this.position = positionOf(sharedSettings, this.name) ?? noPosition;
     const credentials = this.definition.tls ? await this.parts.loadCredentials() : null;
     const connection = LinkConnection.open(server, credentials, this.parts);
     this.connection = connection;
     await connection.login(this.definition);
-    const asked = prefixesOf(sharedSettings, this.name);
-    const opened = await this.open(connection, asked);
-    if (opened === null || this.leaves(opened)) return;
-    this.session = { ...opened, connection, asked, wanted: opened.served.map(decodePrefix) };
+    const linkHomes = new LinkHomes(this.name, this.definition.prefixes, this.parts);
+    const opened = this.isStopped ? null : await this.open(connection, linkHomes);
+    if (opened === null || this.isStopped || this.leaves(opened)) return;
+    this.session = { ...opened, connection, linkHomes, wanted: opened.served.map(decodePrefix) };
     // A home may have moved while the other cluster answered.
     this.check();
     if (connection.isClosed) return;
-    this.error = null;
+    const error = refusedText(opened.refused ?? {}, this.name, ownName(sharedSettings) ?? '');
+    if (error !== null && error !== this.error) {
+      logger.warn({ link: this.name, error }, 'the other cluster refuses a prefix of the link');
+    }
+    this.error = error;
     this.tooOldCount = 0;
     this.lacking = new LackingKeys();
-    this.offered = {};
     this.deletesUntil = null;
-    await this.dropUnserved(opened);
+    await this.dropUnserved(this.session);
+    await linkHomes.open(opened);
     this.reached = this.position.at;
     this.hasContact = true;
     this.parts.onContact();
     await this.readBatches(this.session);
+  }
+
+  /**
+   * Clients may have written while LINK ADD looked for keys. They cannot since the link is pending,
+   * so only this second look is certain.
+   */
+  private async checkPending(): Promise<void> {
+    const { sharedSettings, linkChanges } = this.parts;
+    const homes = homesIn(sharedSettings);
+    const { prefixes } = this.definition;
+    const kept = prefixes.filter((prefix) => homes.get(prefix)?.keepsKeys);
+    // Releases up to 0.5.0 store no home for a pending link.
+    const pending = [...kept, ...prefixes.filter((prefix) => !homes.has(prefix))];
+    if (pending.length === 0) return;
+    if (await hasKeys(this.parts, kept)) {
+      throw new Error(
+        'keys were written under its prefixes while the link was added: remove it, or add it ' +
+          'again with REPLACE',
+      );
+    }
+    const error = await linkChanges.change(() => {
+      if (this.isStopped) return [];
+      const standingOf = standingsIn(sharedSettings);
+      return pending.flatMap((prefix) => stored(prefix, foundEmpty(standingOf(prefix))));
+    });
+    if (error !== null) throw new Error(`this cluster has not stored the homes: ${error}`);
   }
 
   /** The leader has the most to do, so another node is better if one can be reached. */
@@ -235,14 +272,13 @@ export class LinkClient {
   /** Returns null if another node should be asked. */
   private async open(
     connection: LinkConnection,
-    prefixes: readonly string[],
+    { asked: prefixes, known: homes, continued }: LinkHomes,
   ): Promise<Opened | null> {
     const { sharedSettings } = this.parts;
     const { at, copy } = this.position;
     const [cluster, place] = at.split(' ') as [string, string?];
-    const copies = copy?.prefixes ?? [];
-    const homes = homesIn(sharedSettings);
-    const has = this.position.prefixes.filter((prefix) => !mayHaveOwnWrites(homes.get(prefix)));
+    const copies = (copy?.prefixes ?? []).filter((prefix) => continued.has(prefix));
+    const has = this.position.prefixes.filter((prefix) => continued.has(prefix));
     const request: LinkRequest = {
       reader: ownName(sharedSettings) ?? '',
       source: this.name,
@@ -252,10 +288,14 @@ export class LinkClient {
       copiesAgain: this.tooOldCount >= this.servers.length,
       bytesPerSecond: this.definition.bytesPerSecond,
       homes: Object.fromEntries(
-        [...homes].map(([prefix, { home, epoch, via }]) => [prefix, { home, epoch, via }]),
+        [...homes].map(([prefix, { home, epoch, via, line }]) => [
+          prefix,
+          { home, epoch, via, line },
+        ]),
       ),
       // A copy of all keys that has begun must be completed: its end deletes what it did not bring.
       lastHomeOf: prefixes.filter((each) => homes.get(each)?.isLast && !copies.includes(each)),
+      takesRefused: true,
     };
     const reply = await connection.ask('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(request));
     if (!(reply instanceof Error)) {
@@ -264,24 +304,25 @@ export class LinkClient {
       if (areIn(opened.served, prefixes)) return opened;
       throw wrongAnswer('served: a prefix that this cluster has not asked for');
     }
+    if (reply.message.startsWith('REOPEN ')) return null;
     if (!reply.message.startsWith('TOOOLD ')) throw reply;
     this.tooOldCount++;
     return null;
   }
 
   /**
-   * Forgets that keys are here whose changes do not come by this link now. When they do again, all
-   * of them are copied, as this cluster may have changed them in between. The same holds for a copy
-   * that was interrupted. Also stores homes that have moved.
+   * Forgets that keys are here whose changes do not come by this link now, or that others have
+   * written since. All of them are copied when they come again. The same holds for a copy that was
+   * interrupted. A link that brings nothing stays at its position, so its complete keys still count.
    */
-  private async dropUnserved({ served, moved }: Opened): Promise<void> {
+  private async dropUnserved({ served, linkHomes }: Session): Promise<void> {
     const { at, prefixes, copy } = this.position;
-    const kept = prefixes.filter((prefix) => served.includes(prefix));
-    const dropped = (copy?.prefixes ?? []).filter((prefix) => !served.includes(prefix));
-    const homes = this.newHomes(moved, []);
-    const isSame = kept.length === prefixes.length && dropped.length === 0;
-    if (isSame && Object.keys(homes).length === 0) return;
-    await this.write({ at, prefixes: kept, copies: 'keep', dropped }, homes, []);
+    const goesOn = (prefix: string) => served.includes(prefix) && linkHomes.continued.has(prefix);
+    const waits = (prefix: string) => served.length === 0 && linkHomes.continued.has(prefix);
+    const kept = prefixes.filter((prefix) => goesOn(prefix) || waits(prefix));
+    const dropped = (copy?.prefixes ?? []).filter((prefix) => !goesOn(prefix));
+    if (kept.length === prefixes.length && dropped.length === 0) return;
+    await this.write({ at, prefixes: kept, copies: 'keep', dropped }, {}, []);
   }
 
   /**
@@ -305,7 +346,7 @@ export class LinkClient {
       const reply = await next.reply;
       if (reply instanceof Error) {
         if (this.isStopped || reply.message.startsWith('REOPEN ')) return;
-        if (connection.isClosed && this.hasOtherPrefixes(session)) return;
+        if (connection.isClosed && session.linkHomes.isOutdated()) return;
         throw reply;
       }
       const [head, ...words] = Array.isArray(reply) ? (reply as readonly Reply[]) : [];
@@ -316,18 +357,14 @@ export class LinkClient {
       if (!areIn(batch.copying, session.served)) throw wrongAnswer('copying: an unknown prefix');
       this.lacking.received(next.keys);
       await this.take(session, batch, words);
-      const isComplete = batch.copying.length === 0 && this.lacking.isEmpty;
+      const isServed = session.served.length === session.linkHomes.asked.length;
+      const isComplete = isServed && batch.copying.length === 0 && this.lacking.isEmpty;
       request(isComplete && this.deletesUntil === null ? completeIndex(batch.at) : 0);
     }
   }
 
-  /** Returns true if check() has closed the connection. */
-  private hasOtherPrefixes({ asked }: Session): boolean {
-    return prefixesOf(this.parts.sharedSettings, this.name).join() !== asked.join();
-  }
-
   private async take(
-    { cluster, served }: Session,
+    { cluster, served, linkHomes }: Session,
     batch: BatchHead,
     words: readonly Reply[],
   ): Promise<void> {
@@ -341,15 +378,13 @@ export class LinkClient {
       logger.info({ link: this.name, prefixes: copying }, 'the link copies all keys');
       this.lacking.restart();
     }
+    await linkHomes.hear(batch.homes, served);
     if (isEnd) await this.removeOthers();
-    const found = Object.entries(this.newHomes({ ...this.offered, ...batch.homes }, served));
-    const own = ownName(this.parts.sharedSettings);
-    const homes = Object.fromEntries(
-      found.filter(([, { home }]) => home !== own || this.lacking.isEmpty),
-    );
-    const hasNews = words.length > 0 || isFirst || isEnd || Object.keys(homes).length > 0;
+    const hasHomes = copying.length === 0 && linkHomes.hasOffers;
+    const homes = hasHomes && this.lacking.isEmpty ? linkHomes.grants() : {};
+    const hasNews = words.length > 0 || isFirst || isEnd || hasHomes;
     const isDue = at !== this.position.at && clock.monotonicMs() - this.storedMs > storedEveryMs;
-    if (hasNews || isDue) {
+    if (served.length > 0 && (hasNews || isDue)) {
       const prefixes = served.filter((prefix) => !copying.includes(prefix));
       const copies = isFirst ? copying : isEnd ? null : 'keep';
       const next = { at: this.lacking.positionBefore(at), prefixes, copies } as const;
@@ -358,15 +393,15 @@ export class LinkClient {
       }
       this.keys += words.length / 3;
     }
-    this.offered = Object.fromEntries(
-      found.filter(([, { home }]) => home === own && !this.lacking.isEmpty),
-    );
+    if (hasHomes) await linkHomes.complete();
     this.reached = at;
-    this.state = served.length === 0 ? 'idle' : copying.length > 0 ? 'copies' : 'follows';
+    const state = served.length === 0 ? 'idle' : copying.length > 0 ? 'copies' : 'follows';
+    this.state = this.error === null ? state : 'waits';
     this.share = batch.share;
     // The keys of a copy that are not here yet are not counted as entries.
     this.behindEntries = copying.length > 0 ? null : batch.behind;
-    if (copying.length === 0 && batch.behind === 0) this.currentMs = clock.monotonicMs();
+    const bringsAll = this.error === null && served.length === linkHomes.asked.length;
+    if (bringsAll && this.behindEntries === 0) this.currentMs = clock.monotonicMs();
   }
 
   /**
@@ -386,28 +421,6 @@ export class LinkClient {
   }
 
   /**
-   * Leaves out what only the link that brings a prefix may say. Above all, this cluster becomes the
-   * home only with all changes of the last one, and another link does not know whether they are
-   * here.
-   */
-  private newHomes(
-    found: Readonly<Record<string, Home>>,
-    served: readonly string[],
-  ): Readonly<Record<string, Home>> {
-    const { sharedSettings } = this.parts;
-    const known = homesIn(sharedSettings);
-    const own = ownName(sharedSettings);
-    return Object.fromEntries(
-      Object.entries(found).flatMap(([prefix, home]) => {
-        if (served.includes(prefix)) return [[prefix, home]];
-        if (home.home === own || !this.definition.prefixes.includes(prefix)) return [];
-        const isNews = isNewer(home, known.get(prefix) ?? null);
-        return isNews ? [[prefix, { ...home, via: [] }]] : [];
-      }),
-    );
-  }
-
-  /**
    * Writes a batch into the log and waits until it is applied. Returns false if there is no memory
    * for its keys.
    */
@@ -418,10 +431,11 @@ export class LinkClient {
   ): Promise<boolean> {
     const { batch } = this.position;
     const hasHomes = Object.keys(homes).length > 0;
+    const position = JSON.stringify({ ...next, version: this.session!.linkHomes.version() });
     const outcome = await this.writer.write(
       linkApplySpec,
       [
-        ...[this.name, String(batch), JSON.stringify(next), hasHomes ? JSON.stringify(homes) : ''],
+        ...[this.name, String(batch), position, hasHomes ? JSON.stringify(homes) : ''],
         ...words.map((word) => (Array.isArray(word) ? packed(word) : (word as Buffer))),
       ],
       patienceMs,
@@ -430,6 +444,8 @@ export class LinkClient {
     if ('refusal' in outcome) throw new Error(`this cluster refused a batch: ${outcome.refusal}`);
     const { reply } = outcome;
     if (reply instanceof Error && reply.message.startsWith(capacityText(''))) return false;
+    if (reply instanceof Error && reply.message === changedError)
+      return this.write(next, homes, words);
     if (reply instanceof Error) throw reply;
     this.position = positionOf(this.parts.sharedSettings, this.name) ?? noPosition;
     this.storedMs = this.parts.clock.monotonicMs();
@@ -462,13 +478,6 @@ export class LinkClient {
     await remove();
   }
 }
-
-/**
- * Returns true if this cluster has heard of the home, but neither got keys from it nor moved it
- * there. Then it may have been the home itself since the position of the link, and written keys
- * that only a copy of all keys replaces.
- */
-const mayHaveOwnWrites = (home: Home | undefined) => home?.via.length === 0 && home.isLast !== true;
 
 const areIn = (some: readonly string[], all: readonly string[]) =>
   some.every((each) => all.includes(each));

@@ -3,7 +3,7 @@
  * and TGCACHE LINK-READ, which other clusters send to copy keys from this one.
  */
 
-import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
+import type { Group, GroupReport } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -16,7 +16,6 @@ import { decodePrefix, isPrefixText, startsWith } from '../../statemachine/links
 import { requestIn } from './link-messages.js';
 import type { KeyName, LinkReader } from './link-reader.js';
 import type { LinkReaders } from './link-readers.js';
-import { movedFrom } from './link-settings.js';
 import { comparisonEnded, type Links, type NewLink, prefixText } from './links.js';
 import { denialOf } from './prefix-rights.js';
 
@@ -24,7 +23,6 @@ import { denialOf } from './prefix-rights.js';
 export interface LinkCommandParts {
   readonly group: Group;
   readonly report: GroupReport;
-  readonly sharedSettings: SharedSettings;
   readonly clock: Clock;
   readonly table: CommandTable;
   readonly links: Links;
@@ -276,10 +274,8 @@ async function open(parts: LinkCommandParts, client: Client, text: string): Prom
   if (error !== null) return client.reply.error(error);
   const reader = await parts.linkReaders.open(client, asked);
   if (typeof reader === 'string') return client.reply.error(reader);
-  const { served } = reader;
-  const { sharedSettings, group, report } = parts;
-  const moved = movedFrom(sharedSettings, asked);
-  const opened = { cluster: report.clusterId, isLeader: group.isLeader, served, moved };
+  const { group, report } = parts;
+  const opened = { cluster: report.clusterId, isLeader: group.isLeader, ...reader.offer };
   client.reply.text(JSON.stringify({ ...opened, takesEvicted: true }));
 }
 

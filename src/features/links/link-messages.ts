@@ -6,6 +6,7 @@ import { limits } from '../../limits.js';
 import { type Home, isHome, isPrefixText } from '../../statemachine/links/homes.js';
 import type { KeptAtHome } from '../../statemachine/links/kept-at-home.js';
 import { isName, jsonIn } from '../../statemachine/links/stored-texts.js';
+import { type Reason, reasons } from './lines.js';
 import type { PrefixDigest } from './prefix-digest.js';
 
 /** What the other cluster asks for, as JSON. */
@@ -34,6 +35,8 @@ export interface LinkRequest {
    * keys.
    */
   readonly lastHomeOf?: readonly string[];
+  /** True if it understands `refused` in the answer. Releases up to 0.5.0 get an error instead. */
+  readonly takesRefused?: boolean;
 }
 
 /** What each batch begins with, as JSON. */
@@ -63,6 +66,10 @@ export interface Opened {
   readonly served: readonly string[];
   /** The homes that have moved away from this cluster. */
   readonly moved: Readonly<Record<string, Home>>;
+  /** The homes of all prefixes that are not refused. Releases up to 0.5.0 send only `moved`. */
+  readonly homes?: Readonly<Record<string, Home>>;
+  /** The prefixes of which neither keys nor homes are sent. */
+  readonly refused?: Readonly<Record<string, Reason>>;
   /** True if requests for batches may say how many linked keys were evicted. 0.4.0 refuses that. */
   readonly takesEvicted?: boolean;
 }
@@ -83,9 +90,17 @@ const matches =
 
 const arePrefixes: Check = (found) =>
   Array.isArray(found) && found.length <= limits.linkPrefixesMax && found.every(isPrefixText);
-const areHomes: Check = (found) =>
-  typeof found === 'object' &&
-  Object.entries(found ?? { '': null }).every(([key, home]) => isPrefixText(key) && isHome(home));
+const optional =
+  (check: Check): Check =>
+  (found) =>
+    found === undefined || check(found);
+const byPrefix =
+  (check: Check): Check =>
+  (found) =>
+    typeof found === 'object' &&
+    Object.entries(found ?? { '': null }).every(([key, each]) => isPrefixText(key) && check(each));
+const areHomes = byPrefix((home) => isHome(home) && optional(isName)(home.line));
+const areReasons = byPrefix((reason) => reasons.includes(reason as Reason));
 /** A position in the changes, and the next slot of a copy. */
 const isPlace = matches(/^\d{1,15}(-\d{1,10})?(\/\d{1,15})?$/);
 const isCluster = matches(/^[\w.-]{0,64}$/);
@@ -114,7 +129,8 @@ export function requestIn(text: string): LinkRequest | string {
       ...{ reader: isName, source: isName, linked: arePrefixes, prefixes: arePrefixes },
       ...{ from: isOrigin, has: arePrefixes, copies: arePrefixes, copiesAgain: isBoolean },
       ...{ bytesPerSecond: (found) => isNumber(found) && (found as number) >= 0, homes: areHomes },
-      lastHomeOf: (found) => found === undefined || arePrefixes(found),
+      lastHomeOf: optional(arePrefixes),
+      takesRefused: optional(isBoolean),
     },
     text,
   );
@@ -127,7 +143,9 @@ export const openedIn = (text: string): Opened | string =>
   read<Opened>(
     {
       ...{ cluster: isCluster, isLeader: isBoolean, served: arePrefixes, moved: areHomes },
-      takesEvicted: (found) => found === undefined || isBoolean(found),
+      takesEvicted: optional(isBoolean),
+      homes: optional(areHomes),
+      refused: optional(areReasons),
     },
     text,
   );

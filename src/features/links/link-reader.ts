@@ -21,7 +21,8 @@ import { KeyBatch, nameOf } from './key-batch.js';
 import { endOf, type KeyLog, type KeyLogCursor } from './key-log.js';
 import { type KeyRecord, RecordKind } from './key-record.js';
 import type { BatchHead, LinkRequest, SentHome } from './link-messages.js';
-import { homesFor, homesIn, isWhole, readersIn } from './link-settings.js';
+import { areAlike, type Offer, offerOf } from './link-offer.js';
+import { homesIn, isWhole, readersIn } from './link-settings.js';
 
 export interface LinkReaderParts {
   readonly group: Group;
@@ -56,6 +57,8 @@ export class LinkReader {
   /** Number of linked keys that the other cluster has ever evicted; 0 if it does not say. */
   evicted = 0;
   readonly openedMs: number;
+  /** The prefixes that are sent. The others do not come from here now. */
+  readonly served: readonly string[];
   private readonly wanted: readonly Uint8Array[];
   private copying: readonly string[] = [];
   private copied: readonly Uint8Array[] = [];
@@ -81,15 +84,15 @@ export class LinkReader {
 
   private constructor(
     readonly asked: LinkRequest,
-    /** The prefixes that are sent. The others do not come from here now. */
-    readonly served: readonly string[],
+    readonly offer: Offer,
     private readonly cursor: KeyLogCursor,
     private readonly parts: LinkReaderParts,
     /** Since which log index the changes under each prefix are recorded for the other cluster. */
     private readonly recorded: Readonly<Record<string, number>>,
   ) {
     this.openedMs = parts.clock.monotonicMs();
-    this.wanted = served.map(decodePrefix);
+    this.served = offer.served;
+    this.wanted = offer.served.map(decodePrefix);
     for (const [prefix, home] of Object.entries(asked.homes))
       this.sentHomes.set(prefix, idOf(home));
   }
@@ -100,7 +103,10 @@ export class LinkReader {
    */
   static open(asked: LinkRequest, cluster: string, parts: LinkReaderParts): LinkReader | string {
     const { sharedSettings, keyLog, group } = parts;
-    const served = servedTo(sharedSettings, asked);
+    const offer = offerOf(sharedSettings, asked);
+    const { served, homes, refused } = offer;
+    // The links may have changed since the other cluster was registered.
+    if (!asked.linked.every((prefix) => prefix in homes || prefix in refused)) return reopen;
     const [at, slot] = placeIn(asked.from?.cluster === cluster ? asked.from.at : '');
     const recorded = recordedFor(sharedSettings, asked);
     const isRecorded = (prefix: string) => (recorded[prefix] ?? Infinity) <= (at?.index ?? -1);
@@ -119,7 +125,7 @@ export class LinkReader {
     const cursor = mayContinue ? keyLog.after(first) : null;
     if (cursor === null && continues.length > 0 && !asked.copiesAgain) return tooOld;
     const now = keyLog.after(endOf(group.appliedIndex))!;
-    const reader = new LinkReader(asked, served, cursor ?? now, parts, recorded);
+    const reader = new LinkReader(asked, offer, cursor ?? now, parts, recorded);
     const kept = cursor === null ? [] : continues;
     reader.copy(
       served.filter((prefix) => !kept.includes(prefix)),
@@ -157,11 +163,11 @@ export class LinkReader {
   check(): void {
     const { sharedSettings } = this.parts;
     this.unsentHomes = null;
-    const served = servedTo(sharedSettings, this.asked);
+    const { served, offer } = this;
     const recorded = recordedFor(sharedSettings, this.asked);
     // If the other cluster was removed here, its changes were not recorded for some time.
     const isRecorded = served.every((prefix) => recorded[prefix] === this.recorded[prefix]);
-    if (served.join() !== this.served.join() || !isRecorded) this.end();
+    if (!areAlike(offer, offerOf(sharedSettings, this.asked)) || !isRecorded) this.end();
     else this.wake();
   }
 
@@ -378,13 +384,13 @@ export class LinkReader {
   }
 
   private findUnsentHomes(): readonly UnsentHome[] {
-    const { reader, linked } = this.asked;
-    const homes = homesFor(this.parts.sharedSettings, reader);
-    return linked.flatMap((prefix) => {
-      const home = homes.get(prefix);
+    const { asked, served } = this;
+    const { homes } = offerOf(this.parts.sharedSettings, asked);
+    return Object.entries(homes).flatMap(([prefix, home]) => {
       const known = this.sentHomes.get(prefix);
-      if (home === undefined || known === idOf(home)) return [];
-      return [{ prefix, home, isLater: known !== undefined || home.home === reader }];
+      if (known === idOf(home)) return [];
+      const hasMoved = known !== undefined || home.home === asked.reader;
+      return [{ prefix, home, isLater: hasMoved && served.includes(prefix) }];
     });
   }
 
@@ -430,30 +436,13 @@ interface UnsentHome {
 /** Returns the last log index whose changes are all sent. */
 const completeIndex = ({ index, place }: Position) => (Number.isFinite(place) ? index - 1 : index);
 
-const idOf = ({ home, epoch, via }: Home) => `${epoch} ${home} ${via.join()}`;
+const idOf = ({ home, epoch, via, line }: Home) => `${line} ${epoch} ${home} ${via.join()}`;
 
 function recordedFor(
   settings: SharedSettings,
   { reader }: LinkRequest,
 ): Readonly<Record<string, number>> {
   return readersIn(settings).find(({ name }) => name === reader)?.prefixes ?? {};
-}
-
-function servedTo(settings: SharedSettings, asked: LinkRequest): readonly string[] {
-  const homes = homesFor(settings, asked.reader);
-  return asked.prefixes.filter((prefix) => {
-    const home = homes.get(prefix);
-    return home !== undefined && home.via.length > 0 && !isMovingHere(asked, prefix, home);
-  });
-}
-
-/**
- * Returns true if the other cluster knows before this one that the home moves here. It then has the
- * last changes of the old home, which are still on their way to this one.
- */
-function isMovingHere({ homes, source }: LinkRequest, prefix: string, here: Home): boolean {
-  const there = homes[prefix];
-  return there?.home === source && here.home !== source && there.epoch > here.epoch;
 }
 
 /**

@@ -8,18 +8,15 @@ import type { OtherNodes } from '../../group/membership.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
-import {
-  type Home,
-  homePrefix,
-  homeText,
-  isNewer,
-  ownNameSetting,
-} from '../../statemachine/links/homes.js';
+import { ownNameSetting } from '../../statemachine/links/homes.js';
 import { jsonText } from '../../statemachine/links/stored-texts.js';
+import { refusedText } from './line-texts.js';
+import { called, settled } from './lines.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
 import type { LinkRequest } from './link-messages.js';
 import { LinkReader, type LinkReaderParts } from './link-reader.js';
-import { homesIn, leftHomeOf, ownName, readerPrefix, readersIn } from './link-settings.js';
+import { ownName, readerPrefix, readersIn } from './link-settings.js';
+import { callerOf, standingsIn, stored } from './standings.js';
 
 /** The request to other nodes for the readers that are connected there. */
 export const linkReaders = 'link-readers';
@@ -84,13 +81,20 @@ export class LinkReaders {
     if (error !== null) return error;
     await group.catchUp();
     const reader = LinkReader.open(asked, report.clusterId ?? '', this.parts);
-    if (typeof reader !== 'string' && !client.closed) this.byClient.set(client, reader);
+    if (typeof reader === 'string') return reader;
+    const { refused, homes } = reader.offer;
+    const text = refusedText(refused, asked.source, asked.reader);
+    // The link of an older release would otherwise seem to work.
+    const fails =
+      Object.keys(homes).length === 0 || asked.prefixes.some((each) => !(each in homes));
+    if (text !== null && fails && asked.takesRefused !== true) return `ERR ${text}`;
+    if (!client.closed) this.byClient.set(client, reader);
     return reader;
   }
 
   /** Returns the settings that the first request of a cluster changes, or an error text. */
   private registration(asked: LinkRequest): readonly SettingChange[] | string {
-    const { sharedSettings, group } = this.parts;
+    const { sharedSettings, group, linkChanges } = this.parts;
     const own = ownName(sharedSettings);
     if (own !== null && own !== asked.source) {
       return `ERR this cluster is called '${own}', not '${asked.source}'`;
@@ -101,20 +105,25 @@ export class LinkReaders {
     if (known === undefined && readers.length >= limits.linkReadersMax) {
       return 'ERR too many clusters copy keys from here: remove one with TGCACHE LINK REMOVE';
     }
+    const standingOf = standingsIn(sharedSettings, asked.source);
+    const line = linkChanges.newLine();
+    const all = new Set([...asked.linked, ...Object.keys(known?.prefixes ?? {})]);
+    const next = [...all].map((prefix) => {
+      const standing = standingOf(prefix);
+      const others = standing.readers.filter((name) => name !== asked.reader);
+      return asked.linked.includes(prefix)
+        ? { prefix, standing: called(standing, callerOf(asked, prefix), line) }
+        : { prefix, standing: settled({ ...standing, readers: others }) };
+    });
     const since = group.appliedIndex;
     // A move may have set an index that no position reaches, so that all keys are copied again.
-    const prefixes = Object.fromEntries(
-      asked.linked.map((prefix) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]),
-    );
-    const homes = homesIn(sharedSettings);
+    const prefixes = next
+      .filter(({ standing }) => standing.readers.includes(asked.reader))
+      .map(({ prefix }) => [prefix, Math.min(known?.prefixes[prefix] ?? since, since)]);
     return [
       [ownNameSetting, asked.source],
-      [readerPrefix + asked.reader, jsonText(prefixes)],
-      ...asked.linked.flatMap((prefix): SettingChange[] => {
-        const left = leftHomeOf(sharedSettings, prefix);
-        const next = homeAfter(homes.get(prefix) ?? null, left, asked.homes[prefix], asked.source);
-        return next === null ? [] : [[homePrefix + prefix, homeText(next)]];
-      }),
+      [readerPrefix + asked.reader, jsonText(Object.fromEntries(prefixes))],
+      ...next.flatMap(({ prefix, standing }) => stored(prefix, standing)),
     ];
   }
 
@@ -147,31 +156,6 @@ export class LinkReaders {
   }
 }
 
-function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
+export function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
   return new Promise((resolve) => clock.after(ms, resolve));
-}
-
-/**
- * Returns the home to store, or null if it stays as it is. Without any, this cluster becomes the
- * home. A former home learns from the other cluster that another one has taken its place. A home
- * that has forgotten its epoch, as its last link was removed, learns that too: its next move would
- * otherwise look older than what others know.
- */
-function homeAfter(
-  known: Home | null,
-  left: string | null,
-  received: Home | undefined,
-  own: string,
-): Home | null {
-  // The keys here were last copied from another home, so the other cluster may be behind. Epochs
-  // begin again with new links, so that home gets one that wins against no other.
-  if (known === null && left !== null && received?.home === own) {
-    return { home: left, epoch: 0, via: [] };
-  }
-  // A cluster becomes a home only with all changes of the last one, which it does not get here.
-  const mayBe = received?.home !== own || known === null || known.home === own;
-  if (received !== undefined && mayBe && isNewer(received, known)) {
-    return { home: received.home, epoch: received.epoch, via: [] };
-  }
-  return known === null ? { home: own, epoch: 1, via: [] } : null;
 }

@@ -2,8 +2,8 @@
  * The shared settings of links as objects. `link-name` is the name of this cluster, `link:NAME`
  * describes the link from another one, `link-position:NAME` how far it has come, `link-reader:NAME`
  * a cluster that copies keys from here, `link-home:PREFIX` where keys are written,
- * `link-left:PREFIX` the home when the last link from it was removed, and `link-move:PREFIX` a move
- * that is being prepared. Prefixes are texts of encodePrefix().
+ * `link-past:PREFIX` what is remembered of removed links, `link-move:PREFIX` a move that is being
+ * prepared, and `link-version` counts their changes. Prefixes are texts of encodePrefix().
  */
 
 import type { SharedSettings } from '../../group/group.js';
@@ -17,10 +17,9 @@ import {
 import type { LinkPosition } from '../../statemachine/links/link-commands.js';
 import { positionPrefix } from '../../statemachine/links/link-state.js';
 import { jsonIn } from '../../statemachine/links/stored-texts.js';
-import type { LinkRequest } from './link-messages.js';
 
 export const readerPrefix = 'link-reader:';
-export const leftPrefix = 'link-left:';
+export const pastPrefix = 'link-past:';
 export const movePrefix = 'link-move:';
 
 /** A link that brings keys from another cluster. */
@@ -56,7 +55,7 @@ export interface PreparedMove {
   readonly evicted: number;
 }
 
-type Settings = Pick<SharedSettings, 'clusterSetting' | 'clusterSettings'>;
+export type Settings = Pick<SharedSettings, 'clusterSetting' | 'clusterSettings'>;
 
 /** Settings are latin1, with one character per byte of UTF-8. */
 const textOf = (value: string) => Buffer.from(value, 'latin1').toString();
@@ -106,64 +105,11 @@ export function homesIn(settings: Settings): ReadonlyMap<string, Home> {
   return new Map(objectsIn(settings, homePrefix, homeIn));
 }
 
-/** Returns the cluster that was the home when this one stopped copying the prefix, or null. */
-export function leftHomeOf(settings: Settings, prefix: string): string | null {
-  return settings.clusterSetting(leftPrefix + prefix);
-}
-
-/**
- * Returns the prefixes that this link brings now. A prefix whose home is this cluster comes from
- * nowhere. If several links have it, it comes from its home, otherwise from the first one by name.
- */
-export function prefixesOf(settings: Settings, link: string): readonly string[] {
-  const links = linksIn(settings);
-  const homes = homesIn(settings);
-  const own = ownName(settings);
-  return (links.get(link)?.prefixes ?? []).filter((prefix) => {
-    const home = homes.get(prefix)?.home ?? null;
-    if (home !== null && home === own) return false;
-    const bringing = [...links].filter(([, { prefixes }]) => prefixes.includes(prefix));
-    const names = bringing.map(([name]) => name).sort();
-    return link === (names.includes(home ?? '') ? home : names[0]);
-  });
-}
-
-/**
- * Returns the homes as another cluster learns them from here, with the clusters through which its
- * copies would come. `via` is empty if it must not copy the prefix from here: the keys are not
- * complete, or came through that cluster.
- */
-export function homesFor(settings: Settings, reader: string): ReadonlyMap<string, Home> {
-  const own = ownName(settings);
-  if (own === null) return new Map();
-  return new Map(
-    [...homesIn(settings)].map(([prefix, { home, epoch, via, isLast }]) => {
-      const hasAll = home === own || isLast === true;
-      const path = hasAll ? [own] : via.length === 0 ? [] : [...via, own];
-      return [prefix, { home, epoch, via: path.includes(reader) ? [] : path }];
-    }),
-  );
-}
-
-/**
- * Returns the homes of linked prefixes that another cluster takes for its own although they have
- * moved. It must stop to write there at once.
- */
-export function movedFrom(
-  settings: Settings,
-  { reader, linked, homes }: Pick<LinkRequest, 'reader' | 'linked' | 'homes'>,
-): Readonly<Record<string, Home>> {
-  const moved = [...homesIn(settings)].filter(([prefix, { home, epoch }]) => {
-    const known = linked.includes(prefix) ? homes[prefix] : undefined;
-    return known?.home === reader && home !== reader && epoch > known.epoch;
-  });
-  return Object.fromEntries(moved.map(([prefix, home]) => [prefix, { ...home, via: [] }]));
-}
-
 /** Returns whether all keys under the prefix are here, as of some moment. */
 export function isWhole(settings: Settings, prefix: string): boolean {
   const known = homesIn(settings).get(prefix);
   if (known?.home === ownName(settings) || known?.isLast === true) return true;
+  if (known === undefined || known.epoch === 0) return false;
   return [...linksIn(settings).keys()].some(
     (link) => positionOf(settings, link)?.prefixes.includes(prefix) ?? false,
   );

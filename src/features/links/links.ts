@@ -8,42 +8,42 @@ import type { OtherNodes } from '../../group/membership.js';
 import type { LinkStatus, LinksReport } from '../../group/node-reports.js';
 import { limits } from '../../limits.js';
 import { readHostPort } from '../../net/host-port.js';
+import type { Clock } from '../../ports.js';
 import { keptCopiesLevel } from '../../statemachine/links/copied-keys.js';
 import {
   decodePrefix,
   encodePrefix,
   type Home,
-  homePrefix,
-  homeText,
   linkPrefix,
   ownNameSetting,
 } from '../../statemachine/links/homes.js';
 import { positionPrefix } from '../../statemachine/links/link-state.js';
 import { isName, jsonText } from '../../statemachine/links/stored-texts.js';
+import { added, forced, given, isPending, removed } from './lines.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
 import { digestIn, type KnownHomes, knownHomesIn } from './link-messages.js';
-import type { LinkReaders } from './link-readers.js';
+import { type LinkReaders, sleep } from './link-readers.js';
 import {
   definitionText,
   homesIn,
   isWhole,
   type LinkDefinition,
-  type LinkedReader,
-  leftPrefix,
   linksIn,
   movePrefix,
   movesIn,
   ownName,
-  prefixesOf,
+  pastPrefix,
   readerPrefix,
   readersIn,
 } from './link-settings.js';
 import { type LinkClients, linkStatuses, NoAnswer } from './link-status.js';
 import { digestOf, type PrefixDigest } from './prefix-digest.js';
-import { type PrefixScanParts, visitPrefixes } from './prefix-scan.js';
+import { hasKeys, type PrefixScanParts } from './prefix-scan.js';
+import { prefixesOf, standingsIn, stored } from './standings.js';
 
 export interface LinksParts extends PrefixScanParts {
   readonly group: Group;
+  readonly clock: Clock;
   readonly sharedSettings: SharedSettings;
   readonly others: OtherNodes;
   readonly linkChanges: LinkChanges;
@@ -68,9 +68,18 @@ export interface NewLink {
   readonly drops: boolean;
 }
 
+/** The homes that the source of a link has named. Null means that it has none for the prefix. */
+type SourceHomes = ReadonlyMap<string, Home | null>;
+
 /** Maximum time that another cluster may need for the last changes before it becomes the home. */
 const copiedWithinMs = 4000;
+/** A new link waits this long for its source, unless it cannot be added without an answer. */
+const contactMs = 2000;
+const checkContactMs = 10;
 const noPrefix = (prefix: string) => `ERR no link has the prefix '${prefix}'`;
+const noHome = (prefix: string) =>
+  `ERR the home of '${prefix}' is not known, as its link is pending: see LINK LIST, or take over ` +
+  'with FORCE';
 const notAName = (name: string) =>
   `ERR '${name}' is not a name: use up to 64 letters, digits, and the signs . _ -`;
 
@@ -83,65 +92,88 @@ export class Links {
     if (fault !== null) return fault;
     const outdated = await this.parts.linkChanges.catchUp();
     if (outdated !== null) return outdated;
-    const { sharedSettings } = this.parts;
-    const known = linksIn(sharedSettings).get(link.name)?.prefixes ?? [];
-    const homes = homesIn(sharedSettings);
-    const own = ownName(sharedSettings);
-    const reader = readersIn(sharedSettings).find(({ name }) => name === link.name);
-    // A link back to a cluster that copies from here replaces no keys whose home is here.
-    const isFromHere = (prefix: string) =>
-      homes.get(prefix)?.home === own && reader !== undefined && prefix in reader.prefixes;
-    const added = link.prefixes.filter((prefix) => !known.includes(prefix) && !isFromHere(prefix));
-    if (!link.replaces && (await this.replacesKeys(link, added))) {
+    if (!link.replaces && (await this.replacesKeys(link))) {
       return (
         'ERR there are keys under these prefixes, which the link would replace or delete: add ' +
         'REPLACE to allow that'
       );
     }
-    return this.parts.linkChanges.change(() => this.added(link));
+    const { sharedSettings, linkChanges, clock } = this.parts;
+    const homes = homesIn(sharedSettings);
+    const shared = link.replaces ? link.prefixes.filter((prefix) => homes.has(prefix)) : [];
+    const theirs = await Promise.race([this.askHomes(link, shared), sleep(clock, contactMs)]);
+    const error = await linkChanges.change(() => this.withLink(link, theirs ?? new Map()));
+    if (error === null) await this.firstContact(link);
+    return error;
   }
 
-  private async replacesKeys(link: NewLink, prefixes: readonly string[]): Promise<boolean> {
-    if (!(await this.hasKeys(prefixes))) return false;
-    const { sharedSettings } = this.parts;
-    const known = homesIn(sharedSettings);
-    const linked = [...linksIn(sharedSettings).values()].flatMap((each) => each.prefixes);
+  /**
+   * Gives a pending link the time to join its source. A link back that is added there right after
+   * this command would otherwise be pending too, and each would wait for the other.
+   */
+  private async firstContact({ name, prefixes }: NewLink): Promise<void> {
+    const { sharedSettings, clock } = this.parts;
+    const untilMs = clock.monotonicMs() + contactMs;
+    while (clock.monotonicMs() < untilMs) {
+      const homes = homesIn(sharedSettings);
+      if (!prefixes.some((prefix) => isPending(homes.get(prefix) ?? null))) return;
+      const status = (await this.statuses()).find((each) => each.name === name);
+      if (status !== undefined && (status.error !== null || status.state === 'paused')) return;
+      await sleep(clock, checkContactMs);
+    }
+  }
+
+  private async replacesKeys(link: NewLink): Promise<boolean> {
+    const standingOf = standingsIn(this.parts.sharedSettings);
+    // A link back to a cluster that copies from here replaces no keys whose home is here.
+    const prefixes = link.prefixes.filter((prefix) => {
+      const { own, home, links, readers } = standingOf(prefix);
+      return !links.includes(link.name) && !(home?.home === own && readers.includes(link.name));
+    });
+    if (!(await hasKeys(this.parts, prefixes))) return false;
     // Keys that no link brings may have been written here, even if the home is elsewhere now.
     const shared = prefixes.filter((prefix) => {
-      const home = known.get(prefix)?.home;
-      return home !== undefined && (home === ownName(sharedSettings) || linked.includes(prefix));
+      const { own, home, links } = standingOf(prefix);
+      return home?.home === own || (links.length > 0 && !isPending(home));
     });
-    if (shared.length === 0) return true;
-    const reply = await this.parts.linkClients.ask(link, [
-      ...['TGCACHE', 'LINK-READ', 'HOMES', ...shared],
-    ]);
-    const answer = reply instanceof Error ? reply.message : knownHomesIn(String(reply));
-    if (typeof answer === 'string') return true;
+    const theirs = await this.askHomes(link, shared);
     // Two copies from the same home are equal. A cluster without a home for the prefix sends none.
-    const isCopy = (prefix: string) =>
-      shared.includes(prefix) &&
-      (answer.homes[prefix] ?? known.get(prefix))!.home === known.get(prefix)!.home;
-    return this.hasKeys(prefixes.filter((prefix) => !isCopy(prefix)));
+    const isCopy = (prefix: string) => {
+      const home = theirs.get(prefix);
+      if (home === undefined) return false;
+      return home === null || home.epoch === 0 || home.home === standingOf(prefix).home?.home;
+    };
+    return hasKeys(
+      this.parts,
+      prefixes.filter((prefix) => !isCopy(prefix)),
+    );
+  }
+
+  /** Returns the home that the source knows for each prefix, or nothing if it does not say. */
+  private async askHomes(link: NewLink, prefixes: readonly string[]): Promise<SourceHomes> {
+    if (prefixes.length === 0) return new Map();
+    const words = ['TGCACHE', 'LINK-READ', 'HOMES', ...prefixes];
+    const reply = await this.parts.linkClients.ask(link, words);
+    const answer = reply instanceof Error ? reply.message : knownHomesIn(String(reply));
+    if (typeof answer === 'string') return new Map();
+    const homes = new Map(Object.entries(answer.homes));
+    return new Map(prefixes.map((prefix) => [prefix, homes.get(prefix) ?? null]));
   }
 
   /** Returns the homes that this cluster knows for these prefixes, or an error text. */
   async homesOf(prefixes: readonly string[]): Promise<KnownHomes | string> {
     const outdated = await this.parts.linkChanges.catchUp();
     if (outdated !== null) return outdated;
-    const known = [...homesIn(this.parts.sharedSettings)];
-    return { homes: Object.fromEntries(known.filter(([prefix]) => prefixes.includes(prefix))) };
-  }
-
-  private async hasKeys(prefixes: readonly string[]): Promise<boolean> {
-    let found = false;
-    await visitPrefixes(this.parts, prefixes.map(decodePrefix), () => {
-      found = true;
-      return false;
+    const standingOf = standingsIn(this.parts.sharedSettings);
+    const homes = prefixes.flatMap((prefix) => {
+      const { home, past } = standingOf(prefix);
+      const known = home ?? past.home;
+      return known === undefined ? [] : [[prefix, known] as const];
     });
-    return found;
+    return { homes: Object.fromEntries(homes) };
   }
 
-  private added(link: NewLink): readonly SettingChange[] | string {
+  private withLink(link: NewLink, theirs: SourceHomes): readonly SettingChange[] | string {
     const { sharedSettings } = this.parts;
     const { name, servers, user, password, tls, prefixes, bytesPerSecond } = link;
     const own = ownName(sharedSettings) ?? link.ownName;
@@ -165,10 +197,51 @@ export class Links {
       // Someone may have paused it to keep keys that the other cluster does not have any more.
       isPaused: present?.isPaused ?? false,
     };
-    const links = [...others.map(([, each]) => each), definition];
-    const homes = this.homesWith(links, readersIn(sharedSettings));
-    if (typeof homes === 'string') return homes;
-    return [[ownNameSetting, own], [linkPrefix + name, definitionText(definition)], ...homes];
+    const ended = this.homesWithout(dropped, name, null);
+    if (typeof ended === 'string') return ended;
+    const begun = this.homesWith(link, own, theirs);
+    if (typeof begun === 'string') return begun;
+    return [
+      [ownNameSetting, own],
+      [linkPrefix + name, definitionText(definition)],
+      ...ended,
+      ...begun,
+    ];
+  }
+
+  /** Returns what a new link changes in the homes of its prefixes, or an error text. */
+  private homesWith(
+    { name, prefixes, replaces }: NewLink,
+    own: string,
+    theirs: SourceHomes,
+  ): readonly SettingChange[] | string {
+    const { sharedSettings } = this.parts;
+    const standingOf = standingsIn(sharedSettings, own);
+    const reader = readersIn(sharedSettings).find((each) => each.name === name);
+    const read = new Map(Object.entries(reader?.prefixes ?? {}));
+    const changes: SettingChange[] = [];
+    for (const prefix of prefixes) {
+      const next = added(standingOf(prefix), name, theirs.get(prefix), replaces);
+      if (typeof next === 'string') {
+        return (
+          `ERR the cluster '${name}' has '${prefix}' in another line than this one, which shares ` +
+          `these keys with '${next}': first remove the links between this cluster and '${next}'`
+        );
+      }
+      if (!next.readers.includes(name)) read.delete(prefix);
+      changes.push(...stored(prefix, next));
+    }
+    if (reader !== undefined)
+      changes.push([readerPrefix + name, jsonText(Object.fromEntries(read))]);
+    // A former role as the home ends when a link with another prefix replaces some of its keys.
+    for (const [setting] of sharedSettings.clusterSettings(pastPrefix)) {
+      const former = setting.slice(pastPrefix.length);
+      if (!prefixes.some((each) => each !== former && overlapIn([each, former]) !== null)) continue;
+      const standing = standingOf(former);
+      if (standing.home !== null) continue;
+      changes.push(...stored(former, { ...standing, past: { epochs: standing.past.epochs } }));
+    }
+    return changes;
   }
 
   pause(name: string, isPaused: boolean): Promise<string | null> {
@@ -213,11 +286,8 @@ export class Links {
       const link = linksIn(sharedSettings).get(name);
       const reader = readersIn(sharedSettings).find((each) => each.name === name);
       if (link === undefined && reader === undefined) return noLink(name);
-      const left = [...linksIn(sharedSettings)].filter(([each]) => each !== name);
-      const homes = this.homesWith(
-        left.map(([, each]) => each),
-        readersIn(sharedSettings).filter((each) => each.name !== name),
-      );
+      const prefixes = new Set([...(link?.prefixes ?? []), ...this.copiedBy(name)]);
+      const homes = this.homesWithout([...prefixes], name, name);
       if (typeof homes === 'string') return homes;
       return [
         [linkPrefix + name, ''],
@@ -228,40 +298,27 @@ export class Links {
     });
   }
 
-  /**
-   * Returns the homes that change when there are only these links and readers, or an error text. A
-   * prefix without any can be written here. If others copy it from here, this cluster cannot just
-   * become its home, as they would then know two.
-   */
-  private homesWith(
-    links: readonly LinkDefinition[],
-    readers: readonly LinkedReader[],
+  /** Returns what changes when these prefixes lose a link, a reader or both, or an error text. */
+  private homesWithout(
+    prefixes: readonly string[],
+    link: string | null,
+    reader: string | null,
   ): readonly SettingChange[] | string {
     const { sharedSettings } = this.parts;
-    const own = ownName(sharedSettings);
-    const before = [...linksIn(sharedSettings).values()];
-    const unused: SettingChange[] = [...movesIn(sharedSettings)]
-      .filter(
-        ([prefix, { to }]) => !readers.some((each) => each.name === to && prefix in each.prefixes),
-      )
-      .map(([prefix]) => [movePrefix + prefix, '']);
-    for (const [prefix, { home }] of homesIn(sharedSettings)) {
-      const isIn = ({ prefixes }: LinkDefinition) => prefixes.includes(prefix);
-      if (links.some(isIn)) continue;
-      const reader = readers.find(({ prefixes }) => prefix in prefixes);
-      const leaves = home !== own && before.some(isIn);
-      if (reader === undefined) {
-        unused.push([homePrefix + prefix, '']);
-        if (leaves) unused.push([leftPrefix + prefix, home]);
-        else if (home === own) unused.push([leftPrefix + prefix, '']);
-      } else if (leaves) {
+    const [standingOf, moves] = [standingsIn(sharedSettings), movesIn(sharedSettings)];
+    const changes: SettingChange[] = [];
+    for (const prefix of prefixes) {
+      const next = removed(standingOf(prefix), link, reader);
+      if (typeof next === 'string') {
         return (
-          `ERR the cluster '${reader.name}' copies '${prefix}' from here, and no other link ` +
-          `would bring these keys: remove the link in '${reader.name}' first, or move the home here`
+          `ERR the cluster '${next}' copies '${prefix}' from here, and no other link would bring ` +
+          `these keys: remove the link in '${next}' first, or move the home here`
         );
       }
+      if (moves.get(prefix)?.to === reader) changes.push([movePrefix + prefix, '']);
+      changes.push(...stored(prefix, next));
     }
-    return unused;
+    return changes;
   }
 
   /** Returns the prefixes of a link, or an error text. They are empty if there is no such link. */
@@ -279,12 +336,8 @@ export class Links {
 
   /** Called by another cluster that does not copy keys from here any more. */
   async forgetReader(name: string): Promise<string | null> {
-    const { sharedSettings, linkChanges } = this.parts;
-    return linkChanges.change(() => {
-      const readers = readersIn(sharedSettings);
-      const left = readers.filter((each) => each.name !== name);
-      if (left.length === readers.length) return [];
-      const homes = this.homesWith([...linksIn(sharedSettings).values()], left);
+    return this.parts.linkChanges.change(() => {
+      const homes = this.homesWithout(this.copiedBy(name), null, name);
       return typeof homes === 'string' ? homes : [[readerPrefix + name, ''], ...homes];
     });
   }
@@ -297,8 +350,10 @@ export class Links {
     const { sharedSettings, linkClients, linkChanges } = this.parts;
     const outdated = await linkChanges.catchUp();
     if (outdated !== null) return outdated;
-    const home = homesIn(sharedSettings).get(prefix)?.home;
-    if (home === undefined) return noPrefix(prefix);
+    const known = homesIn(sharedSettings).get(prefix);
+    if (known === undefined) return noPrefix(prefix);
+    if (known.epoch === 0) return noHome(prefix);
+    const { home } = known;
     if (home === to) return null;
     if (home === ownName(sharedSettings)) return this.giveHome(prefix, to, isIncomplete);
     const link = linksIn(sharedSettings).get(home);
@@ -324,18 +379,27 @@ export class Links {
    * until the other one has the last changes. So it must have almost all of them before.
    */
   async giveHome(prefix: string, to: string, isIncomplete: boolean): Promise<string | null> {
-    const { group, clock, linkChanges } = this.parts;
+    const { group, clock, linkChanges, sharedSettings } = this.parts;
     const outdated = await linkChanges.catchUp();
     if (outdated !== null) return outdated;
     const changes = this.givenHome(prefix, to);
     if (typeof changes === 'string') return changes;
     if (changes.length === 0) return null;
+    const { epoch, line } = homesIn(sharedSettings).get(prefix)!;
     const untilMs = clock.monotonicMs() + copiedWithinMs;
     const evicted = await this.waitForChanges(to, untilMs);
     if (typeof evicted === 'string') return evicted;
     const mayDiffer = isIncomplete || group.keyspace().level < keptCopiesLevel;
     const error = mayDiffer ? null : await this.makeEqual(prefix, to, evicted, untilMs);
-    return error ?? linkChanges.change(() => this.givenHome(prefix, to));
+    if (error !== null) return error;
+    return linkChanges.change(() => {
+      const next = this.givenHome(prefix, to);
+      if (typeof next === 'string' || next.length === 0) return next;
+      // The other cluster has only confirmed that it knows the home of that time.
+      const now = homesIn(sharedSettings).get(prefix)!;
+      const isSame = now.epoch === epoch && now.line === line;
+      return isSame ? next : `ERR the home of '${prefix}' has changed meanwhile: send this again`;
+    });
   }
 
   /**
@@ -402,6 +466,7 @@ export class Links {
     const known = homesIn(sharedSettings).get(prefix);
     if (known === undefined) return noPrefix(prefix);
     const { home, epoch, isLast } = known;
+    if (epoch === 0) return noHome(prefix);
     if (home === to && (to === own || isLast)) return [];
     if (home === to) {
       return (
@@ -425,11 +490,8 @@ export class Links {
         'new home: first add or resume one there'
       );
     }
-    const moved: Home = { home: to, epoch: epoch + 1, via: [], isLast: true };
-    return [
-      [homePrefix + prefix, homeText(moved)],
-      [movePrefix + prefix, ''],
-    ];
+    const next = given(standingsIn(sharedSettings)(prefix), to);
+    return [...stored(prefix, next), [movePrefix + prefix, '']];
   }
 
   /**
@@ -451,10 +513,10 @@ export class Links {
       );
     }
     return linkChanges.change(() => {
-      const known = homesIn(sharedSettings).get(prefix);
-      if (known === undefined) return noPrefix(prefix);
-      if (known.home === to) return [];
-      return [[homePrefix + prefix, homeText({ home: to, epoch: known.epoch + 1, via: [] })]];
+      const standing = standingsIn(sharedSettings)(prefix);
+      if (standing.home === null && standing.past.home === undefined) return noPrefix(prefix);
+      const nowMs = Math.floor(this.parts.clock.wallMs());
+      return stored(prefix, forced(standing, nowMs, linkChanges.newLine()));
     });
   }
 
@@ -470,7 +532,8 @@ export class Links {
   async report(): Promise<LinksReport> {
     const { sharedSettings } = this.parts;
     const statuses = new Map((await this.statuses()).map((status) => [status.name, status]));
-    const homes = [...homesIn(sharedSettings)].map(([prefix, { home }]) => [prefix, home]);
+    const all = [...homesIn(sharedSettings)];
+    const homes = all.filter(([, { epoch }]) => epoch > 0);
     return {
       name: ownName(sharedSettings),
       links: [...linksIn(sharedSettings)].map(([name, { servers, prefixes }]) => ({
@@ -478,7 +541,9 @@ export class Links {
         servers,
         prefixes,
       })),
-      homes: Object.fromEntries(homes),
+      homes: Object.fromEntries(homes.map(([prefix, { home }]) => [prefix, home])),
+      lines: Object.fromEntries(homes.map(([prefix, { line }]) => [prefix, line ?? null])),
+      pending: all.filter(([, { epoch }]) => epoch === 0).map(([prefix]) => prefix),
       readers: readersIn(sharedSettings).map(({ name }) => name),
     };
   }

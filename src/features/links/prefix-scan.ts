@@ -6,7 +6,7 @@ import type { Group } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import { startsWith } from '../../statemachine/links/homes.js';
+import { decodePrefix, startsWith } from '../../statemachine/links/homes.js';
 
 export interface PrefixScanParts {
   readonly group: Pick<Group, 'keyspace'>;
@@ -39,6 +39,20 @@ export async function visitPrefixes(
     const goesOn = visit(keyspace, slot);
     if (!(typeof goesOn === 'boolean' ? goesOn : await goesOn)) return;
   }
+}
+
+/** Returns whether there is a key under one of these prefixes, which are encoded. */
+export async function hasKeys(
+  parts: PrefixScanParts,
+  prefixes: readonly string[],
+): Promise<boolean> {
+  if (prefixes.length === 0) return false;
+  let found = false;
+  await visitPrefixes(parts, prefixes.map(decodePrefix), () => {
+    found = true;
+    return false;
+  });
+  return found;
 }
 
 export function nextIteration(clock: Pick<Clock, 'nextIteration'>): Promise<void> {

@@ -3,7 +3,7 @@ import { newestLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { SpecBase, WriteSpec } from '../command-spec.js';
 import { keyPositions, useOfKey } from '../key-arguments.js';
-import { encodePrefix, type Homes, type LinkedPrefix, startsWith } from './homes.js';
+import { encodePrefix, type Homes, type LinkedPrefix, linesLevel, startsWith } from './homes.js';
 
 /** Commands that change databases as a whole. */
 const wholeDatabases: ReadonlySet<string> = new Set(['flushall', 'flushdb', 'swapdb']);
@@ -19,7 +19,7 @@ export function homeRefusal(
   level: number,
 ): string | null {
   const found = writtenOf(elsewhere, spec, args, level);
-  return found === undefined ? null : notHome(found);
+  return found === undefined ? null : notHome(found, level);
 }
 
 /** Returns whether the command may write keys that other clusters copy from this one. */
@@ -52,8 +52,10 @@ function writtenOf(
   return undefined;
 }
 
-function notHome({ prefix, home, servers }: LinkedPrefix): string {
+function notHome({ prefix, home, servers, epoch }: LinkedPrefix, level: number): string {
   const where = servers === null ? '' : ` at ${servers}`;
   const keys = `keys that begin with '${encodePrefix(prefix)}'`;
-  return `NOTHOME ${keys} are written in the cluster '${home}'${where}`;
+  const isPending = epoch === 0 && level >= linesLevel;
+  const doubt = isPending ? ' or come through it: the link is pending' : '';
+  return `NOTHOME ${keys} are written in the cluster '${home}'${where}${doubt}`;
 }

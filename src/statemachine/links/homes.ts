@@ -18,11 +18,27 @@ export const homePrefix = 'link-home:';
  */
 export const linkPrefix = 'link:';
 
+/** The setting that counts the changes of links and homes. Each of them depends on the last. */
+export const versionSetting = 'link-version';
+/** Members below this level keep no lines, and apply batches under any version (levels.ts). */
+export const linesLevel = 7;
+
+export const nextVersion = (version: string) => String(Number(version) + 1);
+
 export interface Home {
   /** The name of the cluster in which the keys may be written. */
   readonly home: string;
-  /** Increases when the home moves. The highest one counts. */
+  /**
+   * Increases when the home moves. The highest one of a line counts. It is 0 while a link has not
+   * learned the home, and `home` is its source then.
+   */
   readonly epoch: number;
+  /** The history to which the epoch belongs. Homes from before `linesLevel` have none. */
+  readonly line?: string | undefined;
+  /** The link that wrote the keys last, while `via` does not say so. */
+  readonly link?: string | undefined;
+  /** True until a link that was added without REPLACE has found no key that it would replace. */
+  readonly keepsKeys?: true | undefined;
   /** The clusters through which the copies come, from the home to the one before this. */
   readonly via: readonly string[];
   /**
@@ -88,17 +104,8 @@ export function homeIn(value: string): Home | null {
   return isHome(found) ? found : null;
 }
 
-export function homeText({ home, epoch, via, isLast, since }: Home): string {
-  return jsonText({ home, epoch, via, isLast, since });
-}
-
-/**
- * Returns whether `found` replaces what this cluster knows. If two clusters became homes with the
- * same epoch, all clusters choose the same one.
- */
-export function isNewer(found: Home, known: Home | null): boolean {
-  if (known === null || found.epoch !== known.epoch) return found.epoch > (known?.epoch ?? 0);
-  return found.home > known.home;
+export function homeText({ home, epoch, via, isLast, since, line, link, keepsKeys }: Home): string {
+  return jsonText({ home, epoch, via, isLast, since, line, link, keepsKeys });
 }
 
 export interface LinkedPrefix extends Home {
@@ -126,10 +133,13 @@ export class Homes {
   /** Reads the settings again. Call it when one of them has changed. */
   use(settings: SharedSettingsMap): void {
     const ownName = settings.get(ownNameSetting) ?? '';
+    const links = new Map(
+      settings.startingWith(linkPrefix).map(([name, text]) => [name, jsonIn(text)]),
+    );
     const linked = settings.startingWith(homePrefix).flatMap(([name, value]) => {
       const home = homeIn(value);
       if (home === null) return [];
-      const link = jsonIn(settings.get(linkPrefix + home.home) ?? '');
+      const link = links.get(linkPrefix + home.home) ?? null;
       const servers = (link as { servers?: string } | null)?.servers ?? null;
       return [{ ...home, prefix: decodePrefix(name.slice(homePrefix.length)), servers }];
     });

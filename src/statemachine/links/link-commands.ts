@@ -6,10 +6,11 @@
  * for positions. Its arguments are the name, the known value and the new value of each.
  *
  * LINK-APPLY writes keys that a link has copied, and how far it has come. Its arguments are the
- * name of the link, the number of the batch that it follows, the new position as JSON, the newest
- * homes as JSON, and three arguments for each key (copied-keys.ts). It replies with the numbers of
- * the keys that must be sent as a whole. Then the position stays before the batch, so that these
- * keys are not forgotten if the link is interrupted, and this cluster does not become a home.
+ * name of the link, the number of the batch that it follows, the new position as JSON, the homes
+ * that move here as JSON, and three arguments for each key (copied-keys.ts). It replies with the
+ * numbers of the keys that must be sent as a whole. Then the position stays before the batch, so
+ * that these keys are not forgotten if the link is interrupted, and this cluster does not become a
+ * home.
  */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -17,13 +18,16 @@ import type { ApplyContext, KeyspaceSpec, WriteSpec } from '../command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../commands/spec-helpers.js';
 import { applyCopied, Form, keptCopiesLevel, levelOfCopied } from './copied-keys.js';
 import {
+  type Home,
   homeIn,
   homePrefix,
   homeText,
   isHome,
-  isNewer,
   isPrefixText,
+  linesLevel,
+  nextVersion,
   ownNameSetting,
+  versionSetting,
 } from './homes.js';
 import { keepAsLastHome } from './kept-at-home.js';
 import { positionPrefix } from './link-state.js';
@@ -31,7 +35,7 @@ import { isStorable, jsonIn, jsonText } from './stored-texts.js';
 
 /** Members below this level know no links (levels.ts). */
 const level = 4;
-/** The error of LINK-SET if a setting has another value by now. */
+/** The error of both commands if a setting has another value by now. */
 export const changedError = 'CHANGED another node has changed the links';
 /** The error of LINK-APPLY if the link has come further, or was removed. */
 export const otherBatchError = 'OTHERBATCH another batch was applied';
@@ -66,6 +70,8 @@ export interface NextPosition {
   readonly copies: readonly string[] | 'keep' | null;
   /** With `keep`: the prefixes whose copy ends here, because they do not come by this link now. */
   readonly dropped?: readonly string[];
+  /** The version of the settings of links under which it was accepted; not from 0.5.0. */
+  readonly version?: string;
 }
 
 function set(context: ApplyContext, args: Args, reply: ReplySink): void {
@@ -93,6 +99,8 @@ function apply(
   if (String(before?.batch ?? 0) !== args.text(2)) return reply.error(otherBatchError);
   const next = jsonIn(args.text(3)) as NextPosition | null;
   if (next === null || !isStorable(setting, '')) return reply.error(noPosition);
+  const hasLines = context.level >= linesLevel && next.version !== undefined;
+  if (hasLines && next.version !== links.get(versionSetting)) return reply.error(changedError);
   const since = keyspace.changes;
   const missing: number[] = [];
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {
@@ -107,7 +115,7 @@ function apply(
     copy: copyAfter(before, next, since),
   };
   links.set(setting, jsonText(position));
-  if (args.length(4) > 0) applyHomes(context, jsonIn(args.text(4)), missing.length === 0);
+  if (args.length(4) > 0) applyHomes(context, jsonIn(args.text(4)), missing.length === 0, hasLines);
   reply.array(missing.length);
   for (const nth of missing) reply.integer(nth);
 }
@@ -133,24 +141,37 @@ function copyAfter(
 }
 
 /** The homes come after the keys: when this cluster becomes a home, it has all of them. */
-function applyHomes(context: ApplyContext, homes: unknown, hasAll: boolean): void {
+function applyHomes(
+  context: ApplyContext,
+  homes: unknown,
+  hasAll: boolean,
+  hasLines: boolean,
+): void {
   const { links } = context;
   for (const [prefix, sent] of Object.entries(homes ?? {})) {
     if (!isPrefixText(prefix) || !isHome(sent)) continue;
     const { home, epoch, via } = sent;
     const setting = homePrefix + prefix;
     const text = links.get(setting);
-    const known = homeIn(text);
     const isOwn = home === links.get(ownNameSetting);
-    const isSame = known?.home === home && known.epoch === epoch;
-    const found = isOwn ? { home, epoch, via: [], since: links.entryIndex } : { home, epoch, via };
-    if (isSame ? isOwn : !isNewer(found, known)) continue;
+    if (!hasLines && !wasAccepted(sent, homeIn(text), isOwn)) continue;
     const takesOver = isOwn && context.level >= keptCopiesLevel;
     if (takesOver && !hasAll) continue;
-    const next = homeText(found);
+    const found = isOwn ? { home, epoch, via: [], since: links.entryIndex } : { home, epoch, via };
+    const next = homeText(hasLines ? { ...found, line: sent.line } : found);
     if (next !== text) links.set(setting, next);
+    if (hasLines) links.set(versionSetting, nextVersion(links.get(versionSetting)));
     if (takesOver) keepAsLastHome(context, prefix, (sent as { kept?: unknown }).kept);
   }
+}
+
+/**
+ * Returns whether a home replaces the known one below `linesLevel`, where batches have no version.
+ * The logs of releases up to 0.5.0 need this to lead to the same state.
+ */
+function wasAccepted({ home, epoch }: Home, known: Home | null, isOwn: boolean): boolean {
+  if (epoch !== known?.epoch) return epoch > (known?.epoch ?? 0);
+  return home === known.home ? !isOwn : home > known.home;
 }
 
 const described = {

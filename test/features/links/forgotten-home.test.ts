@@ -1,6 +1,6 @@
 /** The cluster `us` removes all its links, and then hears of the homes from lagging clusters. */
 
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
 
@@ -58,36 +58,32 @@ it('it is the home again if the first reader says so', async () => {
   expect(await run('eu', 'MGET', 'k:1', 'k:2')).toEqual(['kept', 'new']);
 });
 
-it('it refuses writes if the first reader names an earlier home', async () => {
+it('it stays the home if the first reader names an earlier one', async () => {
   await link('us', 'REMOVE', 'eu');
-  await add('ap', 'us', 'idle');
-  await resume('eu', 'us', 'idle');
-  await refuses('us');
-  expect([await run('us', 'GET', 'k:1'), await run('eu', 'GET', 'k:1')]).toEqual(['kept', 'kept']);
+  await add('ap', 'us');
+  await resume('eu', 'us', 'follows');
+  expect(await run('us', 'SET', 'k:2', 'v')).toBe('OK');
+  for (const name of ['us', 'eu', 'ap'] as const)
+    expect(await run(name, 'GET', 'k:1')).toBe('kept');
 });
 
 it('it does not replace the keys of a cluster that was forced meanwhile', async () => {
   await link('us', 'REMOVE', 'eu');
-  await add('ap', 'us', 'idle');
   await link('ap', 'HOME', 'k:', 'ap', 'FORCE');
   await run('ap', 'SET', 'k:1', 'newest');
+  await add('ap', 'us', 'idle');
   await resume('eu', 'us', 'idle');
   await refuses('us');
   expect(await run('ap', 'APPEND', 'k:1', '!')).toBe('newest!'.length);
 });
 
-it.each([false, true])(
-  'it does not pass on older keys that it has copied since (an earlier home was named: %s)',
-  async (wasNamed) => {
-    await link('us', 'REMOVE', 'eu');
-    await add('us', 'ap');
-    await link('us', 'REMOVE', 'ap');
-    if (wasNamed) await add('ap', 'us', 'idle');
-    await resume('eu', 'us', 'idle');
-    await refuses('us');
-    expect([await run('us', 'GET', 'k:1'), await run('eu', 'GET', 'k:1')]).toEqual(['old', 'kept']);
-  },
-);
+it('it takes no older keys of its line, even with REPLACE', async () => {
+  await link('us', 'REMOVE', 'eu');
+  await add('us', 'ap', 'idle');
+  await link('us', 'REMOVE', 'ap');
+  await resume('eu', 'us', 'follows');
+  expect([await run('us', 'GET', 'k:1'), await run('eu', 'GET', 'k:1')]).toEqual(['kept', 'kept']);
+});
 
 async function leaveAfterNextMove(): Promise<void> {
   await move('us', 'sa');
@@ -97,108 +93,38 @@ async function leaveAfterNextMove(): Promise<void> {
   await link('us', 'REMOVE', 'sa');
 }
 
-it.each([false, true])(
-  'it does not become a second home after it has moved the home on (an earlier home was named: %s)',
-  async (wasNamed) => {
-    await leaveAfterNextMove();
-    if (wasNamed) await add('ap', 'us', 'idle');
-    await resume('eu', 'us', 'idle');
-    await refuses('us');
-    expect(await run('sa', 'SET', 'k:2', 'v')).toBe('OK');
-  },
-);
-
-it.each([
-  ['the home that it has left', 'eu', 'sa'],
-  ['a home that a reader names', 'ap', 'eu'],
-] as const)('its own writes are not taken for copies from %s', async (_, reader, home) => {
+it('it sends no keys after it has moved the home on, and its own need REPLACE', async () => {
   await leaveAfterNextMove();
   await run('us', 'SET', 'k:1', 'own');
-  await (reader === 'eu' ? resume('eu', 'us', 'idle') : add('ap', 'us', 'idle'));
-  expect(clusters.us.machine.homes.elsewhere).toMatchObject([{ home }]);
-  const source = home === 'sa' ? 'sa' : 'ap';
-  const server = `127.0.0.1:${clusters[source].port}`;
-  await expect(link('us', 'ADD', source, server, 'PREFIX', 'k:')).rejects.toThrow('add REPLACE');
-  expect(await run('us', 'GET', 'k:1')).toBe('own');
+  await link('eu', 'RESUME', 'us');
+  await until(() => /'us' does not share 'k:'/.test(statusesOf('eu')[0]?.error ?? ''));
+  expect(isHome('us')).toBe(false);
+  for (const source of ['sa', 'ap'] as const) {
+    const server = `127.0.0.1:${clusters[source].port}`;
+    await expect(link('us', 'ADD', source, server, 'PREFIX', 'k:')).rejects.toThrow('add REPLACE');
+  }
+  expect([await run('us', 'GET', 'k:1'), await run('eu', 'GET', 'k:1')]).toEqual(['own', 'kept']);
+  expect(await run('sa', 'SET', 'k:2', 'v')).toBe('OK');
 });
 
-it('FORCE makes it the home with the keys that it has copied', async () => {
-  await link('us', 'REMOVE', 'eu');
-  await add('us', 'ap');
-  await link('us', 'REMOVE', 'ap');
-  await resume('eu', 'us', 'idle');
-  await link('us', 'HOME', 'k:', 'us', 'FORCE', 'INCOMPLETE');
-  await run('us', 'SET', 'k:2', 'new');
-  await reach('eu', 'us', 'follows');
-  await run('us', 'TGCACHE', 'LINK-WAIT', 'eu', '0');
-  expect(await run('eu', 'MGET', 'k:1', 'k:2')).toEqual(['old', 'new']);
-});
-
-it('the home that it has left does not win against that of new links', async () => {
+it('it does not become a second home by a move that it has passed on', async () => {
+  await link('ap', 'RESUME', 'eu');
+  await until(() => clusters.ap.machine.homes.elsewhere[0]!.via.join() === 'us,eu');
   await leaveAfterNextMove();
-  await startAgainFrom('us');
-  await link('eu', 'PAUSE', 'us');
-  await link('sa', 'REMOVE', 'us');
-  await link('ap', 'HOME', 'k:', 'ap', 'FORCE');
-  await until(() => !isHome('us'));
-  await link('ap', 'PAUSE', 'us');
-  await link('us', 'REMOVE', 'ap');
-  await link('us', 'REMOVE', 'eu');
-  await resume('eu', 'us', 'idle');
-  await resume('ap', 'us', 'idle');
-  expect(clusters.us.machine.homes.elsewhere).toMatchObject([{ home: 'ap' }]);
-  expect(await run('ap', 'SET', 'k:2', 'v')).toBe('OK');
+  await add('us', 'ap', 'idle');
+  await refuses('us');
+  expect(await run('sa', 'GET', 'k:1')).toBe('newest');
 });
 
-/** Does what the manual advises for clusters that disagree about the home. */
-async function startAgainFrom(home: Name): Promise<void> {
-  const reportOf = (name: Name) => clusters[name].use(features.links).links.report();
-  const sourcesOf = async (name: Name) => (await reportOf(name)).links.map((each) => each.name);
-  for (const name of names) {
-    for (const source of await sourcesOf(name)) await link(name, 'PAUSE', source);
-  }
-  for (const name of names) {
-    const sources = await sourcesOf(name);
-    const readers = (await reportOf(name)).readers.filter((each) => !sources.includes(each));
-    for (const other of [...readers, ...sources]) await link(name, 'REMOVE', other);
-  }
-  for (const name of names) if (name !== home) await add(name, home);
-}
-
-const disagreements = {
-  async 'after another move'() {
-    await leaveAfterNextMove();
-    await add('ap', 'us', 'idle');
-    await resume('eu', 'us', 'idle');
-  },
-  async 'in a ring'() {
-    await run('us', 'SET', 'k:1', 'newest');
-    await link('us', 'REMOVE', 'eu');
-    await add('ap', 'us', 'idle');
-    await link('ap', 'REMOVE', 'eu');
-    await add('eu', 'ap', 'idle');
-    await link('eu', 'REMOVE', 'us');
-    await add('us', 'eu', 'idle');
-  },
-};
-
-describe.each(Object.entries(disagreements))('clusters that disagree %s', (_, disagree) => {
-  it.each(['us', 'eu'] as const)('follow %s when their links are added again', async (home) => {
-    await disagree();
-    const value = await run(home, 'GET', 'k:1');
-    await startAgainFrom(home);
-    await run(home, 'SET', 'k:3', 'new');
-    const [first, ...rest] = names.filter((name) => name !== home) as [Name, ...Name[]];
-    for (const name of [first, ...rest]) {
-      await run(home, 'TGCACHE', 'LINK-WAIT', name, '0');
-      expect(await run(name, 'MGET', 'k:1', 'k:3')).toEqual([value, 'new']);
-      await refuses(name);
-    }
-    // The home that it had left before does not keep it from being reminded of its role.
-    await link(first, 'PAUSE', home);
-    for (const name of rest) await link(name, 'REMOVE', home);
-    await link(home, 'REMOVE', first);
-    await resume(first, home, 'follows');
-    expect(isHome(home)).toBe(true);
-  });
+it.each(['us', 'eu'] as const)('one FORCE in %s ends a state without a home', async (home) => {
+  await leaveAfterNextMove();
+  await add('us', 'eu', 'idle');
+  await resume('eu', 'us', 'idle');
+  for (const name of ['us', 'eu'] as const) await refuses(name);
+  await link(home, 'HOME', 'k:', home, 'FORCE', 'INCOMPLETE');
+  await run(home, 'SET', 'k:3', 'new');
+  const other = home === 'us' ? 'eu' : 'us';
+  expect(await run(home, 'TGCACHE', 'LINK-WAIT', other, '0')).toBe(1);
+  expect(await run(other, 'MGET', 'k:1', 'k:3')).toEqual([await run(home, 'GET', 'k:1'), 'new']);
+  await refuses(other);
 });

@@ -67,7 +67,9 @@ it('a former home says so in a way that 0.4.0 ignores, and not during a copy', a
   await eu.command('TGCACHE', 'LINK', 'HOME', 'k:', 'us');
   await until(() => isHome(us) && home.opens.at(-1)!.prefixes.length > 0 && home.nexts.length > 0);
   expect(home.opens.at(-1)!.lastHomeOf).toEqual(['k:']);
-  expect(home.opens.at(-1)!.homes).toEqual({ 'k:': { home: 'us', epoch: 2, via: [] } });
+  expect(home.opens.at(-1)!.homes).toEqual({
+    'k:': { home: 'us', epoch: 2, via: [], line: expect.any(String) },
+  });
 
   home.send({ at: '11/5', isFirst: true, copying: ['k:'] });
   home.reopen();

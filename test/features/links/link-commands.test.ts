@@ -6,7 +6,7 @@ import * as features from '../../../src/features/features.js';
 import type { BatchHead, LinkRequest } from '../../../src/features/links/link-messages.js';
 import { NoAnswer } from '../../../src/features/links/link-status.js';
 import { limits } from '../../../src/limits.js';
-import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
+import { pass, type ScenarioNode, startNode, until } from '../../scenario/index.js';
 import { countWrites, eventually } from '../../server/situations.js';
 
 let node: ScenarioNode;
@@ -30,6 +30,13 @@ const request: LinkRequest = {
 async function open(asked: Partial<LinkRequest> = {}, client = reader) {
   const text = JSON.stringify({ ...request, ...asked });
   return JSON.parse(String(await client.call('TGCACHE', 'LINK-READ', 'OPEN', text)));
+}
+
+/** `us` begins to copy a prefix from here, and then reports that another cluster is its home. */
+async function hearOf(prefix: string, home: string): Promise<void> {
+  const linked = { linked: [prefix], prefixes: [prefix] };
+  await open(linked);
+  await open({ ...linked, homes: { [prefix]: { home, epoch: 9, via: [] } } });
 }
 
 interface Batch extends BatchHead {
@@ -98,7 +105,12 @@ it('sends all keys, then changes, and continues after a position', async () => {
   expect(served).toEqual(['a:', 'b:']);
   const first = await next();
   expect(first).toMatchObject({ isFirst: true, copying: ['a:', 'b:'] });
-  expect(first.homes['a:']).toEqual({ home: 'eu', epoch: 1, via: ['eu'] });
+  expect(first.homes['a:']).toEqual({
+    home: 'eu',
+    epoch: 1,
+    via: ['eu'],
+    line: expect.any(String),
+  });
   expect([...first.keys].sort()).toEqual(['a:1', 'a:2', 'b:1']);
   expect(await next()).toMatchObject({ isFirst: false, copying: [], keys: [] });
   const changes = next();
@@ -118,6 +130,8 @@ it('sends all keys, then changes, and continues after a position', async () => {
 });
 
 it('says that it works and lacks keys while its limit allows no more', async () => {
+  // A new leader logs its history in its first seconds, which would count as an entry.
+  await pass(10_000);
   await open({ bytesPerSecond: 1 });
   for (const _ of ['the copy', 'its end']) await next();
   await redis.mset('a:1', 'x', 'a:2', 'x');
@@ -248,9 +262,8 @@ it('sends no values that cannot follow as fast as they change', async () => {
 it('leaves no prefix with a home elsewhere and no link', async () => {
   const add = (...prefixes: string[]) =>
     link('ADD', 'asia', 'host:1', 'DROP', ...prefixes.flatMap((prefix) => ['PREFIX', prefix]));
+  await hearOf('c:', 'asia');
   await add('c:', 'd:');
-  const homes = { 'c:': { home: 'asia', epoch: 9, via: [] } };
-  await open({ linked: ['c:'], prefixes: ['c:'], homes });
   await expect(redis.set('c:1', 'x')).rejects.toThrow(/^NOTHOME/);
   await expect(link('ADD', 'asia', 'host:1', 'PREFIX', 'd:')).rejects.toThrow(
     /the link 'asia' also has 'c:': name all its prefixes/,
@@ -261,6 +274,7 @@ it('leaves no prefix with a home elsewhere and no link', async () => {
   await expect(redis.set('c:1', 'x')).rejects.toThrow(/^NOTHOME/);
   await add('d:');
   expect(await redis.set('c:1', 'x')).toBe('OK');
+  await expect(link('REMOVE', 'asia')).rejects.toThrow(/the link is removed/);
 });
 
 it('keeps the home if the other cluster lacks changes, or this one would not follow', async () => {
@@ -320,9 +334,8 @@ it('sends held values at once when the home moves', async () => {
 });
 
 it('takes over only from a lost home, and without all keys only if that is allowed', async () => {
-  const homes = { 'e:': { home: 'af', epoch: 9, via: [] } };
+  await hearOf('e:', 'af');
   await link('ADD', 'af', 'host:1', 'PREFIX', 'e:');
-  await open({ linked: ['e:'], prefixes: ['e:'], homes });
   const asked = reader.call('TGCACHE', 'LINK-READ', 'HOME', 'e:', 'af');
   await expect(asked).rejects.toThrow(/'eu' has not become the home yet/);
   await link('PAUSE', 'af');
@@ -334,9 +347,8 @@ it('takes over only from a lost home, and without all keys only if that is allow
 });
 
 it('says whether a home may move that has not answered', async () => {
-  const homes = { 'i:': { home: 'sa', epoch: 9, via: [] } };
+  await hearOf('i:', 'sa');
   await link('ADD', 'sa', 'host:1', 'PREFIX', 'i:');
-  await open({ linked: ['i:'], prefixes: ['i:'], homes });
   const ask = vi.spyOn(node.use(features.links).linkClients, 'ask');
   onTestFinished(() => ask.mockRestore());
   for (const [answer, shown] of [
@@ -358,10 +370,10 @@ it('says whether a home may move that has not answered', async () => {
 it('replaces copies by those from the same home without a question', async () => {
   const known = { home: 'sa', epoch: 9, via: [] };
   await redis.set('j:1', 'x');
-  await open({ linked: ['j:'], prefixes: ['j:'], homes: { 'j:': known } });
+  await hearOf('j:', 'sa');
   expect(
     JSON.parse(String(await reader.call('TGCACHE', 'LINK-READ', 'HOMES', 'j:', 'k:'))),
-  ).toEqual({ homes: { 'j:': known } });
+  ).toEqual({ homes: { 'j:': { ...known, line: expect.any(String) } } });
   const ask = vi.spyOn(node.use(features.links).linkClients, 'ask');
   onTestFinished(() => ask.mockRestore());
   const add = () => link('ADD', 'oc', 'host:1', 'PREFIX', 'j:');

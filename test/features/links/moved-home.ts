@@ -9,5 +9,7 @@ export async function moveHome(node: TestNode, prefix: string): Promise<void> {
     ...{ copies: [], copiesAgain: false, bytesPerSecond: 0 },
     homes: { [prefix]: { home: 'eu', epoch: 9, via: [] } },
   };
-  await node.command('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(request));
+  for (const asked of [{ ...request, homes: {} }, request]) {
+    await node.command('TGCACHE', 'LINK-READ', 'OPEN', JSON.stringify(asked));
+  }
 }

@@ -13,6 +13,10 @@ const states: Readonly<Record<LinkStatus['state'], string>> = {
   idle: 'connected, nothing to copy',
 };
 
+/** A link that waits although it is connected has a prefix that its source refuses. */
+const stateOf = ({ state, server }: LinkStatus) =>
+  state === 'waits' && server !== null ? 'refused' : states[state];
+
 function behindOf({ state, behindMs }: LinkStatus): string {
   if (state === 'idle' || state === 'paused' || behindMs === null) return '–';
   return behindMs < freshMs ? 'up to date' : `${about(behindMs)} behind`;
@@ -39,7 +43,7 @@ export function Links({ links }: Pick<LinksReport, 'links'>) {
             <tr key={link.name}>
               <td>{link.name}</td>
               <td>
-                <span class={link.state === 'waits' ? 'text-bad' : ''}>{states[link.state]}</span>
+                <span class={link.state === 'waits' ? 'text-bad' : ''}>{stateOf(link)}</span>
                 {link.error === null ? '' : `: ${link.error}`}
               </td>
               <td>{behindOf(link)}</td>

@@ -41,8 +41,8 @@ function contactTrouble(node: NodeRow, now: number): string | null {
     : `${node.id} has been unreachable for ${about(now - since)}.`;
 }
 
-function linkTrouble({ name, state, behindMs }: LinkStatus): string | null {
-  if (state === 'waits') return `The link ${name} is interrupted.`;
+function linkTrouble({ name, state, behindMs, server }: LinkStatus): string | null {
+  if (state === 'waits') return `The link ${name} is ${server ? 'refused' : 'interrupted'}.`;
   if (state === 'paused') return `The link ${name} is paused.`;
   const isLate = state === 'follows' && (behindMs ?? 0) > linkBehindMs;
   return isLate ? `The link ${name} is ${about(behindMs!)} behind.` : null;

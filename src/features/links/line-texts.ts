@@ -1,0 +1,46 @@
+/** Says why two clusters exchange no keys under a prefix (lines.ts), and what to do about it. */
+import type { Reason } from './lines.js';
+
+export function reasonText(reason: Reason, prefix: string, source: string, reader: string): string {
+  const [keys, there, here] = [`'${prefix}'`, `'${source}'`, `'${reader}'`];
+  const replace = `to replace the keys of ${here} by those of ${there}`;
+  switch (reason) {
+    case 'pending':
+      return (
+        `the cluster ${there} has no home for ${keys} yet, as its own link is pending: see LINK ` +
+        'LIST there. If all links wait for each other, take over with FORCE where the keys are'
+      );
+    case 'unlinked':
+      return (
+        `the cluster ${there} does not share ${keys} with ${here}, so no keys are copied: add a ` +
+        `link in ${there}, or remove this one in ${here}. Then add it with REPLACE only ${replace}`
+      );
+    case 'line':
+      return (
+        `the keys under ${keys} in ${there} and ${here} belong to different lines, so none are ` +
+        `copied: remove the link in ${here}, or add it again with REPLACE ${replace}`
+      );
+    case 'stranger':
+      return (
+        `the keys under ${keys} in ${there} and ${here} have different homes and no common line, ` +
+        `so none are copied: remove the link in ${here}. Then add it with REPLACE only ${replace}`
+      );
+    case 'tie':
+      return (
+        `the clusters ${there} and ${here} know different homes of ${keys}, and neither is the ` +
+        'later one, so no keys are copied: take over with FORCE where the keys are to stay'
+      );
+  }
+}
+
+/** Describes the first of several refused prefixes. Returns null if there is none. */
+export function refusedText(
+  refused: Readonly<Record<string, Reason>>,
+  source: string,
+  reader: string,
+): string | null {
+  const [first, ...others] = Object.entries(refused);
+  if (first === undefined) return null;
+  const more = others.length === 0 ? '' : ` (other prefixes that are refused: ${others.length})`;
+  return reasonText(first[1], first[0], source, reader) + more;
+}

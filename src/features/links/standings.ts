@@ -1,0 +1,58 @@
+/** Reads what the rules of homes need (lines.ts) from the shared settings, and writes it back. */
+import { homePrefix, homeText } from '../../statemachine/links/homes.js';
+import { jsonIn, jsonText } from '../../statemachine/links/stored-texts.js';
+import { bringerOf, type Caller, isPending, type Standing, settled } from './lines.js';
+import type { SettingChange } from './link-changes.js';
+import type { LinkRequest } from './link-messages.js';
+import {
+  homesIn,
+  linksIn,
+  ownName,
+  pastPrefix,
+  readersIn,
+  type Settings,
+} from './link-settings.js';
+
+/** Returns a function that gives the standing of any prefix. `own` is the name of this cluster. */
+export function standingsIn(
+  settings: Settings,
+  own = ownName(settings) ?? '',
+): (prefix: string) => Standing {
+  const [homes, links, readers] = [homesIn(settings), [...linksIn(settings)], readersIn(settings)];
+  // Releases up to 0.5.0 store links without a home. Such a link is pending.
+  return (prefix) =>
+    settled({
+      own,
+      home: homes.get(prefix) ?? null,
+      links: links.flatMap(([name, link]) => (link.prefixes.includes(prefix) ? [name] : [])).sort(),
+      readers: readers.flatMap(({ name, prefixes }) =>
+        Object.hasOwn(prefixes, prefix) ? [name] : [],
+      ),
+      past: jsonIn(settings.clusterSetting(pastPrefix + prefix) ?? '') ?? {},
+    });
+}
+
+/** Returns the settings with the home and the past. Links and readers have their own. */
+export function stored(prefix: string, { home, past }: Standing): readonly SettingChange[] {
+  const pastText = jsonText(past);
+  return [
+    [homePrefix + prefix, home === null ? '' : homeText(home)],
+    [pastPrefix + prefix, pastText === '{}' ? '' : pastText],
+  ];
+}
+
+/** Returns the prefixes that this link brings now. */
+export function prefixesOf(settings: Settings, link: string): readonly string[] {
+  const standingOf = standingsIn(settings);
+  const linked = linksIn(settings).get(link)?.prefixes ?? [];
+  return linked.filter((prefix) => bringerOf(standingOf(prefix)) === link);
+}
+
+export function callerOf({ reader, homes, prefixes }: LinkRequest, prefix: string): Caller {
+  const home = Object.hasOwn(homes, prefix) ? homes[prefix]! : null;
+  return {
+    name: reader,
+    home: isPending(home) ? null : home,
+    wantsKeys: prefixes.includes(prefix),
+  };
+}
