@@ -64,6 +64,7 @@ export class Writer extends Client {
     const { target } = prefix;
     const { words, next } = register.change();
     register.possible = next;
+    const hasStayed = prefix.watch(target);
     const outcome = await this.application.ask(target, words);
     // A late command may still take effect, so no other one follows.
     if (outcome.kind === 'unknown') return this.forget(register);
@@ -75,6 +76,8 @@ export class Writer extends Client {
     }
     this.operations++;
     register.contents = next;
+    // A cluster that has left the line returns with REPLACE.
+    if (!hasStayed()) register.isExcused = true;
     if (words[0] !== 'SET') return;
     prefix.saw(target, register, register.count);
     if (random(8) === 0) await this.waitForCopy(prefix, target, register);
@@ -104,9 +107,11 @@ export class Writer extends Client {
     const kind = kinds[this.random(kinds.length)]!;
     const place = `${prefix.name}${kind}`;
     const known = this.current.get(place);
-    if (known !== undefined && (!known.isExcused || prefix.mayLose)) return known;
+    const isSpent = (known?.isExcused && !prefix.mayLose) || (known?.mayGoBack && !prefix.isSplit);
+    if (known !== undefined && !isSpent) return known;
     const key = `${place}-${this.name}${++this.made}-`;
     const register = new Register(key, kind, prefix.mayLose, this.random);
+    register.mayGoBack = prefix.isSplit;
     this.current.set(place, register);
     prefix.registers.push(register);
     return register;
@@ -133,7 +138,7 @@ export class Reader extends Client {
     this.operations++;
     const count = Number.parseInt(String(outcome.reply), 10);
     if (region.detours > 0 || region.endedDetours > endedDetours) return;
-    if (count < lowest && !register.isExcused) {
+    if (count < lowest && !register.isExcused && !register.mayGoBack) {
       const what = `${register.key} went back from ${lowest} to ${count} in ${region.name}`;
       throw new SimFailure('order', what);
     }

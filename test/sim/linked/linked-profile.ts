@@ -5,7 +5,15 @@ import { consistencies, stream } from '../profile.js';
 export const linkedFaults = [
   ...(['cut', 'cut', 'reset', 'crash', 'crash', 'crash-leader', 'crash-region'] as const),
   ...(['stop', 'pause-leader', 'isolate-leader', 'move', 'move', 'move', 'force'] as const),
-  ...(['flush', 'pause-link', 'copy-link', 'remove-link'] as const),
+  ...([
+    'flush',
+    'pause-link',
+    'copy-link',
+    'remove-link',
+    'remove-link',
+    'repoint',
+    'force',
+  ] as const),
 ] as const;
 
 /** A fault as plain data, like those of the other simulator (faults.ts). */

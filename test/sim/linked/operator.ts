@@ -21,12 +21,13 @@ const unfitting = /^ERR (the home |no link has|no cluster|the cluster|there is n
 /** Another cluster was asked, and the connection to it broke. */
 const unreached = /^ERR \w+:2: /;
 
+/** Links that try again every five seconds have had a contact after this time. */
+const contactMs = 6000;
+
 export class Operator {
   readonly met: Record<string, number> = {};
-  /** Prefixes whose home may still move because of a command whose result is unknown. */
-  private readonly moving = new Set<LinkedPrefix>();
-  /** The links that are removed, until they are added again. */
-  private readonly removed = new Set<readonly [region: Region, source: Region]>();
+  /** Prefixes with a FORCE whose result is not known. A second one would not be a later one. */
+  private readonly forcing = new Set<LinkedPrefix>();
   private isOver = false;
   private readonly strikes: Promise<void>[] = [];
 
@@ -61,37 +62,43 @@ export class Operator {
     return isMesh ? regions.filter((each) => each !== region) : [before];
   }
 
-  /** Links all clusters. Each prefix begins at its home, so that all learn where it is. */
+  private get allLinks(): readonly (readonly [region: Region, source: Region])[] {
+    return this.world.regions.flatMap((region) =>
+      this.sourcesOf(region).map((source) => [region, source] as const),
+    );
+  }
+
+  /** Links all clusters. Each prefix begins at its home, so that all join its line. */
   async link(): Promise<void> {
-    const { regions, prefixes } = this.world;
-    for (const [nth, { name, target }] of prefixes.entries()) {
-      for (let step = 1; step <= regions.length; step++) {
-        const region = regions[(regions.indexOf(target) + step) % regions.length]!;
-        const sources = this.sourcesOf(region);
-        const first = sources.filter((each) => each === target);
-        for (const source of [...first, ...sources.filter((each) => each !== target)]) {
-          await this.addLink(region, source, prefixes.slice(0, nth + 1));
-          while (region.homes.get(name)?.home !== target.name) await this.sleep(10);
-        }
+    const { regions, prefixes, isMesh } = this.world;
+    for (const [nth, prefix] of prefixes.entries()) {
+      const [first, linked] = [prefix.home ?? prefix.target, prefixes.slice(0, nth + 1)];
+      for (let step = 1; step < regions.length; step++) {
+        const region = regions[(regions.indexOf(first) + step) % regions.length]!;
+        const source = isMesh ? first : this.sourcesOf(region)[0]!;
+        await this.insist(region, ...addWords(region, source, linked));
+        while (region.homes.get(prefix.name)?.home !== first.name) await this.sleep(10);
+      }
+      prefix.target = first;
+      prefix.begin();
+      for (const [region, source] of this.allLinks) {
+        await this.insist(region, ...addWords(region, source, linked));
       }
     }
   }
 
-  private addLink(
-    region: Region,
-    source: Region,
-    prefixes: readonly LinkedPrefix[] = this.world.prefixes,
-  ): Promise<void> {
-    const servers = source.nodes.map(({ id }) => `${id}:2`).join(',');
-    const linked = prefixes.flatMap(({ name }) => ['PREFIX', name]);
-    const words = ['ADD', source.name, servers, 'AS', region.name, ...linked, 'REPLACE'];
-    return this.insist(region, 'TGCACHE', 'LINK', ...words);
-  }
-
-  /** A link that is added again stays paused, and another fault may remove it before it resumes. */
+  /**
+   * A link that is added again stays paused, and another fault may remove it before it resumes.
+   * Between different lines it may be refused for good.
+   */
   private async restoreLink(region: Region, source: Region): Promise<void> {
-    do await this.addLink(region, source);
-    while ((await this.ask(region, 'TGCACHE', 'LINK', 'RESUME', source.name)).kind !== 'done');
+    for (;;) {
+      const added = await this.ask(region, ...addWords(region, source, this.world.prefixes));
+      const resumed = await this.ask(region, 'TGCACHE', 'LINK', 'RESUME', source.name);
+      if (added.kind === 'done' && resumed.kind === 'done') return;
+      if (added.kind === 'refused' && added.text.includes('in another line')) return;
+      await this.sleep(20);
+    }
   }
 
   /** Ends all faults, and makes links that were paused or removed work again. */
@@ -104,9 +111,49 @@ export class Operator {
     }
     // A command that is still in progress could pause a link again.
     await Promise.all(this.strikes);
-    for (const region of regions) {
-      for (const source of this.sourcesOf(region)) await this.restoreLink(region, source);
+    const { prefixes } = this.world;
+    const isJoined = () => this.comesTrue(() => !prefixes.some(({ isSplit }) => isSplit));
+    let areJoined = await isJoined();
+    for (const [region, source] of this.allLinks) {
+      if (!areJoined) break;
+      await this.restoreLink(region, source);
+      areJoined = await isJoined();
     }
+    if (!areJoined) return this.linkAgain();
+    // A cluster that leaves during a move may leave no home. One FORCE must end that.
+    for (const prefix of prefixes.filter(({ wasSplit }) => wasSplit)) {
+      while (!(await this.comesTrue(() => prefix.home !== undefined))) {
+        await this.sendForce(prefix, prefix.target);
+      }
+    }
+  }
+
+  private async comesTrue(test: () => boolean): Promise<boolean> {
+    for (let ms = 0; ms < contactMs && !test(); ms += 50) await this.sleep(50);
+    return test();
+  }
+
+  /** Removes all links, and adds them from the homes, which must still have all their writes. */
+  private async linkAgain(): Promise<void> {
+    const { regions, prefixes } = this.world;
+    this.met['linked-again'] = 1;
+    for (let isLinked = true; isLinked; ) {
+      isLinked = false;
+      for (const region of regions) {
+        for (const { name } of regions.filter((other) => other !== region)) {
+          await this.ask(region, 'TGCACHE', 'LINK', 'PAUSE', name);
+          const outcome = await this.ask(region, 'TGCACHE', 'LINK', 'REMOVE', name);
+          isLinked ||= outcome.kind !== 'refused' || !outcome.text.includes('there is no link');
+        }
+      }
+    }
+    for (const prefix of prefixes.filter(({ home }) => home === undefined)) {
+      prefix.end();
+      while (prefix.home === undefined && prefix.target.homes.has(prefix.name)) {
+        await this.sendForce(prefix, prefix.target);
+      }
+    }
+    await this.link();
   }
 
   // Faults
@@ -163,6 +210,8 @@ export class Operator {
         return this.force(prefix, region);
       case 'flush':
         return this.flush(region);
+      case 'repoint':
+        return this.repoint(region, other, fault);
       case 'pause-link':
       case 'copy-link':
       case 'remove-link':
@@ -202,24 +251,19 @@ export class Operator {
 
   private async move(prefix: LinkedPrefix, to: Region, asked: Region): Promise<void> {
     if (prefix.forced !== null) return;
-    const wasMoving = this.moving.has(prefix);
-    this.moving.add(prefix);
-    const words = ['TGCACHE', 'LINK', 'HOME', prefix.name, to.name];
-    const { kind } = await this.ask(asked, ...words);
-    if (kind !== 'unknown' && !wasMoving) this.moving.delete(prefix);
+    await this.ask(asked, 'TGCACHE', 'LINK', 'HOME', prefix.name, to.name);
   }
 
-  /** Only if no other move is in progress, as then both may take effect. */
+  /** Forces any cluster, also during a move, or before all have heard of the last FORCE. */
   private async force(prefix: LinkedPrefix, to: Region): Promise<void> {
-    const isHome = to.homes.get(prefix.name)?.home === to.name;
-    if (isHome || prefix.forced !== null || !prefix.isSettled || this.moving.has(prefix)) return;
-    prefix.forced = to;
-    prefix.target = to;
-    prefix.losing++;
-    prefix.excuse();
-    const words = ['HOME', prefix.name, to.name, 'FORCE', 'INCOMPLETE'];
-    await this.insist(to, 'TGCACHE', 'LINK', ...words);
-    prefix.losing--;
+    if (this.forcing.has(prefix)) return;
+    this.forcing.add(prefix);
+    if ((await this.sendForce(prefix, to)).kind !== 'unknown') this.forcing.delete(prefix);
+  }
+
+  private sendForce(prefix: LinkedPrefix, to: Region): Promise<Outcome> {
+    prefix.mayForce.add(to);
+    return this.ask(to, 'TGCACHE', 'LINK', 'HOME', prefix.name, to.name, 'FORCE', 'INCOMPLETE');
   }
 
   private async flush(region: Region): Promise<void> {
@@ -235,35 +279,35 @@ export class Operator {
   private async changeLink(region: Region, { kind, forMs, amount }: LinkedFault): Promise<void> {
     const sources = this.sourcesOf(region);
     const source = sources[amount % sources.length]!;
-    const link = [region, source] as const;
-    const removes =
-      kind === 'remove-link' &&
-      link.every((end) => this.mayLoseLink(end)) &&
-      ![...this.removed].some(([other]) => other === region);
+    const removes = kind === 'remove-link';
     const change = removes ? 'REMOVE' : kind === 'copy-link' ? 'COPY' : 'PAUSE';
-    if (removes) this.removed.add(link);
     const isDetour = removes && sources.length > 1;
     if (isDetour) region.detours++;
     await this.ask(region, 'TGCACHE', 'LINK', change, source.name);
     await this.sleep(forMs);
     if (this.isOver) return;
     await this.restoreLink(region, source);
-    this.removed.delete(link);
     if (!isDetour) return;
     region.detours--;
     region.endedDetours++;
   }
 
-  /**
-   * A cluster without links forgets the homes, until it hears of them again. If no other one knows
-   * a home, the next link that is added with REPLACE chooses another, and replaces its keys. A
-   * removal also forgets the reader, so a cluster removes only one of its own links at a time.
-   */
-  private mayLoseLink(region: Region): boolean {
-    const removed = [...this.removed].filter((link) => link.includes(region));
-    const links = 2 * this.sourcesOf(region).length - removed.length;
-    const isKnown = ({ name, forced }: LinkedPrefix) => region.homes.has(name) && forced === null;
-    return links > 1 && this.world.prefixes.every(isKnown);
+  /** A cluster drops all others in any order, writes keys of its own, and copies from any other. */
+  private async repoint(
+    region: Region,
+    source: Region,
+    { amount, forMs }: LinkedFault,
+  ): Promise<void> {
+    const { regions, prefixes } = this.world;
+    const others = regions.filter((each) => each !== region);
+    // Its keys, and those of its readers, may come by other ways for the rest of the run.
+    if (others.length > 1) for (const each of regions) each.detours++;
+    for (const { name } of amount % 2 === 0 ? others : others.reverse()) {
+      await this.ask(region, 'TGCACHE', 'LINK', 'REMOVE', name);
+    }
+    for (const { name } of prefixes) await this.ask(region, 'SET', `${name}own`, region.name);
+    await this.sleep(forMs);
+    await this.restoreLink(region, source === region ? others[0]! : source);
   }
 
   // The end
@@ -277,7 +321,8 @@ export class Operator {
       await this.insist(region, 'CONFIG', 'SET', 'maxkeys', '0');
     }
     for (const prefix of this.world.prefixes) {
-      for (const { key } of prefix.registers) await this.askHome(prefix, 'PEXPIRE', key, '1000000');
+      const keys = [`${prefix.name}own`, ...prefix.registers.map(({ key }) => key)];
+      for (const key of keys) await this.askHome(prefix, 'PEXPIRE', key, '1000000');
     }
   }
 
@@ -291,4 +336,10 @@ export class Operator {
     }
     throw new SimFailure('liveness', `no home of ${prefix.name} accepts ${words[0]}`);
   }
+}
+
+function addWords(region: Region, source: Region, prefixes: readonly LinkedPrefix[]): string[] {
+  const servers = source.nodes.map(({ id }) => `${id}:2`).join(',');
+  const linked = prefixes.flatMap(({ name }) => ['PREFIX', name]);
+  return ['TGCACHE', 'LINK', 'ADD', source.name, servers, 'AS', region.name, ...linked, 'REPLACE'];
 }

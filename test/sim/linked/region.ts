@@ -1,12 +1,9 @@
 /** One of several linked clusters: its nodes, the network between them, and what they agree on. */
 import * as features from '../../../src/features/features.js';
+import { isPending } from '../../../src/features/links/lines.js';
 import { digestOf, type PrefixDigest } from '../../../src/features/links/prefix-digest.js';
-import {
-  decodePrefix,
-  type Home,
-  homeIn,
-  homePrefix,
-} from '../../../src/statemachine/links/homes.js';
+import { standingsIn } from '../../../src/features/links/standings.js';
+import { decodePrefix, type Home, versionSetting } from '../../../src/statemachine/links/homes.js';
 import type { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { Nemesis } from '../faults.js';
 import { Invariants } from '../invariants.js';
@@ -37,13 +34,15 @@ export class Region {
   readonly name: string;
   readonly nodes: readonly SimNode[];
   readonly network: Links;
-  /** The homes of the prefixes after the last entry that any node has applied. */
+  /** The homes after the last entry that any node has applied, also its own without links. */
   readonly homes = new Map<string, Home>();
+  /** The prefixes whose links have not joined a line yet. */
+  readonly pending = new Set<string>();
   /** Number of links that are removed. Their prefixes come through a cluster that may be behind. */
   detours = 0;
   /** Number of these links that are back. Keys may be older than what was read before. */
   endedDetours = 0;
-  private homesText = '';
+  private version: string | null = null;
   private newestIndex = 0;
   private readonly invariants: Invariants;
   private readonly nemesis: Nemesis;
@@ -100,13 +99,16 @@ export class Region {
     const machine = node.parts?.state.machine;
     if (machine === undefined || machine.appliedIndex <= this.newestIndex) return;
     this.newestIndex = machine.appliedIndex;
-    const homes = machine.clusterSettings(homePrefix);
-    const text = homes.join(' ');
-    if (text === this.homesText) return;
-    this.homesText = text;
+    const version = machine.clusterSetting(versionSetting);
+    if (version === this.version) return;
+    this.version = version;
     this.homes.clear();
-    for (const [name, value] of homes) {
-      this.homes.set(name.slice(homePrefix.length), homeIn(value)!);
+    this.pending.clear();
+    for (const [prefix] of this.options.profile.prefixes) {
+      const { home, past } = standingsIn(machine)(prefix);
+      const known = home === null || isPending(home) ? past.home : home;
+      if (known !== undefined) this.homes.set(prefix, known);
+      if (isPending(home)) this.pending.add(prefix);
     }
     this.options.onHomes();
   }

@@ -23,6 +23,8 @@ export class Register {
   possible: Contents | null = null;
   /** Whether writes may be lost: another home was forced, the keys were flushed or evicted. */
   isExcused: boolean;
+  /** Whether a cluster has left the line, and may join it again through one that is behind. */
+  mayGoBack = false;
   private written = 0;
 
   constructor(
