@@ -22,10 +22,10 @@ export class VersionedCluster {
     private readonly versions: Map<string, Version>,
   ) {}
 
-  /** Starts three nodes of one version. */
+  /** Starts nodes of one version, by default three. */
   static async start(
     version: Version,
-    options: Pick<NodeClusterOptions, 'set' | 'httpPort' | 'env'> = {},
+    options: Pick<NodeClusterOptions, 'nodes' | 'set' | 'httpPort' | 'env'> = {},
   ): Promise<VersionedCluster> {
     const versions = new Map<string, Version>();
     const versionOf = (id: string) => versions.get(id) ?? version;
