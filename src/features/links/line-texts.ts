@@ -3,7 +3,8 @@ import type { Reason } from './lines.js';
 
 export function reasonText(reason: Reason, prefix: string, source: string, reader: string): string {
   const [keys, there, here] = [`'${prefix}'`, `'${source}'`, `'${reader}'`];
-  const replace = `to replace the keys of ${here} by those of ${there}`;
+  const replace = `replace the keys of ${here} by those of ${there}`;
+  const restart = `To ${replace}, remove all its links and readers, and add this one with REPLACE`;
   switch (reason) {
     case 'pending':
       return (
@@ -13,17 +14,17 @@ export function reasonText(reason: Reason, prefix: string, source: string, reade
     case 'unlinked':
       return (
         `the cluster ${there} does not share ${keys} with ${here}, so no keys are copied: add a ` +
-        `link in ${there}, or remove this one in ${here}. Then add it with REPLACE only ${replace}`
+        `link in ${there}, or remove this one in ${here}. ${restart}`
       );
     case 'line':
       return (
         `the keys under ${keys} in ${there} and ${here} belong to different lines, so none are ` +
-        `copied: remove the link in ${here}, or add it again with REPLACE ${replace}`
+        `copied: remove the link in ${here}, or add it again with REPLACE to ${replace}`
       );
     case 'stranger':
       return (
         `the keys under ${keys} in ${there} and ${here} have different homes and no common line, ` +
-        `so none are copied: remove the link in ${here}. Then add it with REPLACE only ${replace}`
+        `so none are copied: remove the link in ${here}. ${restart}`
       );
     case 'tie':
       return (

@@ -313,7 +313,7 @@ export class LinkClient {
   /**
    * Forgets that keys are here whose changes do not come by this link now, or that others have
    * written since. All of them are copied when they come again. The same holds for a copy that was
-   * interrupted. A link that brings nothing stays at its position, so its complete keys still count.
+   * interrupted. A link that brings nothing keeps its position, so its keys still count.
    */
   private async dropUnserved({ served, linkHomes }: Session): Promise<void> {
     const { at, prefixes, copy } = this.position;

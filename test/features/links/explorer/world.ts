@@ -14,7 +14,7 @@ export interface Cluster {
   readonly hasKey: boolean;
   /** The sources at which its position is after the last change of the key. */
   readonly current: readonly string[];
-  /** The readers that may continue at the move to this cluster, if the key has not changed since. */
+  /** The readers that may continue at the move to this cluster, if the key is unchanged since. */
   readonly returning: readonly string[];
   /** The number of the FORCE from which its keys descend, or 0. Only the checks use it. */
   readonly branch: number;
@@ -97,7 +97,7 @@ export class World {
     return { name, home, wantsKeys: this.rules.bringerOf(standing) === source };
   }
 
-  /** Runs a step such as `add b a`, by which b adds a link from a. Returns false if it is refused. */
+  /** Runs a step such as `add b a`, by which b adds a link from a. Returns false if refused. */
   run(label: string): boolean {
     const [what, own, other, ...options] = label.split(' ') as [string, string, string];
     const has = (option: string) => (options as string[]).includes(option);
