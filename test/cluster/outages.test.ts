@@ -30,7 +30,7 @@ async function outage(...offsetsMs: number[]) {
     expect(await lateMsAt(nodes[0]!)).toBeCloseTo(ms, -2);
   };
   const start = (...some: number[]) => Promise.all(some.map((at) => nodes[at]!.start()));
-  return { nodes, hasLeader, expectLate, start };
+  return { nodes, links: cluster.links, hasLeader, expectLate, start };
 }
 
 it.each([
@@ -109,5 +109,28 @@ it.each([hourMs, -hourMs])(
     await pass(3000);
     expect(leader.group.isLeader).toBe(true);
     expect(await lateMsAt(leader)).toBeCloseTo(0, -2);
+  },
+);
+
+it.each([hourMs, -hourMs])(
+  'a leader that stalls before its first timestamp ignores its clock that is off by %i ms',
+  async (offsetMs) => {
+    const { nodes, links, start, expectLate } = await outage(0, 0, 0);
+    [links.delayMinMs, links.delayMaxMs] = [10, 11];
+    await start(0, 1, 2);
+    const elected = () => nodes.find(({ sim }) => sim.core?.role === 'leader');
+    await until(() => elected() !== undefined);
+    const leader = elected()!;
+    leader.sim.wallOffsetMs = offsetMs;
+    // The answers that commit its first entry are on their way.
+    await pass(18);
+    expect(leader.parts.consensus.hasTime).toBe(false);
+    for (const node of nodes) node.pause();
+    await pass(20_000);
+    leader.resume();
+    await pass(20);
+    expect(leader.parts.consensus.hasTime).toBe(true);
+    for (const node of nodes) if (node !== leader) node.resume();
+    await expectLate(0);
   },
 );

@@ -41,13 +41,20 @@ interface Reading {
 /** A node waits for clocks that would settle a disagreement for this many election timeouts. */
 const waitTimeouts = 10;
 const askEveryMsMax = 200;
+/** A longer time between two rounds of questions means that this node has stalled. */
+const roundMsMax = 500;
 
 export class ClockStarter {
   /** Connected peers, and whether their release answers questions for its clocks. */
   private readonly peers = new Map<NodeId, boolean>();
   /** An answer stays valid when its node goes down. */
-  private readonly answers = new Map<NodeId, Reading & { readonly atMs: number }>();
+  private readonly answers = new Map<NodeId, Reading & { readonly askingMs: number }>();
   private askedAtMs = 0;
+  /**
+   * How long this node has been asking. Answers age by this time, because otherwise a node that
+   * stalls after its election would be left with its own clock alone.
+   */
+  private askingMs = 0;
   private waitedMs = 0;
   /** When this node last refused to lead, or null. */
   private refusedAtMs: number | null = null;
@@ -74,6 +81,7 @@ export class ClockStarter {
     if (logClock.isRunning || this.followLeader()) return;
     const nowMs = clock.elapsedMs();
     if (nowMs - this.askedAtMs < Math.min(askEveryMsMax, electionTimeoutMs / 2)) return;
+    this.askingMs += Math.min(nowMs - this.askedAtMs, roundMsMax);
     this.askedAtMs = nowMs;
     for (const id of this.peers.keys()) this.ask(id);
   }
@@ -103,7 +111,8 @@ export class ClockStarter {
     // If the delay explains the difference, the clocks are equal, and the own one has no delay.
     const isEqual = isPrompt && ownMs >= unixMs && ownMs <= unixMs + delayMsMax;
     const wall = (isEqual ? ownMs : unixMs) - atMs;
-    this.answers.set(from, { wall, log: logMs === null ? null : logMs - atMs, isPrompt, atMs });
+    const log = logMs === null ? null : logMs - atMs;
+    this.answers.set(from, { wall, log, isPrompt, askingMs: this.askingMs });
   }
 
   /** Starts the clock with the time of the leader. Returns false if that is not known. */
@@ -178,9 +187,9 @@ export class ClockStarter {
   }
 
   private readingOf(id: NodeId): Reading | null {
-    const { self, clock, wallClocks } = this.options;
+    const { self, wallClocks } = this.options;
     const answer = this.answers.get(id);
-    if (answer !== undefined && clock.elapsedMs() - answer.atMs <= reportValidMs) return answer;
+    if (answer !== undefined && this.askingMs - answer.askingMs <= reportValidMs) return answer;
     const wall = wallClocks.offsetOf(id);
     // An older release sends nothing better than its reports.
     const isPrompt = id === self || this.peers.get(id) === false;
