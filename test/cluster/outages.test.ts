@@ -134,3 +134,20 @@ it.each([hourMs, -hourMs])(
     await expectLate(0);
   },
 );
+
+it('nodes learn the time over links that always take more than half a timeout', async () => {
+  const cluster = await startCluster({ set });
+  const lateMsAt = await writeKey(cluster.leader);
+  [cluster.links.delayMinMs, cluster.links.delayMaxMs] = [280, 281];
+  for (const node of cluster.followers) {
+    node.crash();
+    await node.start();
+    await pass(5000);
+  }
+  (await cluster.ready()).crash();
+  const lostMs = now();
+  const leader = await cluster.ready();
+  expect(now() - lostMs).toBeLessThan(10_000);
+  expect(JSON.stringify(leader.log)).not.toContain('the election waits');
+  expect(await lateMsAt(leader)).toBeCloseTo(0, -3);
+});

@@ -49,6 +49,8 @@ export class ClockStarter {
   private readonly peers = new Map<NodeId, boolean>();
   /** An answer stays valid when its node goes down. */
   private readonly answers = new Map<NodeId, Reading & { readonly askingMs: number }>();
+  /** Since when all answers of a connected peer have been late. */
+  private readonly lateSinceMs = new Map<NodeId, number>();
   private askedAtMs = 0;
   /**
    * How long this node has been asking. Answers age by this time, because otherwise a node that
@@ -68,6 +70,7 @@ export class ClockStarter {
 
   peerDown(id: NodeId): void {
     this.peers.delete(id);
+    this.lateSinceMs.delete(id);
   }
 
   /** True if the leader is of release 0.5.0 or older, so that only its timestamps show its time. */
@@ -106,13 +109,23 @@ export class ClockStarter {
     const ownMs = clock.wallMs();
     const atMs = clock.elapsedMs();
     const delayMsMax = atMs - askedMs;
-    const isPrompt = delayMsMax <= electionTimeoutMs / 2;
-    if (!isPrompt && this.readingOf(from)?.isPrompt) return;
+    const isLate = delayMsMax > electionTimeoutMs / 2;
+    if (!isLate) this.lateSinceMs.delete(from);
+    else if (this.readingOf(from)?.isPrompt) return;
+    const isPrompt = !isLate || this.isDistant(from, askedMs, atMs);
     // If the delay explains the difference, the clocks are equal, and the own one has no delay.
     const isEqual = isPrompt && ownMs >= unixMs && ownMs <= unixMs + delayMsMax;
     const wall = (isEqual ? ownMs : unixMs) - atMs;
     const log = logMs === null ? null : logMs - atMs;
     this.answers.set(from, { wall, log, isPrompt, askingMs: this.askingMs });
+  }
+
+  /** Notes a late answer. Returns true if the delay lasts, so that no better answer will come. */
+  private isDistant(id: NodeId, askedMs: number, atMs: number): boolean {
+    const sinceMs = this.lateSinceMs.get(id) ?? atMs;
+    this.lateSinceMs.set(id, sinceMs);
+    const lasts = askedMs - sinceMs >= this.options.electionTimeoutMs;
+    return lasts && atMs - askedMs <= clockToleranceMs;
   }
 
   /** Starts the clock with the time of the leader. Returns false if that is not known. */
