@@ -73,7 +73,8 @@ export const levels: readonly Level[] = [
       'redis.acl_check_cmd(); SORT of sets in scripts is alphabetical if it does not sort; ' +
       'metatables that mark arrays for cjson; ' +
       'keys and fields that are written with a past time count as expired; ' +
-      'the letters a, o, c, S, T, I and V of `notify-keyspace-events`',
+      'the letters a, o, c, S, T, I and V of `notify-keyspace-events`; ' +
+      'homes belong to lines; pending links; a batch is refused if the links have changed',
   },
 ];
 
