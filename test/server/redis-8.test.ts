@@ -161,7 +161,7 @@ describe('keyspace events', () => {
   it('leave out fields beyond their limit', async () => {
     const { eventFieldBytesMax } = limits;
     onTestFinished(() => void Object.assign(limits, { eventFieldBytesMax }));
-    Object.assign(limits, { eventFieldBytesMax: 3 });
+    Object.assign(limits, { eventFieldBytesMax: 64 + 3 });
     const events = await eventsOf('hKS', 'HSET h a 1', 'HSET h long 1', 'HSET h b 1');
     expect(events.map((event) => event.split(' ')[1]).join(' ')).toBe(
       'hset hset|1:a hset hset hset|1:b',

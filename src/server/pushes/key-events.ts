@@ -43,6 +43,9 @@ function textOf(bytes: Uint8Array, start = 0, end = bytes.length): string {
 
 const withLength = (text: string) => `${text.length}:${text}`;
 
+/** Approximate memory that a waiting field takes in addition to its name. */
+const fieldOverheadBytes = 64;
+
 export class KeyEvents implements KeyListener {
   private waiting: KeyEvent[] = [];
   /** The events of an overwritten key, until the event of its command decides their position. */
@@ -119,7 +122,8 @@ export class KeyEvents implements KeyListener {
     fields: readonly Uint8Array[],
   ): void {
     if (!this.parts.pubsub.hasListeners) return;
-    const bytes = fields.reduce((sum, field) => sum + key.length + field.length, 0);
+    const each = key.length + fieldOverheadBytes;
+    const bytes = fields.reduce((sum, field) => sum + each + field.length, 0);
     if (this.fieldBytes + bytes > limits.eventFieldBytesMax) return;
     this.fieldBytes += bytes;
     this.add({ name, key: textOf(key), database, fields: fields.map((field) => textOf(field)) });
