@@ -66,8 +66,20 @@ export class SpaceReclaimer {
   /** Protects the keys of the write that begins until the limits hold again (rule 7). */
   beginWrite(named: NamedSlots): void {
     const { header, level, ownKeys } = this.state;
-    if (level >= ownKeysLevel && isLimited(header))
-      ownKeys.beginWrite(named, this.areEvictionsOwed);
+    if (level < ownKeysLevel || !isLimited(header)) return;
+    if (this.isFallingBehind) ownKeys.releaseAll();
+    ownKeys.beginWrite(named, this.areEvictionsOwed);
+  }
+
+  /**
+   * True if eviction finds only protected keys while a limit is exceeded by more than a seventh.
+   * It takes many calls to prove that there is no other key, and each write meanwhile adds memory.
+   */
+  private get isFallingBehind(): boolean {
+    const { nums, ints, state } = this;
+    if (nums[Num.postponedInRow]! < POSTPONED_PER_CALL) return false;
+    const part = 7 / 8;
+    return shortageOf(state.header, part * nums[Num.usedBytes]!, part * ints[Int.size]!) !== null;
   }
 
   /**

@@ -151,6 +151,20 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy
     expect(machine.machine.keyspace.usedBytes).toBeGreaterThan(0.99 * maxmemory);
   });
 
+  it('memory stays near the limit if writes follow one that has changed all keys', () => {
+    const settings = { level: '7', 'default-ttl': '100', 'maxmemory-policy': policy };
+    const machine = new CommandMachine(Object.entries(settings));
+    const { keyspace } = machine.machine;
+    machine.run('eval', script(5000), '0', 'value');
+    machine.replay(encodeSettings(machine.nowMs, 1, [['maxmemory', String(keyspace.usedBytes)]]));
+    machine.run('eval', script(5001), '0', 'other');
+    for (const key of names('later', 50)) {
+      machine.run('set', key, share(10));
+      expect(keyspace.usedBytes).toBeLessThan(1.2 * keyspace.maxmemory);
+      expect(count(machine, key)).toBe(1);
+    }
+  });
+
   it('maxkeys evicts only other keys', () => {
     const machine = full(policy);
     machine.replay(encodeSettings(machine.nowMs, 1, [['maxkeys', '100']]));
