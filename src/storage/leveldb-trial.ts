@@ -33,7 +33,8 @@ export async function createTrial(database: string, files: readonly string[]): P
 async function giveToOwnerOf(database: string, trial: string): Promise<void> {
   if (process.geteuid?.() !== 0) return;
   const { uid, gid } = await stat(database);
-  if (uid !== 0) await chown(trial, uid, gid);
+  // In a container root may lack this right, and the trial works without it.
+  if (uid !== 0) await chown(trial, uid, gid).catch(() => {});
 }
 
 async function linkOrCopy(database: string, trial: string, name: string): Promise<void> {

@@ -1,5 +1,6 @@
 /** Only root may give files away, so the calls for that are recorded here. */
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { chown } from 'node:fs/promises';
 import path from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { DataDirectory } from '../../src/storage/data-directory.js';
@@ -10,7 +11,9 @@ const owners = vi.hoisted(() => new Map<string, { uid: number; gid: number }>())
 vi.mock('node:fs/promises', async (original) => {
   const real = await original<typeof import('node:fs/promises')>();
   const stat = async (file: string) => Object.assign(await real.stat(file), owners.get(file));
-  const chown = async (file: string, uid: number, gid: number) => owners.set(file, { uid, gid });
+  const chown = vi.fn(async (file: string, uid: number, gid: number) => {
+    owners.set(file, { uid, gid });
+  });
   return { ...real, stat, chown };
 });
 
@@ -27,4 +30,17 @@ it('gives what root has written to the owner', async () => {
   const files = readdirSync(dir, { recursive: true, encoding: 'utf8' });
   expect(files).toContain(path.join('log', 'CURRENT'));
   expect(files.map((name) => owners.get(path.join(dir, name)))).toEqual(files.map(() => owner));
+});
+
+it('opens the directory of another user although root may not give files away', async () => {
+  const dir = mkdtempSync(path.join(memoryDir, 'tgcache-owner-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const open = () => DataDirectory.open(dir, { nodeId: 'n1', durability: 'os' });
+  await (await open()).close();
+  owners.set(path.join(dir, 'log'), { uid: 4711, gid: 0 });
+  vi.spyOn(process, 'geteuid').mockReturnValue(0);
+  const refusal = Object.assign(new Error('not permitted'), { code: 'EPERM' });
+  vi.mocked(chown).mockClear().mockRejectedValueOnce(refusal);
+  await (await open()).close();
+  expect(chown).toHaveBeenCalled();
 });
