@@ -121,6 +121,14 @@ export class DataDirectory {
     return LevelDbSnapshotStore.open(this.snapshots, group, this.fsync, this.layout);
   }
 
+  /**
+   * Throws if another process has used the directory since it was opened. That is possible on a
+   * file system without links, where a database on trial is not locked.
+   */
+  async refuseChanged(): Promise<void> {
+    for (const database of [this.log, this.snapshots]) await database.refuseChanged();
+  }
+
   async setClusterId(clusterId: string): Promise<void> {
     if (this.identity.clusterId === clusterId) return;
     await this.identityFile.save({ ...this.identity, clusterId });

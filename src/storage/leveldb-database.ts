@@ -127,7 +127,7 @@ export class LevelDb {
   }
 
   /** Throws if another process has opened the database, because the trial shows older data then. */
-  private async refuseChanged(): Promise<void> {
+  async refuseChanged(): Promise<void> {
     const { path, trial } = this;
     if (trial !== null && (await manifestName(path)) !== trial.manifest) throw usedByAnother(path);
   }

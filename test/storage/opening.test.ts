@@ -12,10 +12,13 @@ import {
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { hasDataToLose, nodeIn } from '../../src/admin/restore/data-directories.js';
+import { hasDataToLose, nodeIn, openSurvivor } from '../../src/admin/restore/data-directories.js';
+import { writeNewCluster } from '../../src/admin/restore/new-cluster.js';
 import { limits } from '../../src/limits.js';
 import { Loading } from '../../src/node/consensus/loading.js';
 import { recover } from '../../src/node/snapshots/recovery.js';
+import type { NodeConfig } from '../../src/settings/node-config.js';
+import { StateMachine } from '../../src/statemachine/state-machine.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
@@ -186,4 +189,23 @@ it('without symbolic links the files are copied, and another user of them is not
   await expect(database.endTrial()).rejects.toMatchObject(locked);
   await database.close();
   expect(await start()).toBe(3);
+});
+
+it('without symbolic links a recovery notices a start before its confirmation', async () => {
+  system.hasLinks = false;
+  const directory = await DataDirectory.open(dir, options);
+  await writeNewCluster(
+    { directory, log: directory.logStore(1), snapshots: await directory.snapshotStore(1) },
+    { machine: new StateMachine(), term: 1, clusterId: null, peerAddress: '127.0.0.1:1' },
+  );
+  await directory.close();
+  const config = { id: 'n1', dataDir: dir, peerAdvertise: { host: '127.0.0.1', port: 1 } };
+  const survivor = await openSurvivor(config as NodeConfig);
+  for (const name of ['log', 'snapshots']) await openWithDefaults(name);
+  const ownFiles = () => contentsOf(dir).filter((name) => !name.includes('trial-'));
+  const before = ownFiles();
+  const refusal = await survivor.recover().catch((error: unknown) => error);
+  await survivor.close();
+  expect(ownFiles()).toEqual(before);
+  expect(refusal).toMatchObject(locked);
 });

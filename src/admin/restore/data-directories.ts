@@ -87,7 +87,10 @@ export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
     await giveToOwner(dataDir);
   };
   const marks = {
-    begin: (rebuild: Rebuild, stateBytes: number) => beginRebuild(dataDir, rebuild, stateBytes),
+    begin: async (rebuild: Rebuild, stateBytes: number) => {
+      await directory.refuseChanged();
+      await beginRebuild(dataDir, rebuild, stateBytes);
+    },
     end: () => endRebuild(dataDir),
   };
   try {
