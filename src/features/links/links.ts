@@ -192,6 +192,10 @@ export class Links {
     const known = others.flatMap(([, each]) => each.prefixes);
     const overlap = overlapIn([...new Set([...known, ...prefixes])]);
     if (overlap !== null) return overlap;
+    // No cluster could write the keys that both prefixes cover, and they would go in a circle.
+    const fresh = prefixes.filter((prefix) => !present?.prefixes.includes(prefix));
+    const circle = overlapIn([...new Set([...this.copiedBy(name), ...fresh])]);
+    if (circle !== null) return `${circle}: a link back needs the same prefix as that in '${name}'`;
     const definition: LinkDefinition = {
       ...{ servers, user, password, tls, prefixes, bytesPerSecond },
       // Someone may have paused it to keep keys that the other cluster does not have any more.

@@ -104,8 +104,12 @@ function apply(
   const since = keyspace.changes;
   const missing: number[] = [];
   for (let key = firstKey; key < args.count; key += argumentsOfKey) {
-    // This cluster may have become the home while the batch was on its way.
-    if (links.homes.isHere(args.bytes, args.start(key + 1), args.end(key + 1))) continue;
+    const start = args.start(key + 1);
+    const end = args.end(key + 1);
+    // This cluster may have become the home while the batch was on its way. But a copy stays one if
+    // a reader has made this cluster the home of a longer or shorter prefix.
+    const isHere = links.homes.isHere(args.bytes, start, end);
+    if (isHere && !(hasLines && links.homes.isElsewhere(args.bytes, start, end))) continue;
     if (!applyCopied(context, args, key, specByName)) missing.push((key - firstKey) / 3);
   }
   const position: LinkPosition = {

@@ -129,6 +129,33 @@ describe('a link from another line', () => {
   });
 });
 
+describe('a part of a linked prefix', () => {
+  const addPart = (to: Name, from: Name) =>
+    link(to, 'ADD', from, addressOf(from), 'AS', to, 'PREFIX', 'k:a:');
+
+  it.each(['eu', 'us'] as const)('loses no write if it is read from %s', async (source) => {
+    await add('us', 'eu');
+    await add('eu', 'us');
+    await addPart('ap', source);
+    for (const [from, to] of [
+      ['eu', 'us'],
+      ['us', 'eu'],
+    ] as const) {
+      await run(from, 'SET', 'k:a:1', from);
+      await link(to, 'HOME', 'k:', to);
+      await follows(from, to);
+      expect(await run(to, 'GET', 'k:a:1')).toBe(from);
+      expect(await run(source, 'TGCACHE', 'LINK-WAIT', 'ap', '1000')).toBe(1);
+      expect(await run('ap', 'GET', 'k:a:1')).toBe(from);
+    }
+  });
+
+  it('gets no link back, as its keys would go in a circle', async () => {
+    await add('us', 'eu');
+    await expect(addPart('eu', 'us')).rejects.toThrow(/a link back needs the same prefix/);
+  });
+});
+
 it('the last FORCE wins, also in a cluster that has missed a move', async () => {
   for (const [to, from] of [
     ['us', 'eu'],
