@@ -331,6 +331,10 @@ export class LinkClient {
    */
   private async readBatches(session: Session): Promise<void> {
     const { connection } = session;
+    // A home asks for no keys, but it lacks those of a source that knows another home.
+    const agrees = Object.values(session.refused ?? {}).every(
+      (reason) => reason === 'pending' || reason === 'unlinked',
+    );
     const coming: NextBatch[] = [];
     const request = (index: number) => {
       const lacking = this.lacking.ask(limits.linkBatchKeysMax);
@@ -357,7 +361,7 @@ export class LinkClient {
       if (!areIn(batch.copying, session.served)) throw wrongAnswer('copying: an unknown prefix');
       this.lacking.received(next.keys);
       await this.take(session, batch, words);
-      const isServed = session.served.length === session.linkHomes.asked.length;
+      const isServed = agrees && session.served.length === session.linkHomes.asked.length;
       const isComplete = isServed && batch.copying.length === 0 && this.lacking.isEmpty;
       request(isComplete && this.deletesUntil === null ? completeIndex(batch.at) : 0);
     }

@@ -102,6 +102,12 @@ describe('a link from another line', () => {
     expect(await run('eu', 'GET', 'k:1')).toBe('ap');
   });
 
+  it('does not confirm writes that it has not copied', async () => {
+    await pointUsAtAp();
+    await says('eu', 'us', /different lines/);
+    expect(await run('us', 'TGCACHE', 'LINK-WAIT', 'eu', '1000')).toBe(0);
+  });
+
   it('is not added while a third cluster shares the keys', async () => {
     await pointUsAtAp();
     await expect(add('us', 'eu', 'REPLACE')).rejects.toThrow(
