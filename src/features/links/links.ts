@@ -111,14 +111,16 @@ export class Links {
    * Gives a pending link the time to join its source. A link back that is added there right after
    * this command would otherwise be pending too, and each would wait for the other.
    */
-  private async firstContact({ name, prefixes }: NewLink): Promise<void> {
+  private async firstContact({ name, prefixes, servers }: NewLink): Promise<void> {
     const { sharedSettings, clock } = this.parts;
     const untilMs = clock.monotonicMs() + contactMs;
     while (clock.monotonicMs() < untilMs) {
       const homes = homesIn(sharedSettings);
       if (!prefixes.some((prefix) => isPending(homes.get(prefix) ?? null))) return;
       const status = (await this.statuses()).find((each) => each.name === name);
-      if (status !== undefined && (status.error !== null || status.state === 'paused')) return;
+      if (status?.state === 'paused') return;
+      // If one of several nodes cannot be reached, the next one may still answer.
+      if (status?.error && (status.server !== null || !servers.includes(','))) return;
       await sleep(clock, checkContactMs);
     }
   }

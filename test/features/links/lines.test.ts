@@ -52,6 +52,14 @@ describe('a pending link', () => {
     expect(await run('eu', 'SET', 'k:2', 'v')).toBe('OK');
   });
 
+  it('does not arise from a link back if the first node of the source is down', async () => {
+    nodes.ap.crash();
+    const servers = `${addressOf('ap')},${addressOf('eu')}`;
+    await link('us', 'ADD', 'eu', servers, 'AS', 'us', 'PREFIX', 'k:');
+    await add('eu', 'us', 'REPLACE');
+    expect(await run('eu', 'APPEND', 'k:1', '!')).toBe(3);
+  });
+
   it('that waits for another one is ended by one FORCE', async () => {
     await link('us', 'ADD', 'eu', 'host:1', 'AS', 'us', 'PREFIX', 'k:');
     await add('eu', 'us', 'REPLACE');
