@@ -13,8 +13,8 @@ export function reasonText(reason: Reason, prefix: string, source: string, reade
       );
     case 'unlinked':
       return (
-        `the cluster ${there} does not share ${keys} with ${here}, so no keys are copied: add a ` +
-        `link in ${there}, or remove this one in ${here}. ${restart}`
+        `the cluster ${there} does not share ${keys} with ${here}, so no keys are copied: remove ` +
+        `this link in ${here}, or add one in ${there} if that is to be the copy. ${restart}`
       );
     case 'line':
       return (
