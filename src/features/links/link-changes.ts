@@ -7,6 +7,7 @@
 import type { Group, SharedSettings } from '../../group/group.js';
 import type { LogWriter } from '../../group/log-writer.js';
 import { refusalText } from '../../group/refusals.js';
+import { firstLevel } from '../../levels.js';
 import { limits } from '../../limits.js';
 import type { Chance } from '../../ports.js';
 import { Args } from '../../resp/args.js';
@@ -77,6 +78,12 @@ export class LinkChanges {
         .flatMap(([name, value]) => [name, known(name), value])
         .map((text) => Buffer.from(text, 'latin1'));
       if (words.length === 0) return null;
+      // A new cluster answers reads before it has logged its level, on which lines depend.
+      if (group.level === firstLevel && attempt === 1) {
+        const error = await this.advance();
+        if (error !== null) return error;
+        continue;
+      }
       // A change also depends on settings that it only reads, and the version stands for these.
       const version = known(versionSetting);
       const counted = [versionSetting, version, nextVersion(version)];

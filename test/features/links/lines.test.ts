@@ -203,3 +203,19 @@ it('a home without a line keeps its keys, and gets a line with new links', async
   for (const name of ['eu', 'us'] as const)
     expect(await typed(name, 'list')).not.toContain('no line');
 });
+
+it('a change in a new cluster gets a line, although the level was not applied yet', async () => {
+  const group = { level: 1, catchUp: async () => true };
+  const written: string[] = [];
+  const write = async (_spec: unknown, words: readonly unknown[]) => {
+    group.level = 7;
+    written.push(...words.map(String));
+    return { reply: 'OK' };
+  };
+  const changes = new LinkChanges({
+    ...{ group, logWriter: { write }, sharedSettings: { clusterSetting: () => null } },
+    chance: { bytes: () => Uint8Array.of(0xab) },
+  } as never);
+  expect(await changes.change(() => [['link-home:k', changes.newLine() ?? 'none']])).toBeNull();
+  expect(written.slice(-3)).toEqual(['link-home:k', '', 'ab']);
+});
