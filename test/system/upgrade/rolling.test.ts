@@ -50,7 +50,7 @@ describe('a cluster', () => {
     const refusal = 'n2 runs an older version, n3 runs an older version';
     await expect(nodes.command('n1', 'SHOUT', 'k', 'v')).rejects.toThrow(refusal);
     await forwards(nodes, 'n2');
-    // This node changes its layout. The old release must read that one too.
+    // A node of 0.4.0 changes its layout here. The old release must read that one too.
     storage = 'leveldb';
     await cluster.replace('n2', 'next');
     storage = undefined;
@@ -61,7 +61,8 @@ describe('a cluster', () => {
     await cluster.replace('n3', 'next');
     await load();
     const layoutOf = async (id: string) => (await nodes.info(id, 'persistence')).get('storage');
-    expect(await Promise.all(nodes.ids.map(layoutOf))).toEqual(['files', 'leveldb', 'files']);
+    const created = release === '0.4.0' ? 'files' : 'leveldb';
+    expect(await Promise.all(nodes.ids.map(layoutOf))).toEqual([created, 'leveldb', created]);
     // The way back, to a leader of the old release.
     await cluster.replace('n2', release);
     await cluster.lead('n2');
