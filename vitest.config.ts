@@ -11,7 +11,7 @@ const apart = [
   // They allocate so much that the collector runs all the time, which is slow in a large heap.
   'test/storage/{damage,flipped-bits}.test.ts',
   // Their stock clients may still run timers afterwards, which would reach into a scenario.
-  'test/processes/*.test.ts',
+  'test/cluster/processes/*.test.ts',
   // They replace whole modules.
   'test/settings/replace-file.test.ts',
   'test/storage/{disk-space,files,opening,owner,write-path}.test.ts',
@@ -20,15 +20,18 @@ const apart = [
 /** They run much faster in processes in which no whole nodes have run. */
 const core = ['test/{codec,raft,resp,statemachine}/**/*.test.ts'];
 /** They forbid the use of clocks and timers, so nothing else runs in the processes they share. */
-const simulations = ['test/{sim,scenario}/**/*.test.ts'];
-const systemSimulations = ['test/system/sim/**/*.test.ts'];
+const simulations = ['test/{cluster/sim,harness/sim,harness/scenario}/**/*.test.ts'];
+const systemSimulations = ['test/system/cluster/sim/**/*.test.ts'];
 const system = ['test/system/**/*.test.ts'];
 const soak = ['test/soak/**/*.test.ts'];
 /**
  * The other files share processes, and so load all modules once, not once per file. What a test
- * replaces in them is restored after its file (test/restore.ts).
+ * replaces in them is restored after its file (test/harness/restore.ts).
  */
-const shared = { isolate: false, setupFiles: ['test/restore.ts', 'test/scenario/hooks.ts'] };
+const shared = {
+  isolate: false,
+  setupFiles: ['test/harness/restore.ts', 'test/harness/scenario/hooks.ts'],
+};
 
 /** Returns the options of a tier whose files run one at a time, after those of earlier tiers. */
 const oneAtATime = (groupOrder: number) => ({ ...shared, maxWorkers: 1, sequence: { groupOrder } });

@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Cluster } from 'ioredis';
 import { freeBasePort } from '../dist/src/testing/ports.js';
-import { TypedPage } from '../dist/test/examples/typed-page.js';
+import { TypedPage } from '../dist/test/docs/typed-page.js';
 import { complaintsAbout, loaded } from '../dist/test/system/client/installed.js';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));

@@ -41,15 +41,15 @@ for (const option of choiceOptions()) program.addOption(option);
 program.parse();
 
 /**
- * Runs test/soak, and all seeds and rounds of the other files that import test/full.ts. Returns
- * whether all passed. Some need an idle machine, so nothing else runs meanwhile.
+ * Runs test/soak, and all seeds and rounds of the other files that import test/harness/full.ts.
+ * Returns whether all passed. Some need an idle machine, so nothing else runs meanwhile.
  */
 function runLongTests(): boolean {
   const cwd = fileURLToPath(new URL('../../', import.meta.url));
   const env = { ...process.env, TESTS: 'full' };
   const runs = [
     ['run', '--project=soak'],
-    ['related', '--run', '--project=!soak', 'test/full.ts'],
+    ['related', '--run', '--project=!soak', 'test/harness/full.ts'],
   ].map((args) => spawnSync('npx', ['vitest', ...args], { cwd, env, stdio: 'inherit' }));
   return runs.every(({ status }) => status === 0);
 }
@@ -62,16 +62,16 @@ async function soak(options: Options): Promise<0 | 1 | 2> {
   const seeds = { minutes: what.minutes, 'first-seed': seed };
   const simulator = { ...seeds, workers, json: true };
   const programs = [
-    { name: 'simulator', file: 'test/sim/soak.js', flags: simulator },
+    { name: 'simulator', file: 'test/harness/sim/soak.js', flags: simulator },
     ...['links', 'queues'].map((name) => ({
       name,
-      file: 'test/sim/soak.js',
+      file: 'test/harness/sim/soak.js',
       flags: { ...simulator, workers: 1, [name]: true },
     })),
-    { name: 'scripts', file: 'test/conformance/generated-soak.js', flags: seeds },
+    { name: 'scripts', file: 'test/harness/conformance/generated-soak.js', flags: seeds },
     {
       name: 'streams',
-      file: 'test/conformance/generated-soak.js',
+      file: 'test/harness/conformance/generated-soak.js',
       flags: { ...seeds, streams: true },
     },
   ];

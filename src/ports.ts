@@ -1,6 +1,6 @@
 /**
  * Interfaces between the parts of a node, as types only. Each has a real adapter and an in-memory
- * implementation for the simulator (test/in-memory/), and both pass the same conformance tests.
+ * implementation for the simulator (test/harness/in-memory/), and both pass the same tests.
  */
 import type { LogWrite } from './raft/effects.js';
 import type { Message } from './raft/messages.js';

@@ -636,8 +636,8 @@ describe('documents', () => {
 
   /** Named from the folder of the text, as in a link, or from the root of the project. */
   function isHere(document: string, from: string): boolean {
-    // The texts in test/reference become the pages in docs/reference.
-    const folder = path.posix.dirname(from).replace('test/reference', 'docs/reference');
+    // The texts in test/docs/reference become the pages in docs/reference.
+    const folder = path.posix.dirname(from).replace('test/docs/reference', 'docs/reference');
     const beside = path.posix.join(folder, document);
     return [beside, document].some((each) => existsSync(path.join(root, each)));
   }

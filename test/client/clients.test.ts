@@ -4,8 +4,8 @@ import { Cluster as ClusterClient, Redis } from 'ioredis';
 import { createClient, createClientPool, createCluster, createSentinel } from 'redis';
 import { beforeAll, expect, it } from 'vitest';
 import { connect, nearCache, type RedisClient, replica } from '../../src/client/index.js';
-import { hostApplications } from '../scenario/applications.js';
-import { type Cluster, startCluster, waitFor } from '../scenario/index.js';
+import { hostApplications } from '../harness/scenario/applications.js';
+import { type Cluster, startCluster, waitFor } from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 beforeAll(hostApplications);

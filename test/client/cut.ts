@@ -2,7 +2,7 @@
  * A relay in front of a node that loses its answers, like a network that breaks at a bad moment.
  */
 import type { Socket } from 'node:net';
-import { dial, type ScenarioNode, scenario } from '../scenario/index.js';
+import { dial, type ScenarioNode, scenario } from '../harness/scenario/index.js';
 
 export class Cut {
   readonly address: string;

@@ -7,8 +7,8 @@ import { createClient, RESP_TYPES, type RedisClientType } from 'redis';
 import { connect, nearCache, UncertainError } from 'tgcache';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { hostApplications } from '../scenario/applications.js';
-import { type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
+import { hostApplications } from '../harness/scenario/applications.js';
+import { type ScenarioNode, startNode, until, waitFor } from '../harness/scenario/index.js';
 import { Cut } from './cut.js';
 
 let node: ScenarioNode;

@@ -4,8 +4,8 @@ import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { connect, nearCache, type RedisClient, replica } from 'tgcache';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { hostApplications } from '../scenario/applications.js';
-import { pass, type ScenarioNode, startNode, until, waitFor } from '../scenario/index.js';
+import { hostApplications } from '../harness/scenario/applications.js';
+import { pass, type ScenarioNode, startNode, until, waitFor } from '../harness/scenario/index.js';
 import { Cut } from './cut.js';
 
 const timeout = 3000;

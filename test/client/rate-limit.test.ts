@@ -2,8 +2,8 @@
 
 import { connect, rateLimit } from 'tgcache';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { hostApplications } from '../scenario/applications.js';
-import { type Cluster, pass, startCluster, until, waitFor } from '../scenario/index.js';
+import { hostApplications } from '../harness/scenario/applications.js';
+import { type Cluster, pass, startCluster, until, waitFor } from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 const open = (preferred: string) => connect({ servers: cluster.urls, preferred });

@@ -1,6 +1,6 @@
 /** Users on every node: replicated, and enforced wherever a client comes, also in elections. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import {
   type Client,
   type Cluster,
@@ -10,7 +10,7 @@ import {
   until,
   type Value,
   waitFor,
-} from '../scenario/index.js';
+} from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 beforeEach(async () => {

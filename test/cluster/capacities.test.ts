@@ -9,9 +9,9 @@ import {
   startCluster,
   until,
   type Value,
-} from '../scenario/index.js';
-import { startMixed } from '../server/situations.js';
-import { useLimits } from '../sim/profile.js';
+} from '../harness/scenario/index.js';
+import { startMixed } from '../harness/scenario/situations.js';
+import { useLimits } from '../harness/sim/profile.js';
 
 type Words = readonly (string | number)[];
 type Tiny = Readonly<Record<string, number>>;

@@ -1,6 +1,6 @@
 /** What a node says when it cannot learn whether its state is current. */
 import { beforeEach, expect, it, vi } from 'vitest';
-import { type Cluster, pass, type ScenarioNode, startCluster } from '../scenario/index.js';
+import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 

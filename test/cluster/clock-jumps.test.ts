@@ -1,6 +1,6 @@
 /** Wall clocks that jump while nodes run. */
 import { expect, it } from 'vitest';
-import { now, pass, startCluster } from '../scenario/index.js';
+import { now, pass, startCluster } from '../harness/scenario/index.js';
 import { Writers } from './writers.js';
 
 const hourMs = 3_600_000;

@@ -1,6 +1,6 @@
 /** Databases and keyspace notifications across nodes, with ioredis. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Cluster, type ScenarioNode, startCluster, until } from '../scenario/index.js';
+import { type Cluster, type ScenarioNode, startCluster, until } from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 beforeAll(async () => {

@@ -1,6 +1,6 @@
 /** The scenario that test/README.md shows. */
 import { expect, it } from 'vitest';
-import { pass, startCluster } from '../scenario/index.js';
+import { pass, startCluster } from '../harness/scenario/index.js';
 
 it('a worker gets its job although the leader dies while it waits', async () => {
   const cluster = await startCluster();

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import {
   type Cluster,
   type ScenarioNode,
   startCluster,
   startNode,
   waitFor,
-} from '../scenario/index.js';
+} from '../harness/scenario/index.js';
 import { Writers } from './writers.js';
 
 const kills = howMany(3, 50);

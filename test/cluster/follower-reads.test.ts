@@ -2,7 +2,7 @@
 
 import { Cluster as ClusterClient } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { hostApplications } from '../scenario/applications.js';
+import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
   now,
@@ -11,8 +11,8 @@ import {
   startCluster,
   until,
   waitFor,
-} from '../scenario/index.js';
-import { pendingAt } from '../server/situations.js';
+} from '../harness/scenario/index.js';
+import { pendingAt } from '../harness/scenario/situations.js';
 
 let cluster: Cluster;
 

@@ -7,7 +7,7 @@ import {
   startCluster,
   until,
   type Value,
-} from '../scenario/index.js';
+} from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 beforeAll(async () => {

@@ -5,18 +5,18 @@
 
 import { createCluster } from 'redis';
 import { describe, expect, it } from 'vitest';
-import { CountingClients, ioredis, nodeRedis } from '../clients/counting-clients.js';
-import { howMany } from '../full.js';
-import { hostApplications } from '../scenario/applications.js';
+import { CountingClients, ioredis, nodeRedis } from '../harness/clients/counting-clients.js';
+import { howMany } from '../harness/full.js';
+import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
   type ScenarioNode,
   startCluster,
   until,
   waitFor,
-} from '../scenario/index.js';
-import { scenario, testRegion } from '../scenario/scenario.js';
-import type { Given } from '../scenario/test-node.js';
+} from '../harness/scenario/index.js';
+import { scenario, testRegion } from '../harness/scenario/scenario.js';
+import type { Given } from '../harness/scenario/test-node.js';
 
 const transfers = howMany(2, 6);
 

@@ -1,6 +1,6 @@
 /** A leader that is cut off with its clients: commands that it receives must not take effect. */
 import { describe, expect, it } from 'vitest';
-import { type ScenarioNode, startCluster, waitFor } from '../scenario/index.js';
+import { type ScenarioNode, startCluster, waitFor } from '../harness/scenario/index.js';
 
 /** Returns the reply, or the reason why there was none. */
 function told(node: ScenarioNode, ...words: string[]): Promise<string> {

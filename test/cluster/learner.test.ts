@@ -2,8 +2,8 @@
 
 import { connect } from 'tgcache';
 import { expect, it } from 'vitest';
-import { hostApplications } from '../scenario/applications.js';
-import { type ScenarioNode, startCluster, waitFor } from '../scenario/index.js';
+import { hostApplications } from '../harness/scenario/applications.js';
+import { type ScenarioNode, startCluster, waitFor } from '../harness/scenario/index.js';
 
 it('answers clients of its region from its own data, also without the others', async () => {
   const cluster = await startCluster({ set: { 'replica-reads': 'local' } });

@@ -1,8 +1,8 @@
 /** With `read-consistency lease-all`, every node answers reads from its own memory. */
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { now, pass, startCluster } from '../scenario/index.js';
-import type { TestNode } from '../scenario/test-node.js';
+import { now, pass, startCluster } from '../harness/scenario/index.js';
+import type { TestNode } from '../harness/scenario/test-node.js';
 
 const leases = { 'read-consistency': 'lease-all' };
 

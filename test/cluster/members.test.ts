@@ -2,14 +2,14 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import { call } from '../cmd/call.js';
-import { hostApplications } from '../scenario/applications.js';
+import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
   type ScenarioNode,
   startCluster,
   until,
   waitFor,
-} from '../scenario/index.js';
+} from '../harness/scenario/index.js';
 import { Writers } from './writers.js';
 
 let cluster: Cluster;

@@ -7,7 +7,7 @@
 import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type TextReply as Reply, readTexts } from '../../src/resp/reply.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import {
   type Cluster,
   encode,
@@ -16,8 +16,8 @@ import {
   startCluster,
   until,
   waitFor,
-} from '../scenario/index.js';
-import { useLimits } from '../sim/profile.js';
+} from '../harness/scenario/index.js';
+import { useLimits } from '../harness/sim/profile.js';
 
 let cluster: Cluster;
 

@@ -1,7 +1,7 @@
 /** TGCACHE ONCE: what was lost on its way is sent again, and done once. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { howMany } from '../full.js';
-import { type Cluster, type ScenarioNode, startCluster, until } from '../scenario/index.js';
+import { howMany } from '../harness/full.js';
+import { type Cluster, type ScenarioNode, startCluster, until } from '../harness/scenario/index.js';
 import { RetryingClient } from './retrying-client.js';
 
 const rounds = howMany(2, 10);

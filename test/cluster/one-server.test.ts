@@ -1,7 +1,7 @@
 /** Programs that take the cluster for one server: `cluster-enabled no`, and keyspace events. */
 import { describe, expect, it } from 'vitest';
 import { KnownNodes } from '../../src/client/driver/known-nodes.js';
-import { type Cluster, pass, type ScenarioNode, startCluster } from '../scenario/index.js';
+import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 
 const disabled = 'ERR This instance has cluster support disabled';
 

@@ -1,7 +1,7 @@
-/** TTLs after a restart of all nodes. test/sim/outages.ts draws the order of events. */
+/** TTLs after a restart of all nodes. test/harness/sim/outages.ts draws the order of events. */
 import { expect, it } from 'vitest';
-import { now, pass, startCluster, until } from '../scenario/index.js';
-import type { TestNode } from '../scenario/test-node.js';
+import { now, pass, startCluster, until } from '../harness/scenario/index.js';
+import type { TestNode } from '../harness/scenario/test-node.js';
 
 const hourMs = 3_600_000;
 const set = { 'election-timeout-ms': '1000', 'heartbeat-interval-ms': '100' };

@@ -1,6 +1,6 @@
 /** Messages between nodes, with ioredis. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type Cluster, type ScenarioNode, startCluster, until } from '../scenario/index.js';
+import { type Cluster, type ScenarioNode, startCluster, until } from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 beforeEach(async () => {

@@ -1,6 +1,11 @@
 /** `follower-writes redirect`: where followers send clients that write. */
 import { beforeAll, describe, expect, it } from 'vitest';
-import { type Cluster, type ScenarioNode, startCluster, waitFor } from '../scenario/index.js';
+import {
+  type Cluster,
+  type ScenarioNode,
+  startCluster,
+  waitFor,
+} from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 beforeAll(async () => {

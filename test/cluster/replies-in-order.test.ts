@@ -6,9 +6,9 @@
 import type { Socket } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../src/statemachine/prng.js';
-import { howMany } from '../full.js';
-import { type Cluster, pass, type ScenarioNode, startCluster } from '../scenario/index.js';
-import { scenario } from '../scenario/scenario.js';
+import { howMany } from '../harness/full.js';
+import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
+import { scenario } from '../harness/scenario/scenario.js';
 
 const channel = 'news';
 const push = Buffer.from(`>3\r\n$7\r\nmessage\r\n$4\r\n${channel}\r\n$5\r\nhello\r\n`);

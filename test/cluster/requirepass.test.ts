@@ -1,6 +1,6 @@
 /** The password of the default user, where each node is started with another one. */
 import { expect, it } from 'vitest';
-import { type ScenarioNode, startCluster } from '../scenario/index.js';
+import { type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 
 it('a password of ACL SETUSER replaces requirepass on all nodes for good', async () => {
   const cluster = await startCluster({ set: { requirepass: 'old' } });

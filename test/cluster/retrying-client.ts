@@ -5,7 +5,7 @@
 
 import { type TextReply as Answer, readTexts } from '../../src/resp/reply.js';
 import { encodeCommands } from '../../src/resp/words.js';
-import { dial, pass } from '../scenario/index.js';
+import { dial, pass } from '../harness/scenario/index.js';
 
 /** Nothing is known yet of what became of it. */
 const isOpen = /^(MOVED|UNCERTAIN|TRYAGAIN|CLUSTERDOWN|LOADING) /;

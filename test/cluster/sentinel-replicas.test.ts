@@ -2,8 +2,8 @@
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
 import { beforeEach, expect, it } from 'vitest';
-import { hostApplications } from '../scenario/applications.js';
-import { type Client, type Cluster, pass, startCluster } from '../scenario/index.js';
+import { hostApplications } from '../harness/scenario/applications.js';
+import { type Client, type Cluster, pass, startCluster } from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 beforeEach(async () => {

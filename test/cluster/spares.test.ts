@@ -1,6 +1,6 @@
 /** A spare replaces a lost member while clients write, and the member returns as a spare. */
 import { beforeAll, expect, it } from 'vitest';
-import { type Cluster, startCluster, waitFor } from '../scenario/index.js';
+import { type Cluster, startCluster, waitFor } from '../harness/scenario/index.js';
 import { Writers } from './writers.js';
 
 let cluster: Cluster;

@@ -1,9 +1,15 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RaftCore } from '../../src/raft/raft.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
+import {
+  type Cluster,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  waitFor,
+} from '../harness/scenario/index.js';
+import { useLimits } from '../harness/sim/profile.js';
 import { generator } from '../raft/support.js';
-import { type Cluster, pass, type ScenarioNode, startCluster, waitFor } from '../scenario/index.js';
-import { useLimits } from '../sim/profile.js';
 
 let cluster: Cluster;
 

@@ -2,7 +2,7 @@
  * Clients that write while nodes come and go. Each key is written once, with a value of its own.
  * What was acknowledged is remembered, so that a test can look for it at the end.
  */
-import { type Client, type Cluster, now, pass, until } from '../scenario/index.js';
+import { type Client, type Cluster, now, pass, until } from '../harness/scenario/index.js';
 
 export class Writers {
   readonly acknowledged = new Map<string, string>();

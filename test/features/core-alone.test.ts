@@ -7,7 +7,7 @@ import type { HttpFeature } from '../../src/features/http/http-feature.js';
 import { gauge } from '../../src/features/http/metric.js';
 import type { Extension } from '../../src/server/extension.js';
 import { local } from '../../src/server/local-spec.js';
-import { pass, startCluster, startNode, until } from '../scenario/index.js';
+import { pass, startCluster, startNode, until } from '../harness/scenario/index.js';
 
 it('a cluster without features serves keys and scripts through a failover', async () => {
   const cluster = await startCluster({ features: [] });

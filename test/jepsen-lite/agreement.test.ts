@@ -4,7 +4,7 @@
  */
 import { expect, it } from 'vitest';
 import { check } from '../../jepsen-lite/check.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { generator } from '../raft/support.js';
 import { firstWrongReturn } from './brute-force.js';
 import { randomHistory } from './random-history.js';

@@ -1,6 +1,6 @@
 /** Large values of each type, and small changes of them that Redis 7.0 and tgcache both accept. */
-import type { Random } from '../conformance/command-generator.js';
-import type { Command } from '../conformance/resp-pipe.js';
+import type { Random } from '../harness/conformance/command-generator.js';
+import type { Command } from '../harness/conformance/resp-pipe.js';
 
 export const largeKeys = ['list', 'jobs', 'hash', 'set', 'zset', 'stream', 'text'] as const;
 

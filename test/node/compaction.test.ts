@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
 import { compactionLevel } from '../../src/statemachine/keyspace/compaction/compaction.js';
-import { type Cluster, pass, startCluster, until } from '../scenario/index.js';
-import { startMixed } from '../server/situations.js';
+import { type Cluster, pass, startCluster, until } from '../harness/scenario/index.js';
+import { startMixed } from '../harness/scenario/situations.js';
 
 const MiB = 1024 * 1024;
 const fill = "for i = 1, 2400 do redis.call('SETRANGE', 'k' .. i, 10000, i) end";

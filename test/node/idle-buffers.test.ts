@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { limits } from '../../src/limits.js';
 import { RaftLog } from '../../src/raft/log.js';
-import { pass, startCluster } from '../scenario/index.js';
+import { pass, startCluster } from '../harness/scenario/index.js';
 
 it('the log in memory shrinks only after writes have ended', async () => {
   const evict = vi.spyOn(RaftLog.prototype, 'evict');

@@ -1,4 +1,4 @@
-/** One test per rule on read leases (requirement 40). test/sim/planted/leases.ts has whole runs. */
+/** One test per rule on read leases (requirement 40). The simulator has whole runs. */
 import { describe, expect, test } from 'vitest';
 import { ack, Bench, bytes, configurationOf, leaderBench, restoredLog, three } from './support.js';
 

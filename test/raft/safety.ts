@@ -6,7 +6,7 @@
 
 import type { RaftCore } from '../../src/raft/raft.js';
 import type { Entry, LogIndex, NodeId, Term } from '../../src/raft/types.js';
-import { SimFailure } from '../sim/failure.js';
+import { SimFailure } from '../harness/sim/failure.js';
 import { describeEntry } from './describe.js';
 
 /** A node as the checks see it. `core` is null while the node is down. */

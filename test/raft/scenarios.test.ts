@@ -1,7 +1,7 @@
 /** Whole clusters in known bad situations: figure 8, requirements 13 to 20, one-way cuts. */
 
 import { describe, expect, test } from 'vitest';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { Cluster } from './cluster.js';
 import {
   ack,

@@ -3,7 +3,7 @@
  * commands.
  */
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type Client, type ScenarioNode, startNode } from '../scenario/index.js';
+import { type Client, type ScenarioNode, startNode } from '../harness/scenario/index.js';
 
 let node: ScenarioNode;
 let client: Client;

@@ -1,7 +1,13 @@
 /** Clients must not notice what a script has changed before it was ended and its changes undone. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { type Client, encode, helloEnd, type ScenarioNode, startNode } from '../scenario/index.js';
+import {
+  type Client,
+  encode,
+  helloEnd,
+  type ScenarioNode,
+  startNode,
+} from '../harness/scenario/index.js';
 
 const real = { ...limits };
 let node: ScenarioNode;

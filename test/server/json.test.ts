@@ -2,8 +2,8 @@
 import { createClient, type RedisClientType } from 'redis';
 import { connect } from 'tgcache';
 import { expect, it, onTestFinished } from 'vitest';
-import { hostApplications } from '../scenario/applications.js';
-import { pass, startCluster, startNode } from '../scenario/index.js';
+import { hostApplications } from '../harness/scenario/applications.js';
+import { pass, startCluster, startNode } from '../harness/scenario/index.js';
 
 it.each([2, 3] as const)('node-redis uses them with RESP%i', async (RESP) => {
   const node = await startNode();

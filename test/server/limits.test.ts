@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import {
   type Client,
   encode,
@@ -9,8 +9,8 @@ import {
   type ScenarioNode,
   startNode,
   until,
-} from '../scenario/index.js';
-import { clientsOf, eventually, pendingAt, restartWith } from './situations.js';
+} from '../harness/scenario/index.js';
+import { clientsOf, eventually, pendingAt, restartWith } from '../harness/scenario/situations.js';
 
 let node: ScenarioNode;
 

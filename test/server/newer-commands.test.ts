@@ -1,7 +1,7 @@
 /** The newest commands in a cluster: clients that wait, older members, and lacking types. */
 import { describe, expect, it } from 'vitest';
-import { now, pass, startCluster, startNode } from '../scenario/index.js';
-import { startMixed } from './situations.js';
+import { now, pass, startCluster, startNode } from '../harness/scenario/index.js';
+import { startMixed } from '../harness/scenario/situations.js';
 
 const words = (line: string) => line.split(' ');
 

@@ -1,8 +1,8 @@
 /** TGCACHE ONCE at one node, with both protocols and several users. */
 import type { Redis } from 'ioredis';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { encode, type ScenarioNode, startNode } from '../scenario/index.js';
-import { startMixed } from './situations.js';
+import { encode, type ScenarioNode, startNode } from '../harness/scenario/index.js';
+import { startMixed } from '../harness/scenario/situations.js';
 
 let node: ScenarioNode;
 let redis: Redis;

@@ -1,6 +1,6 @@
 /** MOVED in the form that clients with a map of the slots need. */
 import { beforeEach, expect, it } from 'vitest';
-import { type Client, startCluster } from '../scenario/index.js';
+import { type Client, startCluster } from '../harness/scenario/index.js';
 
 const moved = (slot: number) => `-MOVED ${slot} 127.0.0.1:7001\r\n`;
 let client: Client;

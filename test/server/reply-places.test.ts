@@ -5,8 +5,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { howMany } from '../full.js';
-import { encode, type ScenarioNode, startNode } from '../scenario/index.js';
+import { howMany } from '../harness/full.js';
+import { encode, type ScenarioNode, startNode } from '../harness/scenario/index.js';
 import { type Parsed, Resp3Parser } from './resp3-parser.js';
 
 type Command = readonly string[];

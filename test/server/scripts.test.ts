@@ -11,7 +11,7 @@ import {
   type ScenarioNode,
   startCluster,
   startNode,
-} from '../scenario/index.js';
+} from '../harness/scenario/index.js';
 
 let node: ScenarioNode;
 let redis: Redis;

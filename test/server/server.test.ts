@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../src/limits.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import {
   type Client,
   type Cluster,
@@ -11,7 +11,7 @@ import {
   startCluster,
   startNode,
   until,
-} from '../scenario/index.js';
+} from '../harness/scenario/index.js';
 import {
   countWrites,
   cutOff,
@@ -19,7 +19,7 @@ import {
   pendingAt,
   restartLoading,
   startMixed,
-} from './situations.js';
+} from '../harness/scenario/situations.js';
 
 let node: ScenarioNode;
 let client: Client;

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { canReach, seenBy } from '../../src/group/nodes.js';
 import { alternativeNamesIn } from '../../src/net/tls/peer-names.js';
 import { freePorts } from '../../src/testing/ports.js';
+import { type RealNode, startRealNode } from '../harness/scenario/real-node.js';
 import { makeAuthority, type TestAuthority, writePem } from '../net/certificates.js';
-import { type RealNode, startRealNode } from '../scenario/real-node.js';
 
 let authority: TestAuthority;
 let folder: string;

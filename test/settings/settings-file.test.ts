@@ -7,7 +7,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { TgError } from '../../src/errors.js';
 import { Settings } from '../../src/settings/settings.js';
 import { readConfigFile, rewriteConfigFile } from '../../src/settings/settings-file.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-settings-'));
 afterAll(() => rmSync(dir, { recursive: true }));

@@ -5,7 +5,7 @@ import { limits } from '../../src/limits.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { encodeSettings } from '../../src/statemachine/batch-format.js';
 import { dumpOf, footerBytes } from '../../src/statemachine/commands/dump-format.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { earlyFilter, grownFilter, sampleItems } from './bloom-samples.js';
 import { CommandMachine, restored } from './command-machine.js';
 import { drain } from './long-replies.js';

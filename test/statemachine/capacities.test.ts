@@ -18,8 +18,8 @@ import type { KeyspaceState } from '../../src/statemachine/keyspace/keyspace-sta
 import { PAGE_META_WORDS } from '../../src/statemachine/keyspace/slab.js';
 import { StreamItems } from '../../src/statemachine/keyspace/trees/stream-items.js';
 import { TransactionBuilder } from '../../src/statemachine/transaction.js';
-import { howMany } from '../full.js';
-import { useLimits } from '../sim/profile.js';
+import { howMany } from '../harness/full.js';
+import { useLimits } from '../harness/sim/profile.js';
 import { CommandMachine, restored } from './command-machine.js';
 import { LogMaker } from './log-maker.js';
 import { digestOf } from './replay.js';

@@ -4,7 +4,7 @@ import { encodePulse, latin1Bytes } from '../../src/statemachine/batch-format.js
 import { encodingOf } from '../../src/statemachine/commands/object.js';
 import { keyspaceSpecs } from '../../src/statemachine/keyspace-commands.js';
 import { TransactionBuilder, watchVersion } from '../../src/statemachine/transaction.js';
-import { CommandGenerator } from '../conformance/command-generator.js';
+import { CommandGenerator } from '../harness/conformance/command-generator.js';
 import { CommandMachine } from './command-machine.js';
 import { random } from './keyspace-helpers.js';
 import { argsOf, specOf } from './words.js';

@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { encodePulse, encodeWallClock } from '../../src/statemachine/batch-format.js';
 import { StateMachineRestorer } from '../../src/statemachine/state-machine.js';
-import { useLimits } from '../sim/profile.js';
+import { useLimits } from '../harness/sim/profile.js';
 import { CommandMachine } from './command-machine.js';
 import { random } from './keyspace-helpers.js';
 

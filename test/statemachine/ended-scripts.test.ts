@@ -5,7 +5,7 @@ import { limits } from '../../src/limits.js';
 import { encodeLevel, encodeSettings } from '../../src/statemachine/batch-format.js';
 import { StateMachineRestorer } from '../../src/statemachine/state-machine.js';
 import { TransactionBuilder } from '../../src/statemachine/transaction.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { CommandMachine } from './command-machine.js';
 import { argsOf, specOf } from './words.js';
 import { Draw, writeSamples } from './write-samples.js';

@@ -5,8 +5,8 @@
 
 import { afterEach, expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
-import { howMany } from '../full.js';
-import { useLimits } from '../sim/profile.js';
+import { howMany } from '../harness/full.js';
+import { useLimits } from '../harness/sim/profile.js';
 import { CommandMachine } from './command-machine.js';
 import { random } from './keyspace-helpers.js';
 import { stringsOf } from './long-replies.js';

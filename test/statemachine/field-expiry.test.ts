@@ -13,7 +13,7 @@ import {
 } from '../../src/statemachine/commands/dump-format.js';
 import { listpackOf } from '../../src/statemachine/commands/listpack.js';
 import { StateMachineRestorer } from '../../src/statemachine/state-machine.js';
-import { useLimits } from '../sim/profile.js';
+import { useLimits } from '../harness/sim/profile.js';
 import { CommandMachine } from './command-machine.js';
 import { drain, stringsOf } from './long-replies.js';
 import { argsOf, specOf } from './words.js';

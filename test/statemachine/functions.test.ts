@@ -6,7 +6,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { limits } from '../../src/limits.js';
 import { Machine } from '../../src/statemachine/lua/machine.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { CommandMachine, restored } from './command-machine.js';
 
 const real = { ...limits };

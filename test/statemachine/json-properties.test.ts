@@ -4,7 +4,7 @@ import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { parseJson } from '../../src/statemachine/commands/json/parse-json.js';
 import { Regex } from '../../src/statemachine/commands/json/regex.js';
 import { Refusal, Work } from '../../src/statemachine/commands/json/work.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { restored } from './command-machine.js';
 import { type Decoded, decoded, isError, JsonMachine } from './json-machine.js';
 import { containerText, damaged, documentCommand, valueText } from './json-samples.js';

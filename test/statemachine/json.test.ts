@@ -4,7 +4,7 @@ import { limits } from '../../src/limits.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { dumpOf, footerBytes } from '../../src/statemachine/commands/dump-format.js';
 import { moduleDump, moduleField } from '../../src/statemachine/commands/module-values.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { jsonCases, sampleDocument } from './json-cases.js';
 import { decoded, isError, JsonMachine } from './json-machine.js';
 import { blocksWithout } from './used-blocks.js';

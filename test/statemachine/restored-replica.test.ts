@@ -18,7 +18,7 @@ import {
 import { encodeTouches } from '../../src/statemachine/eviction/touches.js';
 import { openSessionSpec } from '../../src/statemachine/once/open-session.js';
 import { StateMachine, StateMachineRestorer } from '../../src/statemachine/state-machine.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { generator } from '../raft/support.js';
 import { argsOf, specOf } from './words.js';
 

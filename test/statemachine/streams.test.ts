@@ -3,7 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
 import { dumpOfJson, jsonOfDump } from '../../src/move/json/collection-json.js';
 import { ItemTree } from '../../src/statemachine/keyspace/trees/item-tree.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { CommandMachine, restored } from './command-machine.js';
 import { random } from './keyspace-helpers.js';
 

@@ -5,7 +5,7 @@
 
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 import { CommandMachine } from './command-machine.js';
 import { random } from './keyspace-helpers.js';
 import { blocksWithout } from './used-blocks.js';

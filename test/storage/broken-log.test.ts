@@ -11,7 +11,7 @@ import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { entryKey, hardStateKey } from '../../src/storage/leveldb-keys.js';
-import { append, entryAt, metaAt, range } from '../conformance/log-store.js';
+import { append, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs } from './unchanged.js';
 

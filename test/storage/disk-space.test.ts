@@ -12,7 +12,7 @@ import type { Layout } from '../../src/storage/layout.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { chunkKey } from '../../src/storage/leveldb-keys.js';
 import { LevelDbLogStore } from '../../src/storage/leveldb-log-store.js';
-import { append, appendOnly, entryAt, metaAt } from '../conformance/log-store.js';
+import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
 import { layouts } from './layouts.js';
 
 /** No more than this is free, as far as anybody can tell. */

@@ -9,7 +9,7 @@ import { DataDirectory } from '../../src/storage/data-directory.js';
 import { Journal } from '../../src/storage/journal.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import { LevelDbLogStore } from '../../src/storage/leveldb-log-store.js';
-import { append, appendOnly, entryAt, metaAt, range } from '../conformance/log-store.js';
+import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';
 
 const MiB = 2 ** 20;

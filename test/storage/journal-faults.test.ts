@@ -21,7 +21,7 @@ import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes, encodeJournalRecord } from '../../src/storage/journal-record.js';
 import { type BatchOperation, LevelDb } from '../../src/storage/leveldb-database.js';
 import { entryKey, journalKey } from '../../src/storage/leveldb-keys.js';
-import { append, appendOnly, entryAt, metaAt, range } from '../conformance/log-store.js';
+import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
 import { journalEntriesAfter } from './journal-entries.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs } from './unchanged.js';

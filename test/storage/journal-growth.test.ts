@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Journal } from '../../src/storage/journal.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
-import { range } from '../conformance/log-store.js';
+import { range } from '../harness/conformance/log-store.js';
 
 const MiB = 1024 * 1024;
 

@@ -11,7 +11,7 @@ import {
   encodeJournalRecord,
   journalRecordBytes,
 } from '../../src/storage/journal-record.js';
-import { entryAt, range } from '../conformance/log-store.js';
+import { entryAt, range } from '../harness/conformance/log-store.js';
 import { generator } from '../raft/support.js';
 import { journalEntriesAfter } from './journal-entries.js';
 

@@ -15,7 +15,7 @@ import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { KeyKind, kindEnd, kindStart } from '../../src/storage/leveldb-keys.js';
 import { readSealedFile, writeSealedFile } from '../../src/storage/sealed-file.js';
 import { SnapshotFileWriter } from '../../src/storage/snapshot-file.js';
-import { append, appendOnly, entryAt, metaAt } from '../conformance/log-store.js';
+import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
 import { copyStill } from './copy-still.js';
 import { memoryDir } from './memory-dir.js';
 

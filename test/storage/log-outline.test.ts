@@ -9,7 +9,7 @@ import { DataDirectory } from '../../src/storage/data-directory.js';
 import { Journal } from '../../src/storage/journal.js';
 import { type BatchOperation, LevelDb } from '../../src/storage/leveldb-database.js';
 import { journalKey } from '../../src/storage/leveldb-keys.js';
-import { append, appendOnly, metaAt, range } from '../conformance/log-store.js';
+import { append, appendOnly, metaAt, range } from '../harness/conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs } from './unchanged.js';
 

@@ -23,7 +23,7 @@ import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
-import { append, entryAt } from '../conformance/log-store.js';
+import { append, entryAt } from '../harness/conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs, contentsOf } from './unchanged.js';
 

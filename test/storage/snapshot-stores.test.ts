@@ -5,9 +5,12 @@ import { firstLevel, newestLevel } from '../../src/levels.js';
 import type { SnapshotStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import type { Layout } from '../../src/storage/layout.js';
-import { type SnapshotStoreWorld, snapshotStoreSuite } from '../conformance/snapshot-store.js';
-import { MemoryDisk } from '../in-memory/memory-disk.js';
-import { MemorySnapshotStore } from '../in-memory/memory-snapshot-store.js';
+import {
+  type SnapshotStoreWorld,
+  snapshotStoreSuite,
+} from '../harness/conformance/snapshot-store.js';
+import { MemoryDisk } from '../harness/in-memory/memory-disk.js';
+import { MemorySnapshotStore } from '../harness/in-memory/memory-snapshot-store.js';
 import { memoryDir } from './memory-dir.js';
 
 const made: string[] = [];

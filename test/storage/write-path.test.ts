@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Journal } from '../../src/storage/journal.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
-import { entryAt } from '../conformance/log-store.js';
+import { entryAt } from '../harness/conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';
 
 const disk = vi.hoisted(() => ({ direct: 0, tookMs: 0, error: null as Error | null, nowMs: 0 }));

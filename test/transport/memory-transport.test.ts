@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { transportSuite } from '../conformance/transport.js';
-import { MemoryNetwork, type Packet } from '../in-memory/memory-network.js';
-import { MemoryTransport } from '../in-memory/memory-transport.js';
+import { transportSuite } from '../harness/conformance/transport.js';
+import { MemoryNetwork, type Packet } from '../harness/in-memory/memory-network.js';
+import { MemoryTransport } from '../harness/in-memory/memory-transport.js';
 import { heartbeat, RecordingHandler } from './peer-fixtures.js';
 
 for (const codec of [false, true]) {

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll } from 'vitest';
 import { SystemClock } from '../../src/node/time/system-clock.js';
 import { TcpTransport } from '../../src/transport/tcp-transport.js';
-import { type TransportWorld, transportSuite } from '../conformance/transport.js';
-import { NodeCertificates } from '../system/node-certificates.js';
+import { type TransportWorld, transportSuite } from '../harness/conformance/transport.js';
+import { NodeCertificates } from '../harness/processes/node-certificates.js';
 import { until } from './peer-fixtures.js';
 import { secure } from './secure.js';
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Argument, Doc } from '../../web/pages/commands/docs.js';
 import { parse, quote, quoted } from '../../web/pages/commands/line.js';
 import { argumentAt, syntaxOf } from '../../web/pages/commands/syntax.js';
-import { howMany } from '../full.js';
+import { howMany } from '../harness/full.js';
 
 const latin1 = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
 const wordsOf = (line: string) => parse(line).words.map(({ bytes }) => latin1(bytes));

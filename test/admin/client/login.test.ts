@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
 import { ask } from '../../../src/admin/client/ask.js';
 import { loginOf } from '../../../src/admin/client/login.js';
 import { RespSession } from '../../../src/admin/client/resp-session.js';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 
 let node: RealNode;
 beforeAll(async () => {

@@ -26,7 +26,7 @@ import {
 } from '../../../src/admin/local-cluster/node-process.js';
 import { scaleCluster } from '../../../src/admin/local-cluster/scale.js';
 import { clusterCommand } from '../../../src/admin/own-command.js';
-import { waitFor } from '../../system/harness.js';
+import { waitFor } from '../../harness/processes/clusters.js';
 
 let dir: string;
 beforeEach(() => {

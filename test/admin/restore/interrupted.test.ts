@@ -9,9 +9,9 @@ import { firstConfiguration, firstWrite } from '../../../src/node/members/format
 import { StateMachineRestorer } from '../../../src/statemachine/state-machine.js';
 import type { BackupHead } from '../../../src/storage/backup-format.js';
 import type { Rebuild } from '../../../src/storage/rebuild.js';
-import { MemoryDisk } from '../../in-memory/memory-disk.js';
-import { MemoryLogStore } from '../../in-memory/memory-log-store.js';
-import { MemorySnapshotStore } from '../../in-memory/memory-snapshot-store.js';
+import { MemoryDisk } from '../../harness/in-memory/memory-disk.js';
+import { MemoryLogStore } from '../../harness/in-memory/memory-log-store.js';
+import { MemorySnapshotStore } from '../../harness/in-memory/memory-snapshot-store.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 
 const members = ['n1', 'n2', 'n3'].map((id, at) => ({

@@ -4,9 +4,9 @@ import { restoreInto } from '../../../src/admin/restore/restore.js';
 import { readSurvivor } from '../../../src/admin/restore/survivor.js';
 import { definitionText, linksIn } from '../../../src/features/links/link-settings.js';
 import type { BackupHead } from '../../../src/storage/backup-format.js';
-import { MemoryDisk } from '../../in-memory/memory-disk.js';
-import { MemoryLogStore } from '../../in-memory/memory-log-store.js';
-import { MemorySnapshotStore } from '../../in-memory/memory-snapshot-store.js';
+import { MemoryDisk } from '../../harness/in-memory/memory-disk.js';
+import { MemoryLogStore } from '../../harness/in-memory/memory-log-store.js';
+import { MemorySnapshotStore } from '../../harness/in-memory/memory-snapshot-store.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 
 it('a restore pauses all links and keeps the rest of them', async () => {

@@ -11,7 +11,7 @@ import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { typeOfValue } from '../../../src/statemachine/commands/value-types.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { isTree } from '../../../src/statemachine/keyspace/trees/collection.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import { LogMaker } from '../../statemachine/log-maker.js';
 import { Draw } from '../../statemachine/write-samples.js';
 import { type Entry, entriesIn, isGrowing } from './feed-entry.js';

@@ -4,8 +4,8 @@ import type { Redis } from 'ioredis';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { limits } from '../../../src/limits.js';
-import { type ScenarioNode, startCluster, startNode, until } from '../../scenario/index.js';
-import { blockedAt, cutOff } from '../../server/situations.js';
+import { type ScenarioNode, startCluster, startNode, until } from '../../harness/scenario/index.js';
+import { blockedAt, cutOff } from '../../harness/scenario/situations.js';
 import { type Entry, entriesIn, isGrowing } from './feed-entry.js';
 
 let node: ScenarioNode;

@@ -8,8 +8,8 @@ import {
   type ScenarioNode,
   startCluster,
   until,
-} from '../../scenario/index.js';
-import { eventually } from '../../server/situations.js';
+} from '../../harness/scenario/index.js';
+import { eventually } from '../../harness/scenario/situations.js';
 
 let cluster: Cluster;
 /** The node of the clients, and another one. */

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { ChangeRecorder } from '../../../src/features/links/change-recorder.js';
 import { endOf, KeyLog } from '../../../src/features/links/key-log.js';
 import { KeyListeners } from '../../../src/server/pushes/key-listeners.js';
-import { startNode } from '../../scenario/index.js';
+import { startNode } from '../../harness/scenario/index.js';
 
 it('leaves out expired fields, also while another command makes room', async () => {
   const node = await startNode();

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { pass, type ScenarioNode, startNode, until } from '../../scenario/index.js';
+import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
 let eu: ScenarioNode;
 let us: ScenarioNode;

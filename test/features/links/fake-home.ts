@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import type { BatchHead, LinkRequest, Opened } from '../../../src/features/links/link-messages.js';
 import { type Reply, ReplyReader } from '../../../src/resp/reply.js';
-import { scenario } from '../../scenario/index.js';
+import { scenario } from '../../harness/scenario/index.js';
 
 type Value = string | readonly Value[];
 

@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
+import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
 const names = ['eu', 'us', 'ap', 'sa'] as const;
 type Name = (typeof names)[number];

@@ -6,8 +6,8 @@ import * as features from '../../../src/features/features.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
 import type { WriteSpec } from '../../../src/statemachine/command-spec.js';
 import { linkApplySpec, specByName } from '../../../src/statemachine/keyspace-commands.js';
-import { type ScenarioNode, startNode, until } from '../../scenario/index.js';
-import { eventually } from '../../server/situations.js';
+import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
+import { eventually } from '../../harness/scenario/situations.js';
 
 interface Place {
   readonly node: ScenarioNode;

@@ -3,8 +3,14 @@
 import { expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import type { LinkRequest } from '../../../src/features/links/link-messages.js';
-import { howMany } from '../../full.js';
-import { pass, type ScenarioNode, scenario, startNode, until } from '../../scenario/index.js';
+import { howMany } from '../../harness/full.js';
+import {
+  pass,
+  type ScenarioNode,
+  scenario,
+  startNode,
+  until,
+} from '../../harness/scenario/index.js';
 import { FakeHome } from './fake-home.js';
 
 const statusAt = (node: ScenarioNode) => node.use(features.links).linkClients.statuses[0]!;

@@ -4,8 +4,8 @@ import * as features from '../../../src/features/features.js';
 import { LinkChanges } from '../../../src/features/links/link-changes.js';
 import { linkMetrics } from '../../../src/features/links/link-metrics.js';
 import { call } from '../../cmd/call.js';
-import { hostApplications } from '../../scenario/applications.js';
-import { pass, type ScenarioNode, startNode, until } from '../../scenario/index.js';
+import { hostApplications } from '../../harness/scenario/applications.js';
+import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
 type Name = 'eu' | 'us' | 'ap';
 let nodes: Record<Name, ScenarioNode>;

@@ -8,8 +8,8 @@ import {
   type Cluster,
   type ScenarioNode,
   startCluster,
-} from '../../scenario/index.js';
-import { cutOff, missing } from '../../server/situations.js';
+} from '../../harness/scenario/index.js';
+import { cutOff, missing } from '../../harness/scenario/situations.js';
 
 let cluster: Cluster;
 let leader: ScenarioNode;

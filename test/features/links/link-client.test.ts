@@ -9,9 +9,9 @@ import { batchHeadIn } from '../../../src/features/links/link-messages.js';
 import { homesIn, positionOf } from '../../../src/features/links/link-settings.js';
 import { limits } from '../../../src/limits.js';
 import type { Reply } from '../../../src/resp/reply.js';
-import { type ScenarioNode, scenario, startNode } from '../../scenario/index.js';
-import { eventually } from '../../server/situations.js';
-import { useLimits } from '../../sim/profile.js';
+import { type ScenarioNode, scenario, startNode } from '../../harness/scenario/index.js';
+import { eventually } from '../../harness/scenario/situations.js';
+import { useLimits } from '../../harness/sim/profile.js';
 import { FakeHome } from './fake-home.js';
 
 let home: FakeHome;

@@ -6,8 +6,8 @@ import * as features from '../../../src/features/features.js';
 import type { BatchHead, LinkRequest } from '../../../src/features/links/link-messages.js';
 import { NoAnswer } from '../../../src/features/links/link-status.js';
 import { limits } from '../../../src/limits.js';
-import { pass, type ScenarioNode, startNode, until } from '../../scenario/index.js';
-import { countWrites, eventually } from '../../server/situations.js';
+import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
+import { countWrites, eventually } from '../../harness/scenario/situations.js';
 
 let node: ScenarioNode;
 let redis: Redis;

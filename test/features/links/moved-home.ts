@@ -1,6 +1,6 @@
 /** A prefix whose home is another cluster, without that cluster. */
 import type { LinkRequest } from '../../../src/features/links/link-messages.js';
-import type { TestNode } from '../../scenario/index.js';
+import type { TestNode } from '../../harness/scenario/index.js';
 
 /** The cluster `eu` reads from this one, and reports that it has become the home of the prefix. */
 export async function moveHome(node: TestNode, prefix: string): Promise<void> {

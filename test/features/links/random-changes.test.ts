@@ -7,9 +7,9 @@ import type { Redis } from 'ioredis';
 import { beforeAll, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { Prng } from '../../../src/statemachine/prng.js';
-import { howMany } from '../../full.js';
-import { type ScenarioNode, startNode } from '../../scenario/index.js';
-import { eventually } from '../../server/situations.js';
+import { howMany } from '../../harness/full.js';
+import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
+import { eventually } from '../../harness/scenario/situations.js';
 import { containerText, documentWrites } from '../../statemachine/json-samples.js';
 
 let home: ScenarioNode;

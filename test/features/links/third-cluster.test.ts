@@ -2,7 +2,13 @@
 
 import { expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { pass, type ScenarioNode, scenario, startNode, until } from '../../scenario/index.js';
+import {
+  pass,
+  type ScenarioNode,
+  scenario,
+  startNode,
+  until,
+} from '../../harness/scenario/index.js';
 
 const statusOf = (node: ScenarioNode, link: string) =>
   node.use(features.links).linkClients.statuses.find(({ name }) => name === link);

@@ -10,9 +10,9 @@ import {
   type ScenarioNode,
   startCluster,
   until,
-} from '../../scenario/index.js';
-import { blockedAt, cutOff } from '../../server/situations.js';
-import { useLimits } from '../../sim/profile.js';
+} from '../../harness/scenario/index.js';
+import { blockedAt, cutOff } from '../../harness/scenario/situations.js';
+import { useLimits } from '../../harness/sim/profile.js';
 
 let cluster: Cluster;
 let leader: ScenarioNode;

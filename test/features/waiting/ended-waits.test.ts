@@ -4,8 +4,15 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import type { WaitChanges } from '../../../src/features/waiting/messages.js';
 import { limits } from '../../../src/limits.js';
-import { type Cluster, encode, now, pass, startCluster, until } from '../../scenario/index.js';
-import { blockedAt, cutOff } from '../../server/situations.js';
+import {
+  type Cluster,
+  encode,
+  now,
+  pass,
+  startCluster,
+  until,
+} from '../../harness/scenario/index.js';
+import { blockedAt, cutOff } from '../../harness/scenario/situations.js';
 
 let cluster: Cluster;
 beforeEach(async () => {

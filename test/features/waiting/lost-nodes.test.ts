@@ -6,7 +6,7 @@ import { waitingClients } from '../../../src/features/waiting/messages.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
 import { noAttempt } from '../../../src/statemachine/handed-out/hand-out-commands.js';
 import { handOutSpec } from '../../../src/statemachine/keyspace-commands.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import {
   type Client,
   type Cluster,
@@ -15,8 +15,8 @@ import {
   type ScenarioNode,
   startCluster,
   until,
-} from '../../scenario/index.js';
-import { blockedAt, cutOff, startMixed } from '../../server/situations.js';
+} from '../../harness/scenario/index.js';
+import { blockedAt, cutOff, startMixed } from '../../harness/scenario/situations.js';
 
 let cluster: Cluster;
 let leader: ScenarioNode;

@@ -1,7 +1,7 @@
 /** A command with several keys takes from the first one that has elements. */
 import { describe, expect, it } from 'vitest';
-import { type Cluster, pass, startCluster } from '../../scenario/index.js';
-import { startMixed } from '../../server/situations.js';
+import { type Cluster, pass, startCluster } from '../../harness/scenario/index.js';
+import { startMixed } from '../../harness/scenario/situations.js';
 
 const words = (line: string) => line.split(' ');
 

@@ -1,8 +1,8 @@
 /** A node that stops gives workers the time to record their jobs, and to move them. */
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { startCluster, startNode, until } from '../../scenario/index.js';
-import { blockedAt, pendingAt } from '../../server/situations.js';
+import { startCluster, startNode, until } from '../../harness/scenario/index.js';
+import { blockedAt, pendingAt } from '../../harness/scenario/situations.js';
 
 it('ends the connections that wait for jobs before the others', async () => {
   const node = await startNode();

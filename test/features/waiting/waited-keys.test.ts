@@ -2,10 +2,10 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import type { RespPipe } from '../../conformance/resp-pipe.js';
-import { pass, type ScenarioNode, startNode, until } from '../../scenario/index.js';
-import { ask } from '../../scenario/users.js';
-import { countWrites, restartWith, startMixed } from '../../server/situations.js';
+import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
+import { countWrites, restartWith, startMixed } from '../../harness/scenario/situations.js';
+import { ask } from '../../harness/scenario/users.js';
 
 let node: ScenarioNode;
 let client: RespPipe;

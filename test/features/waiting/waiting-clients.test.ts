@@ -9,7 +9,6 @@ import {
 import { LogWriter } from '../../../src/group/log-writer.js';
 import { limits } from '../../../src/limits.js';
 import { handOutSpec, settleSpec } from '../../../src/statemachine/keyspace-commands.js';
-import { plainOrigin } from '../../node/plain-origin.js';
 import {
   type Client,
   encode,
@@ -18,8 +17,9 @@ import {
   startNode,
   until,
   waitFor,
-} from '../../scenario/index.js';
-import { blockedAt, eventually } from '../../server/situations.js';
+} from '../../harness/scenario/index.js';
+import { blockedAt, eventually } from '../../harness/scenario/situations.js';
+import { plainOrigin } from '../../node/plain-origin.js';
 import { moveHome } from '../links/moved-home.js';
 
 let node: ScenarioNode;

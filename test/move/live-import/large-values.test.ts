@@ -5,7 +5,7 @@ import { Changes } from '../../../src/move/source/changes.js';
 import { CommandKeys } from '../../../src/move/source/command-keys.js';
 import type { Offsets } from '../../../src/move/source/steps.js';
 import { commandOf } from '../../../src/resp/words.js';
-import { pass, startNode } from '../../scenario/index.js';
+import { pass, startNode } from '../../harness/scenario/index.js';
 
 const scope = { databases: [0], databaseOf: (database: number) => database, isWanted: () => true };
 

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect } from 'vitest';
 import { RdbError, RdbReader, type RdbRecord } from '../../../src/move/rdb/rdb-reader.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 
 /** Reads a file in pieces and returns its records, the error, and the memory that was used. */
 export function read(file: Buffer, pieceBytes: number) {

@@ -13,7 +13,7 @@ import { keyTexts } from '../../../src/statemachine/key-arguments.js';
 import { execSpec } from '../../../src/statemachine/keyspace-commands.js';
 import type { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { TransactionBuilder, watchVersion } from '../../../src/statemachine/transaction.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 import { Draw, writeSamples } from '../../statemachine/write-samples.js';

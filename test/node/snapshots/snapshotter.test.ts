@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { limits } from '../../../src/limits.js';
 import { Snapshotter } from '../../../src/node/snapshots/snapshotter.js';
 import type { StateView } from '../../../src/statemachine/state-machine.js';
-import { MemoryDisk } from '../../in-memory/memory-disk.js';
-import { MemorySnapshotStore } from '../../in-memory/memory-snapshot-store.js';
+import { MemoryDisk } from '../../harness/in-memory/memory-disk.js';
+import { MemorySnapshotStore } from '../../harness/in-memory/memory-snapshot-store.js';
 import { restoredLog, three } from '../../raft/support.js';
 import { DriverWorld, settle } from '../consensus/fake-drives.js';
 

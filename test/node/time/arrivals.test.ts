@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../../src/limits.js';
 import { Arrivals } from '../../../src/node/time/arrivals.js';
-import { append, range } from '../../conformance/log-store.js';
+import { append, range } from '../../harness/conformance/log-store.js';
 
 describe('Arrivals', () => {
   it('tells when the write that brought an entry came', () => {

@@ -1,7 +1,7 @@
 /** Commands that arrive before their node knows the newest users. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { pass, startCluster, startNode } from '../../scenario/index.js';
-import { useLimits } from '../../sim/profile.js';
+import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
+import { useLimits } from '../../harness/sim/profile.js';
 
 const script = ['EVAL_RO', "return redis.call('GET', 'secret')", '0'];
 const changing = new Error('TRYAGAIN users are being changed; the command was not executed');

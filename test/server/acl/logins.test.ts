@@ -1,10 +1,10 @@
 /** Authentication with the default user's password from the settings. */
 import { describe, expect, it } from 'vitest';
 import { hashPassword } from '../../../src/server/acl/passwords.js';
-import type { RespPipe } from '../../conformance/resp-pipe.js';
-import { type Given, type ScenarioNode, startNode } from '../../scenario/index.js';
-import { ask } from '../../scenario/users.js';
-import { restartWith } from '../situations.js';
+import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { type Given, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
+import { restartWith } from '../../harness/scenario/situations.js';
+import { ask } from '../../harness/scenario/users.js';
 
 let node: ScenarioNode;
 let admin: RespPipe;

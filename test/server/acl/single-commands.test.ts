@@ -1,8 +1,8 @@
 /** The right to one command suffices to run it, in whatever way the node executes it. */
 import { beforeAll, expect, it } from 'vitest';
-import type { RespPipe } from '../../conformance/resp-pipe.js';
-import { type ScenarioNode, startNode } from '../../scenario/index.js';
-import { ask, logIn } from '../../scenario/users.js';
+import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
+import { ask, logIn } from '../../harness/scenario/users.js';
 
 let node: ScenarioNode;
 let admin: RespPipe;

@@ -1,8 +1,8 @@
 /** The keys that SORT names in its options, and those that its patterns read. */
 import { beforeAll, expect, it } from 'vitest';
-import type { RespPipe } from '../../conformance/resp-pipe.js';
-import { type ScenarioNode, startNode } from '../../scenario/index.js';
-import { ask, logIn } from '../../scenario/users.js';
+import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
+import { ask, logIn } from '../../harness/scenario/users.js';
 
 let node: ScenarioNode;
 let admin: RespPipe;

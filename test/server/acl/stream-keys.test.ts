@@ -1,11 +1,11 @@
 /** A group or a consumer may be called like the option STREAMS of XREADGROUP. */
 
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { RespPipe } from '../../conformance/resp-pipe.js';
 import { moveHome } from '../../features/links/moved-home.js';
-import { type ScenarioNode, startCluster, until } from '../../scenario/index.js';
-import { ask, logIn, plain } from '../../scenario/users.js';
-import { blockedAt } from '../situations.js';
+import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { type ScenarioNode, startCluster, until } from '../../harness/scenario/index.js';
+import { blockedAt } from '../../harness/scenario/situations.js';
+import { ask, logIn, plain } from '../../harness/scenario/users.js';
 
 let node: ScenarioNode;
 let admin: RespPipe;

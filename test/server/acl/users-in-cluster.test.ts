@@ -1,7 +1,7 @@
 /** Users at a node that does not lead: while they change elsewhere, after a start, or cut off. */
 
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import type { RespPipe } from '../../conformance/resp-pipe.js';
+import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
 import {
   type Cluster,
   pass,
@@ -9,9 +9,15 @@ import {
   startCluster,
   startNode,
   until,
-} from '../../scenario/index.js';
-import { ask, logIn } from '../../scenario/users.js';
-import { clientsOf, cutOff, missing, parkedAt, restartLoading } from '../situations.js';
+} from '../../harness/scenario/index.js';
+import {
+  clientsOf,
+  cutOff,
+  missing,
+  parkedAt,
+  restartLoading,
+} from '../../harness/scenario/situations.js';
+import { ask, logIn } from '../../harness/scenario/users.js';
 
 let cluster: Cluster;
 /** The follower with the clients. */

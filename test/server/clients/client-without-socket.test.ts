@@ -6,9 +6,9 @@ import { beforeEach, expect, it } from 'vitest';
 import type { Args } from '../../../src/resp/args.js';
 import type { ClientLink } from '../../../src/server/clients/client.js';
 import type { Server } from '../../../src/server/server.js';
-import { type ScenarioNode, startCluster, startNode, until } from '../../scenario/index.js';
+import { type ScenarioNode, startCluster, startNode, until } from '../../harness/scenario/index.js';
+import { cutOff } from '../../harness/scenario/situations.js';
 import { argsOf } from '../../statemachine/words.js';
-import { cutOff } from '../situations.js';
 
 class PlainLink implements ClientLink {
   readonly client;

@@ -8,7 +8,7 @@ import {
   pass,
   type ScenarioNode,
   startCluster,
-} from '../../scenario/index.js';
+} from '../../harness/scenario/index.js';
 
 const moved = '-MOVED 7629 127.0.0.1:7002\r\n';
 let cluster: Cluster;

@@ -14,8 +14,8 @@ import {
   type ScenarioNode,
   startCluster,
   until,
-} from '../../scenario/index.js';
-import { blockedAt } from '../situations.js';
+} from '../../harness/scenario/index.js';
+import { blockedAt } from '../../harness/scenario/situations.js';
 
 let cluster: Cluster;
 let node: ScenarioNode;

@@ -1,7 +1,7 @@
 /** Keyspace notifications: their contents, their receivers, and their order relative to replies. */
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { readReply } from '../../conformance/resp-pipe.js';
-import { type Client, type ScenarioNode, startNode } from '../../scenario/index.js';
+import { readReply } from '../../harness/conformance/resp-pipe.js';
+import { type Client, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 
 let node: ScenarioNode;
 let client: Client;

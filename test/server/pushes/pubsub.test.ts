@@ -7,8 +7,8 @@ import {
   startCluster,
   startNode,
   until,
-} from '../../scenario/index.js';
-import { pendingAt } from '../situations.js';
+} from '../../harness/scenario/index.js';
+import { pendingAt } from '../../harness/scenario/situations.js';
 
 let node: ScenarioNode;
 

@@ -9,8 +9,8 @@ import {
   startCluster,
   startNode,
   until,
-} from '../../scenario/index.js';
-import { blockedAt } from '../situations.js';
+} from '../../harness/scenario/index.js';
+import { blockedAt } from '../../harness/scenario/situations.js';
 
 let node: ScenarioNode;
 beforeEach(async () => {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { slotOf } from '../../../src/group/crc16.js';
 import { limits } from '../../../src/limits.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import {
   type Client,
   encode,
@@ -10,8 +10,8 @@ import {
   scenario,
   startNode,
   until,
-} from '../../scenario/index.js';
-import { clientsOf, eventually, pendingAt } from '../situations.js';
+} from '../../harness/scenario/index.js';
+import { clientsOf, eventually, pendingAt } from '../../harness/scenario/situations.js';
 
 let node: ScenarioNode;
 

@@ -1,9 +1,9 @@
 /** Planned changes under the load of a redis-py that follows MOVING. */
 import { afterEach, expect, it } from 'vitest';
-import { CountingClients } from '../../clients/counting-clients.js';
-import { redisPyStock } from '../../clients/redis-py-kinds.js';
-import { throughRestarts } from '../../system/elections.js';
-import { TestCluster, waitFor } from '../../system/harness.js';
+import { CountingClients } from '../../harness/clients/counting-clients.js';
+import { redisPyStock } from '../../harness/clients/redis-py-kinds.js';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { throughRestarts } from '../../harness/processes/elections.js';
 
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());

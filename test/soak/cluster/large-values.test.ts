@@ -2,8 +2,8 @@
 import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Crc64 } from '../../../src/statemachine/bytes/crc64.js';
-import { RespPipe } from '../../conformance/resp-pipe.js';
-import { defaultElections, TestCluster } from '../../system/harness.js';
+import { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { defaultElections, TestCluster } from '../../harness/processes/clusters.js';
 
 const MiB = 1024 * 1024;
 

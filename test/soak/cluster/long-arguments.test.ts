@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
-import { defaultElections, TestCluster, waitFor } from '../../system/harness.js';
+import { defaultElections, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 
 let cluster: TestCluster;
 let leader: string;

@@ -4,8 +4,8 @@
  */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { deletesAll } from '../../../bench/long-commands.js';
-import { type Reply, RespPipe } from '../../conformance/resp-pipe.js';
-import { defaultElections, TestCluster } from '../../system/harness.js';
+import { type Reply, RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { defaultElections, TestCluster } from '../../harness/processes/clusters.js';
 
 const many = 100_000;
 const keys = Array.from({ length: many }, (_, at) => `key:${at}`);

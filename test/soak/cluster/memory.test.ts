@@ -1,7 +1,7 @@
 /** The process and the backup of a real node shrink with its keys, within two minutes. */
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished } from 'vitest';
-import { TestCluster, waitFor } from '../../system/harness.js';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 
 const MiB = 1024 * 1024;
 const withinMs = 120_000;

@@ -3,8 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
 import { judge } from '../../../jepsen-lite/judge.js';
 import { Recorder } from '../../../jepsen-lite/recorder.js';
-import { type TestCluster, waitFor } from '../../system/harness.js';
-import { VersionedCluster } from '../../system/upgrade/versions.js';
+import { type TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { VersionedCluster } from '../../system/cluster/upgrade/versions.js';
 
 let cluster: VersionedCluster;
 afterEach(() => cluster.nodes.destroy());

@@ -1,8 +1,8 @@
 /** The relays read who is calling, which TLS hides, so this needs a real network for each node. */
 import { expect, it, onTestFinished } from 'vitest';
+import { NodeCertificates } from '../../harness/processes/node-certificates.js';
+import { needs } from '../../harness/processes/tools.js';
 import { run, usualRound } from '../../system/jepsen-lite/rounds.js';
-import { NodeCertificates } from '../../system/node-certificates.js';
-import { needs } from '../../system/tools.js';
 
 it('a round with TLS between the nodes finds nothing', async () => {
   needs('root', 'ip');

@@ -1,7 +1,7 @@
 /** The cache of a redis-py that is newer than Debian's. */
 import { expect, it, onTestFinished } from 'vitest';
-import { redisPyCached } from '../../clients/redis-py-kinds.js';
-import { startRealNode } from '../../scenario/real-node.js';
+import { redisPyCached } from '../../harness/clients/redis-py-kinds.js';
+import { startRealNode } from '../../harness/scenario/real-node.js';
 
 it('redis-py caches values until they change', async () => {
   const node = await startRealNode();

@@ -8,7 +8,7 @@ import { Steps } from '../../../src/statemachine/keyspace/compaction/steps.js';
 import { Int, SIZE_CLASSES } from '../../../src/statemachine/keyspace/header.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { BLOCK_BYTES_MAX } from '../../../src/statemachine/keyspace/size-classes.js';
-import { tinyPages } from '../../sim/tiny-pages.js';
+import { tinyPages } from '../../harness/sim/tiny-pages.js';
 import { type CommandMachine, restored } from '../command-machine.js';
 import { drain, stringsOf } from '../long-replies.js';
 import { argsOf, specOf } from '../words.js';

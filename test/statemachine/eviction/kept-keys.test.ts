@@ -6,7 +6,7 @@ import { encodeLevel, encodeSettings } from '../../../src/statemachine/batch-for
 import type { PolicyName } from '../../../src/statemachine/eviction/eviction.js';
 import { ABSENT } from '../../../src/statemachine/keyspace/keyspace-view.js';
 import { handOutSpec, keepSpec } from '../../../src/statemachine/keyspace-commands.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import { CommandMachine, restored } from '../command-machine.js';
 import { random } from '../keyspace-helpers.js';
 import { argsOf } from '../words.js';

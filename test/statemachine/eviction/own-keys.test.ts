@@ -4,7 +4,7 @@ import { limits } from '../../../src/limits.js';
 import { encodePulse, encodeSettings } from '../../../src/statemachine/batch-format.js';
 import { handOutSpec } from '../../../src/statemachine/keyspace-commands.js';
 import { TransactionBuilder } from '../../../src/statemachine/transaction.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import { CommandMachine, restored } from '../command-machine.js';
 import { random } from '../keyspace-helpers.js';
 import { argsOf, specOf } from '../words.js';

@@ -5,7 +5,7 @@ import { limits } from '../../../src/limits.js';
 import type { PolicyName, Previewed } from '../../../src/statemachine/eviction/eviction.js';
 import { hashBytes } from '../../../src/statemachine/keyspace/key-hash.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import { ascii, find, keyText, put, random, snapshot } from '../keyspace-helpers.js';
 
 const FAR = 10 ** 9;

@@ -10,8 +10,8 @@ import { encodeWallClock } from '../../../src/statemachine/batch-format.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import type { KeyspaceState } from '../../../src/statemachine/keyspace/keyspace-state.js';
 import { ABSENT } from '../../../src/statemachine/keyspace/keyspace-view.js';
-import { howMany } from '../../full.js';
-import { useLimits } from '../../sim/profile.js';
+import { howMany } from '../../harness/full.js';
+import { useLimits } from '../../harness/sim/profile.js';
 import { CommandMachine } from '../command-machine.js';
 import { random } from '../keyspace-helpers.js';
 

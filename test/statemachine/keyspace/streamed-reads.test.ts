@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import type { HeldValue, KeyWalk } from '../../../src/statemachine/keyspace/streamed-reads.js';
 import { Prng } from '../../../src/statemachine/prng.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import { CommandMachine } from '../command-machine.js';
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');

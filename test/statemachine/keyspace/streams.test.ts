@@ -14,7 +14,7 @@ import {
   writeId,
 } from '../../../src/statemachine/keyspace/trees/stream-ids.js';
 import { StreamItems } from '../../../src/statemachine/keyspace/trees/stream-items.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 
 const bytesOf = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');

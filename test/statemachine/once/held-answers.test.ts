@@ -4,7 +4,7 @@ import { limits } from '../../../src/limits.js';
 import { execSpec, handOutSpec } from '../../../src/statemachine/keyspace-commands.js';
 import { openSessionSpec } from '../../../src/statemachine/once/open-session.js';
 import { TransactionBuilder } from '../../../src/statemachine/transaction.js';
-import { useLimits } from '../../sim/profile.js';
+import { useLimits } from '../../harness/sim/profile.js';
 import { CommandMachine, restored } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 

@@ -4,7 +4,7 @@ import { limits } from '../../../src/limits.js';
 import type { PolicyName } from '../../../src/statemachine/eviction/eviction.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { KeyspaceRestorer } from '../../../src/statemachine/snapshots/keyspace-restorer.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import {
   contents,
   find,

@@ -2,7 +2,7 @@
 import { createClient } from 'redis';
 import { connect, nearCache, replica } from 'tgcache';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { RedisProcess } from '../../conformance/redis-process.js';
+import { RedisProcess } from '../../harness/conformance/redis-process.js';
 
 let redis: RedisProcess;
 let url: string;

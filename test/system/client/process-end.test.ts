@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { compiled } from '../../../jepsen-lite/node-cluster.js';
-import { TestCluster } from '../harness.js';
+import { TestCluster } from '../../harness/processes/clusters.js';
 
 const run = promisify(execFile);
 let cluster: TestCluster;

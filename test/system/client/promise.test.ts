@@ -17,7 +17,7 @@ import { runPhase } from '../../../jepsen-lite/phase.js';
 import { type Rig, startRig } from '../../../jepsen-lite/rig.js';
 import type { MakeWorkload } from '../../../jepsen-lite/workload.js';
 import { Prng } from '../../../src/statemachine/prng.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 
 let rig: Rig;
 beforeAll(async () => {

@@ -4,7 +4,7 @@ import { createClient } from 'redis';
 import { connect, nearCache, type RedisClient, replica } from 'tgcache';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { waitFor } from '../harness.js';
+import { waitFor } from '../../harness/processes/clusters.js';
 
 let cluster: LocalCluster;
 const closers: (() => unknown)[] = [];

@@ -14,7 +14,7 @@ import { applyLog } from '../../../src/admin/restore/survivor.js';
 import { connect, nearCache, replica } from '../../../src/client/index.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
-import { program, TestCluster, waitFor } from '../harness.js';
+import { program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 
 let cluster: TestCluster;
 let dir: string;

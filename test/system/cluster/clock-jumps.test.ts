@@ -5,8 +5,8 @@ import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Clocks } from '../../../jepsen-lite/nemesis.js';
 import { compiled } from '../../../jepsen-lite/node-cluster.js';
-import { TestCluster, waitFor } from '../harness.js';
-import { Writers } from '../writers.js';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { Writers } from '../../harness/processes/writers.js';
 
 const hourMs = 3_600_000;
 const ids = ['n1', 'n2', 'n3'];

@@ -2,11 +2,11 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { RespPipe } from '../../conformance/resp-pipe.js';
-import { howMany } from '../../full.js';
+import { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { howMany } from '../../harness/full.js';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { missing, Writers } from '../../harness/processes/writers.js';
 import { generator } from '../../raft/support.js';
-import { TestCluster, waitFor } from '../harness.js';
-import { missing, Writers } from '../writers.js';
 
 const kills = howMany(10, 50);
 /** No machine may need longer from the start of a process until it follows or leads. */

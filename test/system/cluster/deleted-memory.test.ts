@@ -3,10 +3,10 @@
  * the processes stay small. ../statemachine/deleted-memory.test.ts does it without nodes.
  */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RespPipe } from '../../conformance/resp-pipe.js';
-import { howMany } from '../../full.js';
+import { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { howMany } from '../../harness/full.js';
+import { TestCluster } from '../../harness/processes/clusters.js';
 import { largeChanges } from '../../statemachine/large-changes.js';
-import { TestCluster } from '../harness.js';
 
 const MiB = 1024 * 1024;
 const maxmemoryMb = 128;

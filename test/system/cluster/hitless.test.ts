@@ -1,8 +1,8 @@
 /** A restart of all nodes on real sockets. test/cluster has the other planned changes. */
 import { afterEach, expect, it } from 'vitest';
-import { CountingClients, ioredis, nodeRedis } from '../../clients/counting-clients.js';
-import { throughRestarts } from '../elections.js';
-import { TestCluster, waitFor } from '../harness.js';
+import { CountingClients, ioredis, nodeRedis } from '../../harness/clients/counting-clients.js';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { throughRestarts } from '../../harness/processes/elections.js';
 
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { howMany } from '../../full.js';
-import { TestCluster, waitFor } from '../harness.js';
-import { PlainClient } from '../plain-client.js';
+import { howMany } from '../../harness/full.js';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { PlainClient } from '../../harness/processes/plain-client.js';
 
 let cluster: TestCluster;
 beforeAll(async () => {

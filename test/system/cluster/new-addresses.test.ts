@@ -1,6 +1,6 @@
 /** Nodes that come back with their data under other addresses, as pods do. */
 import { afterEach, expect, it } from 'vitest';
-import { TestCluster, waitFor } from '../harness.js';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());

@@ -1,6 +1,6 @@
 /** Nodes of a cluster with a secret let in only those that know it. */
 import { afterEach, describe, expect, it } from 'vitest';
-import { TestCluster, waitFor } from '../harness.js';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 
 const secret = 'a secret of the cluster';
 let cluster: TestCluster;

@@ -6,14 +6,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { CommandGenerator } from '../../conformance/command-generator.js';
-import { RedisProcess } from '../../conformance/redis-process.js';
-import { type Command, RespPipe } from '../../conformance/resp-pipe.js';
-import { expectSameKeys } from '../../conformance/same-keys.js';
-import { howMany } from '../../full.js';
+import { CommandGenerator } from '../../harness/conformance/command-generator.js';
+import { RedisProcess } from '../../harness/conformance/redis-process.js';
+import { type Command, RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { expectSameKeys } from '../../harness/conformance/same-keys.js';
+import { howMany } from '../../harness/full.js';
+import { freePorts, program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { needs } from '../../harness/processes/tools.js';
 import { random } from '../../statemachine/keyspace-helpers.js';
-import { freePorts, program, TestCluster, waitFor } from '../harness.js';
-import { needs } from '../tools.js';
 
 /** Commands of each writer, and the number of leaders that are killed meanwhile. */
 const commands = howMany(300, 40_000);

@@ -4,10 +4,10 @@ import { Links } from '../../../jepsen-lite/links.js';
 import { Relay } from '../../../jepsen-lite/relay.js';
 import { limits } from '../../../src/limits.js';
 import { Prng } from '../../../src/statemachine/prng.js';
-import { howMany } from '../../full.js';
-import { freePorts, TestCluster, waitFor } from '../harness.js';
-import type { PlainClient } from '../plain-client.js';
-import { clientOf } from '../writers.js';
+import { howMany } from '../../harness/full.js';
+import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import type { PlainClient } from '../../harness/processes/plain-client.js';
+import { clientOf } from '../../harness/processes/writers.js';
 
 const mib = 1024 * 1024;
 const value = 'x'.repeat(100_000);

@@ -1,9 +1,9 @@
 /** Real nodes change from plain text to TLS under load, and then send nothing readable. */
 import { connect } from 'tgcache';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TestCluster, waitFor } from '../harness.js';
-import { NodeCertificates } from '../node-certificates.js';
-import { Recorder } from '../recorder.js';
+import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { NodeCertificates } from '../../harness/processes/node-certificates.js';
+import { Recorder } from '../../harness/processes/recorder.js';
 
 type Mode = 'no' | 'optional' | 'yes';
 const ids = ['n1', 'n2', 'n3'];

@@ -19,10 +19,10 @@ import {
 } from 'vitest';
 import { settingsTable } from '../../../src/settings/settings-table.js';
 import { call } from '../../cmd/call.js';
-import { startRealNode } from '../../scenario/real-node.js';
-import { logIn } from '../../scenario/users.js';
-import { freeBasePort, freePorts, program, waitFor } from '../harness.js';
-import { needs } from '../tools.js';
+import { freeBasePort, freePorts, program, waitFor } from '../../harness/processes/clusters.js';
+import { needs } from '../../harness/processes/tools.js';
+import { startRealNode } from '../../harness/scenario/real-node.js';
+import { logIn } from '../../harness/scenario/users.js';
 
 const home = process.cwd();
 const dirs: string[] = [];

@@ -20,11 +20,11 @@ import path from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
-import { append, range } from '../../conformance/log-store.js';
+import { append, range } from '../../harness/conformance/log-store.js';
+import { freePorts, program, waitFor } from '../../harness/processes/clusters.js';
+import { needs } from '../../harness/processes/tools.js';
 import { layouts } from '../../storage/layouts.js';
 import { contentsOf } from '../../storage/unchanged.js';
-import { freePorts, program, waitFor } from '../harness.js';
-import { needs } from '../tools.js';
 
 /** A small disk of its own, seen by one process and gone with it. */
 const namespace = ['unshare', '--map-root-user', '--mount', 'bash', '-c'] as const;

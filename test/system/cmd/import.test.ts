@@ -8,12 +8,12 @@ import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { call } from '../../cmd/call.js';
-import type { RespPipe } from '../../conformance/resp-pipe.js';
+import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { freePorts, waitFor } from '../../harness/processes/clusters.js';
+import { withoutLeader } from '../../harness/processes/no-leader.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
+import { ask } from '../../harness/scenario/users.js';
 import { database, expiry, moduleValue, rdb, string, text } from '../../move/rdb/made-files.js';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
-import { ask } from '../../scenario/users.js';
-import { freePorts, waitFor } from '../harness.js';
-import { withoutLeader } from '../no-leader.js';
 
 let node: RealNode;
 let admin: RespPipe;

@@ -6,8 +6,8 @@ import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { freePorts, program, waitFor } from '../harness.js';
-import { needs } from '../tools.js';
+import { freePorts, program, waitFor } from '../../harness/processes/clusters.js';
+import { needs } from '../../harness/processes/tools.js';
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-files-'));
 const ends: (() => void)[] = [];

@@ -6,8 +6,8 @@ import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { LocalCluster } from '../../../src/admin/local-cluster/local-cluster.js';
-import { freeBasePort, program } from '../harness.js';
-import { PlainClient } from '../plain-client.js';
+import { freeBasePort, program } from '../../harness/processes/clusters.js';
+import { PlainClient } from '../../harness/processes/plain-client.js';
 
 let dir: string;
 let basePort: number;

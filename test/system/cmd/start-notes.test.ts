@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { RespPipe } from '../../conformance/resp-pipe.js';
-import { freePorts, program, waitFor } from '../harness.js';
+import { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { freePorts, program, waitFor } from '../../harness/processes/clusters.js';
 
 it('a node in a pod starts, and logs its addresses and the values of its settings', async () => {
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-notes-'));

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { call } from '../../cmd/call.js';
-import { freeBasePort, program, TestCluster } from '../harness.js';
+import { freeBasePort, program, TestCluster } from '../../harness/processes/clusters.js';
 
 let dir: string;
 let basePort: number;

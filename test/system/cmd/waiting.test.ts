@@ -7,7 +7,7 @@ import type { NodeStatus } from '../../../src/admin/client/status.js';
 import { writeClusterFile } from '../../../src/admin/local-cluster/cluster-file.js';
 import { LocalCluster } from '../../../src/admin/local-cluster/local-cluster.js';
 import { StartProgress } from '../../../src/admin/local-cluster/start-progress.js';
-import { freePorts } from '../harness.js';
+import { freePorts } from '../../harness/processes/clusters.js';
 
 const nothing = { leader: null, term: 0, commit: 0, lag: 0, keys: 0, memory: 0, clients: 1 };
 const idle = {

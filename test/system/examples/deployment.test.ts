@@ -20,9 +20,9 @@ import { ask } from '../../../src/admin/client/ask.js';
 import { parseInfo } from '../../../src/admin/client/info.js';
 import { nodeConfig } from '../../../src/settings/node-config.js';
 import { readEnvironment } from '../../../src/settings/sources.js';
+import { freeBasePort, program, waitFor } from '../../harness/processes/clusters.js';
+import { needs } from '../../harness/processes/tools.js';
 import { makeAuthority } from '../../net/certificates.js';
-import { freeBasePort, program, waitFor } from '../harness.js';
-import { needs } from '../tools.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const examples = path.join(root, 'examples');

@@ -6,8 +6,8 @@ import { connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePorts, waitFor } from '../harness.js';
-import { needs } from '../tools.js';
+import { freePorts, waitFor } from '../../harness/processes/clusters.js';
+import { needs } from '../../harness/processes/tools.js';
 
 /** Answers the checks of HAProxy, except for the next `ignored` ones, and echoes anything else. */
 async function startServer(port: number) {

@@ -19,8 +19,8 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freeBasePort, waitFor } from '../harness.js';
-import { needs } from '../tools.js';
+import { freeBasePort, waitFor } from '../../harness/processes/clusters.js';
+import { needs } from '../../harness/processes/tools.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const readPage = (name: string) => readFileSync(path.join(root, name), 'utf8');

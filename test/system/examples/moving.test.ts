@@ -6,11 +6,11 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { TypedPage } from '../../examples/typed-page.js';
-import { freePorts, program, TestCluster, waitFor } from '../harness.js';
+import { TypedPage } from '../../docs/typed-page.js';
+import { freePorts, program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
+import { needs } from '../../harness/processes/tools.js';
 import { RunningCommand } from '../move/running-command.js';
 import { Side, startServer } from '../move/servers.js';
-import { needs } from '../tools.js';
 
 const page = TypedPage.read('docs/moving.md');
 /** Maps each port that the page names to the one of this test. */

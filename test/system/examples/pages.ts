@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
 import { freePorts } from '../../../src/testing/ports.js';
-import { waitFor } from '../harness.js';
+import { waitFor } from '../../harness/processes/clusters.js';
 
 const examples = fileURLToPath(new URL('../../../examples/', import.meta.url));
 

@@ -23,9 +23,9 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { blocksOf, commandsOf, TypedPage } from '../../examples/typed-page.js';
-import { freeBasePort, freePorts, program, waitFor } from '../harness.js';
-import { needs } from '../tools.js';
+import { blocksOf, commandsOf, TypedPage } from '../../docs/typed-page.js';
+import { freeBasePort, freePorts, program, waitFor } from '../../harness/processes/clusters.js';
+import { needs } from '../../harness/processes/tools.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const page = readFileSync(path.join(root, 'docs/production.md'), 'utf8');

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { program, TestCluster } from '../harness.js';
+import { program, TestCluster } from '../../harness/processes/clusters.js';
 
 const page = readFileSync(new URL('../../../docs/regions.md', import.meta.url), 'utf8');
 const commands = [...page.matchAll(/^tgcache-node (link .*)$/gm)].map(([, words]) => words!);

@@ -6,10 +6,10 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { freeBasePort, freePorts, program, waitFor } from '../harness.js';
-import { PlainClient } from '../plain-client.js';
-import { needs } from '../tools.js';
-import { missingAt, Writers } from '../writers.js';
+import { freeBasePort, freePorts, program, waitFor } from '../../harness/processes/clusters.js';
+import { PlainClient } from '../../harness/processes/plain-client.js';
+import { needs } from '../../harness/processes/tools.js';
+import { missingAt, Writers } from '../../harness/processes/writers.js';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const example = 'examples/twemproxy';

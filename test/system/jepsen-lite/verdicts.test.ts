@@ -3,8 +3,8 @@
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
 import { check, defaultBounds } from '../../../jepsen-lite/check.js';
 import { parseHistory } from '../../../jepsen-lite/history.js';
+import { needsShared, readShared, sharedTable } from '../../harness/processes/shared-data.js';
 import { firstWrongReturn } from '../../jepsen-lite/brute-force.js';
-import { needsShared, readShared, sharedTable } from '../shared-data.js';
 
 const table = 'histories/VERDICTS.tsv';
 const published = sharedTable(table) as [string, string][];

@@ -1,6 +1,6 @@
 /** Generates what a server holds: things that tgcache takes, and those that it cannot take. */
 import { createHash } from 'node:crypto';
-import type { Command } from '../../conformance/resp-pipe.js';
+import type { Command } from '../../harness/conformance/resp-pipe.js';
 import type { Version } from './servers.js';
 
 type Below = (max: number) => number;

@@ -3,7 +3,7 @@
  * another command.
  */
 import { createHash } from 'node:crypto';
-import type { Command } from '../../conformance/resp-pipe.js';
+import type { Command } from '../../harness/conformance/resp-pipe.js';
 import type { Plain, Side } from './servers.js';
 
 /** A text for each thing, by names such as `key 3 jobs`, `library sums` and `user ann`. */

@@ -1,6 +1,6 @@
 /** A command of `tgcache-node` that runs until it gets a signal, such as an import. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { program, waitFor } from '../harness.js';
+import { program, waitFor } from '../../harness/processes/clusters.js';
 
 export class RunningCommand {
   private static readonly running = new Set<RunningCommand>();

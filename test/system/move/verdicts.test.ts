@@ -9,7 +9,7 @@ import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { limits } from '../../../src/limits.js';
 import { call } from '../../cmd/call.js';
-import { freePorts, TestCluster, waitFor } from '../harness.js';
+import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { RunningCommand } from './running-command.js';
 import { Side, startMasters, startServer } from './servers.js';
 

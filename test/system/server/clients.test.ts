@@ -5,8 +5,8 @@ import { promisify } from 'node:util';
 import type { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
-import { needs } from '../tools.js';
+import { needs } from '../../harness/processes/tools.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 
 let node: RealNode;
 

@@ -6,9 +6,9 @@
 import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RedisProcess } from '../../conformance/redis-process.js';
-import { Client, encode } from '../../scenario/index.js';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
+import { RedisProcess } from '../../harness/conformance/redis-process.js';
+import { Client, encode } from '../../harness/scenario/index.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 
 /** Commands to which both reply equally; "|" separates arguments. */
 const commands = [

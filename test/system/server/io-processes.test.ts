@@ -11,11 +11,11 @@ import { IoProcesses } from '../../../src/net/io/io-processes.js';
 import { RemoteSocket } from '../../../src/net/io/remote-socket.js';
 import { RespListener } from '../../../src/server/resp/resp-listener.js';
 import { freePorts } from '../../../src/testing/ports.js';
+import { waitFor } from '../../harness/processes/clusters.js';
+import { type Client, encode, type Given } from '../../harness/scenario/index.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
+import { blockedAt, clientsOf } from '../../harness/scenario/situations.js';
 import { makeAuthority, writePem } from '../../net/certificates.js';
-import { type Client, encode, type Given } from '../../scenario/index.js';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
-import { blockedAt, clientsOf } from '../../server/situations.js';
-import { waitFor } from '../harness.js';
 
 let node: RealNode;
 const folders: string[] = [];

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { newestLevel } from '../../../src/levels.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import { LogMaker, writesOf } from '../../statemachine/log-maker.js';
 import { scriptLog } from '../../statemachine/script-log.js';
 

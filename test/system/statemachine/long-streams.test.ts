@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
-import { howMany } from '../../full.js';
+import { howMany } from '../../harness/full.js';
 import { CommandMachine, restored } from '../../statemachine/command-machine.js';
 import { random } from '../../statemachine/keyspace-helpers.js';
 import { drain } from '../../statemachine/long-replies.js';

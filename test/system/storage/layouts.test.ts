@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, expect, it } from 'vitest';
-import { TestCluster } from '../harness.js';
+import { TestCluster } from '../../harness/processes/clusters.js';
 
 let cluster: TestCluster;
 afterEach(() => cluster.destroy());

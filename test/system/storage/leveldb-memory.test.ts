@@ -5,7 +5,7 @@ import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { DataDirectory } from '../../../src/storage/data-directory.js';
 import { LevelDb } from '../../../src/storage/leveldb-database.js';
-import { append, appendOnly, entryAt, metaAt } from '../../conformance/log-store.js';
+import { append, appendOnly, entryAt, metaAt } from '../../harness/conformance/log-store.js';
 
 const MiB = 2 ** 20;
 const status = '/proc/self/status';

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { createClient } from 'redis';
 import { type LocalCluster, startLocal } from 'tgcache/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { waitFor } from '../harness.js';
+import { waitFor } from '../../harness/processes/clusters.js';
 
 async function command(url: string, ...words: string[]): Promise<unknown> {
   const client = createClient({ url, socket: { reconnectStrategy: false } });

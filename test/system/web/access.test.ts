@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
-import { closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
 
 const prefix = '/some/cache/';

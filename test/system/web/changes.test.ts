@@ -2,9 +2,9 @@
 import net from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Client, encode } from '../../scenario/client.js';
-import { closePages, startBrowser } from '../browser.js';
-import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
+import { Client, encode } from '../../harness/scenario/client.js';
 import { openConsole, pictures } from './console.js';
 
 const similar = (id: string) =>

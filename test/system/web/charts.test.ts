@@ -8,9 +8,9 @@ import type {
   MetricHistoryResponse,
 } from '../../../src/features/inspection/shapes/metric-history.js';
 import { summaryOf } from '../../../web/pages/charts/summary.js';
-import { Client, encode } from '../../scenario/client.js';
-import { closePages, startBrowser } from '../browser.js';
-import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
+import { Client, encode } from '../../harness/scenario/client.js';
 import { expectAccessible, looks, openConsole, picture } from './console.js';
 
 const tagged = '<b>"catalog"</b>';

@@ -2,8 +2,8 @@
 
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
-import { closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { openConsole, pictures } from './console.js';
 
 describe('the command line', () => {

@@ -1,8 +1,8 @@
 /** The pages Eviction and Commands, with real nodes. */
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { closePages, startBrowser } from '../browser.js';
-import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
 
 let nodes: HttpCluster;

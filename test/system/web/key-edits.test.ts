@@ -5,8 +5,8 @@ import { deflateSync, gunzipSync, gzipSync, inflateSync } from 'node:zlib';
 import { pack, unpack } from 'msgpackr';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
-import { closePages, startBrowser } from '../browser.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
 
 const field = (page: Page) => page.locator('textarea.editor');

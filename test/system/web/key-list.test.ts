@@ -2,9 +2,9 @@
 
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
-import { closePages, startBrowser } from '../browser.js';
-import { withoutLeader } from '../no-leader.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { withoutLeader } from '../../harness/processes/no-leader.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { type ConsolePage, openConsole, pictures, widths } from './console.js';
 
 const names = (page: Page) => page.locator('.keys-table .key');

@@ -2,10 +2,10 @@
 
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
-import { closePages, startBrowser } from '../browser.js';
-import { waitFor } from '../harness.js';
-import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { waitFor } from '../../harness/processes/clusters.js';
+import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
 
 const profile = (plan: string, seats: number, locale: string) =>

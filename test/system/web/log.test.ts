@@ -1,8 +1,8 @@
 /** The page Log, served by a follower, also while another node is paused. */
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { closePages, startBrowser } from '../browser.js';
-import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { type ConsolePage, openConsole, picture, pictures } from './console.js';
 
 describe('the log in the console', () => {

@@ -7,10 +7,10 @@ import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { withoutLeader } from '../../harness/processes/no-leader.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { expiry, moduleValue, rdb, string } from '../../move/rdb/made-files.js';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
-import { closePages, startBrowser } from '../browser.js';
-import { withoutLeader } from '../no-leader.js';
 import { openConsole, pictures } from './console.js';
 
 describe('many keys', () => {

@@ -2,9 +2,9 @@
 
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { type RealNode, startRealNode } from '../../scenario/real-node.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { addBagType } from '../../statemachine/made-up-type.js';
-import { closePages, startBrowser } from '../browser.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
 
 const rows = (page: Page) => page.locator('.items-table tbody tr');

@@ -2,9 +2,9 @@
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterNodes } from '../../../src/features/inspection/shapes/nodes.js';
-import { closePages, startBrowser } from '../browser.js';
-import { defaultElections, waitFor } from '../harness.js';
-import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { defaultElections, waitFor } from '../../harness/processes/clusters.js';
+import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
 
 describe('the page Nodes', () => {

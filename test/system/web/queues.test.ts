@@ -6,11 +6,11 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { RespPipe } from '../../conformance/resp-pipe.js';
-import { closePages, startBrowser } from '../browser.js';
-import { waitFor } from '../harness.js';
-import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
-import { needs } from '../tools.js';
+import { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { waitFor } from '../../harness/processes/clusters.js';
+import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
+import { needs } from '../../harness/processes/tools.js';
 import { type ConsolePage, expectAccessible, openConsole, pictures } from './console.js';
 
 let nodes: HttpCluster;

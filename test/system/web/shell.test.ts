@@ -1,8 +1,8 @@
 /** The frame around all pages: the state of the cluster, navigation, and read-only mode. */
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { closePages, startBrowser } from '../browser.js';
-import { type HttpCluster, startHttpCluster } from '../http-cluster.js';
+import { closePages, startBrowser } from '../../harness/processes/browser.js';
+import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { openConsole, pictures } from './console.js';
 
 describe('the console', () => {

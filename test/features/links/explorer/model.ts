@@ -1,6 +1,6 @@
 /** The steps that the explorer takes in a world of three clusters, and what must hold there. */
 import * as lines from '../../../../src/features/links/lines.js';
-import { type Explored, explore } from '../../../explore.js';
+import { type Explored, explore } from '../../../harness/explore.js';
 import { emptyState, names, type Rules, type State, stages, World } from './world.js';
 
 const linked = (...pairs: string[]) => pairs.flatMap((pair) => [`add ${pair}`, `sync ${pair}`]);

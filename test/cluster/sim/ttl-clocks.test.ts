@@ -1,0 +1,14 @@
+/** TTLs and expiry times of keys stay correct, whatever happens to the clocks. */
+import { describe, expect, it } from 'vitest';
+import { howMany } from '../../harness/full.js';
+import { TtlClocks } from '../../harness/sim/ttl-clocks.js';
+
+const seeds = Array.from({ length: howMany(1, 60) }, (_, at) => at + 1);
+
+describe('a minute after the clocks are correct again', () => {
+  it.each(seeds)('each key expires at the right time: seed %i', async (seed) => {
+    const lives = new TtlClocks(seed);
+    await lives.run();
+    expect(lives.written.length).toBeGreaterThan(20);
+  });
+});

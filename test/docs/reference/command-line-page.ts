@@ -1,0 +1,99 @@
+/** Generates docs/reference/command-line.md from what `--help` shows. */
+import type { Argument, Command, Option } from 'commander';
+import { withLogin } from '../../../cmd/connection-options.js';
+import { visibleCommands } from '../../../cmd/suggest-commands.js';
+import { code, page, plain, table } from './markdown.js';
+
+const intro = `All commands have one pattern: \`tgcache-node [GROUP] VERB [ARGUMENT] [options]\`.
+The argument is what the verb acts on, and everything else is a named option. Each command has
+\`--help\`, and \`tgcache-node --version\` prints the version.
+
+| exit code | meaning |
+| --- | --- |
+| 0 | The command succeeded. |
+| 1 | The command failed; its message says why. |
+| 2 | An argument, an option or a setting is wrong. |
+| 3 | A node has stopped because its data is damaged, its disk fails, or it has found a bug. |`;
+
+const sharedTitle = 'Options for connections';
+
+const sentence = (text: string) => `${text[0]!.toUpperCase()}${plain(text.slice(1))}.`;
+const nameOf = (command: Command): string =>
+  command.parent?.parent ? `${nameOf(command.parent)} ${command.name()}` : command.name();
+
+const argumentName = (argument: Argument) => argument.name() + (argument.variadic ? '...' : '');
+
+function usageOf(command: Command): string {
+  const words = command.registeredArguments.map((argument) => {
+    const name = argumentName(argument);
+    // A verb of verbs.ts requires an argument that is optional for the parser.
+    const isRequired = argument.required || command.usage().startsWith(`${name} `);
+    return isRequired ? name : `[${name}]`;
+  });
+  return [nameOf(command), ...words].join(' ');
+}
+
+function rowOf(command: Command, option: Option): string[] {
+  const text = command.createHelp().optionDescription(option).replace(' (default: [])', '');
+  return [code(option.flags.replace(/[<>]/g, '')), plain(text)];
+}
+
+/** Returns the text that follows the options in the help, without the list of settings. */
+function notesOf(command: Command): string {
+  let text = '';
+  const help = command.helpInformation();
+  command.configureOutput({ writeOut: (more) => (text += more) }).outputHelp();
+  const blocks = text.slice(help.length).trim().split('\n\n');
+  return blocks
+    .filter((block) => !block.startsWith('Settings:'))
+    .map((block) => (/^ {2}/m.test(block) ? `\`\`\`text\n${block}\n\`\`\`` : plain(block)))
+    .join('\n\n');
+}
+
+function describeVerb(command: Command, heading: string, shared: readonly string[][]): string[] {
+  const options = command.options.filter(({ hidden }) => !hidden);
+  const rows = [
+    ...command.registeredArguments.map((each) => [
+      code(argumentName(each)),
+      plain(each.description),
+    ]),
+    ...options.map((option) => rowOf(command, option)),
+  ];
+  const isIn = (list: readonly string[][]) => (row: readonly string[]) =>
+    list.some((each) => each.join() === row.join());
+  const connects = shared.every(isIn(rows));
+  const own = connects ? rows.filter((row) => !isIn(shared)(row)) : rows;
+  const more = connects ? ' It has the [options for connections](#options-for-connections).' : '';
+  return [
+    `${heading} ${nameOf(command)}`,
+    `${code(`tgcache-node ${usageOf(command)}`)}: ${sentence(command.description())}${more}`,
+    table(['argument or option', 'meaning'], own),
+    notesOf(command),
+  ];
+}
+
+export function commandLinePage(program: Command): string {
+  const login = withLogin(program.createCommand());
+  const shared = login.options.map((option) => rowOf(login, option));
+  const top = visibleCommands(program);
+  const verbs = top.flatMap((each) => (each.commands.length > 0 ? visibleCommands(each) : [each]));
+  const overview = verbs.map((verb) => [
+    `[${code(usageOf(verb))}](#${nameOf(verb).replace(' ', '-')})`,
+    plain(verb.description()),
+  ]);
+  return page('Command line', [
+    intro,
+    table(['command', 'what it does'], overview),
+    `## ${sharedTitle}`,
+    table(['option', 'meaning'], shared),
+    ...top.flatMap((each) =>
+      each.commands.length === 0
+        ? describeVerb(each, '##', shared)
+        : [
+            `## ${each.name()}`,
+            sentence(each.description()),
+            ...visibleCommands(each).flatMap((verb) => describeVerb(verb, '###', shared)),
+          ],
+    ),
+  ]);
+}

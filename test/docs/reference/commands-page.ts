@@ -1,0 +1,124 @@
+/** Generates docs/reference/commands.md from the table of commands of a node. */
+import { lackingCommands, laterCommands } from '../../../src/server/acl/later-commands.js';
+import type { AnySpec, CommandTable } from '../../../src/server/command-table.js';
+import { lackingTypes, whyLacking } from '../../../src/statemachine/commands/lacking-types.js';
+import { alternatives, notes, sections } from './command-notes.js';
+import { code, contents, page, plain, table } from './markdown.js';
+
+const intro = `Commands, replies and error texts follow Redis 7.2 unless a note says otherwise.
+[Redis compatibility](../compatibility.md) has what differs for whole types and features.
+\`COMMAND DOCS\` returns the arguments of a command. A command with a level needs at least that
+[cluster level](../upgrading.md#cluster-level), which a new cluster has; so do some options of
+later releases. A write is refused if it would make one value larger than \`maxmemory\`.`;
+
+const ownTitle = 'Commands of tgcache';
+/** All clusters that this version can be a member of have at least this level. */
+const usualLevel = 5;
+
+interface Entry {
+  /** Such as `client|list`. */
+  readonly name: string;
+  readonly spec: AnySpec;
+  /** Subcommands are listed with their command, so they have its group. */
+  readonly group: string;
+}
+
+const shown = (name: string) => name.replace('|', ' ').toUpperCase();
+
+function entriesOf(spec: AnySpec): Entry[] {
+  const group = spec.name === 'tgcache' ? spec.name : spec.group;
+  const own = { name: spec.name, spec, group };
+  if (spec.kind !== 'local' || spec.subcommands === undefined) return [own];
+  const subcommands = [...spec.subcommands.values()]
+    .filter(({ name }) => name !== 'help')
+    .map((sub) => ({ name: `${spec.name}|${sub.name}`, spec: sub, group }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  // A command with this arity also runs without a subcommand.
+  return spec.arity === -1 ? [own, ...subcommands] : subcommands;
+}
+
+function notesOf({ name }: Entry): string {
+  const own = notes.filter(([names]) => names.split(' ').includes(name));
+  return own.map(([, note]) => note).join(' ');
+}
+
+function levelOf({ spec: { level = 1 } }: Entry): string {
+  return level > usualLevel ? `Level ${level}.` : '';
+}
+
+function redisTable(entries: readonly Entry[]): string {
+  const rows = entries.map((entry) => [
+    code(shown(entry.name)),
+    plain(entry.spec.summary),
+    `${notesOf(entry)} ${levelOf(entry)}`.trim(),
+  ]);
+  return table(['command', 'what it does', 'differences and notes'], rows);
+}
+
+function ownTable(entries: readonly Entry[]): string {
+  const rows = entries.map((entry) => [
+    code(`${shown(entry.name)} ${entry.spec.syntax}`.trim()),
+    `${plain(entry.spec.summary)} ${notesOf(entry)}`.trim(),
+  ]);
+  return table(['command', 'what it does'], rows);
+}
+
+/** Lists the commands that rules of users may name, but that a node does not have. */
+function refusedTable(commands: CommandTable): string {
+  const missing = [...laterCommands.keys(), ...lackingCommands.keys()]
+    .filter((name) => commands.named(name) === null && whyLacking(name) === null)
+    .filter((name) => !name.endsWith('|help'))
+    .sort();
+  const familyOf = (name: string) => name.split('|')[0]!;
+  const families = new Map<string, string>();
+  for (const family of new Set(missing.map(familyOf))) {
+    const names = missing.filter((name) => familyOf(name) === family);
+    families.set(family, names.map((name) => code(shown(name))).join(', '));
+  }
+  for (const { name, prefix, reads, writes } of lackingTypes) {
+    const ends = prefix.endsWith('.') ? ['*'] : `${reads} ${writes}`.split(' ').sort();
+    families.set(prefix, `${name}: ${ends.map((end) => code(shown(prefix + end))).join(', ')}`);
+  }
+  const instead = new Map(
+    alternatives.flatMap(([names, text]) => names.split(' ').map((name) => [name, text] as const)),
+  );
+  mustBeEmpty(
+    'alternatives for commands that are not refused',
+    [...instead.keys()].filter((name) => !families.has(name)),
+  );
+  const rows = [...families].map(([family, names]) => [names, instead.get(family) ?? '']);
+  return table(['commands', 'instead'], rows);
+}
+
+function mustBeEmpty(what: string, names: readonly string[]): void {
+  if (names.length > 0) throw new Error(`command-notes.ts has ${what}: ${names.join(', ')}`);
+}
+
+export function commandsPage(commands: CommandTable): string {
+  const entries = commands.all.flatMap(entriesOf);
+  const inGroup = (group: string) => entries.filter((entry) => entry.group === group);
+  const noted = notes.flatMap(([names]) => names.split(' '));
+  mustBeEmpty(
+    'notes for commands that do not exist',
+    noted.filter((name) => !entries.some((entry) => entry.name === name)),
+  );
+  const listed = ['tgcache', ...sections.map(({ group }) => group)];
+  mustBeEmpty(
+    'no section for',
+    entries.filter(({ group }) => !listed.includes(group)).map(({ name }) => name),
+  );
+  return page('All commands', [
+    intro,
+    contents([...sections.map(({ title }) => title), ownTitle, 'Refused']),
+    ...sections.flatMap(({ title, group, intro = '' }) => [
+      `## ${title}`,
+      intro,
+      redisTable(inGroup(group)),
+    ]),
+    `## ${ownTitle}`,
+    ownTable(inGroup('tgcache')),
+    '## Refused',
+    'These commands of Redis 8.8 and Valkey 9.1 get an error. Rules of users may still name them.',
+    refusedTable(commands),
+  ]);
+}

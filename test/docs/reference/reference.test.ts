@@ -1,0 +1,21 @@
+/** The pages in docs/reference describe the program as it is. `npm run docs` writes them. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { makeProgram } from '../../../cmd/program.js';
+import { startNode } from '../../harness/scenario/index.js';
+import { commandLinePage } from './command-line-page.js';
+import { commandsPage } from './commands-page.js';
+import { settingsPage } from './settings-page.js';
+
+const pages = {
+  'command-line': async () => commandLinePage(await makeProgram('', true)),
+  settings: settingsPage,
+  commands: async () => commandsPage((await startNode()).server.table),
+};
+
+it.each(Object.entries(pages))('the page %s is up to date', async (name, generate) => {
+  const file = new URL(`../../../docs/reference/${name}.md`, import.meta.url);
+  const text = await generate();
+  if (process.env.WRITE_DOCS === 'yes') writeFileSync(file, text);
+  expect(readFileSync(file, 'utf8'), 'run `npm run docs`').toBe(text);
+});

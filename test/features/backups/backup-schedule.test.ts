@@ -1,0 +1,158 @@
+/** A node writes backups when they are due, and keeps the newest ones. */
+
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { openBackupPlace } from '../../../src/features/backups/backup-place.js';
+import { BackupSchedule } from '../../../src/features/backups/backup-schedule.js';
+import type { GroupReport, OpenBackup } from '../../../src/group/group.js';
+import { Settings } from '../../../src/settings/settings.js';
+import { FakeClock } from '../../node/fake-clock.js';
+import { memoryDir } from '../../storage/memory-dir.js';
+
+/** What the schedule asks of a node that is alone and has no keys. */
+class Source {
+  usedBytes = 0;
+  catchUps = 0;
+  /** If false, no snapshot can be written for a backup. */
+  backupsWork = true;
+  readonly nodes = () => [];
+  readonly clusterSetting = () => null;
+  readonly changeSettings = async () => null;
+
+  async catchUp(): Promise<boolean> {
+    this.catchUps++;
+    return true;
+  }
+
+  keyspaceInfo() {
+    return { usedBytes: this.usedBytes } as ReturnType<GroupReport['keyspaceInfo']>;
+  }
+
+  async openBackup(): Promise<OpenBackup | null> {
+    if (!this.backupsWork) return null;
+    async function* pieces() {
+      yield Buffer.from('a backup');
+    }
+    return { index: 1, bytes: 8, takenAtMs: clock.wallMs(), pieces: pieces(), close: () => {} };
+  }
+}
+
+/** Checks the condition once per event loop iteration. */
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
+}
+
+const hourMs = 3_600_000;
+let dir: string;
+let schedule: BackupSchedule;
+let clock: FakeClock;
+let group: Source;
+const logged: string[] = [];
+
+beforeEach(() => {
+  dir = mkdtempSync(path.join(memoryDir, 'tgcache-schedule-'));
+  clock = new FakeClock();
+  group = new Source();
+  logged.length = 0;
+  begin();
+});
+afterEach(async () => {
+  await schedule.stop();
+  rmSync(dir, { recursive: true });
+});
+
+function begin(): void {
+  const given = { 'backup-dir': dir, 'backup-interval': '1h', 'backup-keep': '2' };
+  const settings = Object.entries(given).map(([name, value]) => ({ name, value, from: 'test' }));
+  const log = (_: object, text: string) => logged.push(text);
+  schedule = new BackupSchedule({
+    ...{ nodeId: 'n1', dataDir: dir, settings: new Settings(settings), clock },
+    ...{ group, report: group, sharedSettings: group as never },
+    logger: { info: log, warn: log } as never,
+  });
+  schedule.start();
+}
+
+const names = () =>
+  readdirSync(dir)
+    .filter((name) => name !== 'backup-place')
+    .sort();
+
+/** Lets scheduled work run until something was logged. */
+async function logs(text: string): Promise<void> {
+  await until(() => {
+    clock.turn();
+    return logged.includes(text);
+  });
+  logged.length = 0;
+}
+
+it('writes one at once, the next when it is due, and deletes the oldest', async () => {
+  writeFileSync(path.join(dir, 'tgcache-n2-2020-01-01T00-00-00Z.backup'), 'of another node');
+  writeFileSync(path.join(dir, 'tgcache-n1-2020-01-01T00-00-00Z.backup.7.part'), 'interrupted');
+  const unfinished = 'tgcache-n1-b-2020-01-01T00-00-00Z.backup.7.part';
+  writeFileSync(path.join(dir, unfinished), 'another node writes this one');
+  const times: string[] = [];
+  for (let nth = 0; nth < 3; nth++) {
+    times.push(new Date(clock.wallMs()).toISOString().slice(0, 19).replaceAll(':', '-'));
+    await logs('wrote a backup');
+    clock.pass(hourMs);
+  }
+  await until(() => names().length === 4);
+  expect(names()).toEqual([
+    ...times.slice(1).map((time) => `tgcache-n1-${time}Z.backup`),
+    unfinished,
+    'tgcache-n2-2020-01-01T00-00-00Z.backup',
+  ]);
+});
+
+it('deletes old ones on a full disk, writes no snapshot there, and reports it once', async () => {
+  const old = ['2020', '2021', '2022'].map((year) => `tgcache-n1-${year}-01-01T00-00-00Z.backup`);
+  for (const name of old) writeFileSync(path.join(dir, name), '');
+  group.usedBytes = 1e15;
+  const openBackup = vi.spyOn(group, 'openBackup');
+  await logs('a backup could not be written');
+  expect(names()).toEqual(old.slice(1));
+
+  // The errors of the next attempts name another size.
+  group.usedBytes *= 2;
+  const attempts = group.catchUps;
+  await until(() => {
+    clock.turn();
+    return group.catchUps >= attempts + 3;
+  });
+  expect(logged).toEqual([]);
+  expect(openBackup).not.toHaveBeenCalled();
+  expect(schedule.ageMs).toBe(clock.wallMs() - Date.parse('2022-01-01'));
+
+  group.usedBytes = 0;
+  await logs('wrote a backup');
+  expect(schedule.ageMs).toBeLessThan(hourMs);
+});
+
+it('does not create a directory again that has disappeared, nor uses another disk', async () => {
+  const place = path.join(dir, 'disk', 'backups');
+  await openBackupPlace(place, dir);
+  rmSync(place, { recursive: true });
+  await expect(openBackupPlace(place, dir)).rejects.toThrow(/has disappeared: mount its disk/);
+  expect(existsSync(place)).toBe(false);
+  mkdirSync(place);
+  await openBackupPlace(place, dir, '/dev');
+  await expect(openBackupPlace(place, dir, dir)).rejects.toThrow(/is now on that of the system/);
+  rmSync(path.join(dir, 'backup-place'));
+  await openBackupPlace(place, dir, dir);
+});
+
+it('reports a failure once, and tries again', async () => {
+  group.backupsWork = false;
+  await logs('a backup could not be written');
+  for (let nth = 0; nth < 20; nth++) {
+    clock.turn();
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  expect([logged, names()]).toEqual([[], []]);
+  group.backupsWork = true;
+  await logs('wrote a backup');
+  expect(names()).toHaveLength(1);
+});

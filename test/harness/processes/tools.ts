@@ -1,0 +1,107 @@
+/**
+ * The programs of others that tests run. A test fails where one is missing, and says what to
+ * install. `.ci/run` installs those that test/system needs.
+ */
+import { spawnSync } from 'node:child_process';
+import path from 'node:path';
+import { compiled } from '../../../jepsen-lite/node-cluster.js';
+
+/** Debian's packages for Python belong to this interpreter, whichever is first in the PATH. */
+export const python = '/usr/bin/python3';
+/** The interpreter for packages from pip, which are newer than Debian's. */
+export const pipPython = 'python3';
+
+const built = (file: string) => path.join(compiled('../test/harness/clients'), file);
+export const goProgram = built('go/target/clients');
+export const javaProgram = built('java/target/program.jar');
+export const rustProgram = built('rust/target/debug/program');
+
+/** Debian has only Redis 7.0, so a newer one and Valkey are installed in folders of their own. */
+const redis8Folder = 'node_modules/.cache/redis-8';
+export const redis8 = path.join(compiled('..'), redis8Folder, 'bin/redis-server');
+const valkey9Folder = 'node_modules/.cache/valkey-9';
+export const valkey9 = path.join(compiled('..'), valkey9Folder, 'bin/valkey-server');
+
+const apt = (packages: string) => `apt-get install ${packages}`;
+const laravel = (...parts: string[]) =>
+  parts.map((part) => `require 'Illuminate/${part}/autoload.php';`).join(' ');
+
+/** For each tool: how to get it, and a command that succeeds if it is there. */
+const tools = {
+  'redis-server': [apt('redis-server'), 'redis-server', '--version'],
+  'redis-8': [
+    `micromamba create --prefix ./${redis8Folder} --channel conda-forge redis-server=8.8`,
+    ...[redis8, '--version'],
+  ],
+  'valkey-9': [
+    `micromamba create --prefix ./${valkey9Folder} --channel conda-forge valkey-server=9.1`,
+    ...[valkey9, '--version'],
+  ],
+  'redis-cli': [apt('redis-tools'), 'redis-cli', '--version'],
+  'redis-benchmark': [apt('redis-tools'), 'redis-benchmark', '--version'],
+  haproxy: [apt('haproxy'), 'haproxy', '-v'],
+  nutcracker: [apt('nutcracker'), 'nutcracker', '--version'],
+  nginx: [apt('nginx libnginx-mod-stream'), 'nginx', '-v'],
+  prometheus: [apt('prometheus'), 'prometheus', '--version'],
+  promtool: [apt('prometheus'), 'promtool', '--version'],
+  'docker-compose': [apt('docker-compose'), 'docker-compose', '--version'],
+  'systemd-analyze': [apt('systemd'), 'systemd-analyze', '--version'],
+  curl: [apt('curl'), 'curl', '--version'],
+  openssl: [apt('openssl'), 'openssl', 'version'],
+  prlimit: [apt('util-linux'), 'prlimit', '--version'],
+  'user namespaces': [
+    'use Linux, and allow them for this user or run the tests as root',
+    ...['unshare', '--map-root-user', '--mount', 'true'],
+  ],
+  script: [apt('bsdutils'), 'script', '--version'],
+  'redis-py': [apt('python3-redis'), python, '-c', 'import redis.cluster'],
+  celery: [apt('python3-celery python3-redis'), python, '-c', 'import celery, redis'],
+  'django-redis': [apt('python3-django-redis'), python, '-c', 'import django_redis'],
+  'redis-rb': [apt('ruby-redis'), 'ruby', '-rredis', '-e', '0'],
+  phpredis: [apt('php-cli php-redis'), 'php', '-r', 'new Redis;'],
+  laravel: [
+    apt('php-illuminate-cache php-illuminate-redis'),
+    'php',
+    '-r',
+    laravel('Cache', 'Redis'),
+  ],
+  // Only test/soak and `npm run queues` need the following ones.
+  root: ['run the tests as root', 'sh', '-c', '[ $(id -u) = 0 ]'],
+  ip: [apt('iproute2'), 'ip', 'netns', 'list'],
+  pip: [apt('python3-pip'), pipPython, '-m', 'pip', '--version'],
+  'new-redis-py': ["pip install 'redis>=7'", pipPython, '-c', 'import redis.maint_notifications'],
+  django: [
+    "pip install 'django>=4' redis",
+    ...[pipPython, '-c', 'import django.core.cache.backends.redis, redis'],
+  ],
+  sidekiq: [apt('ruby-sidekiq'), 'ruby', '-rsidekiq', '-e', '0'],
+  'laravel-queue': [
+    apt('php-illuminate-queue php-illuminate-redis php-illuminate-events'),
+    ...['php', '-r', laravel('Queue', 'Redis', 'Events')],
+  ],
+  'go-program': ['go build -C test/harness/clients/go -o target/', 'test', '-e', goProgram],
+  'java-program': ['mvn -q -f test/harness/clients/java package', 'test', '-e', javaProgram],
+  'rust-program': [
+    'cargo build --manifest-path test/harness/clients/rust/Cargo.toml',
+    ...['test', '-e', rustProgram],
+  ],
+} satisfies Record<string, readonly string[]>;
+export type Tool = keyof typeof tools;
+
+const found = new Set<Tool>();
+
+/** Returns the error for something that is not installed. */
+export function notInstalled(what: string, command: string): Error {
+  return new Error(`This test needs ${what}. To get it: ${command}`);
+}
+
+/** Throws unless all these tools are installed. Call it in a test, or in `beforeAll`. */
+export function needs(...wanted: readonly Tool[]): void {
+  for (const tool of wanted.filter((each) => !found.has(each))) {
+    const [command, program, ...args] = tools[tool];
+    if (spawnSync(program!, args, { stdio: 'ignore' }).status !== 0) {
+      throw notInstalled(tool, command!);
+    }
+    found.add(tool);
+  }
+}

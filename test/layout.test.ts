@@ -1,0 +1,26 @@
+/** In each tier, the folder of a test has the path of the folder that it tests. */
+import { existsSync, readdirSync } from 'node:fs';
+import path from 'node:path';
+import { expect, it } from 'vitest';
+
+const root = new URL('../', import.meta.url);
+const files = readdirSync(new URL('test', root), { recursive: true, encoding: 'utf8' })
+  .filter((name) => name.endsWith('.ts'))
+  .map((name) => name.split(path.sep).join('/'));
+
+/** Whether the folder of this file, without its tier, exists in src or beside it. */
+function followsSource(file: string): boolean {
+  const folder = path.posix.dirname(file.replace(/^(system|soak)\//, ''));
+  return [`src/${folder}`, folder].some((each) => existsSync(new URL(each, root)));
+}
+
+it('each test follows its source, unless it is about a whole cluster or a harness', () => {
+  const others = /^(harness|statemachine|((system|soak)\/)?cluster)\//;
+  const tests = files.filter((name) => name.endsWith('.test.ts') && !others.test(name));
+  expect(tests.filter((name) => !followsSource(name))).toEqual([]);
+});
+
+it('only the rules about the repository lie at the top of a tier', () => {
+  const loose = files.filter((name) => /^((system|soak)\/)?[^/]+$/.test(name));
+  expect(loose.sort()).toEqual(['layout.test.ts', 'requirements.test.ts', 'tidy.test.ts']);
+});

@@ -1,0 +1,21 @@
+/** More seeds of linked clusters and of job queues than `npm test` has time for. */
+import { describe, expect, it } from 'vitest';
+import { linkedProfileOf } from '../../../harness/sim/linked/linked-profile.js';
+import { simulateLinks } from '../../../harness/sim/linked/linked-simulation.js';
+import { linkedClusters, waitingWorkers } from '../../../harness/sim/simulators.js';
+import { testSeeds } from '../../../harness/sim/test-seeds.js';
+
+describe('job queues', () => {
+  testSeeds(2, 5, waitingWorkers);
+});
+
+describe('linked clusters', () => {
+  testSeeds(3, 4, linkedClusters);
+
+  it('a run has the same trace each time', async () => {
+    const first = await simulateLinks(2);
+    expect(await simulateLinks(2)).toEqual(first);
+    const { number } = linkedProfileOf(2).faults[0]!;
+    expect((await simulateLinks(2, new Set([number]))).trace).not.toBe(first.trace);
+  });
+});

@@ -1,0 +1,28 @@
+/**
+ * Loaded before a node (node --import): makes of it the version after this one, which knows one
+ * more level and a command of that level.
+ */
+import { ownBundle } from '../../../../cmd/bundle.js';
+import { type Level, levels, newestLevel } from '../../../../src/levels.js';
+import type { KeyspaceSpec } from '../../../../src/statemachine/command-spec.js';
+import { noCheck, writeSpec } from '../../../../src/statemachine/commands/spec-helpers.js';
+import { stringCommands } from '../../../../src/statemachine/commands/strings/strings.js';
+
+ownBundle.isWanted = false;
+const level = newestLevel() + 1;
+(levels as Level[]).push({ level, brought: 'SHOUT' });
+
+const shout = writeSpec(
+  500,
+  'shout',
+  3,
+  { level, summary: 'Sets a key to a value in capitals.', syntax: 'key value' },
+  noCheck,
+  (context, args, reply) => {
+    const loud = new TextEncoder().encode(args.text(2).toUpperCase());
+    context.put(args, 1, loud, 0);
+    reply.ok();
+  },
+);
+// Before the table of all commands is made of these lists.
+(stringCommands as KeyspaceSpec[]).push(shout);

@@ -1,0 +1,96 @@
+/**
+ * Builds released versions from the history of this repository: later versions must work in one
+ * cluster with them, and with their data. Each is built once, in the cache of node_modules, from
+ * where it finds the packages of this checkout. Packages that it needs in another version are
+ * installed next to it.
+ */
+
+import { execFileSync } from 'node:child_process';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import ts from 'typescript';
+import { notInstalled } from '../../../harness/processes/tools.js';
+
+const commits = {
+  '0.1.0': 'a301ca23a08343a18b63440a2b69108d4a2d5e7d',
+  '0.2.0': '4bd3346df888b7e8eb778c4c058c7bb2341766dd',
+  '0.3.0': '7f41d8fd71c5ed9b39717ba2fe49f15012112a92',
+  '0.4.0': 'e205af47ce85c5c7b2d5084b9c0827e469a5f992',
+  '0.5.0': '3348d26f60dd8a6cfd4960f7915fb190013ae679',
+} as const;
+export type Release = keyof typeof commits;
+
+/** The releases, oldest first, with the level that each of them works at. */
+export const releases: readonly (readonly [Release, level: number])[] = [
+  ['0.1.0', 1],
+  ['0.2.0', 3],
+  ['0.3.0', 4],
+  ['0.4.0', 5],
+  ['0.5.0', 6],
+];
+
+const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const cache = path.join(root, 'node_modules', '.cache', 'tgcache');
+
+/** Returns the folder that holds `dist`. */
+export function releaseFolder(release: Release): string {
+  const commit = commits[release];
+  const made = path.join(cache, commit);
+  if (existsSync(made)) return made;
+  const archive = archiveOf(release, commit);
+  mkdirSync(cache, { recursive: true });
+  const dir = mkdtempSync(path.join(cache, 'making-'));
+  try {
+    execFileSync('tar', ['-x', '-C', dir], { input: archive });
+    compile(dir);
+    installOthers(dir);
+    renameSync(dir, made);
+  } catch (error) {
+    rmSync(dir, { recursive: true, force: true });
+    // Another process may have been quicker.
+    if (!existsSync(made)) throw error;
+  }
+  return made;
+}
+
+/** An installed package has no history, a shallow clone only the end of it. */
+function archiveOf(release: Release, commit: string): Buffer {
+  try {
+    const args = ['-C', root, 'archive', commit, 'src', 'cmd', 'package.json'];
+    return execFileSync('git', args, { stdio: 'pipe', maxBuffer: 64 * 1024 * 1024 });
+  } catch (cause) {
+    const what = `commit ${commit}, which is release ${release}`;
+    throw Object.assign(notInstalled(what, 'git fetch --unshallow'), { cause });
+  }
+}
+
+function installOthers(dir: string): void {
+  const dependencies = (folder: string): Record<string, string> =>
+    JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8')).dependencies;
+  const here = dependencies(root);
+  if (Object.entries(dependencies(dir)).every(([name, version]) => here[name] === version)) return;
+  const args = ['install', '--omit=dev', '--no-audit', '--no-fund', '--no-package-lock'];
+  execFileSync('npm', args, { cwd: dir, stdio: 'pipe' });
+}
+
+/** Its types were checked when it was released. */
+function compile(dir: string): void {
+  const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
+  for (const name of readdirSync(dir, { recursive: true, encoding: 'utf8' })) {
+    if (!name.endsWith('.ts') || name.endsWith('.d.ts')) continue;
+    const source = readFileSync(path.join(dir, name), 'utf8');
+    const target = path.join(dir, 'dist', name.replace(/\.ts$/, '.js'));
+    mkdirSync(path.dirname(target), { recursive: true });
+    writeFileSync(target, ts.transpileModule(source, { compilerOptions }).outputText);
+  }
+}
