@@ -9,7 +9,6 @@ import { type Command, Option } from 'commander';
 import { CommandError } from '../src/admin/command-error.js';
 import { quoted } from '../src/admin/own-command.js';
 import { type DiskTrouble, diskTrouble, TgError } from '../src/errors.js';
-import { limits } from '../src/limits.js';
 import { type Logger, makeLogger, pinoLevel } from '../src/log.js';
 import { formatHostPort, type HostPort, isLoopback } from '../src/net/host-port.js';
 import type { RunningNode } from '../src/node/node-host.js';
@@ -18,6 +17,7 @@ import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-c
 import type { Given, Note, Settings } from '../src/settings/settings.js';
 import { gatherSettings } from '../src/settings/sources.js';
 import { boundGarbage } from './garbage.js';
+import { processLimits } from './limits.js';
 import { settingOption, settingsHelp } from './settings-help.js';
 import { StopSignals } from './stop-signals.js';
 
@@ -188,12 +188,12 @@ function warnWhenOpen(config: NodeConfig, log: Logger) {
  */
 function fitClients(settings: Settings, log: Logger): void {
   const files = openFilesMax();
-  const most = Math.max(1, files - limits.filesKeptFromClients);
+  const most = Math.max(1, files - processLimits.filesKeptFromClients);
   const wanted = settings.get('maxclients');
   if (!settings.hold('maxclients', most)) return;
   log.warn(
     `maxclients is ${most}, not ${wanted}: this process may open ${files} files (ulimit -n) ` +
-      `and needs ${limits.filesKeptFromClients} of them itself`,
+      `and needs ${processLimits.filesKeptFromClients} of them itself`,
   );
 }
 

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { limitTables } from './harness/set-limits.js';
 
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const codeFolders = ['src', 'cmd', 'bench', 'jepsen-lite', 'test', 'web'];
@@ -80,7 +81,14 @@ function isTypeOnly(statement: ts.ImportDeclaration | ts.ExportDeclaration): boo
   return bindings.elements.every((element) => element.isTypeOnly);
 }
 
-const shared = ['src/net/host-port', 'src/levels', 'src/limits', 'src/errors', 'src/version'];
+const shared = [
+  'src/net/host-port',
+  'src/levels',
+  'src/limits',
+  'src/agreed-limits',
+  'src/errors',
+  'src/version',
+];
 /** Files of types that all but the core may look at. */
 const openTypes = [
   'src/ports',
@@ -91,7 +99,13 @@ const openTypes = [
 ];
 const disk = ['node:fs', 'node:fs/promises', 'node:path', 'node:crypto'];
 const sockets = ['src/net/', 'node:net', 'node:tls'];
-const formats = ['src/move/file-error', 'src/resp/', 'src/statemachine/', ...shared];
+const formats = [
+  'src/move/file-error',
+  'src/move/limits',
+  'src/resp/',
+  'src/statemachine/',
+  ...shared,
+];
 
 /** Folder to what it may import: a trailing slash means everything below. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
@@ -122,7 +136,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/move/json/': [...formats, 'src/move/json/'],
   'src/move/rdb/': [...formats, 'src/move/rdb/'],
   'src/move/psync/': [
-    ...['src/move/psync/', 'src/move/rdb/targets', 'src/move/unnamed-file'],
+    ...['src/move/psync/', 'src/move/limits', 'src/move/rdb/targets', 'src/move/unnamed-file'],
     ...['src/resp/', 'src/net/', 'node:', ...shared],
   ],
   'src/codec/': ['src/codec/', 'src/raft/types', 'msgpackr', 'node:zlib', ...shared],
@@ -331,7 +345,7 @@ describe('imports', () => {
   ] as const)('the folders in %s do not import each other in a cycle', (within, folderOf) => {
     const arrows = inFolder(within).flatMap((file) =>
       importsOf(file)
-        .filter(({ target }) => target.startsWith(`${within}/`))
+        .filter(({ target }) => target.startsWith(`${within}/`) && target !== `${within}/limits`)
         .map(({ target }): Arrow => [folderOf(file.name), folderOf(target)]),
     );
     expect(cyclesOf(arrows.filter(([from, to]) => from !== to))).toEqual([]);
@@ -394,6 +408,41 @@ describe('imports', () => {
     ]);
     const unused = inFolder('src').filter(({ name }) => !imported.has(name.replace(/\.ts$/, '')));
     expect(unused.map(({ name }) => name).filter((name) => !name.endsWith('.d.ts'))).toEqual([]);
+  });
+});
+
+describe('limits', () => {
+  const program = inFolder('src', 'cmd');
+  const tables = program.filter(({ name }) => /\/(agreed-)?limits\.ts$/.test(name));
+  const namesIn = ({ text }: Text) => text.match(/(?<=^ {2})\w+(?=: )/gm)!;
+  const ownerOf = (file: string) => /^(cmd|src\/(features\/)?[^/]+)/.exec(file)![0];
+
+  /** Returns the limits of a file for which the folders that use them are not as expected. */
+  function misplaced(table: Text, isRight: (folders: Set<string>) => boolean): string[] {
+    const importers = program.filter((file) =>
+      importsOf(file).some(({ target }) => `${target}.ts` === table.name),
+    );
+    return namesIn(table).filter((limit) => {
+      const word = new RegExp(`\\b${limit}\\b`);
+      const users = importers.filter(({ text }) => word.test(text));
+      return !isRight(new Set(users.map(({ name }) => ownerOf(name))));
+    });
+  }
+
+  it('src/limits.ts has only those that several folders share', () => {
+    expect(misplaced(readText('src/limits.ts'), (folders) => folders.size > 1)).toEqual([]);
+  });
+
+  it('a folder has only those that it uses', () => {
+    const wrong = tables
+      .filter(({ name }) => path.posix.dirname(name) !== 'src')
+      .flatMap((table) => misplaced(table, (folders) => folders.has(ownerOf(table.name))));
+    expect(wrong).toEqual([]);
+  });
+
+  it('each has a name of its own, by which tests can change it', () => {
+    const known = new Set(limitTables.flatMap((table) => Object.keys(table)));
+    expect(tables.flatMap(namesIn).sort()).toEqual([...known].sort());
   });
 });
 

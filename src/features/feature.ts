@@ -7,10 +7,10 @@ import type { Logger } from '../log.js';
 import type { Network } from '../net/sockets.js';
 import type { Credentials } from '../net/tls/credentials.js';
 import type { ServerTls, TlsPort } from '../net/tls/server-tls.js';
-import type { ChangeFiles } from '../ports.js';
 import type { Extension } from '../server/extension.js';
 import type { Server } from '../server/server.js';
 import type { NodeConfig } from '../settings/node-config.js';
+import type { ChangeFiles } from '../storage/change-files.js';
 
 export interface Feature<Parts extends Extension = Extension> {
   /**

@@ -4,8 +4,9 @@
  * without asking other nodes. A node that cannot be reached counts as having no subscribers,
  * because it receives no messages either.
  */
-import { limits } from '../limits.js';
+
 import { matchesGlob } from './glob-names.js';
+import { groupLimits } from './limits.js';
 
 export const subscriptionKinds = ['channels', 'patterns', 'shards'] as const;
 export type SubscriptionKind = (typeof subscriptionKinds)[number];
@@ -42,7 +43,7 @@ export class ClusterSubscribers {
     const counts = this.nodes.get(node)?.[kind];
     if (counts === undefined) return;
     if (count === 0) counts.delete(name);
-    else if (counts.size < limits.subscribedChannelsMax || counts.has(name))
+    else if (counts.size < groupLimits.subscribedChannelsMax || counts.has(name))
       counts.set(name, count);
   }
 

@@ -6,6 +6,7 @@
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import type { RaftCore } from '../raft/raft.js';
+import { nodeLimits } from './limits.js';
 import type { OperationQueue } from './operations/operation-queue.js';
 
 /** Returns the function that ends the checks. `core` returns null while the node has no log. */
@@ -19,7 +20,7 @@ export function releaseIdleBuffers(
     const log = core();
     if (log === null) return;
     if (log.lastLogIndex === lastIndex) {
-      log.shrinkWindow(limits.idleLogWindowBytes);
+      log.shrinkWindow(nodeLimits.idleLogWindowBytes);
       queue.shrink();
     }
     lastIndex = log.lastLogIndex;

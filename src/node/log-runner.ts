@@ -3,6 +3,7 @@
  * that work with them, and calls all of them at each tick.
  */
 
+import { agreedLimits } from '../agreed-limits.js';
 import { ApplicationKind } from '../codec/application.js';
 import type { ByteReader } from '../codec/byte-cursor.js';
 import { TgError } from '../errors.js';
@@ -22,6 +23,7 @@ import type {
 import { StateMachineRestorer } from '../statemachine/state-machine.js';
 import { RaftDriver } from './consensus/raft-driver.js';
 import { WallCorrection } from './consensus/wall-correction.js';
+import { nodeLimits } from './limits.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
 import type { Spares } from './members/spares.js';
 import type { NodeParts } from './node-parts.js';
@@ -373,7 +375,7 @@ function raftConfig(options: LogRunnerOptions) {
     id,
     incarnation,
     group: groupId,
-    leaseMs: limits.leaseMs,
+    leaseMs: agreedLimits.leaseMs,
     nowMs: () => clock.elapsedMs(),
     // While the time is not known, the holder of a lease must count every deadline as passed.
     logMs: () =>
@@ -384,13 +386,13 @@ function raftConfig(options: LogRunnerOptions) {
     electionTicks,
     heartbeatTicks,
     random,
-    appendBytesMax: limits.appendBytesMax,
-    inflightBytesMax: limits.inflightBytesMax,
-    inflightAppendsMax: limits.inflightAppendsMax,
-    uncommittedBytesMax: limits.uncommittedBytesMax,
-    committedBytesMax: limits.committedBytesMax,
-    logWindowBytesMax: limits.logWindowBytesMax,
+    appendBytesMax: nodeLimits.appendBytesMax,
+    inflightBytesMax: nodeLimits.inflightBytesMax,
+    inflightAppendsMax: nodeLimits.inflightAppendsMax,
+    uncommittedBytesMax: nodeLimits.uncommittedBytesMax,
+    committedBytesMax: nodeLimits.committedBytesMax,
+    logWindowBytesMax: nodeLimits.logWindowBytesMax,
     logWritesMax: limits.logWritesMax,
-    readTokensMax: limits.readTokensMax,
+    readTokensMax: nodeLimits.readTokensMax,
   };
 }

@@ -4,9 +4,9 @@
  * resolves `failed`, and cmd/ decides what to do.
  */
 
+import { agreedLimits } from '../agreed-limits.js';
 import { TgError } from '../errors.js';
 import { spareNodesSetting } from '../group/spare-nodes.js';
-import { limits } from '../limits.js';
 import { formatHostPort, isAnyHost, readHostPort } from '../net/host-port.js';
 import type { Clock, LogStore, PeerHello, SnapshotStore } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
@@ -434,7 +434,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     if (!isAwaited) return;
     // The answer to a later message shows that the leader has received this one.
     await new Promise<unknown>((done) => {
-      const cancel = clock.after(limits.leaseMs, () => done(null));
+      const cancel = clock.after(agreedLimits.leaseMs, () => done(null));
       void parts.group.catchUp().then(done).then(cancel);
     });
   }

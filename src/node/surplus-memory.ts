@@ -3,9 +3,10 @@
  * new memory from the system is slow and many workloads soon need the pages again. Each node does
  * this by itself, with pauses: the state does not change.
  */
-import { limits } from '../limits.js';
+
 import type { Clock } from '../ports.js';
 import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
+import { nodeLimits } from './limits.js';
 
 /** The pause after each step, which takes about a ms. */
 const pauseMs = 3;
@@ -32,7 +33,7 @@ export class SurplusMemory {
   }
 
   private wait(hadSurplus: boolean): () => void {
-    return this.clock.after(limits.sparePagesMs, () => {
+    return this.clock.after(nodeLimits.sparePagesMs, () => {
       if (hadSurplus) this.step();
       else this.cancel = this.wait(this.keyspace().hasSurplusMemory);
     });

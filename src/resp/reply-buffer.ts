@@ -4,6 +4,8 @@
  * the next iteration. A large buffer is closed as a finished part, so that its bytes are not copied
  * again. Streamed replies keep their position and are produced when the client can receive them.
  */
+
+import { agreedLimits } from '../agreed-limits.js';
 import { limits } from '../limits.js';
 import { textOfDouble } from './double-text.js';
 import type { ReplyMemory } from './reply-memory.js';
@@ -77,7 +79,7 @@ export class ReplyBuffer implements ReplySink {
   defers(bytes: number): boolean {
     if (!this.takesLate) return false;
     const isLong = bytes >= limits.streamedValueBytesMin;
-    return isLong || this.length + bytes > limits.streamedPieceBytes;
+    return isLong || this.length + bytes > agreedLimits.streamedPieceBytes;
   }
 
   late(reply: StreamedReply): void {

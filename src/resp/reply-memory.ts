@@ -5,6 +5,7 @@
  * in the caches of the processor.
  */
 import { limits } from '../limits.js';
+import { respLimits } from './limits.js';
 
 /** Sizes are powers of two from this one on. */
 const smallestBits = 15;
@@ -40,7 +41,7 @@ export class ReplyMemory {
 
   /** Releases a buffer that take() returned. Nothing may use it any more. */
   give(buffer: Buffer): void {
-    if (this.freeBytes + buffer.length > limits.replyMemoryBytesMax) return;
+    if (this.freeBytes + buffer.length > respLimits.replyMemoryBytesMax) return;
     const bits = 31 - Math.clz32(buffer.length);
     this.free[bits - smallestBits] ??= [];
     this.free[bits - smallestBits]!.push(buffer);

@@ -8,6 +8,7 @@
 import { limits } from '../limits.js';
 import { Args, type ArgsOwner } from './args.js';
 import { splitInline } from './inline.js';
+import { respLimits } from './limits.js';
 
 const CR = 13;
 const LF = 10;
@@ -174,7 +175,7 @@ export class RequestParser implements ArgsOwner {
     if (lineEnd < 0) return 'more';
     const count = this.number(this.at + 1, lineEnd);
     if (count === null || count > limits.argumentsMax) return this.fail('invalid multibulk length');
-    if (!this.authenticated && count > limits.unauthenticatedArgumentsMax) {
+    if (!this.authenticated && count > respLimits.unauthenticatedArgumentsMax) {
       return this.fail('unauthenticated multibulk length');
     }
     this.at = lineEnd + 2;
@@ -238,7 +239,7 @@ export class RequestParser implements ArgsOwner {
 
   private beginBulk(length: number, lineEnd: number): boolean {
     if (length < 0 || length > this.bulkBytesMax) this.fail('invalid bulk length');
-    else if (!this.authenticated && length > limits.unauthenticatedBulkBytesMax) {
+    else if (!this.authenticated && length > respLimits.unauthenticatedBulkBytesMax) {
       this.fail('unauthenticated bulk length');
     } else if (lineEnd - this.from + length > this.queryBytesMax) this.tooLarge = true;
     else {

@@ -6,9 +6,9 @@
 import { getHeapStatistics } from 'node:v8';
 import { assert } from '../errors.js';
 import type { SharedSettings } from '../group/group.js';
-import { limits } from '../limits.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
 import { hashPassword } from './acl/passwords.js';
+import { serverLimits } from './limits.js';
 
 const heapBytesMax = getHeapStatistics().heap_size_limit;
 
@@ -23,7 +23,7 @@ export interface OutputLimit {
 }
 
 /**
- * No limit except limits.connectionOutputHardMax, which includes the memory of streamed replies.
+ * No limit except `connectionOutputHardMax`, which includes the memory of streamed replies.
  */
 const noOutputLimit: OutputLimit = {
   hardBytes: Number.POSITIVE_INFINITY,
@@ -98,9 +98,12 @@ export class LiveSettings {
     this.bulkBytesMax = this.number('proto-max-bulk-len');
     this.queryBytesMax = this.number('client-query-buffer-limit');
     const keysMax = this.number('tracking-table-max-keys');
-    this.trackedKeysMax = Math.min(keysMax || limits.trackedKeysMax, limits.trackedKeysMax);
+    this.trackedKeysMax = Math.min(
+      keysMax || serverLimits.trackedKeysMax,
+      serverLimits.trackedKeysMax,
+    );
     const bytesMax = this.number('tracking-table-max-bytes');
-    this.trackedBytesMax = bytesMax || heapBytesMax * limits.trackingHeapShare;
+    this.trackedBytesMax = bytesMax || heapBytesMax * serverLimits.trackingHeapShare;
     this.stalenessMsMax = this.number('max-staleness-ms');
     this.aclLogMax = this.number('acllog-max-len');
     this.protectedMode = this.text('protected-mode') !== 'no';

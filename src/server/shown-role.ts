@@ -5,9 +5,9 @@
  * node that is asked announces them, and followers show their real role to such connections.
  */
 import type { Group } from '../group/group.js';
-import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import type { Client } from './clients/client.js';
+import { serverLimits } from './limits.js';
 import type { LiveSettings } from './live-settings.js';
 import type { NodeRequests } from './other-nodes.js';
 
@@ -60,7 +60,8 @@ export class ShownRole {
     for (const mark of marks) {
       expected.delete(mark);
       expected.set(mark, this.parts.clock.monotonicMs() + expectedMs);
-      if (expected.size > limits.replicaReadersMax) expected.delete(expected.keys().next().value!);
+      if (expected.size > serverLimits.replicaReadersMax)
+        expected.delete(expected.keys().next().value!);
     }
     return true;
   }

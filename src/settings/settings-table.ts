@@ -5,7 +5,7 @@
  * table. To add a setting, add a row here, run `npm run docs`, and read it from Settings.
  */
 import { z } from 'zod';
-import { limits } from '../limits.js';
+import { agreedLimits } from '../agreed-limits.js';
 
 /** Converts the text that an operator writes to the format of CONFIG GET. */
 type Schema = z.ZodType<string, string>;
@@ -181,8 +181,8 @@ const keptPrefixes: Schema = z
     message:
       'must be prefixes separated by spaces, with %20 for a space and %25 for a percent sign',
   })
-  .refine((words) => words.length <= limits.keepPrefixesMax, {
-    message: `must be at most ${limits.keepPrefixesMax} prefixes`,
+  .refine((words) => words.length <= agreedLimits.keepPrefixesMax, {
+    message: `must be at most ${agreedLimits.keepPrefixesMax} prefixes`,
   })
   .transform((words) =>
     words.map((word) => word.replace(/%..|[^!-~]+/g, percentEncoded)).join(' '),
@@ -193,16 +193,16 @@ function percentEncoded(text: string): string {
 }
 
 function memoryRemark(given: string): string | null {
-  if (!(parseBytes(given) > limits.blockBytesMax)) return null;
+  if (!(parseBytes(given) > agreedLimits.blockBytesMax)) return null;
   return (
-    `is above the capacity of a node: it holds at most ${limits.blockBytesMax / 2 ** 30} GiB of ` +
-    'keys, members and short values, and only values above 256 KiB can use the rest'
+    `is above the capacity of a node: it holds at most ${agreedLimits.blockBytesMax / 2 ** 30} ` +
+    'GiB of keys, members and short values, and only values above 256 KiB can use the rest'
   );
 }
 
 function keysRemark(given: string): string | null {
-  if (!(parseWhole(given) > limits.keysMax)) return null;
-  return `is above the capacity of a node: it holds at most ${limits.keysMax} keys`;
+  if (!(parseWhole(given) > agreedLimits.keysMax)) return null;
+  return `is above the capacity of a node: it holds at most ${agreedLimits.keysMax} keys`;
 }
 
 function prefixRemark(given: string): string | null {

@@ -1,5 +1,5 @@
 /** Keeps the reply of a write until it is certain that its changes remain. */
-import { limits } from '../limits.js';
+import { agreedLimits } from '../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../resp/reply-sink.js';
 import { PackedStrings } from './bytes/packed-strings.js';
 
@@ -33,7 +33,7 @@ export class HeldReply implements ReplySink {
 
   defers(bytes: number): boolean {
     this.deferredBytes = bytes;
-    return bytes > limits.streamedPieceBytes;
+    return bytes > agreedLimits.streamedPieceBytes;
   }
 
   late(late: StreamedReply): void {

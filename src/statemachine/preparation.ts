@@ -3,7 +3,7 @@
  * (prefaulted-memory.ts). The result is only an estimate: a command that needs more memory than was
  * found still works, but takes longer.
  */
-import { limits } from '../limits.js';
+
 import { Args } from '../resp/args.js';
 import { databaseOf, opcodeOf, PayloadKind, PayloadReader } from './batch-format.js';
 import type { KeyspaceSpec, ReadContext } from './command-spec.js';
@@ -16,6 +16,7 @@ import { BLOCK_BYTES_MAX } from './keyspace/size-classes.js';
 import { SLAB_PAGE_BYTES } from './keyspace/slab.js';
 import { isTree } from './keyspace/trees/collection.js';
 import { execSpec, specByOpcode } from './keyspace-commands.js';
+import { machineLimits } from './limits.js';
 import { forEachQueued } from './transaction.js';
 
 const always = () => true;
@@ -57,7 +58,7 @@ export class Preparation {
   /** Works for a few ms. Returns true once the entry can be applied. */
   prepare(data: Uint8Array): boolean {
     if (this.entry !== data) {
-      if (data.length < limits.preparedBytesMin && !this.keyspace.holdsLong) return true;
+      if (data.length < machineLimits.preparedBytesMin && !this.keyspace.holdsLong) return true;
       this.entry = data;
       this.inspect(data);
     }
@@ -82,7 +83,7 @@ export class Preparation {
     const { reader, args } = this;
     reader.open(data);
     if (reader.kind !== PayloadKind.batch) return;
-    const wants = data.length < limits.preparedBytesMin ? makesLong : always;
+    const wants = data.length < machineLimits.preparedBytesMin ? makesLong : always;
     for (let left = reader.count; left > 0; left--) {
       const code = reader.nextOf(wants, args);
       if (code === null) continue;
@@ -151,7 +152,10 @@ export class Preparation {
   private wantBytes(bytes: number): boolean {
     const { maxmemory, ready } = this.keyspace;
     // The keyspace cannot hold more than this at once.
-    const most = maxmemory === 0 ? limits.readyBytesMax : Math.min(limits.readyBytesMax, maxmemory);
+    const most =
+      maxmemory === 0
+        ? machineLimits.readyBytesMax
+        : Math.min(machineLimits.readyBytesMax, maxmemory);
     if (this.wantedBytes + bytes > most) return false;
     this.wantedBytes += bytes;
     ready.want(bytes);

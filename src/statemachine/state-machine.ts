@@ -3,9 +3,10 @@
  * the log. For each entry call beginEntry, applyNext for each command, and endEntry. An unknown
  * entry or command throws, so that the node stops instead of diverging (requirement 33).
  */
+
+import { agreedLimits } from '../agreed-limits.js';
 import { assert, TgError } from '../errors.js';
 import { firstLevel, newestLevel } from '../levels.js';
-import { limits } from '../limits.js';
 import { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
 import { applyWrite, fullText } from './apply-write.js';
@@ -31,6 +32,7 @@ import { DATABASES_MAX } from './keyspace/databases.js';
 import { AHEAD_MAX } from './keyspace/key-prefetcher.js';
 import { Keyspace } from './keyspace/keyspace.js';
 import { specByName, specByOpcode } from './keyspace-commands.js';
+import { machineLimits } from './limits.js';
 import type { Homes } from './links/homes.js';
 import { LinkState } from './links/link-state.js';
 import { LocalReadContext, LogApplyContext } from './machine-context.js';
@@ -97,7 +99,7 @@ export class StateMachine {
   private readonly preparation: Preparation;
   private readonly namedKeys: NamedKeys;
   private readonly recorder = new AnswerRecorder();
-  private readonly heldRecorder = new AnswerRecorder(limits.onceHeldAnswerBytesMax);
+  private readonly heldRecorder = new AnswerRecorder(agreedLimits.onceHeldAnswerBytesMax);
   /** The last command of the current entry that was applied, or is being applied. */
   command: KeyspaceSpec | null = null;
   private remaining = 0;
@@ -140,14 +142,18 @@ export class StateMachine {
   changingWrites = 0;
 
   /**
-   * Work done in addition to commands, which counts towards limits.applyCommandsPerIterationMax. It
+   * Work done in addition to commands, which counts towards `applyCommandsPerIterationMax`. It
    * only grows.
    */
   get maintenanceWork(): number {
     const { expired, expiredMembers, evicted, copiedBytes, compactionSteps } = this.keyspace;
     const compacted = compactionSteps / Steps.move;
     return (
-      expired + expiredMembers + evicted + compacted + copiedBytes / limits.applyCopiedPieceBytes
+      expired +
+      expiredMembers +
+      evicted +
+      compacted +
+      copiedBytes / machineLimits.applyCopiedPieceBytes
     );
   }
 

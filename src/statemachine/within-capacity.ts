@@ -4,7 +4,7 @@
  * write for which the free pages are not certainly enough runs on trial. If it needs a page too
  * many, it is undone like a script at its limits, and refused, equally on every node.
  */
-import { limits } from '../limits.js';
+import { agreedLimits } from '../agreed-limits.js';
 import type { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
 import { CapacityError, capacityText } from './capacity-error.js';
@@ -81,7 +81,7 @@ function treeRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string
   const { keyspace } = context;
   const least = keyspace.capacity.limits.fullTreeBytesMin;
   if (keyspace.usedBytes < least || !hasTrees(spec)) return null;
-  const { treeItemsMax, treeBytesMax } = limits;
+  const { treeItemsMax, treeBytesMax } = agreedLimits;
   for (const slot of slotsOf(context, spec, args)) {
     if (!isTree(keyspace.typeOf(slot))) continue;
     const [bytes, start] = [keyspace.valueBuffer(slot), keyspace.valueStart(slot)];
@@ -108,17 +108,18 @@ function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free:
   const left = free - growthMax * ofArguments * (spec.unpackedGrowth?.(context, args) ?? 1);
   if (group === 'string') return left >= 0 || !needsMemory(spec, args);
   // A short path may set many values of a document, as far as the limit of its work allows.
-  if (group === 'json') return limits.jsonWriteBytesMax <= left;
+  if (group === 'json') return agreedLimits.jsonWriteBytesMax <= left;
   if (hasTrees(spec)) {
     if (growthMax * keyspace.usedBytes <= left) return true;
-    if (limits.quickWriteBytesMax <= left && changesFewMembers(context, spec, args)) return true;
+    if (agreedLimits.quickWriteBytesMax <= left && changesFewMembers(context, spec, args))
+      return true;
   } else if (spec.movesValue === undefined && !needsMemory(spec, args)) {
     // It only deletes keys or changes deadlines, or its commands are checked one by one.
     return true;
   } else if (group === 'scripting') return true;
   else if (group === 'cluster') return batchGrowthMax * ofArguments <= free;
   else if (spec.unpackedGrowth !== undefined) return left >= 0;
-  const ofPatterns = spec.keys.patternAt === undefined ? 0 : 4 * limits.sortedBytesMax;
+  const ofPatterns = spec.keys.patternAt === undefined ? 0 : 4 * agreedLimits.sortedBytesMax;
   const ofKeys = slotsOf(context, spec, args).reduce((sum, slot) => sum + keyspace.charge(slot), 0);
   return growthMax * ofKeys + ofPatterns <= left;
 }

@@ -1,8 +1,22 @@
 /** The folder `changes` of a data directory, with the changes that links still need. */
 import { appendFile, mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
 import path from 'node:path';
-import type { ChangeFiles } from '../ports.js';
 import { lengthOf, readAt } from './files.js';
+
+/**
+ * Files with the names of keys that have changed, for links to other clusters
+ * (features/links/key-log.ts). Each file has a number. They are only needed until the links have
+ * read them, so nothing is synced.
+ */
+export interface ChangeFiles {
+  /** Returns the numbers and lengths of all files, lowest number first. */
+  list(): Promise<readonly { readonly file: number; readonly bytes: number }[]>;
+  /** Returns at most `bytesMax` bytes from the beginning of the file. */
+  read(file: number, bytesMax?: number): Promise<Buffer>;
+  /** Adds bytes to the end of the file, which is created if necessary. */
+  append(file: number, bytes: Uint8Array): Promise<void>;
+  remove(file: number): Promise<void>;
+}
 
 export class ChangeFolder implements ChangeFiles {
   private readonly folder: string;

@@ -9,7 +9,6 @@
 import { closeSync, constants, fdatasync, openSync, writev, writevSync } from 'node:fs';
 import { decodeEntry, encodeEntry } from '../codec/log-record.js';
 import { assert, readFailed, TgError, writeFailed } from '../errors.js';
-import { limits } from '../limits.js';
 import type { Entry, LogIndex } from '../raft/types.js';
 import { FileBytes, lengthOf, readAt, withoutFirst } from './files.js';
 import { fileMode, hasSpaceFor, lengthen, shorten } from './journal-file.js';
@@ -23,6 +22,7 @@ import {
   journalRecordsAfter,
   recordEntries,
 } from './journal-record.js';
+import { storageLimits } from './limits.js';
 import type { EntrySpan } from './log-scan.js';
 import { WritePath } from './write-path.js';
 
@@ -198,8 +198,8 @@ export class Journal {
     const { capacity, options } = this;
     // A full-grown ring has space for many long records, and must not grow further for each.
     const isGrowing = capacity < options.capacityMax;
-    const most = isGrowing ? 0 : Math.max(capacity / 4, limits.journalMoveBytes);
-    return bytes > Math.max(most, limits.journalMoveBytes / 2);
+    const most = isGrowing ? 0 : Math.max(capacity / 4, storageLimits.journalMoveBytes);
+    return bytes > Math.max(most, storageLimits.journalMoveBytes / 2);
   }
 
   /** Returns false if the entries must be written to LevelDB, because the ring is very small. */
@@ -447,7 +447,7 @@ export class Journal {
     const records: Kept[] = [];
     for (let bytes = 0; kept[at]?.durable === true && bytes <= maxBytes; at++) {
       // A very long record is not read only to find that its entry is too long for the result.
-      const isTooLong = kept[at]!.bytes > Math.max(maxBytes, limits.movedRecordBytesMax);
+      const isTooLong = kept[at]!.bytes > Math.max(maxBytes, storageLimits.movedRecordBytesMax);
       if (isTooLong && records.length > 0) break;
       records.push(kept[at]!);
       bytes += kept[at]!.bytes;

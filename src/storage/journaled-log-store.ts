@@ -8,7 +8,6 @@
 import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
 import { assert } from '../errors.js';
-import { limits } from '../limits.js';
 import type { LogStore } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../raft/types.js';
@@ -17,6 +16,7 @@ import { type Generation, saltBytes } from './journal-record.js';
 import type { BatchOperation } from './leveldb-database.js';
 import { journalKey } from './leveldb-keys.js';
 import { LevelDbLogStore, type LevelDbLogStoreOptions } from './leveldb-log-store.js';
+import { storageLimits } from './limits.js';
 import { LogOutline, noSalt, type TermStart } from './log-outline.js';
 import type { EntrySpan } from './log-scan.js';
 import { RecentEntries } from './recent-entries.js';
@@ -239,13 +239,13 @@ export class JournaledLogStore implements LogStore {
   }
 
   private isBatchDue(): boolean {
-    const isFull = this.journal!.usedBytes >= limits.journalMoveBytes;
+    const isFull = this.journal!.usedBytes >= storageLimits.journalMoveBytes;
     return (isFull || this.log.last < this.overdueThrough) && !this.beginsTooLong;
   }
 
   /** Whether the oldest record would block the node for too long while LevelDB copies it. */
   private get beginsTooLong(): boolean {
-    return this.journal!.oldestBytes > limits.movedRecordBytesMax;
+    return this.journal!.oldestBytes > storageLimits.movedRecordBytesMax;
   }
 
   /** Makes the entries of the journal overdue after some time. */
@@ -255,7 +255,7 @@ export class JournaledLogStore implements LogStore {
       this.moveTimer = null;
       this.overdueThrough = this.journal!.last ?? 0;
       this.keepRoom();
-    }, limits.journalDelayMs).unref();
+    }, storageLimits.journalDelayMs).unref();
   }
 
   private async moveWhile(isWanted: () => boolean): Promise<void> {
@@ -269,7 +269,7 @@ export class JournaledLogStore implements LogStore {
   private move(isWanted = () => true): Promise<boolean> {
     return this.inTurn(async () => {
       if (!isWanted()) return false;
-      const [from, bytes] = [this.log.last + 1, limits.journalMoveBytes];
+      const [from, bytes] = [this.log.last + 1, storageLimits.journalMoveBytes];
       const entries = this.recent.take(from, bytes) ?? (await this.journal!.read(from, bytes));
       if (entries === null) return false;
       await this.log.add(entries);
@@ -350,8 +350,8 @@ export class JournaledLogStore implements LogStore {
   private async openJournal(): Promise<Journal> {
     const options = {
       file: this.options.journalFile,
-      capacity: limits.journalBytes,
-      capacityMax: this.isBuffer ? limits.journalBytes : limits.journalBytesMax,
+      capacity: storageLimits.journalBytes,
+      capacityMax: this.isBuffer ? storageLimits.journalBytes : storageLimits.journalBytesMax,
       fsync: this.options.fsync,
     };
     this.journal = await Journal.open(options, true);
@@ -407,7 +407,7 @@ export class JournaledLogStore implements LogStore {
   /** Yields the entries that only the journal contains. They are read in pieces. */
   private async *entriesFrom(from: LogIndex): AsyncGenerator<Entry> {
     for (let next = from; ; ) {
-      const entries = await this.journal!.read(next, limits.journalMoveBytes);
+      const entries = await this.journal!.read(next, storageLimits.journalMoveBytes);
       if (entries === null) {
         const last = this.journal!.last ?? from - 1;
         assert(next > last, `the journal ends at entry ${last}, not at ${next - 1}`);

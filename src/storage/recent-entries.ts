@@ -2,8 +2,9 @@
  * The newest durable entries that are not in LevelDB yet, so that they need not be read back from
  * the journal. The Raft core holds the same entries, so they take no additional memory.
  */
-import { limits } from '../limits.js';
+
 import type { Entry, LogIndex } from '../raft/types.js';
+import { storageLimits } from './limits.js';
 
 export class RecentEntries {
   private entries: Entry[] = [];
@@ -15,7 +16,7 @@ export class RecentEntries {
       this.entries.push(entry);
       this.bytes += entry.data.length;
     }
-    if (this.bytes > limits.journalBytes) this.clear();
+    if (this.bytes > storageLimits.journalBytes) this.clear();
   }
 
   /**

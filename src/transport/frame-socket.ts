@@ -6,11 +6,11 @@
 import type { Socket } from 'node:net';
 import { announcedBytes } from '../codec/messages.js';
 import { type ErrorCode, TgError } from '../errors.js';
-import { limits } from '../limits.js';
 import { serverProblem } from '../net/tls/causes.js';
 import { tlsAtPlainPort, tlsFirstByte } from '../net/tls/is-encrypted.js';
 import { partsAfter, writeNow } from '../net/write-now.js';
 import { cutFrames, FrameReader, frameType } from './frame.js';
+import { transportLimits } from './limits.js';
 
 /** Maximum size of a frame before the hello, when the other side is still unknown. */
 const helloBytesMax = 64 * 1024;
@@ -79,7 +79,7 @@ export class FrameSocket {
   /** Allows frames and messages of full size, once the other side is known. */
   trust(): void {
     this.#isTrusted = true;
-    this.#reader.widen(limits.peerFrameBytesMax, limits.peerMessageBytesMax);
+    this.#reader.widen(transportLimits.peerFrameBytesMax, transportLimits.peerMessageBytesMax);
   }
 
   /** Larger payloads are sent as several frames. */
@@ -143,7 +143,7 @@ export class FrameSocket {
    * visible.
    */
   async writeSlowly(type: number, parts: readonly Uint8Array[]): Promise<void> {
-    const frameBytes = Math.min(this.#frameBytesMax, limits.bulkFrameBytes);
+    const frameBytes = Math.min(this.#frameBytesMax, transportLimits.bulkFrameBytes);
     for (const frame of cutFrames(type, parts, frameBytes)) {
       if (this.#closed) return;
       this.#sendCollected();

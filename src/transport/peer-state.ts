@@ -6,11 +6,11 @@
  */
 import { encodeForGroup, groupBytes } from '../codec/application.js';
 import { encodeMessages, messageBytes } from '../codec/messages.js';
-import { limits } from '../limits.js';
 import type { PeerHello } from '../ports.js';
 import type { Message } from '../raft/messages.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { frameType } from './frame.js';
+import { transportLimits } from './limits.js';
 import type { PeerConnection } from './peer-connection.js';
 import type { PeerLink } from './peer-link.js';
 
@@ -170,7 +170,7 @@ export class PeerState {
     const ahead = this.#applicationBytes + connection.bulk.bytesOf(frameType.application);
     if (connection.frames.outputBytes + ahead >= this.#outputBytesMax) return false;
     const bytes = payload.reduce((sum, part) => sum + part.length, 0);
-    if (groupBytes + bytes > limits.peerMessageBytesMax) return false;
+    if (groupBytes + bytes > transportLimits.peerMessageBytesMax) return false;
     this.#applications.push(encodeForGroup(group, payload));
     this.#applicationBytes += bytes;
     return true;
@@ -183,7 +183,7 @@ export class PeerState {
   flush(): void {
     const messages = this.#messages;
     const applications = this.#applications;
-    const fits = this.#pendingBytes <= limits.peerFrameBytesMax;
+    const fits = this.#pendingBytes <= transportLimits.peerFrameBytesMax;
     this.#messages = [];
     this.#applications = [];
     this.#pendingBytes = 0;
@@ -224,7 +224,7 @@ export class PeerState {
     const bytes = parts.reduce((sum, part) => sum + part.length, 0);
     const lane = type === frameType.messages ? frameType.bulk : type;
     const follows = type !== frameType.messages && bulk.bytesOf(type) > 0;
-    if (bytes > limits.peerMessageBytesMax) {
+    if (bytes > transportLimits.peerMessageBytesMax) {
       this.#events.onTooLarge(this.id, bytes);
     } else if (bytes > frames.frameBytesMax || follows) {
       bulk.push(lane, parts, bytes);
@@ -259,7 +259,7 @@ function cutSets(messages: readonly Message[]): Message[][] {
   let bytes = 0;
   for (const message of messages) {
     const more = messageBytes(message);
-    if (set.length > 0 && bytes + more > limits.peerFrameBytesMax) {
+    if (set.length > 0 && bytes + more > transportLimits.peerFrameBytesMax) {
       sets.push(set);
       set = [];
       bytes = 0;

@@ -6,10 +6,10 @@
  * long payload gets one block for all its bytes, because joining blocks would block this node for
  * too long. Announced bytes that have not arrived use no physical memory.
  */
-import { limits } from '../limits.js';
+import { transportLimits } from './limits.js';
 
 /** A payload of one frame needs one block. */
-const blockBytesMax = limits.peerFrameBytesMax;
+const blockBytesMax = transportLimits.peerFrameBytesMax;
 const noBlock = new Uint8Array(0);
 
 export class PieceList {

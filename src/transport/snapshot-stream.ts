@@ -17,11 +17,11 @@ import {
   type SnapshotStart,
 } from '../codec/snapshot-stream.js';
 import { TgError } from '../errors.js';
-import { limits } from '../limits.js';
 import type { Clock, TransportHandler } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import { ChunkQueue } from './chunk-queue.js';
 import { frameType } from './frame.js';
+import { transportLimits } from './limits.js';
 import type { PeerConnection } from './peer-connection.js';
 import type { SnapshotGate } from './snapshot-gate.js';
 
@@ -143,7 +143,7 @@ export class SnapshotReceiver {
     const { frames } = connection;
     this.#connection = connection;
     this.#options = options;
-    this.#queue = new ChunkQueue(limits.snapshotQueueBytesMax, {
+    this.#queue = new ChunkQueue(transportLimits.snapshotQueueBytesMax, {
       onFull: () => this.#pause(),
       onRoom: () => this.#resume(),
     });

@@ -16,6 +16,7 @@ import type { Clock, PeerHello, PeerPlace, Transport, TransportHandler } from '.
 import type { Message } from '../raft/messages.js';
 import type { GroupId, NodeId, SnapshotMeta } from '../raft/types.js';
 import { frameType } from './frame.js';
+import { transportLimits } from './limits.js';
 import {
   PeerConnection,
   type PeerConnectionEvents,
@@ -75,8 +76,8 @@ const defaults = {
   silenceMs: 3000,
   rivalAnswerMs: 1000,
   snapshotIdleMs: 60_000,
-  outputBytesMax: limits.peerOutputBytesMax,
-  frameBytesMax: limits.peerFrameBytesMax,
+  outputBytesMax: transportLimits.peerOutputBytesMax,
+  frameBytesMax: transportLimits.peerFrameBytesMax,
   random: Math.random,
   secret: '',
   tls: null,
@@ -247,7 +248,7 @@ export class TcpTransport implements Transport {
       onFrame: (connection, type, payload) => sender.onFrame(connection, type, payload),
       onClose: (_, reason) => sender.onClose(reason),
     });
-    this.#dial(address, 'snapshot', to, events, limits.bulkFrameBytes);
+    this.#dial(address, 'snapshot', to, events, transportLimits.bulkFrameBytes);
     return sender.result;
   }
 

@@ -6,7 +6,7 @@
 import { createClient, RESP_TYPES, type RedisClientType } from 'redis';
 import { connect, nearCache, UncertainError } from 'tgcache';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
+import { agreedLimits } from '../../src/agreed-limits.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import { type ScenarioNode, startNode, until, waitFor } from '../harness/scenario/index.js';
 import { Cut } from './cut.js';
@@ -146,7 +146,7 @@ it('a transaction with watched keys returns its answer in the requested form', a
   await client.watch('bytes');
   const send = () => bytes.multi().set('a', 'v').get('bytes').exec();
   expect(await loseAnswer('a', send)).toMatchObject({ value: ['OK', Buffer.from([255, 0])] });
-  await admin.set('long', 'v'.repeat(limits.onceHeldAnswerBytesMax / 32));
+  await admin.set('long', 'v'.repeat(agreedLimits.onceHeldAnswerBytesMax / 32));
   await client.watch('bytes');
   const keys = Array.from({ length: 32 }, () => 'long');
   const long = await loseAnswer('b', () => client.multi().set('b', 'v').mGet(keys).exec());

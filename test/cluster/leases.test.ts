@@ -1,6 +1,6 @@
 /** With `read-consistency lease-all`, every node answers reads from its own memory. */
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
+import { agreedLimits } from '../../src/agreed-limits.js';
 import { now, pass, startCluster } from '../harness/scenario/index.js';
 import type { TestNode } from '../harness/scenario/test-node.js';
 
@@ -97,7 +97,7 @@ it('a field is not read after its deadline', async () => {
 
 it('a connection that always has a read under way comes to use the lease', async () => {
   const { follower } = await distant();
-  await pass(limits.leaseMs);
+  await pass(agreedLimits.leaseMs);
   const client = await follower.connect();
   const reads: Promise<[unknown, number]>[] = [];
   for (let sent = 0; sent < 100; sent++) {
@@ -124,7 +124,7 @@ it('a read under a lease follows the earlier commands of its connection', async 
 it('a key that has lost its default TTL has none at a holder', async () => {
   const { leader, follower } = await distant();
   await leader.command('CONFIG', 'SET', 'default-ttl', 1000);
-  const keys = Array.from({ length: 2 * limits.sweepPerEntryMax }, (_, nth) => `job:${nth}`);
+  const keys = Array.from({ length: 2 * agreedLimits.sweepPerEntryMax }, (_, nth) => `job:${nth}`);
   await leader.command('MSET', ...keys.flatMap((key) => [key, 'v']));
   await getLeases(leader, follower);
   await leader.command('CONFIG', 'SET', 'keep-prefixes', 'job:');
@@ -158,8 +158,8 @@ describe('the pause of writes', () => {
       const ms = await pauseAfter(leases, ({ leader, followers }) =>
         (role === 'leader' ? leader : followers[1]!).crash(),
       );
-      expect(ms).toBeGreaterThan(0.9 * limits.leaseMs);
-      expect(ms).toBeLessThan(limits.leaseMs + 50);
+      expect(ms).toBeGreaterThan(0.9 * agreedLimits.leaseMs);
+      expect(ms).toBeLessThan(agreedLimits.leaseMs + 50);
     },
   );
 
@@ -181,12 +181,14 @@ describe('the pause of writes', () => {
     void timed(leader.command('SET', 'a', '1')).then(([, ms]) => (pauseMs = ms));
     const reader = await holder.connect();
     while (pauseMs === 0) await Promise.all([reader.call('GET', 'b'), pass(10)]);
-    expect(pauseMs).toBeGreaterThan(limits.leaseMs);
+    expect(pauseMs).toBeGreaterThan(agreedLimits.leaseMs);
     expect(pauseMs).toBeLessThan(550);
   });
 
   it('is short without leases when the leader is killed', async () => {
-    expect(await pauseAfter({}, ({ leader }) => leader.crash())).toBeLessThan(limits.leaseMs / 2);
+    expect(await pauseAfter({}, ({ leader }) => leader.crash())).toBeLessThan(
+      agreedLimits.leaseMs / 2,
+    );
   });
 });
 
@@ -242,7 +244,7 @@ describe.each(['leader', 'follower'] as const)('the lease of a suspended %s ends
 
 it('a lease that is on its way during a suspend is not used, and the next one is', async () => {
   const { cluster, leader, follower } = await distant();
-  await pass(2 * limits.leaseMs);
+  await pass(2 * agreedLimits.leaseMs);
   const first = (await follower.connect()).call('GET', 'a');
   await pass(10);
   const fromMs = now();
@@ -258,7 +260,7 @@ it('a lease that is on its way during a suspend is not used, and the next one is
   await pass(100);
   cluster.heal();
   expect(await second).toBe('2');
-  await pass(10 * limits.leaseMs);
+  await pass(10 * agreedLimits.leaseMs);
   await getLeases(follower);
 });
 

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
 import { IoProcesses } from '../../src/net/io/io-processes.js';
+import { netLimits } from '../../src/net/limits.js';
 import { ReadBuffer } from '../../src/net/read-into.js';
 import { dial, Listener } from '../../src/net/sockets.js';
 import { connectWithTls } from '../../src/net/tls/client-tls.js';
@@ -219,7 +219,7 @@ describe('clients', () => {
     isRunning = false;
     expect(new Set(answers)).toEqual(new Set(['echo hello']));
     expect(most).toBeGreaterThan(0);
-    expect(most).toBeLessThanOrEqual(limits.tlsHandshakesPerIteration);
+    expect(most).toBeLessThanOrEqual(netLimits.tlsHandshakesPerIteration);
   });
 });
 

@@ -1,6 +1,7 @@
 /** An idle node lets go of most of its log in memory, and still serves a follower that lags. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { limits } from '../../src/limits.js';
+import { nodeLimits } from '../../src/node/limits.js';
 import { RaftLog } from '../../src/raft/log.js';
 import { pass, startCluster } from '../harness/scenario/index.js';
 
@@ -18,7 +19,7 @@ it('the log in memory shrinks only after writes have ended', async () => {
   const sizes = () => [...logs].map(({ bytes }) => bytes);
   expect(sizes().filter((bytes) => bytes > 1_200_000)).toHaveLength(2);
   await pass(2 * limits.idleBuffersMs);
-  expect(Math.max(...sizes())).toBeLessThanOrEqual(limits.idleLogWindowBytes);
+  expect(Math.max(...sizes())).toBeLessThanOrEqual(nodeLimits.idleLogWindowBytes);
   await cluster.leader.command('SET', 'later', 'v'.repeat(100_000));
   await follower!.start();
   await cluster.equalDigest();

@@ -1,12 +1,13 @@
 /** Memory goes back so slowly that a garbage collection never has to free much of it at once. */
 import { expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
+import { nodeLimits } from '../../src/node/limits.js';
 import { SurplusMemory } from '../../src/node/surplus-memory.js';
+import { machineLimits } from '../../src/statemachine/limits.js';
 
 it('pauses briefly after a page that was moved, and for long after an arena', () => {
-  const releasedBySteps = [0, limits.pageArenaBytes, 0, limits.pageArenaBytes];
+  const releasedBySteps = [0, machineLimits.pageArenaBytes, 0, machineLimits.pageArenaBytes];
   const keyspace = {
-    allocatedBytes: 10 * limits.pageArenaBytes,
+    allocatedBytes: 10 * machineLimits.pageArenaBytes,
     hasSurplusMemory: true,
     returnMemory(): boolean {
       const bytes = releasedBySteps.shift();
@@ -23,6 +24,6 @@ it('pauses briefly after a page that was moved, and for long after an arena', ()
   };
   new SurplusMemory({ after }, () => keyspace);
   while (pausesMs.length < 7) next();
-  const { sparePagesMs } = limits;
+  const { sparePagesMs } = nodeLimits;
   expect(pausesMs).toEqual([sparePagesMs, sparePagesMs, 3, 256, 3, 256, sparePagesMs]);
 });

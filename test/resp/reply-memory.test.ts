@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/limits.js';
+import { respLimits } from '../../src/resp/limits.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { ReplyMemory } from '../../src/resp/reply-memory.js';
 
@@ -34,8 +35,8 @@ describe('the memory for long replies', () => {
     const memory = new ReplyMemory();
     const taken = Array.from({ length: 100 }, () => memory.take(1_000_000));
     for (const buffer of taken) memory.give(buffer);
-    expect(memory.freeBytes).toBeGreaterThan(limits.replyMemoryBytesMax / 2);
-    expect(memory.freeBytes).toBeLessThanOrEqual(limits.replyMemoryBytesMax);
+    expect(memory.freeBytes).toBeGreaterThan(respLimits.replyMemoryBytesMax / 2);
+    expect(memory.freeBytes).toBeLessThanOrEqual(respLimits.replyMemoryBytesMax);
   });
 });
 

@@ -1,6 +1,5 @@
 /** Clients must not notice what a script has changed before it was ended and its changes undone. */
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
 import {
   type Client,
   encode,
@@ -8,19 +7,20 @@ import {
   type ScenarioNode,
   startNode,
 } from '../harness/scenario/index.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 
-const real = { ...limits };
+const real = currentLimits();
 let node: ScenarioNode;
 let client: Client;
 
 beforeEach(async () => {
   node = await startNode();
   client = await node.connect();
-  Object.assign(limits, { scriptCallStepsMax: 5000 });
+  setLimits({ scriptCallStepsMax: 5000 });
 });
 
 afterEach(() => {
-  Object.assign(limits, real);
+  setLimits(real);
 });
 
 async function talk(words: readonly string[], reply: string): Promise<void> {

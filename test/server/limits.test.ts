@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
+import { serverLimits } from '../../src/server/limits.js';
 import { howMany } from '../harness/full.js';
 import {
   type Client,
@@ -30,7 +30,7 @@ describe('a client that does not read', () => {
     client.send(encode('GET', 'a').repeat(count));
     const [connection] = clientsOf(node);
     await until(() => connection!.stall === 'unread');
-    expect(connection!.outputBytes).toBeLessThan(limits.connectionOutputSoftMax + 200_000);
+    expect(connection!.outputBytes).toBeLessThan(serverLimits.connectionOutputSoftMax + 200_000);
     let bytes = 0;
     client.socket.removeAllListeners('data');
     client.socket.on('data', (chunk: Buffer) => {
@@ -102,12 +102,12 @@ describe('commands without answers', () => {
   it('are bounded per connection', async () => {
     node.disk.hold();
     const client = await node.connect();
-    client.send(encode('SET', 'a', 'b').repeat(limits.connectionPendingMax * 2));
-    await until(() => pendingAt(node) === limits.connectionPendingMax);
+    client.send(encode('SET', 'a', 'b').repeat(serverLimits.connectionPendingMax * 2));
+    await until(() => pendingAt(node) === serverLimits.connectionPendingMax);
     await pass(100);
-    expect(pendingAt(node)).toBe(limits.connectionPendingMax);
+    expect(pendingAt(node)).toBe(serverLimits.connectionPendingMax);
     node.disk.release();
-    await client.take(limits.connectionPendingMax * 2 * 5);
+    await client.take(serverLimits.connectionPendingMax * 2 * 5);
     client.close();
   });
 

@@ -1,7 +1,7 @@
 /** What programs for Redis 8 expect of tracking, events, scripts, errors and statistics. */
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
+import { serverLimits } from '../../src/server/limits.js';
 import {
   type Client,
   encode,
@@ -10,6 +10,7 @@ import {
   startCluster,
   startNode,
 } from '../harness/scenario/index.js';
+import { setLimits } from '../harness/set-limits.js';
 
 let node: ScenarioNode;
 let admin: Client;
@@ -159,9 +160,9 @@ describe('keyspace events', () => {
   });
 
   it('leave out fields beyond their limit', async () => {
-    const { eventFieldBytesMax } = limits;
-    onTestFinished(() => void Object.assign(limits, { eventFieldBytesMax }));
-    Object.assign(limits, { eventFieldBytesMax: 64 + 3 });
+    const { eventFieldBytesMax } = serverLimits;
+    onTestFinished(() => setLimits({ eventFieldBytesMax }));
+    setLimits({ eventFieldBytesMax: 64 + 3 });
     const events = await eventsOf('hKS', 'HSET h a 1', 'HSET h long 1', 'HSET h b 1');
     expect(events.map((event) => event.split(' ')[1]).join(' ')).toBe(
       'hset hset|1:a hset hset hset|1:b',

@@ -1,11 +1,11 @@
 /** Bloom filters: the commands, the payloads of Redis, damaged input, and what a change costs. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { encodeSettings } from '../../src/statemachine/batch-format.js';
 import { dumpOf, footerBytes } from '../../src/statemachine/commands/dump-format.js';
 import { howMany } from '../harness/full.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { earlyFilter, grownFilter, sampleItems } from './bloom-samples.js';
 import { CommandMachine, restored } from './command-machine.js';
 import { drain } from './long-replies.js';
@@ -220,11 +220,11 @@ describe('a filter with a thousand hashes', () => {
   const machine = start();
   machine.run('BF.INSERT', 'f', 'ERROR', '1e-300', 'ITEMS', 'a');
   const items = Array.from({ length: 200 }, () => 'a');
-  const before = { ...limits };
-  afterEach(() => void Object.assign(limits, before));
+  const before = currentLimits();
+  afterEach(() => setLimits(before));
 
   it('refuses a command whose work is out of proportion to its items', () => {
-    Object.assign(limits, { bloomProbesBase: 20_000 });
+    setLimits({ bloomProbesBase: 20_000 });
     expect(machine.run('BF.MEXISTS', 'f', ...items)).toMatch(/^-ERR .* too many bits/);
     expect(machine.run('BF.MADD', 'f', ...items)).toMatch(/:0\r\n-ERR .* too many bits/);
     expect(machine.run('BF.MEXISTS', 'f', ...items.slice(0, 20))).toBe(ones(20));
@@ -234,7 +234,7 @@ describe('a filter with a thousand hashes', () => {
   it.each(['BF.EXISTS', 'BF.ADD'])(
     'counts the bits of %s towards the steps of a script',
     (name) => {
-      Object.assign(limits, { scriptCallStepsMax: 100_000 });
+      setLimits({ scriptCallStepsMax: 100_000 });
       const script = `for at = 1, 100 do redis.call('${name}', KEYS[1], 'a') end`;
       expect(machine.run('EVAL', script, '1', 'f')).toContain('too many steps');
       expect(machine.run('EVAL', script, '1', 'small')).toBe('$-1\r\n');

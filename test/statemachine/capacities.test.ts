@@ -1,7 +1,7 @@
 /** Writes at the capacities of the state. test/cluster/capacities.test.ts has whole clusters. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { agreedLimits } from '../../src/agreed-limits.js';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import { UnappliedKeys } from '../../src/node/operations/unapplied-keys.js';
 import type { RaftCore } from '../../src/raft/raft.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
@@ -34,7 +34,7 @@ const blocksOf = ({ machine }: CommandMachine) => machine.keyspace.nodes.blocks;
 const bulkIn = (reply: string) => reply.slice(reply.indexOf('\n') + 1, -2);
 
 function use(changes: Readonly<Record<string, number>>): void {
-  onTestFinished(useLimits({ scriptCallStepsMax: limits.scriptCallStepsMax, ...changes }));
+  onTestFinished(useLimits({ scriptCallStepsMax: agreedLimits.scriptCallStepsMax, ...changes }));
 }
 
 /** Makes the slab so small that commands cannot open another page. */
@@ -127,7 +127,7 @@ describe('a write that needs more pages than are left', () => {
     keyspace.listen(null);
     expect(mayUseLease(machine)).toBe(false);
     expect(mayUseLease(restored(machine))).toBe(false);
-    machine.nowMs += limits.expiryRetryMs;
+    machine.nowMs += agreedLimits.expiryRetryMs;
     for (let entry = 0; entry < 20; entry++) machine.run('DBSIZE');
     expect(keyspace.expiredMembers).toBe(11 * expiring.length);
     expect(mayUseLease(machine)).toBe(true);

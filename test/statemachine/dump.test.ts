@@ -1,7 +1,7 @@
 /** DUMP and RESTORE with payloads of redis-server 7.0, options, and damaged payloads. */
 import { describe, expect, it } from 'vitest';
+import { agreedLimits } from '../../src/agreed-limits.js';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import { Crc64 } from '../../src/statemachine/bytes/crc64.js';
 import {
   dumpedLength,
@@ -161,7 +161,7 @@ describe('DUMP and RESTORE', () => {
     const strings = Array.from({ length: 13 }, () => [Uint8Array.from(string), packed]).flat();
     const reader = openDump(dumpOf(1, strings));
     const left = strings.filter(() => reader.string() !== null || !reader.isTooLong);
-    expect(left.length).toBe(Math.floor(limits.unpackedBytesMax / (88 * packed.length)));
+    expect(left.length).toBe(Math.floor(agreedLimits.unpackedBytesMax / (88 * packed.length)));
   });
 
   it('any payload returns a value or an error', () => {

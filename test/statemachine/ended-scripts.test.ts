@@ -1,17 +1,17 @@
 /** Scripts that reach one of their limits must leave nothing behind. */
 import { afterEach, describe, expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import { encodeLevel, encodeSettings } from '../../src/statemachine/batch-format.js';
 import { StateMachineRestorer } from '../../src/statemachine/state-machine.js';
 import { TransactionBuilder } from '../../src/statemachine/transaction.js';
 import { howMany } from '../harness/full.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { CommandMachine } from './command-machine.js';
 import { argsOf, specOf } from './words.js';
 import { Draw, writeSamples } from './write-samples.js';
 
-const real = { ...limits };
-afterEach(() => void Object.assign(limits, real));
+const real = currentLimits();
+afterEach(() => setLimits(real));
 
 const notInScripts = new Set(['eval', 'evalsha', 'fcall', 'flushall', 'flushdb']);
 const names = Object.keys(writeSamples).filter((name) => !notInScripts.has(name));
@@ -80,7 +80,7 @@ function withKeys(): CommandMachine {
   const machine = started(Object.entries(none));
   machine.run('SET', 'k', 'kept');
   machine.run('RPUSH', 'l', 'a', 'b');
-  Object.assign(limits, { scriptCallStepsMax: 20_000 });
+  setLimits({ scriptCallStepsMax: 20_000 });
   return machine;
 }
 
@@ -95,10 +95,10 @@ describe('a script that is ended', () => {
     const machine = withKeys();
     expect(machine.run('EVAL', endless, '0')).toMatch(ended);
     expect(machine.run('EVAL', `${change} while true do end`, '0')).toMatch(ended);
-    Object.assign(limits, { scriptMadeBytesMax: 100_000 });
+    setLimits({ scriptMadeBytesMax: 100_000 });
     const long = `${change} local s = 'x' while true do s = s .. s end`;
     expect(machine.run('EVAL', long, '0')).toMatch(/^-ERR not enough memory; nothing was changed /);
-    Object.assign(limits, { scriptUndoBytesMax: 100 });
+    setLimits({ scriptUndoBytesMax: 100 });
     expect(machine.run('EVAL', endless, '0')).toMatch(
       /^-ERR the script changes too much data; not/,
     );
@@ -113,7 +113,7 @@ describe('a script that is ended', () => {
     const session = machine.openSession();
     const reply = machine.once(session, 1, 'EVAL', endless, '0');
     expect(reply).toMatch(ended);
-    Object.assign(limits, real);
+    setLimits(real);
     expect(machine.once(session, 1, 'EVAL', endless, '0')).toBe(reply);
     expect(valuesIn(machine)).toBe(kept);
   });
@@ -178,17 +178,17 @@ describe('a script that is ended', () => {
     for (let round = 0; round < howMany(30, 3000); round++) {
       machine.nowMs += draw.below(300);
       // Long values are in pools for some rounds, and have buffers of their own for others.
-      Object.assign(limits, { longValuesAloneBytes: round % 8 < 4 ? 0 : 2 ** 30 });
+      setLimits({ longValuesAloneBytes: round % 8 < 4 ? 0 : 2 ** 30 });
       const script = scriptOf(draw, machine.nowMs);
       const steps = 30 + draw.below(draw.of([200, 3000, 50_000]));
       const view = draw.below(4) === 0 ? machine.machine.openSnapshot() : null;
       const before = view === null ? null : machine.state();
-      Object.assign(limits, { scriptCallStepsMax: steps });
+      setLimits({ scriptCallStepsMax: steps });
       const reply = machine.run('EVAL', script, '0');
       const entry = machine.entries.at(-1)!;
       expect(copy.replay(entry)).toBe(reply);
       const isEnded = reply.includes('too many steps');
-      if (isEnded) Object.assign(limits, { scriptCallStepsMax: 0 });
+      if (isEnded) setLimits({ scriptCallStepsMax: 0 });
       idle.replay(entry);
       if (isEnded) {
         endedCount++;

@@ -4,15 +4,15 @@
  */
 
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { limits } from '../../src/limits.js';
 import { Machine } from '../../src/statemachine/lua/machine.js';
 import { howMany } from '../harness/full.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { CommandMachine, restored } from './command-machine.js';
 
-const real = { ...limits };
+const real = currentLimits();
 afterEach(() => {
   vi.restoreAllMocks();
-  Object.assign(limits, real);
+  setLimits(real);
 });
 
 const newMachine = () => new CommandMachine([['level', '5']]);
@@ -47,7 +47,7 @@ describe('compiled scripts and functions', () => {
   });
 
   it('are released above a limit, and compiled again when they are needed', () => {
-    Object.assign(limits, { compiledBytesMax: 12_000 });
+    setLimits({ compiledBytesMax: 12_000 });
     expect(useInTurn()).toBeGreaterThan(4 * count);
   });
 
@@ -134,7 +134,7 @@ describe('a library', () => {
 
   it('is loaded again for each call if it takes much memory', () => {
     const machine = newMachine();
-    Object.assign(limits, { loadedLibraryBytesMax: 10_000 });
+    setLimits({ loadedLibraryBytesMax: 10_000 });
     const callback = 'function() t[1] = t[1] + 1 return t[1] end';
     const source = `local t = {0, ('x'):rep(20000)} redis.register_function('f', ${callback})`;
     load(machine, 'lib', source);
@@ -169,7 +169,7 @@ describe('a limit is reached at the same step', () => {
   it.each(commands.map((words, at) => [words.slice(0, 2).join(' ').slice(0, 30), at] as const))(
     'whatever ran before %s',
     (_, at) => {
-      Object.assign(limits, { scriptCallStepsMax: howMany(1_000_000, real.scriptCallStepsMax) });
+      setLimits({ scriptCallStepsMax: howMany(1_000_000, real.scriptCallStepsMax) });
       const machine = newMachine();
       load(machine, 'lib', library);
       const other = restored(machine);

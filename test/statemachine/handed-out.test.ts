@@ -1,8 +1,8 @@
 /** Commands for clients that wait for elements, and the table of elements that were handed out. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
 import { nullSink } from '../../src/resp/reply-sink.js';
 import { handOutSpec, settleSpec } from '../../src/statemachine/keyspace-commands.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { CommandMachine, restored } from './command-machine.js';
 import { argsOf } from './words.js';
 
@@ -179,12 +179,12 @@ describe('an element for a waiting client', () => {
 });
 
 describe('a client that has waited gets only some elements at once, if all are too long', () => {
-  const real = { ...limits };
-  afterEach(() => void Object.assign(limits, real));
+  const real = currentLimits();
+  afterEach(() => setLimits(real));
   const texts = ['a', 'b', 'c', 'd'].map((letter) => letter.repeat(40));
 
   beforeEach(() => {
-    Object.assign(limits, { handedAnswerBytes: 100 });
+    setLimits({ handedAnswerBytes: 100 });
     for (const [at, text] of texts.entries()) {
       machine.run('rpush', 'l', text);
       machine.run('zadd', 'z', String(at), text);
@@ -202,7 +202,7 @@ describe('a client that has waited gets only some elements at once, if all are t
   ])('%j', (words, found) => {
     const lettersIn = (answer: string | null) => answer?.match(/(\w)\1{39}/g)?.map(([one]) => one);
     expect(lettersIn(handOut(1, false, ...words))?.join('')).toBe(found);
-    Object.assign(limits, { handedAnswerBytes: 1 });
+    setLimits({ handedAnswerBytes: 1 });
     expect(lettersIn(handOut(2, false, ...words))).toHaveLength(1);
     expect(lettersIn(handOut(3, false, ...words))).toHaveLength(1);
     expect(handOut(4, false, ...words)).toBe(null);
@@ -216,7 +216,7 @@ describe('a client that has waited gets only some elements at once, if all are t
   });
 
   it('and an error for what is longer than any text', () => {
-    Object.assign(limits, { handedAnswerBytesMax: 50 });
+    setLimits({ handedAnswerBytesMax: 50 });
     const read = ['xreadgroup', 'GROUP', 'g', 'c', 'BLOCK', '0', 'STREAMS', 's', '>'];
     expect(handOut(1, false, ...read)).toMatch(/^-DONE /);
     expect(machine.run('xpending', 's', 'g')).toMatch(/^\*4\r\n:2\r\n/);

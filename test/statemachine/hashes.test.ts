@@ -1,7 +1,7 @@
 /** What hashes do that redis-server cannot show: long replies, levels, limits, repeated answers. */
 import { describe, expect, it } from 'vitest';
+import { agreedLimits } from '../../src/agreed-limits.js';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { largerThanMemory } from '../../src/statemachine/apply-write.js';
 import { encodeLevel } from '../../src/statemachine/batch-format.js';
@@ -151,7 +151,7 @@ describe('random fields', () => {
     const found = stringsOf(machine.run('HRANDFIELD', 'h', '-1000'));
     expect(found.length).toBe(1000);
     expect([...new Set(found)].sort()).toEqual(['a', 'b']);
-    const above = String(-limits.randomRepeatsMax - 1);
+    const above = String(-agreedLimits.randomRepeatsMax - 1);
     expect(machine.run('HRANDFIELD', 'h', above)).toMatch(/^-ERR value is out of range/);
   });
 

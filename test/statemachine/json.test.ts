@@ -1,10 +1,10 @@
 /** JSON documents: the replies of Redis 8.8, its payloads, the limits, and memory. */
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { dumpOf, footerBytes } from '../../src/statemachine/commands/dump-format.js';
 import { moduleDump, moduleField } from '../../src/statemachine/commands/module-values.js';
 import { howMany } from '../harness/full.js';
+import { currentLimits, type Limits, setLimits } from '../harness/set-limits.js';
 import { jsonCases, sampleDocument } from './json-cases.js';
 import { decoded, isError, JsonMachine } from './json-machine.js';
 import { blocksWithout } from './used-blocks.js';
@@ -22,14 +22,14 @@ function holding(text: string, maxmemory = 0): JsonMachine {
 }
 
 /** Runs a test with lower limits. */
-function within(lower: Partial<Record<keyof typeof limits, number>>, test: () => void) {
+function within(lower: Partial<Limits>, test: () => void) {
   return () => {
-    const before = { ...limits };
-    Object.assign(limits, lower);
+    const before = currentLimits();
+    setLimits(lower);
     try {
       test();
     } finally {
-      Object.assign(limits, before);
+      setLimits(before);
     }
   };
 }

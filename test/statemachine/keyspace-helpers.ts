@@ -1,6 +1,6 @@
 /** Helpers for the tests of the keyspace. */
 
-import { limits } from '../../src/limits.js';
+import { agreedLimits } from '../../src/agreed-limits.js';
 import { ByteRange } from '../../src/statemachine/bytes/byte-ranges.js';
 import type { Keyspace } from '../../src/statemachine/keyspace/keyspace.js';
 import type {
@@ -76,7 +76,7 @@ export function contents(keyspace: KeyspaceView): string[] {
 export function readAll(view: SnapshotView): Uint8Array[] {
   const chunks: Uint8Array[] = [];
   for (let chunk = view.next(); chunk !== null; chunk = view.next()) {
-    if (chunk.length > limits.snapshotChunkBytes + 16) throw new Error('chunk too long');
+    if (chunk.length > agreedLimits.snapshotChunkBytes + 16) throw new Error('chunk too long');
     chunks.push(chunk.slice());
   }
   view.close();

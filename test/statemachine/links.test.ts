@@ -1,7 +1,7 @@
 /** The settings of links, the homes of prefixes, and the keys that a link writes. */
 import { describe, expect, it } from 'vitest';
+import { agreedLimits } from '../../src/agreed-limits.js';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import { execSpec, linkApplySpec } from '../../src/statemachine/keyspace-commands.js';
 import { Form, formText } from '../../src/statemachine/links/copied-keys.js';
 import { decodePrefix, encodePrefix, type Home } from '../../src/statemachine/links/homes.js';
@@ -129,7 +129,10 @@ describe('a new home', () => {
 
   it('keeps its whole prefix if the setting cannot hold the parts', () => {
     const machine = reader();
-    const prefixes = Array.from({ length: limits.keepPrefixesMax + 1 }, (_, nth) => `user:${nth}:`);
+    const prefixes = Array.from(
+      { length: agreedLimits.keepPrefixesMax + 1 },
+      (_, nth) => `user:${nth}:`,
+    );
     machine.apply({}, [], { 'user:': { ...us, kept: { prefixes } } as Home });
     expect(machine.machine.clusterSetting('keep-prefixes')).toBe('user:');
   });

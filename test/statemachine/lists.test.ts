@@ -3,8 +3,8 @@
  * memory of removed ranges, limits. The differential test compares all commands with redis-server.
  */
 import { describe, expect, it } from 'vitest';
+import { agreedLimits } from '../../src/agreed-limits.js';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import { largerThanMemory } from '../../src/statemachine/apply-write.js';
 import type { ReadSpec } from '../../src/statemachine/command-spec.js';
@@ -210,7 +210,11 @@ describe('SORT with GET', () => {
     const machine = new CommandMachine(newest);
     const bytes = 2 ** 20;
     machine.run('SET', 'key:a', 'v'.repeat(bytes));
-    machine.run('RPUSH', 'l', ...Array.from({ length: limits.sortedBytesMax / bytes }, () => 'a'));
+    machine.run(
+      'RPUSH',
+      'l',
+      ...Array.from({ length: agreedLimits.sortedBytesMax / bytes }, () => 'a'),
+    );
     const words = ['SORT_RO', 'l', 'BY', 'nothing', 'GET', '#', 'GET', 'key:*'];
     expect(read(machine, ...words)).toMatch(/^-ERR the elements to sort, or the values that GET/);
     const some = read(machine, ...words, 'LIMIT', '0', '2');

@@ -3,13 +3,13 @@
  * they have in release 0.4.0, so that its logs and its nodes reach the same state.
  */
 import { afterEach, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
 import { handOutSpec } from '../../src/statemachine/keyspace-commands.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { CommandMachine } from './command-machine.js';
 import { argsOf } from './words.js';
 
-const real = { ...limits };
-afterEach(() => void Object.assign(limits, real));
+const real = currentLimits();
+afterEach(() => setLimits(real));
 
 const machineAt = (level: number) => new CommandMachine([['level', String(level)]]);
 
@@ -32,7 +32,7 @@ it.each([
   'HSCAN count 0 NOVALUES MATCH count COUNT 5000',
   'SSCAN k 0 MATCH count COUNT 5000',
 ])('%s in a script counts as 5000 steps from level 6 on', (line) => {
-  Object.assign(limits, { scriptCallStepsMax: 4000 });
+  setLimits({ scriptCallStepsMax: 4000 });
   const run = (level: number, words: string) =>
     machineAt(level).run('EVAL', 'return redis.call(unpack(ARGV))', '0', ...words.split(' '));
   expect(run(5, line)).toMatch(/^\*2/);

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { encodeEntry } from '../../src/codec/log-record.js';
-import { limits } from '../../src/limits.js';
 import { Loading } from '../../src/node/consensus/loading.js';
 import { finishRestore, recover } from '../../src/node/snapshots/recovery.js';
 import { StateMachine, StateMachineRestorer } from '../../src/statemachine/state-machine.js';
@@ -12,19 +11,20 @@ import { blockBytes } from '../../src/storage/journal-record.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { entryKey, hardStateKey } from '../../src/storage/leveldb-keys.js';
 import { append, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs } from './unchanged.js';
 
 const options = { nodeId: 'n1', durability: 'os' } as const;
-const real = { ...limits };
+const real = currentLimits();
 let dir: string;
 beforeEach(() => {
   // A journal that takes nothing: all of the log is in LevelDB.
-  Object.assign(limits, { journalBytes: blockBytes, journalBytesMax: blockBytes });
+  setLimits({ journalBytes: blockBytes, journalBytesMax: blockBytes });
   dir = mkdtempSync(path.join(memoryDir, 'tgcache-broken-'));
 });
 afterEach(() => {
-  Object.assign(limits, real);
+  setLimits(real);
   rmSync(dir, { recursive: true, force: true });
 });
 

@@ -16,7 +16,6 @@ import {
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import { Loading } from '../../src/node/consensus/loading.js';
 import { recover } from '../../src/node/snapshots/recovery.js';
 import type { Entry } from '../../src/raft/types.js';
@@ -30,12 +29,13 @@ import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, configuration, metaAt } from '../harness/conformance/log-store.js';
 import { howMany } from '../harness/full.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs, codeOf } from './unchanged.js';
 
-const real = { ...limits };
+const real = currentLimits();
 const options = { nodeId: 'n1', durability: 'os' } as const;
 const triesPerFile = howMany(4, 200);
 /** A damaged version byte looks like a newer format. */
@@ -133,7 +133,7 @@ describe.each(layouts)('a damaged data directory with storage %s', (layout) => {
 
   beforeAll(async () => {
     // Each try copies all files.
-    Object.assign(limits, { journalBytes: 16 * blockBytes });
+    setLimits({ journalBytes: 16 * blockBytes });
     expect(configuration.voters).toEqual(['n1']);
     dir = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
     copy = mkdtempSync(path.join(memoryDir, 'tgcache-damage-'));
@@ -145,7 +145,7 @@ describe.each(layouts)('a damaged data directory with storage %s', (layout) => {
   });
 
   afterAll(() => {
-    Object.assign(limits, real);
+    setLimits(real);
     for (const made of [dir, copy]) rmSync(made, { recursive: true, force: true });
   });
 

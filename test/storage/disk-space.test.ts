@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { firstLevel, newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import type { LogStore, SnapshotStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
@@ -13,6 +12,7 @@ import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { chunkKey } from '../../src/storage/leveldb-keys.js';
 import { LevelDbLogStore } from '../../src/storage/leveldb-log-store.js';
 import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { layouts } from './layouts.js';
 
 /** No more than this is free, as far as anybody can tell. */
@@ -25,13 +25,13 @@ vi.mock('../../src/storage/files.js', async (original) => {
 });
 
 const MiB = 2 ** 20;
-const real = { ...limits };
+const real = currentLimits();
 let dir: string;
 beforeEach(() => {
   dir = mkdtempSync(path.join(tmpdir(), 'tgcache-space-'));
 });
 afterEach(() => {
-  Object.assign(limits, real);
+  setLimits(real);
   rmSync(dir, { recursive: true });
 });
 
@@ -198,7 +198,7 @@ describe('a change of the layout without space', () => {
 describe('the log', () => {
   /** All of it goes through LevelDB: 90 MB, two entries of which are still needed. */
   async function compacted(): Promise<[DataDirectory, LogStore]> {
-    Object.assign(limits, { journalBytes: blockBytes, journalBytesMax: blockBytes });
+    setLimits({ journalBytes: blockBytes, journalBytesMax: blockBytes });
     const directory = await open();
     const log = directory.logStore(1);
     await log.load(1e6);

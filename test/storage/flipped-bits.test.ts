@@ -17,7 +17,6 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { TgError } from '../../src/errors.js';
 import { firstLevel, newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import type { LogStore, SnapshotStore } from '../../src/ports.js';
 import type { Entry, LogIndex, SnapshotMeta, Term } from '../../src/raft/types.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
@@ -26,6 +25,7 @@ import type { Layout } from '../../src/storage/layout.js';
 import { writeSealedFile } from '../../src/storage/sealed-file.js';
 import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
 import { howMany } from '../harness/full.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { generator } from '../raft/support.js';
 import { layouts } from './layouts.js';
 import { memoryDir } from './memory-dir.js';
@@ -38,19 +38,19 @@ const stepsPerSeed = 40;
 const leaseMs = 1500;
 /** A damaged version byte looks like a newer format. */
 const refusals = ['CORRUPT', 'UNKNOWN_FORMAT'];
-const real = { ...limits };
+const real = currentLimits();
 
 let root: string;
 beforeAll(() => {
   root = mkdtempSync(path.join(memoryDir, 'tgcache-flips-'));
-  Object.assign(limits, {
+  setLimits({
     journalBytes: 8 * blockBytes,
     journalBytesMax: 8 * blockBytes,
     journalMoveBytes: 2 * blockBytes,
   });
 });
 afterAll(() => {
-  Object.assign(limits, real);
+  setLimits(real);
   rmSync(root, { recursive: true, force: true });
 });
 

@@ -3,18 +3,18 @@ import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { limits } from '../../src/limits.js';
 import type { LogStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { Journal } from '../../src/storage/journal.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import { LevelDbLogStore } from '../../src/storage/leveldb-log-store.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { memoryDir } from './memory-dir.js';
 
 const MiB = 2 ** 20;
 const never = 2 ** 30;
-const real = { ...limits };
+const real = currentLimits();
 let dir: string;
 let directory: DataDirectory | null = null;
 let log: LogStore;
@@ -25,7 +25,7 @@ beforeEach(() => {
 afterEach(async () => {
   vi.restoreAllMocks();
   await stop();
-  Object.assign(limits, real);
+  setLimits(real);
   rmSync(dir, { recursive: true });
 });
 
@@ -58,7 +58,7 @@ async function write(from: number, through: number, bytes = 20): Promise<void> {
 
 describe('entries go on to LevelDB', () => {
   it('when they fill a batch, and the rest at a stop', async () => {
-    Object.assign(limits, { journalDelayMs: never, journalMoveBytes: 4 * blockBytes });
+    setLimits({ journalDelayMs: never, journalMoveBytes: 4 * blockBytes });
     await start();
     const batches = watchBatches();
     await write(1, 4);
@@ -71,7 +71,7 @@ describe('entries go on to LevelDB', () => {
   });
 
   it('after some time, although no more come', async () => {
-    Object.assign(limits, { journalDelayMs: 5 });
+    setLimits({ journalDelayMs: 5 });
     await start();
     const batches = watchBatches();
     for (const index of [1, 2]) {
@@ -81,7 +81,7 @@ describe('entries go on to LevelDB', () => {
   });
 
   it('only at a stop from a very long one on', async () => {
-    Object.assign(limits, {
+    setLimits({
       ...{ journalDelayMs: 1, journalBytes: 8 * blockBytes },
       ...{ journalMoveBytes: 2 * blockBytes, movedRecordBytesMax: 8 * blockBytes },
     });
@@ -97,7 +97,7 @@ describe('entries go on to LevelDB', () => {
   });
 
   it('not the very long one, if a write needs room while the one before it is moved', async () => {
-    Object.assign(limits, {
+    setLimits({
       ...{ journalDelayMs: never, journalBytes: 8 * blockBytes },
       ...{ journalMoveBytes: 2 * blockBytes, movedRecordBytesMax: 8 * blockBytes },
     });
@@ -131,7 +131,7 @@ describe('entries go on to LevelDB', () => {
   });
 
   it('as they are after a replacement, not as they were', async () => {
-    Object.assign(limits, { journalDelayMs: never });
+    setLimits({ journalDelayMs: never });
     await start();
     await write(1, 4);
     await log.write(append(range(3, 5, 2), { truncateFrom: 3 }));
@@ -146,7 +146,7 @@ describe('requirement 4: entries that LevelDB refuses stay in the journal', () =
     vi.spyOn(ClassicLevel.prototype, 'batch').mockRejectedValue(new Error('ENOSPC') as never);
 
   it('and the stop says so', async () => {
-    Object.assign(limits, { journalDelayMs: never });
+    setLimits({ journalDelayMs: never });
     await start();
     await write(1, 3);
     fillDisk();
@@ -156,7 +156,7 @@ describe('requirement 4: entries that LevelDB refuses stay in the journal', () =
   });
 
   it('and later writes fail', async () => {
-    Object.assign(limits, { journalDelayMs: 1 });
+    setLimits({ journalDelayMs: 1 });
     await start();
     const batch = fillDisk();
     await write(1, 1);

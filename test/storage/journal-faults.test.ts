@@ -14,7 +14,6 @@ import { ClassicLevel } from 'classic-level';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { encodeEntry } from '../../src/codec/log-record.js';
 import { seal, unseal } from '../../src/codec/sealed.js';
-import { limits } from '../../src/limits.js';
 import type { LogStore } from '../../src/ports.js';
 import type { RestoredLog } from '../../src/raft/types.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
@@ -22,20 +21,21 @@ import { blockBytes, encodeJournalRecord } from '../../src/storage/journal-recor
 import { type BatchOperation, LevelDb } from '../../src/storage/leveldb-database.js';
 import { entryKey, journalKey } from '../../src/storage/leveldb-keys.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { journalEntriesAfter } from './journal-entries.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs } from './unchanged.js';
 
 /** With this layout the entries stay in the journal, also after a stop. */
 const options = { nodeId: 'n1', durability: 'fsync', layout: 'files' } as const;
-const real = { ...limits };
+const real = currentLimits();
 let root: string;
 beforeAll(() => {
   root = mkdtempSync(path.join(memoryDir, 'tgcache-journal-'));
 });
 afterEach(() => {
   vi.restoreAllMocks();
-  Object.assign(limits, real);
+  setLimits(real);
 });
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 
@@ -81,7 +81,7 @@ async function indexesIn(dir: string): Promise<number[]> {
 
 describe('the log behind its journal', () => {
   it('requirement 4: takes no entries behind one that LevelDB refused', async () => {
-    Object.assign(limits, { journalBytes: 8 * blockBytes, journalBytesMax: 8 * blockBytes });
+    setLimits({ journalBytes: 8 * blockBytes, journalBytesMax: 8 * blockBytes });
     const dir = newDir();
     await withLog(dir, async (store) => {
       await store.write(append(range(1, 2, 1)));
@@ -97,7 +97,7 @@ describe('the log behind its journal', () => {
   });
 
   it('requirement 4: takes no entries behind one that had no room', async () => {
-    Object.assign(limits, { journalBytes: 8 * blockBytes, journalBytesMax: 8 * blockBytes });
+    setLimits({ journalBytes: 8 * blockBytes, journalBytesMax: 8 * blockBytes });
     const dir = newDir();
     await withLog(dir, async (store) => {
       await store.write(append(range(1, 1, 1)));
@@ -154,7 +154,7 @@ describe('the log behind its journal', () => {
 describe('a vote', () => {
   it('does not wait until what was compacted is removed', async () => {
     // All of the log is in LevelDB.
-    Object.assign(limits, { journalBytes: blockBytes, journalBytesMax: blockBytes });
+    setLimits({ journalBytes: blockBytes, journalBytesMax: blockBytes });
     const batch = LevelDb.prototype.batch;
     let remove = (): void => {};
     const gate = new Promise<void>((resolve) => {
@@ -188,7 +188,7 @@ describe('the journal', () => {
     append([], { hardState: { term, votedFor: null, commit: 0 }, truncateFrom: from });
 
   it('goes on behind a record that LevelDB has half of, the rest replaced', async () => {
-    Object.assign(limits, { ...small, journalMoveBytes: 8200 });
+    setLimits({ ...small, journalMoveBytes: 8200 });
     const dir = newDir();
     await withLog(dir, async (store) => {
       await store.write(append([]));
@@ -243,7 +243,7 @@ describe('the journal', () => {
   });
 
   it('serves a node again that was stopped while it grew', async () => {
-    Object.assign(limits, small);
+    setLimits(small);
     const dir = newDir();
     await withLog(dir, async (store) => {
       for (const index of [1, 2, 3]) await store.write(one(index));

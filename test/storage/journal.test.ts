@@ -3,7 +3,6 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { limits } from '../../src/limits.js';
 import type { Entry } from '../../src/raft/types.js';
 import { Journal } from '../../src/storage/journal.js';
 import {
@@ -11,6 +10,7 @@ import {
   encodeJournalRecord,
   journalRecordBytes,
 } from '../../src/storage/journal-record.js';
+import { storageLimits } from '../../src/storage/limits.js';
 import { entryAt, range } from '../harness/conformance/log-store.js';
 import { generator } from '../raft/support.js';
 import { journalEntriesAfter } from './journal-entries.js';
@@ -261,7 +261,7 @@ describe('a journal file', () => {
   it.each([true, false])('is longer while it holds a long record (fsync %s)', async (fsync) => {
     const file = newFile();
     let journal = await begun(file, fsync);
-    const long = [entryAt(4, 1, 2 * limits.journalMoveBytes)];
+    const long = [entryAt(4, 1, 2 * storageLimits.journalMoveBytes)];
     await journal.append(range(1, 3, 1));
     expect([journal.takes(long), journal.hasRoom(long)]).toEqual([true, false]);
     expect(await journal.extendFor(long)).toBe(true);
@@ -281,7 +281,7 @@ describe('a journal file', () => {
     journal.release(4);
     await journal.append([entryAt(6, 1)]);
     expect((await journal.read(5, 1e9))!.map(({ index }) => index)).toEqual([5, 6]);
-    expect(readFileSync(file).length).toBeGreaterThan(limits.journalMoveBytes);
+    expect(readFileSync(file).length).toBeGreaterThan(storageLimits.journalMoveBytes);
     journal.release(5);
     await journal.stopGrowing();
     expect(readFileSync(file).length).toBeLessThanOrEqual(ringBytes);
@@ -295,7 +295,7 @@ describe('a journal file', () => {
     for (let index = 1; index <= 7; index++) await journal.append([entryAt(index, 1, most)]);
     journal.release(3);
     await journal.append([entryAt(8, 1, blockBytes)]);
-    const long = [entryAt(9, 1, 2 * limits.journalMoveBytes)];
+    const long = [entryAt(9, 1, 2 * storageLimits.journalMoveBytes)];
     expect(await journal.extendFor(long)).toBe(false);
     journal.release(7);
     expect(await journal.extendFor(long)).toBe(true);

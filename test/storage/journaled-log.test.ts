@@ -6,7 +6,6 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { limits } from '../../src/limits.js';
 import type { LogStore } from '../../src/ports.js';
 import type { Entry, RestoredLog } from '../../src/raft/types.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
@@ -14,6 +13,7 @@ import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
 import { howMany } from '../harness/full.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { generator } from '../raft/support.js';
 import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
@@ -60,7 +60,7 @@ const ring = {
   journalBytesMax: 16 * blockBytes,
   journalMoveBytes: 2 * blockBytes,
 };
-const real = { ...limits };
+const real = currentLimits();
 const seeds = howMany(6, 200);
 const sectorBytes = 512;
 const stepsPerSeed = 40;
@@ -68,10 +68,10 @@ const stepsPerSeed = 40;
 let root: string;
 beforeAll(() => {
   root = mkdtempSync(path.join(memoryDir, 'tgcache-journal-'));
-  Object.assign(limits, ring);
+  setLimits(ring);
 });
 afterAll(() => {
-  Object.assign(limits, real);
+  setLimits(real);
   rmSync(root, { recursive: true, force: true });
 });
 

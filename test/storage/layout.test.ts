@@ -4,7 +4,6 @@ import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { directoryToRestore } from '../../src/admin/restore/data-directories.js';
 import { newestLevel } from '../../src/levels.js';
-import { limits } from '../../src/limits.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
 import { Settings } from '../../src/settings/settings.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
@@ -16,10 +15,11 @@ import { KeyKind, kindEnd, kindStart } from '../../src/storage/leveldb-keys.js';
 import { readSealedFile, writeSealedFile } from '../../src/storage/sealed-file.js';
 import { SnapshotFileWriter } from '../../src/storage/snapshot-file.js';
 import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { copyStill } from './copy-still.js';
 import { memoryDir } from './memory-dir.js';
 
-const real = { ...limits };
+const real = currentLimits();
 const journalBytes = 8 * blockBytes;
 const chunks = ['first', 'second', 'third'];
 const snapshot = metaAt(8, 1);
@@ -33,11 +33,11 @@ const newDir = () => path.join(root, String(++dirs));
 beforeAll(() => {
   root = mkdtempSync(path.join(memoryDir, 'tgcache-layout-'));
   const journalBytesMax = 8 * journalBytes;
-  Object.assign(limits, { journalBytes, journalBytesMax, journalMoveBytes: 4 * blockBytes });
+  setLimits({ journalBytes, journalBytesMax, journalMoveBytes: 4 * blockBytes });
 });
 afterEach(() => vi.restoreAllMocks());
 afterAll(() => {
-  Object.assign(limits, real);
+  setLimits(real);
   rmSync(root, { recursive: true, force: true });
 });
 

@@ -3,12 +3,12 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { seal, unseal } from '../../src/codec/sealed.js';
-import { limits } from '../../src/limits.js';
 import type { LogStore } from '../../src/ports.js';
 import { DataDirectory } from '../../src/storage/data-directory.js';
 import { Journal } from '../../src/storage/journal.js';
 import { type BatchOperation, LevelDb } from '../../src/storage/leveldb-database.js';
 import { journalKey } from '../../src/storage/leveldb-keys.js';
+import { storageLimits } from '../../src/storage/limits.js';
 import { append, appendOnly, metaAt, range } from '../harness/conformance/log-store.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs } from './unchanged.js';
@@ -61,7 +61,7 @@ async function olderBuild(dir: string, salt: string, last: number): Promise<void
     generations.push({ salt: fields[at] as Uint8Array, through: fields[at + 1] as number });
   }
   const file = path.join(dir, 'journal-1');
-  const capacity = limits.journalBytes;
+  const capacity = storageLimits.journalBytes;
   const journal = await Journal.open({ file, capacity, capacityMax: capacity, fsync: false });
   await journal.recover(generations, 0);
   const next = journal.generationsAfter(2, Buffer.from(salt));

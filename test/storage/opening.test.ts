@@ -14,7 +14,6 @@ import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { hasDataToLose, nodeIn, openSurvivor } from '../../src/admin/restore/data-directories.js';
 import { writeNewCluster } from '../../src/admin/restore/new-cluster.js';
-import { limits } from '../../src/limits.js';
 import { Loading } from '../../src/node/consensus/loading.js';
 import { recover } from '../../src/node/snapshots/recovery.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
@@ -23,7 +22,9 @@ import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
+import { storageLimits } from '../../src/storage/limits.js';
 import { append, entryAt } from '../harness/conformance/log-store.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs, contentsOf } from './unchanged.js';
 
@@ -39,7 +40,7 @@ vi.mock('node:fs/promises', async (original) => {
 const options = { nodeId: 'n1', durability: 'os' } as const;
 const corrupt = { code: 'CORRUPT' };
 const locked = { code: 'DIRECTORY_LOCKED' };
-const real = { ...limits };
+const real = currentLimits();
 let root: string;
 let dir: string;
 const at = (name: string) => path.join(dir, name);
@@ -48,7 +49,7 @@ beforeEach(() => {
   root = mkdtempSync(path.join(memoryDir, 'tgcache-opening-'));
   dir = path.join(root, 'n1');
   system.hasLinks = true;
-  Object.assign(limits, real, { journalBytes: 16 * blockBytes });
+  setLimits(real, { journalBytes: 16 * blockBytes });
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
@@ -143,7 +144,7 @@ it('the start of another node changes nothing', async () => {
 });
 
 it('a refused start neither changes the layout nor cuts off a long record', async () => {
-  await start(1, 'files', 2 * limits.journalMoveBytes);
+  await start(1, 'files', 2 * storageLimits.journalMoveBytes);
   await expectRefusedFlip(at('journal-1'), 5000, 'leveldb');
   expect(await start()).toBe(1);
 });

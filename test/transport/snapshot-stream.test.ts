@@ -4,8 +4,8 @@ import {
   encodeSnapshotEnd,
   encodeSnapshotStart,
 } from '../../src/codec/snapshot-stream.js';
-import { limits } from '../../src/limits.js';
 import { frameType } from '../../src/transport/frame.js';
+import { transportLimits } from '../../src/transport/limits.js';
 import { metaAt, until } from './peer-fixtures.js';
 import { type RawPeer, TcpWorld } from './tcp-world.js';
 
@@ -37,7 +37,7 @@ describe('a snapshot over TCP', () => {
     await a.transport.sendSnapshot('b', 0, 1, metaAt(5), chunks());
     expect(taken).toBe(100);
     // The queue, one chunk on either side, and what two kernels buffer.
-    expect(mostUnderWay).toBeLessThan(limits.snapshotQueueBytesMax / MiB + 20);
+    expect(mostUnderWay).toBeLessThan(transportLimits.snapshotQueueBytesMax / MiB + 20);
   });
 
   it('requirement 9: leaves messages free to pass', async () => {

@@ -7,7 +7,7 @@
 import { randomBytes } from 'node:crypto';
 import { storageFault } from '../../errors.js';
 import { logNumber } from '../../group/log-number.js';
-import { limits } from '../../limits.js';
+import { nodeLimits } from '../../node/limits.js';
 import { firstConfiguration } from '../../node/members/formation.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';
 import type { LogIndex, SnapshotMeta, Term } from '../../raft/types.js';
@@ -71,7 +71,7 @@ export async function writeNewCluster(stores: OpenStores, state: FirstState): Pr
   await writeSnapshot(snapshots, meta, machine);
   const hardState = { term, votedFor: null, commit: meta.lastIncludedIndex };
   const vote = { seq: 0, hardState, truncateFrom: null, entries: [], sync: true };
-  await log.load(limits.logWindowBytesMax);
+  await log.load(nodeLimits.logWindowBytesMax);
   await log.write({ ...vote, appends: false, afterwards: [] });
   await log.reset(meta);
 }

@@ -2,8 +2,9 @@
  * Makes a new cluster from the data directory of one node, after the others were lost. It keeps all
  * entries that the node has in its log, because each may have been acknowledged.
  */
-import { limits } from '../../limits.js';
+
 import { Loading } from '../../node/consensus/loading.js';
+import { nodeLimits } from '../../node/limits.js';
 import { inspect } from '../../node/snapshots/recovery.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';
 import type { LogIndex, Member, RestoredLog } from '../../raft/types.js';
@@ -34,7 +35,7 @@ export async function applyLog(
   through: LogIndex,
 ): Promise<void> {
   while (machine.appliedIndex < through) {
-    for (const entry of await log.read(machine.appliedIndex + 1, limits.appendBytesMax)) {
+    for (const entry of await log.read(machine.appliedIndex + 1, nodeLimits.appendBytesMax)) {
       if (entry.index > through) return;
       if (entry.kind !== 'command') {
         machine.skipEntry(entry.index);

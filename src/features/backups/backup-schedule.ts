@@ -12,6 +12,7 @@ import type { Clock } from '../../ports.js';
 import type { Settings } from '../../settings/settings.js';
 import { writeBackupFile } from '../../storage/backup-file.js';
 import { missingSpace } from '../../storage/disk-space.js';
+import { storageLimits } from '../../storage/limits.js';
 import { openBackupPlace } from './backup-place.js';
 import { recordBackup } from './last-backup.js';
 
@@ -162,7 +163,7 @@ export class BackupSchedule {
   private async checkSpace(bytes: number): Promise<void> {
     const { dataDir } = this.options;
     const sharesDisk = (await stat(this.dir)).dev === (await stat(dataDir)).dev;
-    const needed = sharesDisk ? 3 * bytes + limits.journalBytesMax : bytes;
+    const needed = sharesDisk ? 3 * bytes + storageLimits.journalBytesMax : bytes;
     const missing = await missingSpace(this.dir, needed);
     if (missing !== null) throw new Error(`no space left: ${missing}`);
   }

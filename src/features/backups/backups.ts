@@ -7,6 +7,7 @@ import type { GroupReport, OpenBackup } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
+import { backupLimits } from './limits.js';
 
 interface Transfer {
   /** Resolves to null if no snapshot could be written. */
@@ -29,7 +30,7 @@ export class Backups {
 
   /** Whether this client can begin a backup now. */
   hasRoomFor(client: Client): boolean {
-    return this.transfers.has(client) || this.transfers.size < limits.backupsMax;
+    return this.transfers.has(client) || this.transfers.size < backupLimits.backupsMax;
   }
 
   /** Begins a backup of everything that is applied here. An earlier one of this client ends. */
@@ -83,7 +84,7 @@ export class Backups {
   private async orWait<T>(next: Promise<T>): Promise<T | 'wait'> {
     let cancel = () => {};
     const late = new Promise<'wait'>((resolve) => {
-      cancel = this.parts.clock.after(limits.backupAnswerMsMax, () => resolve('wait'));
+      cancel = this.parts.clock.after(backupLimits.backupAnswerMsMax, () => resolve('wait'));
     });
     return Promise.race([next, late]).finally(() => cancel());
   }

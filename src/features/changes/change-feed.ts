@@ -12,7 +12,6 @@
 import type { Group, GroupReport } from '../../group/group.js';
 import { logNumber } from '../../group/log-number.js';
 import type { OtherNodes } from '../../group/membership.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import type { Acl } from '../../server/acl/acl.js';
@@ -40,6 +39,7 @@ import { ChangeRing, type Cursor, type Mark, type RecordedChange } from './chang
 import { FeedFollowers } from './feed-followers.js';
 import { type FeedPlace, fromBegin, positionOf } from './feed-id.js';
 import { FeedRead, type FeedWanted } from './feed-read.js';
+import { changeLimits } from './limits.js';
 
 /**
  * The reason why a reader is refused. `too-old` is explained in change-reader.ts. `not-now` means
@@ -126,24 +126,24 @@ export class ChangeFeed implements KeyListener {
   /** Called when another node requests it, because changes are read there. */
   holdForOthers(details: unknown): void {
     this.hold((details as { readonly values?: unknown } | null)?.values === true);
-    this.othersReadUntilMs = this.parts.clock.monotonicMs() + 2 * limits.changesAskedAgainMs;
+    this.othersReadUntilMs = this.parts.clock.monotonicMs() + 2 * changeLimits.changesAskedAgainMs;
     this.othersRead = true;
   }
 
   /** Starts to record changes. Recording ends unless this is called again regularly. */
   hold(withValues = false): void {
     const { clock, listeners } = this.parts;
-    const { changesPieceBytes: pieceBytes, changesHeldMs } = limits;
+    const { changesPieceBytes: pieceBytes, changesHeldMs } = changeLimits;
     this.heldUntilMs = clock.monotonicMs() + changesHeldMs;
     if (this.ring === null) {
-      this.ring = new ChangeRing({ pieceBytes, from: this.now }, limits.changesBytesMax);
+      this.ring = new ChangeRing({ pieceBytes, from: this.now }, changeLimits.changesBytesMax);
       this.followers = new FeedFollowers(this.ring, (read, error) => this.fail(read, error));
       listeners.use(this, true);
     }
     if (!withValues) return;
     this.valuesUntilMs = this.heldUntilMs;
     this.ring.valuesFloor ??= this.now;
-    this.ring.bytesMax = limits.changesWithValuesBytesMax;
+    this.ring.bytesMax = changeLimits.changesWithValuesBytesMax;
   }
 
   /** The number that distinguishes the IDs of this cluster from those of others. */
@@ -162,18 +162,19 @@ export class ChangeFeed implements KeyListener {
     if (ring === null) return;
     const nowMs = this.parts.clock.monotonicMs();
     this.othersRead = nowMs <= this.othersReadUntilMs;
-    if (nowMs - this.forgotAtMs > limits.changesAskedAgainMs) {
+    if (nowMs - this.forgotAtMs > changeLimits.changesAskedAgainMs) {
       this.forgotAtMs = nowMs;
       this.followers!.forgetUnused();
     }
     if (this.readerCount > 0) {
       this.hold();
       this.checkUsers();
-      if (nowMs - this.askedOthersAtMs > limits.changesAskedAgainMs) void this.askOthersToHold();
+      if (nowMs - this.askedOthersAtMs > changeLimits.changesAskedAgainMs)
+        void this.askOthersToHold();
     }
     if (nowMs > this.valuesUntilMs) {
       ring.valuesFloor = null;
-      ring.bytesMax = limits.changesBytesMax;
+      ring.bytesMax = changeLimits.changesBytesMax;
     }
     if (nowMs <= this.heldUntilMs) return;
     this.parts.listeners.use(this, false);
@@ -210,7 +211,7 @@ export class ChangeFeed implements KeyListener {
     taker: ChangeConsumer,
   ): Promise<ChangeReader | NoReader> {
     const { group, report, table } = this.parts;
-    if (this.readerCount >= limits.changeReadersMax) return 'full';
+    if (this.readerCount >= changeLimits.changeReadersMax) return 'full';
     this.hold();
     let isSure = true;
     if (after === null || after.index > group.appliedIndex) {
@@ -242,7 +243,7 @@ export class ChangeFeed implements KeyListener {
    */
   async read(wanted: FeedWanted, user: User, from: FeedPlace | null): Promise<FeedRead | NoReader> {
     const { group, clock, table } = this.parts;
-    if (this.readerCount >= limits.changeReadersMax) return 'full';
+    if (this.readerCount >= changeLimits.changeReadersMax) return 'full';
     this.hold(wanted.hasValues);
     await this.askOthersBeforeRead(wanted.hasValues);
     if (!(await group.catchUp())) return 'not-now';
@@ -268,7 +269,7 @@ export class ChangeFeed implements KeyListener {
 
   /** Makes other nodes hold their changes. Only the first read waits for their responses. */
   private async askOthersBeforeRead(withValues: boolean): Promise<void> {
-    const { changesAskedAgainMs, changesHeldMs } = limits;
+    const { changesAskedAgainMs, changesHeldMs } = changeLimits;
     const askedAtMs = withValues ? this.askedForValuesAtMs : this.askedOthersAtMs;
     const sinceMs = this.parts.clock.monotonicMs() - askedAtMs;
     if (sinceMs < changesAskedAgainMs) return;
@@ -332,7 +333,7 @@ export class ChangeFeed implements KeyListener {
       else if (this.hasNews) this.waiting.add(reader);
     }
     this.hasNews = false;
-    let workLeft: number = limits.changesWorkPerIterationMax;
+    let workLeft: number = changeLimits.changesWorkPerIterationMax;
     // The others get half of the time, however many changes there are.
     workLeft -= this.followers?.run(this.waiting.size > 0 ? workLeft / 2 : workLeft) ?? 0;
     for (const reader of this.waiting) {
@@ -348,7 +349,10 @@ export class ChangeFeed implements KeyListener {
       if (workLeft <= 0) break;
     }
     const nowMs = clock.monotonicMs();
-    const pauseMs = Math.min((nowMs - begunMs) * limits.changesRestShare, limits.changesRestMsMax);
+    const pauseMs = Math.min(
+      (nowMs - begunMs) * changeLimits.changesRestShare,
+      changeLimits.changesRestMsMax,
+    );
     this.pausedUntilMs = nowMs + pauseMs;
     if (this.waiting.size === 0 && this.followers?.hasMore !== true) return;
     this.willRun = true;
@@ -436,7 +440,7 @@ export class ChangeFeed implements KeyListener {
       slot !== ABSENT &&
       !isTree(noted.type!) &&
       this.ring!.valuesFloor !== null &&
-      noted.valueBytes! <= limits.changeValueBytesMax;
+      noted.valueBytes! <= changeLimits.changeValueBytesMax;
     noted.value = isHeld ? keyspace.valueBuffer(slot) : null;
     noted.valueStart = isHeld ? keyspace.valueStart(slot) : 0;
   }
@@ -495,7 +499,7 @@ export class ChangeFeed implements KeyListener {
     if (!group.isLeader) return;
     this.sentNewEntries = 'once';
     clock.endOfIteration(() => group.replicateNow());
-    clock.after(limits.changesHurryMs, () => {
+    clock.after(changeLimits.changesHurryMs, () => {
       const hasMore = this.sentNewEntries === 'again';
       this.sentNewEntries = 'no';
       if (hasMore) this.replicateNow();

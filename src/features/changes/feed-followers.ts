@@ -6,12 +6,13 @@
  * A near cache reads again and again. So for each prefix the position of its newest change is
  * remembered: if a read continues at a later one, it need not search the changes in between.
  */
-import { limits } from '../../limits.js';
+
 import { PrefixIndex } from '../../server/prefix-index.js';
 import { isAfter, type Position } from './change.js';
 import type { Ending, Reader } from './change-reader.js';
 import type { ChangeRing, Cursor } from './change-ring.js';
 import type { FeedRead, FeedWanted } from './feed-read.js';
+import { changeLimits } from './limits.js';
 
 /** What the reads of one prefix share. */
 interface Watched {
@@ -93,7 +94,7 @@ export class FeedFollowers {
 
   /** Returns null if there are too many prefixes, or this one is too long. */
   private watch({ database, prefix }: FeedWanted): Watched | null {
-    if (prefix.length > limits.nearTextBytesMax) return null;
+    if (prefix.length > changeLimits.nearTextBytesMax) return null;
     this.databases[database] ??= new PrefixIndex();
     const index = this.databases[database];
     const name = Buffer.from(prefix).toString('latin1');
@@ -102,8 +103,8 @@ export class FeedFollowers {
       known.isUsed = true;
       return known;
     }
-    if (this.watchedCount >= limits.feedPrefixesMax) this.forgetUnused();
-    if (this.watchedCount >= limits.feedPrefixesMax) return null;
+    if (this.watchedCount >= changeLimits.feedPrefixesMax) this.forgetUnused();
+    if (this.watchedCount >= changeLimits.feedPrefixesMax) return null;
     const watched = { reads: new Set<FeedRead>(), changed: this.reached, isUsed: true };
     index.set(name, watched);
     this.watchedCount++;

@@ -17,6 +17,7 @@ import type { Ending, Reader } from './change-reader.js';
 import type { Cursor } from './change-ring.js';
 import { FeedEntries } from './feed-entries.js';
 import { behindAll, type FeedPlace, feedId, fromBegin, isLoading, markBehind } from './feed-id.js';
+import { changeLimits } from './limits.js';
 
 export interface FeedWanted {
   /** Only keys with this prefix are wanted. */
@@ -155,7 +156,7 @@ export class FeedRead implements Reader {
   }
 
   private get isFull(): boolean {
-    const { feedEntriesMax, feedBytesMax, feedChecksMax } = limits;
+    const { feedEntriesMax, feedBytesMax, feedChecksMax } = changeLimits;
     const { count, byteLength } = this.entries;
     const countMax = Math.min(this.wanted.countMax, feedEntriesMax);
     return count >= countMax || byteLength >= feedBytesMax || this.checked >= feedChecksMax;

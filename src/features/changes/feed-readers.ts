@@ -3,11 +3,12 @@
  * follows, how far it is behind, and what it reports about itself (TGCACHE NEAR). There is one
  * small record for each client, which is deleted with its connection.
  */
-import { limits } from '../../limits.js';
+
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
 import type { Invalidation } from '../../server/pushes/tracking.js';
 import type { FeedRead, FeedWanted } from './feed-read.js';
+import { changeLimits } from './limits.js';
 
 /** Time after its last request until a client no longer counts as a reader. */
 const nearSilenceMsMax = 60_000;
@@ -72,7 +73,7 @@ export class FeedReader {
 
   /** Called when an XREAD arrives. `isRestarted` means that it starts with the existing keys. */
   asks({ prefix }: FeedWanted, isRestarted: boolean): void {
-    const { nearPrefixesMax, nearTextBytesMax } = limits;
+    const { nearPrefixesMax, nearTextBytesMax } = changeLimits;
     if (this.prefixes.size < nearPrefixesMax && prefix.length <= nearTextBytesMax) {
       this.prefixes.add(Buffer.from(prefix).toString('latin1'));
     }

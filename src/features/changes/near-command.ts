@@ -2,10 +2,11 @@
  * TGCACHE NEAR, with which a client periodically reports statistics of its near cache, on the
  * connection on which it reads the changes. They are shown at /v1/near-caches and in the console.
  */
-import { limits } from '../../limits.js';
+
 import type { Args } from '../../resp/args.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
 import type { FeedReaders, NearCacheStatsReport } from './feed-readers.js';
+import { changeLimits } from './limits.js';
 
 /** The parts of the server that these commands use. */
 export interface NearCommandParts {
@@ -71,5 +72,5 @@ function reportIn(args: Args): NearCacheStatsReport | string {
 
 /** Returns null if the text is too long. */
 function shortText(args: Args, at: number): string | null {
-  return args.end(at) - args.start(at) > limits.nearTextBytesMax ? null : args.text(at);
+  return args.end(at) - args.start(at) > changeLimits.nearTextBytesMax ? null : args.text(at);
 }

@@ -6,7 +6,6 @@
  */
 import type { Group } from '../../group/group.js';
 import type { OtherNodes } from '../../group/membership.js';
-import { limits } from '../../limits.js';
 import { smallValueBytesMax } from '../../move/repeatable-commands.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
@@ -22,7 +21,9 @@ import type {
 import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
 import type { Position } from '../changes/change.js';
 import { ChangeRing, type Cursor, type Mark, type RecordedChange } from '../changes/change-ring.js';
+import { changeLimits } from '../changes/limits.js';
 import { type AppliedWrite, editCommands, type KeyEdit } from './edit-commands.js';
+import { exportLimits } from './limits.js';
 
 export interface EditLogParts {
   readonly group: Pick<Group, 'appliedIndex' | 'keyspace'>;
@@ -61,10 +62,10 @@ export class EditLog implements KeyListener {
   /** Begins to record. That ends unless this is called again regularly. */
   hold(): void {
     const { clock, listeners } = this.parts;
-    this.heldUntilMs = clock.monotonicMs() + limits.changesHeldMs;
+    this.heldUntilMs = clock.monotonicMs() + changeLimits.changesHeldMs;
     if (this.ring !== null) return;
-    const options = { pieceBytes: limits.editsPieceBytes, from: this.now };
-    this.ring = new ChangeRing(options, limits.editsBytesMax);
+    const options = { pieceBytes: exportLimits.editsPieceBytes, from: this.now };
+    this.ring = new ChangeRing(options, exportLimits.editsBytesMax);
     listeners.use(this, true);
   }
 
@@ -73,10 +74,10 @@ export class EditLog implements KeyListener {
     const { clock, others } = this.parts;
     this.hold();
     const sinceMs = clock.monotonicMs() - this.askedOthersAtMs;
-    if (sinceMs < limits.changesAskedAgainMs) return;
+    if (sinceMs < changeLimits.changesAskedAgainMs) return;
     this.askedOthersAtMs = clock.monotonicMs();
     const asked = others.askAll(holdEdits, null);
-    if (sinceMs > limits.changesHeldMs / 2) await asked;
+    if (sinceMs > changeLimits.changesHeldMs / 2) await asked;
   }
 
   /** Called periodically. */
@@ -104,7 +105,7 @@ export class EditLog implements KeyListener {
   readonly members: MemberListener = {
     changed: (bytes, start, end) => {
       this.named?.push(new Uint8Array(bytes.subarray(start, end)));
-      if ((this.named?.length ?? 0) > limits.editMembersMax) this.named = null;
+      if ((this.named?.length ?? 0) > exportLimits.editMembersMax) this.named = null;
     },
     manyChanged: () => {
       this.named = null;
@@ -179,7 +180,8 @@ export class EditLog implements KeyListener {
       if (commands?.length === 0) continue;
       const words = commands?.flat() ?? [];
       const bytes = words.reduce((sum, { length }) => sum + length + wordBytes, key.length);
-      if (commands === null || bytes > limits.editsPieceBytes / 2) this.add('whole', database, key);
+      if (commands === null || bytes > exportLimits.editsPieceBytes / 2)
+        this.add('whole', database, key);
       else {
         const head = Buffer.from(`*${commands.length}\r\n`);
         this.add('edit', database, key, Buffer.concat([head, encodeCommands(commands)]));

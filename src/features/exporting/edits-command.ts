@@ -18,6 +18,7 @@ import { isTree } from '../../statemachine/keyspace/trees/collection.js';
 import { type Position, positionIn, positionText } from '../changes/change.js';
 import type { Cursor } from '../changes/change-ring.js';
 import { moveReplies } from '../changes/feed-entries.js';
+import { changeLimits } from '../changes/limits.js';
 import type { EditLog } from './edit-log.js';
 
 export interface EditsParts {
@@ -115,7 +116,7 @@ class EditBatch {
   ) {}
 
   get isFull(): boolean {
-    return this.checked >= limits.editsAtOnceMax || this.bytes >= limits.feedBytesMax;
+    return this.checked >= limits.editsAtOnceMax || this.bytes >= changeLimits.feedBytesMax;
   }
 
   add(cursor: Cursor): void {

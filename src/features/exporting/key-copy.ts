@@ -4,11 +4,11 @@
  * read at once, and that is the moment. It needs one byte of memory for each key.
  */
 import type { Group } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import { typeOfValue } from '../../statemachine/commands/value-types.js';
 import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import type { KeySpool } from './key-spool.js';
+import { exportLimits } from './limits.js';
 
 /** The mark of a slot whose present key is not in the spool. */
 const changed = 255;
@@ -39,10 +39,10 @@ export class KeyCopy implements KeyListener {
     const { dumps, spool } = this;
     if (dumps.isEmpty && !this.isLast) this.dumpNext();
     const piece = new ReplyBuffer();
-    for (let pieces = 0; pieces < limits.syncKeysAtOnce; pieces++) {
+    for (let pieces = 0; pieces < exportLimits.syncKeysAtOnce; pieces++) {
       for (const part of dumps.takeParts()) spool.take(part);
       const late = dumps.nextLate;
-      if (late === null || spool.unwrittenBytes >= limits.syncStepBytesMax) break;
+      if (late === null || spool.unwrittenBytes >= exportLimits.syncStepBytesMax) break;
       if (late.next(piece)) {
         late.close();
         dumps.endLate();
@@ -59,16 +59,17 @@ export class KeyCopy implements KeyListener {
   }
 
   private dumpNext(): void {
-    this.isLast = this.changedCount <= limits.syncKeysAtOnce;
+    this.isLast = this.changedCount <= exportLimits.syncKeysAtOnce;
     // The copy must be quicker than the writes.
-    const keys = limits.syncKeysAtOnce + 2 * this.changedSinceStep;
-    const keysMax = Math.min(keys, 16 * limits.syncKeysAtOnce);
+    const keys = exportLimits.syncKeysAtOnce + 2 * this.changedSinceStep;
+    const keysMax = Math.min(keys, 16 * exportLimits.syncKeysAtOnce);
     this.changedSinceStep = 0;
     if (this.isLast) this.nextRound();
     for (let [count, bytes] = [0, 0]; count < keysMax; count++) {
       const slot = this.rounds.indexOf(changed, this.nextSlot);
-      if (slot < 0 || (bytes >= limits.syncStepBytesMax && !this.isLast)) {
-        if (slot < 0 && !this.isLast && this.changedCount > limits.syncKeysAtOnce) this.nextRound();
+      if (slot < 0 || (bytes >= exportLimits.syncStepBytesMax && !this.isLast)) {
+        if (slot < 0 && !this.isLast && this.changedCount > exportLimits.syncKeysAtOnce)
+          this.nextRound();
         break;
       }
       this.nextSlot = slot + 1;
@@ -79,7 +80,7 @@ export class KeyCopy implements KeyListener {
 
   private nextRound(): void {
     this.nextSlot = 0;
-    if (++this.round <= limits.syncRoundsMax || this.isLast) return;
+    if (++this.round <= exportLimits.syncRoundsMax || this.isLast) return;
     throw new Error("the keys change faster than they can be written: use 'tgcache-node export'");
   }
 

@@ -5,7 +5,6 @@
  * slot u32, round u8, database u8, length of the rest f64; then expiry, kind, key and value
  */
 import type { FileHandle } from 'node:fs/promises';
-import { limits } from '../../limits.js';
 import { Code } from '../../move/rdb/codes.js';
 import {
   dumpedLength,
@@ -13,6 +12,7 @@ import {
   dumpedTime,
   footerBytes,
 } from '../../statemachine/commands/dump-format.js';
+import { exportLimits } from './limits.js';
 
 const headBytes = 14;
 const lineEndBytes = 2;
@@ -146,7 +146,9 @@ export class KeySpool {
   }
 
   private async read(position: number): Promise<Buffer> {
-    const buffer = Buffer.allocUnsafe(Math.min(limits.syncPieceBytes, this.length - position));
+    const buffer = Buffer.allocUnsafe(
+      Math.min(exportLimits.syncPieceBytes, this.length - position),
+    );
     const { bytesRead } = await this.file.read(buffer, 0, buffer.length, position);
     return buffer.subarray(0, bytesRead);
   }

@@ -18,6 +18,7 @@ import type { KeyListeners } from '../../server/pushes/key-listeners.js';
 import { Crc64 } from '../../statemachine/bytes/crc64.js';
 import { KeyCopy } from './key-copy.js';
 import { KeySpool } from './key-spool.js';
+import { exportLimits } from './limits.js';
 
 export interface SyncParts {
   readonly group: Group;
@@ -162,7 +163,7 @@ export class SyncCommands {
         if (spool.length > (bavail * bsize) / 2) {
           throw new Error('it would take more than half of the free space in the data directory');
         }
-        if (spool.unwrittenBytes >= limits.syncPieceBytes) await spool.flush();
+        if (spool.unwrittenBytes >= exportLimits.syncPieceBytes) await spool.flush();
         else await new Promise<void>((resolve) => clock.nextIteration(resolve));
         this.keepAlive(client);
       }
@@ -188,7 +189,7 @@ export class SyncCommands {
   private async send(client: Client, bytes: Uint8Array): Promise<void> {
     const { clock } = this.parts;
     const untilMs = clock.monotonicMs() + limits.backupSilenceMsMax;
-    while (client.outputBytes > limits.syncPieceBytes && !client.closed) {
+    while (client.outputBytes > exportLimits.syncPieceBytes && !client.closed) {
       if (clock.monotonicMs() > untilMs) throw new Error('the client does not read');
       await new Promise<void>((resolve) => clock.after(unreadCheckMs, resolve));
     }

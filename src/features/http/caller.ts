@@ -4,7 +4,6 @@
  * LIST apply to HTTP requests too.
  */
 
-import { limits } from '../../limits.js';
 import { type CertificateUsers, certificateUsers } from '../../net/tls/certificate-user.js';
 import type { Args } from '../../resp/args.js';
 import { type Reply, ReplyReader } from '../../resp/reply.js';
@@ -12,6 +11,7 @@ import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Client, ClientLink, Endpoints } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
 import { failedClient } from './http-error.js';
+import { httpLimits } from './limits.js';
 
 /** Receives a streamed reply piece by piece, as its command produces it. */
 export interface PieceTaker {
@@ -31,8 +31,8 @@ const notTaken = 'TRYAGAIN the node takes no more commands of this client; nothi
 const loggedOut = 'NOAUTH the login has ended; nothing was done';
 const notKnown = 'UNCERTAIN the node has closed the client: it may or may not take effect';
 const tooLong =
-  `UNCERTAIN the answers are longer than ${limits.httpRepliesBytesMax} bytes, so the node has ` +
-  'closed the client: what changes something may or may not take effect';
+  `UNCERTAIN the answers are longer than ${httpLimits.httpRepliesBytesMax} bytes, so the node ` +
+  'has closed the client: what changes something may or may not take effect';
 
 /** The parts of the server that a caller uses. */
 export type CallerParts = Pick<Server, 'connections' | 'streamedReplies' | 'live'>;
@@ -128,7 +128,7 @@ export class Caller implements ClientLink {
       this.reader.take(part);
     }
     // Push messages are not kept in memory, so they do not count.
-    if (this.replyBytes > limits.httpRepliesBytesMax && !this.isIdle) this.client.close();
+    if (this.replyBytes > httpLimits.httpRepliesBytesMax && !this.isIdle) this.client.close();
   }
 
   /** Writes the next piece of a streamed reply. Called by StreamedReplies. */
@@ -166,7 +166,7 @@ export class Caller implements ClientLink {
 
   close(): void {
     this.commands.length = 0;
-    const isTooLong = this.replyBytes > limits.httpRepliesBytesMax;
+    const isTooLong = this.replyBytes > httpLimits.httpRepliesBytesMax;
     const why = this.client.hadException ? failedClient : isTooLong ? tooLong : notKnown;
     for (const { resolve } of this.asked.splice(0)) resolve(new Error(why));
     this.onClose();

@@ -7,6 +7,7 @@ import { Args } from '../../resp/args.js';
 import { bytesOf, gapBytes, putAll, type Word } from '../../resp/words.js';
 import type { Caller } from './caller.js';
 import { busy, HttpError } from './http-error.js';
+import { httpLimits } from './limits.js';
 
 /**
  * The owner of the bytes of a body. No other code uses them, so a long body becomes part of the log
@@ -23,9 +24,9 @@ interface Sender {
 /** Throws HttpError 408 if the next part of a body does not arrive in time. */
 function inTime<T>(part: Promise<T>, clock: Pick<Clock, 'after'>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const text = `nothing of the body came for ${limits.httpIdleMsMax / 1000} s`;
+    const text = `nothing of the body came for ${httpLimits.httpIdleMsMax / 1000} s`;
     const late = () => reject(new HttpError(408, text, { connection: 'close' }));
-    const cancel = clock.after(limits.httpIdleMsMax, late);
+    const cancel = clock.after(httpLimits.httpIdleMsMax, late);
     part.then(resolve, reject).finally(cancel);
   });
 }
@@ -106,7 +107,7 @@ export class Bodies {
    * 503.
    */
   hold(bytes: number): void {
-    if (this.bytesHeld + bytes > limits.httpBodyBytesMax) {
+    if (this.bytesHeld + bytes > httpLimits.httpBodyBytesMax) {
       throw busy('the buffer for request bodies is full');
     }
     this.bytesHeld += bytes;

@@ -25,6 +25,7 @@ import { Connection } from './connection.js';
 import { allowedOrigin, allowReading, answerPreflight } from './cors.js';
 import { type Exchange, sendJson } from './exchange.js';
 import { busy, HttpError } from './http-error.js';
+import { httpLimits } from './limits.js';
 import { isConsoleRequest, memberOriginOf } from './member-origins.js';
 import { Query } from './percent.js';
 import { checkRequest } from './request-checks.js';
@@ -71,11 +72,11 @@ const unreadable: ReadonlyMap<string | undefined, number> = new Map([
 export class HttpListener implements ClientListener {
   private readonly http = createServer(
     {
-      maxHeaderSize: limits.httpHeadersBytesMax,
-      headersTimeout: limits.httpHeadersMsMax,
-      requestTimeout: limits.httpRequestMsMax,
-      connectionsCheckingInterval: limits.httpSlowCheckMs,
-      keepAliveTimeout: limits.httpIdleMsMax,
+      maxHeaderSize: httpLimits.httpHeadersBytesMax,
+      headersTimeout: httpLimits.httpHeadersMsMax,
+      requestTimeout: httpLimits.httpRequestMsMax,
+      connectionsCheckingInterval: httpLimits.httpSlowCheckMs,
+      keepAliveTimeout: httpLimits.httpIdleMsMax,
     },
     (request, response) => this.take(request, response),
   );
@@ -206,7 +207,7 @@ export class HttpListener implements ClientListener {
   private take(request: IncomingMessage, response: ServerResponse): void {
     const connection = this.connections.get(request.socket);
     if (connection === undefined) return;
-    if (connection.length >= limits.httpPipelinedMax) {
+    if (connection.length >= httpLimits.httpPipelinedMax) {
       return this.refuse(request, response, busy('too many pipelined requests on this connection'));
     }
     const begin = () => void this.execute(connection, request, response);
@@ -220,7 +221,7 @@ export class HttpListener implements ClientListener {
   ): Promise<void> {
     this.requests++;
     try {
-      if (this.requests > limits.httpRequestsMax) throw busy('too many requests at once');
+      if (this.requests > httpLimits.httpRequestsMax) throw busy('too many requests at once');
       await this.answer(connection, request, response);
     } catch (error) {
       this.refuse(request, response, error);

@@ -5,9 +5,9 @@
  */
 
 import type { ClientGroup, ClientWait, OwnClient } from '../../group/node-reports.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
+import { inspectionLimits } from './limits.js';
 
 export interface BusiestClients {
   readonly total: number;
@@ -186,7 +186,7 @@ export function clientsFor(
   details: unknown,
 ): Promise<BusiestClients> | undefined {
   const { count, match } = Object(details) as { count?: unknown; match?: unknown };
-  const isCount = Number.isInteger(count) && Number(count) <= limits.clientsShownMax;
+  const isCount = Number.isInteger(count) && Number(count) <= inspectionLimits.clientsShownMax;
   return isCount && typeof match === 'string'
     ? busiestClients(parts, Number(count), match)
     : undefined;

@@ -6,8 +6,8 @@
  */
 
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
+import { inspectionLimits } from './limits.js';
 
 export interface ChangeTime {
   /** Unix time in milliseconds. */
@@ -83,7 +83,7 @@ export class ChangeTimes {
     this.keyspace = keyspace;
     this.wasCurrent = this.isCurrent && (keyspace.changes === 0 || !this.isLate(keyspace.unixMs));
     this.unchangedMs = keyspace.unixMs;
-    if (this.notes.length > limits.changeNotesMax) this.thin();
+    if (this.notes.length > inspectionLimits.changeNotesMax) this.thin();
   }
 
   /** Returns null if the change is too old to be known at this node. */
@@ -148,6 +148,6 @@ export class ChangeTimes {
       if (gapMs > (nowMs - (note.unixMs ?? 0)) * gapShare) kept.push(note);
     });
     const first = kept.findIndex(({ unixMs }) => unixMs !== null && nowMs - unixMs < ageMsMax);
-    this.notes = kept.slice(Math.max(0, first, kept.length - limits.changeNotesMax / 2));
+    this.notes = kept.slice(Math.max(0, first, kept.length - inspectionLimits.changeNotesMax / 2));
   }
 }

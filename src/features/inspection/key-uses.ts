@@ -8,12 +8,12 @@
  */
 
 import type { Origin } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { CommandSampler } from '../../server/metrics/usage.js';
 import type { SpecBase } from '../../statemachine/command-spec.js';
 import { keyPositions, useOfKey } from '../../statemachine/key-arguments.js';
+import { inspectionLimits } from './limits.js';
 
 /** Number of uses per second. */
 export interface UseRates {
@@ -81,14 +81,14 @@ export class KeyUses implements CommandSampler {
     const weight = this.every;
     this.represented += weight;
     this.taken++;
-    if (this.taken >= limits.keyUsesSampledPerSecond) {
+    if (this.taken >= inspectionLimits.keyUsesSampledPerSecond) {
       // More commands arrive than before. The next step finds the right share.
       this.taken = 0;
       this.every *= 2;
     }
     this.skip();
     const positions = keyPositions(spec, args);
-    const step = Math.ceil(positions.length / limits.keyUsesPerCommandMax);
+    const step = Math.ceil(positions.length / inspectionLimits.keyUsesPerCommandMax);
     for (let nth = Math.floor(this.random() * step); nth < positions.length; nth += step) {
       // What needs no permission is no key, such as the stream of changes that near caches read.
       if (spec.keys.isFree?.(args, positions[nth]!)) continue;
@@ -112,17 +112,17 @@ export class KeyUses implements CommandSampler {
   private count(database: number, args: Args, at: number, isRead: boolean, weight: number): void {
     const total = usesOf(this.totals, database);
     addTo(total, isRead, weight);
-    if (args.length(at) > limits.keyUsesNameBytesMax) return;
+    if (args.length(at) > inspectionLimits.keyUsesNameBytesMax) return;
     addTo(usesOf(this.keys, String.fromCharCode(database) + args.text(at)), isRead, weight);
-    if (this.keys.size > 2 * limits.keyUsesKeysMax) this.dropIdlest();
+    if (this.keys.size > 2 * inspectionLimits.keyUsesKeysMax) this.dropIdlest();
   }
 
   /** Drops the keys with the fewest uses. A busy key is never among them, so its count is whole. */
   private dropIdlest(): void {
     const sorted = Float64Array.from(this.keys.values(), usesIn).sort();
-    const least = sorted[sorted.length - limits.keyUsesKeysMax]!;
+    const least = sorted[sorted.length - inspectionLimits.keyUsesKeysMax]!;
     for (const [name, uses] of this.keys) {
-      if (this.keys.size <= limits.keyUsesKeysMax) return;
+      if (this.keys.size <= inspectionLimits.keyUsesKeysMax) return;
       if (usesIn(uses) <= least) this.keys.delete(name);
     }
   }
@@ -136,7 +136,7 @@ export class KeyUses implements CommandSampler {
     const fading = Math.exp(-seconds / recentSeconds);
     this.seconds = (this.seconds + seconds) * fading;
     this.steppedAtMs = now;
-    this.every = Math.max(1, this.represented / seconds / limits.keyUsesSampledPerSecond);
+    this.every = Math.max(1, this.represented / seconds / inspectionLimits.keyUsesSampledPerSecond);
     this.taken = 0;
     this.represented = 0;
     this.skip();
@@ -160,7 +160,7 @@ export class KeyUses implements CommandSampler {
     const busiest = [...this.keys]
       .filter(([name, uses]) => name.startsWith(prefix) && isCertain(uses))
       .sort(([, one], [, other]) => usesIn(other) - usesIn(one))
-      .slice(0, limits.keyUsesReportedMax);
+      .slice(0, inspectionLimits.keyUsesReportedMax);
     return {
       ...rates(this.totals.get(Number(database)) ?? { reads: 0, writes: 0 }),
       keys: busiest.map(([name, uses]) => ({ key: name.slice(1), ...rates(uses) })),

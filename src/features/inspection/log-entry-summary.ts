@@ -5,7 +5,6 @@
 
 import { leadershipHistorySetting } from '../../group/leadership-history.js';
 import type { LogMilestone } from '../../group/log-report.js';
-import { limits } from '../../limits.js';
 import type { Configuration, Entry, Member } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
 import {
@@ -23,6 +22,7 @@ import { keyCount, keyPositions } from '../../statemachine/key-arguments.js';
 import { findSpec, isExec } from '../../statemachine/keyspace-commands.js';
 import { forEachQueued } from '../../statemachine/transaction.js';
 import { encodePart } from '../http/percent.js';
+import { inspectionLimits } from './limits.js';
 import type { LogCommand, LogEntrySummary, MemberChange } from './shapes/log.js';
 
 /** Number of commands of an entry that are searched for one with a key that the user may read. */
@@ -69,7 +69,7 @@ export class CommandSearch {
 
   private inspectNext(): void {
     const { reader, args } = this;
-    const { code, count } = reader.peekCommand(args, limits.logArgumentsMax);
+    const { code, count } = reader.peekCommand(args, inspectionLimits.logArgumentsMax);
     const spec = findSpec(opcodeOf(code));
     if (spec !== undefined && isExec(spec)) {
       this.queued = 0;
@@ -107,8 +107,8 @@ export class CommandSearch {
     const key = args.view(at);
     return {
       name,
-      key: encodePart(key.subarray(0, limits.logKeyBytesMax)),
-      isCut: key.length > limits.logKeyBytesMax,
+      key: encodePart(key.subarray(0, inspectionLimits.logKeyBytesMax)),
+      isCut: key.length > inspectionLimits.logKeyBytesMax,
       moreKeys: keyCount(spec, args, count) - 1,
       db,
     };

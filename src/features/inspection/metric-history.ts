@@ -5,12 +5,12 @@
  */
 
 import type { Group, GroupReport } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
 import type { ResponseTimes } from '../../server/metrics/response-times.js';
 import type { ServerStats } from '../../server/metrics/stats.js';
 import type { CommandUse, UsageMeter } from '../../server/metrics/usage.js';
+import { inspectionLimits } from './limits.js';
 
 export const rowMs = 5000;
 
@@ -73,9 +73,9 @@ type Totals = Readonly<Record<CountedName, number>> & {
 const since = (total: number, before: number) => (total < before ? total : total - before);
 
 export class MetricHistory {
-  private readonly values = new Float64Array(limits.metricRowsMax * metricNames.length);
+  private readonly values = new Float64Array(inspectionLimits.metricRowsMax * metricNames.length);
   /** The number of the row that is stored at each position. */
-  private readonly rows = new Float64Array(limits.metricRowsMax);
+  private readonly rows = new Float64Array(inspectionLimits.metricRowsMax);
   private newest = 0;
   private before: Totals | null = null;
 
@@ -140,10 +140,10 @@ export class MetricHistory {
       keys,
       leads: group.isLeader ? 1 : 0,
     };
-    const place = row % limits.metricRowsMax;
+    const place = row % inspectionLimits.metricRowsMax;
     this.rows[place] = row;
     metricNames.forEach((name, at) => {
-      this.values[at * limits.metricRowsMax + place] = metrics[name];
+      this.values[at * inspectionLimits.metricRowsMax + place] = metrics[name];
     });
   }
 
@@ -158,8 +158,8 @@ export class MetricHistory {
     const { rows, values } = this;
     const column: (number | null)[] = [];
     for (let row = after + 1; row <= through; row++) {
-      const place = row % limits.metricRowsMax;
-      const value = values[at * limits.metricRowsMax + place]!;
+      const place = row % inspectionLimits.metricRowsMax;
+      const value = values[at * inspectionLimits.metricRowsMax + place]!;
       const isKnown = rows[place] === row && Number.isFinite(value);
       // More digits would only make the response larger.
       column.push(isKnown ? Math.round(value * 1000) / 1000 : null);
@@ -171,6 +171,6 @@ export class MetricHistory {
 /** Answers the request `last-hour` of another node. */
 export function rowsFor(hour: MetricHistory, details: unknown): MetricRows | undefined {
   const count = Number(details);
-  const isCount = Number.isInteger(count) && count > 0 && count <= limits.metricRowsMax;
+  const isCount = Number.isInteger(count) && count > 0 && count <= inspectionLimits.metricRowsMax;
   return isCount ? hour.take(count) : undefined;
 }

@@ -5,7 +5,7 @@
  * is large, only a sample of the keys is checked, and the counts are estimated. The contents of
  * near caches that read a feed are known only from their reports (TGCACHE NEAR).
  */
-import { limits } from '../../limits.js';
+
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import type { Acl } from '../../server/acl/acl.js';
@@ -15,6 +15,8 @@ import type { CommandTable } from '../../server/command-table.js';
 import type { Invalidation, Tracking } from '../../server/pushes/tracking.js';
 import { holdersIn } from '../../server/pushes/tracking-table.js';
 import type { FeedReader, FeedReaders, ReadRates } from '../changes/feed-readers.js';
+import { changeLimits } from '../changes/limits.js';
+import { inspectionLimits } from './limits.js';
 
 /** The request to other nodes. Its details are the name of the user who requests the list. */
 export const nearCaches = 'near-caches';
@@ -155,7 +157,7 @@ class Tally {
     this.keys++;
     if (folder === null) return;
     const known = this.folders.get(folder);
-    if (known === undefined && this.folders.size >= limits.nearFoldersMax) return;
+    if (known === undefined && this.folders.size >= inspectionLimits.nearFoldersMax) return;
     this.folders.set(folder, (known ?? 0) + 1);
   }
 
@@ -206,15 +208,17 @@ export async function nearCachesFor(
   if (user === null || !(parts.tracking.clientCount > 0 || parts.feedReaders.any)) return [];
   const mayRead = readingOf(parts, user);
   const [byClient, all] = await talliesOf(parts, mayRead);
-  const stands = Math.max(1, Math.ceil(parts.tracking.keyCount / limits.nearKeysMax));
+  const stands = Math.max(1, Math.ceil(parts.tracking.keyCount / inspectionLimits.nearKeysMax));
   await walk(parts, stands, (key, holders) => {
     const end = key.indexOf(':') + 1;
-    const isShown = end <= limits.nearTextBytesMax && mayRead(key);
+    const isShown = end <= changeLimits.nearTextBytesMax && mayRead(key);
     const folder = isShown ? key.slice(0, end) : null;
     for (const id of holders) byClient.get(id)?.hold(folder);
   });
   const caches = [...all.values()].map((tally) => tally.result(stands));
-  return caches.sort((one, other) => other.keys - one.keys).slice(0, limits.nearCachesMax);
+  return caches
+    .sort((one, other) => other.keys - one.keys)
+    .slice(0, inspectionLimits.nearCachesMax);
 }
 
 function readingOf({ table }: Parts, user: User): (key: string) => boolean {
@@ -252,7 +256,8 @@ async function talliesOf(
     if (mode.broadcast) {
       const prefixes = mode.prefixes.length === 0 ? [''] : mode.prefixes;
       for (const prefix of prefixes) {
-        if (prefix.length <= limits.nearTextBytesMax && mayRead(prefix)) tally.prefixes.add(prefix);
+        if (prefix.length <= changeLimits.nearTextBytesMax && mayRead(prefix))
+          tally.prefixes.add(prefix);
       }
     }
     const seen = lastSent.filter(({ key }) => key === null || mayRead(key));
@@ -295,7 +300,7 @@ async function walk(
     const next = held.next();
     if (next.done) return;
     if (nth % stands === 0) visit(next.value[0], holdersIn(next.value[1]));
-    if (nth % limits.nearKeysPassedMax === 0) {
+    if (nth % inspectionLimits.nearKeysPassedMax === 0) {
       await nextIteration(clock);
     }
   }

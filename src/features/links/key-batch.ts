@@ -15,6 +15,7 @@ import { Kept } from '../../statemachine/keyspace/record-table.js';
 import { isTree } from '../../statemachine/keyspace/trees/collection.js';
 import { Form, formText, Mark } from '../../statemachine/links/copied-keys.js';
 import { moveReplies } from '../changes/feed-entries.js';
+import { linkLimits } from './limits.js';
 
 export class KeyBatch {
   count = 0;
@@ -31,7 +32,7 @@ export class KeyBatch {
   ) {}
 
   get isFull(): boolean {
-    return this.count >= limits.linkBatchKeysMax || this.encoded.length >= this.bytesMax;
+    return this.count >= linkLimits.linkBatchKeysMax || this.encoded.length >= this.bytesMax;
   }
 
   get byteLength(): number {
@@ -66,7 +67,7 @@ export class KeyBatch {
   ): void {
     const { keyspace, encoded } = this;
     const slot = keyspace.find(bytes, start, end, database);
-    const isLarge = slot !== ABSENT && keyspace.valueSize(slot) > limits.linkSmallValueBytes;
+    const isLarge = slot !== ABSENT && keyspace.valueSize(slot) > linkLimits.linkSmallValueBytes;
     if (!isLarge || !isTree(keyspace.typeOf(slot))) return this.add(database, bytes, start, end);
     const known = this.added.get(slot);
     if (known === null) return;

@@ -9,11 +9,12 @@
  * applies its log again from a snapshot on. If a mark reaches that far, recording continues after
  * it, and otherwise the log of changed keys begins again.
  */
-import { limits } from '../../limits.js';
-import type { ChangeFiles } from '../../ports.js';
+
 import { copyBytes, equalBytes } from '../../statemachine/bytes/byte-ranges.js';
+import type { ChangeFiles } from '../../storage/change-files.js';
 import { isAfter, type Position } from '../changes/change.js';
 import { type KeyChange, KeyRecord, RecordKind, recordBytes, writeRecord } from './key-record.js';
+import { linkLimits } from './limits.js';
 
 /** Each file begins with the position before its first change: index f64, place f64. */
 const fileHeadBytes = 16;
@@ -42,7 +43,7 @@ class Segment {
 
   /** Allocates memory for a new segment. */
   begin(bytes: number): this {
-    this.bytes = Buffer.allocUnsafe(Math.max(bytes, limits.linkSegmentBytes));
+    this.bytes = Buffer.allocUnsafe(Math.max(bytes, linkLimits.linkSegmentBytes));
     this.bytes.writeDoubleLE(this.from.index, 0);
     this.bytes.writeDoubleLE(this.from.place, 8);
     return this;
@@ -212,7 +213,8 @@ export class KeyLog {
       }
     });
     this.limitMemory();
-    while (this.first !== this.newest && this.byteLength > limits.linkLogBytesMax) this.dropFirst();
+    while (this.first !== this.newest && this.byteLength > linkLimits.linkLogBytesMax)
+      this.dropFirst();
   }
 
   /** Keeps only the newest segments in memory. Without files the others are lost. */
@@ -220,7 +222,7 @@ export class KeyLog {
     const segments: Segment[] = [];
     for (let each = this.first; each !== this.newest; each = each.next!) segments.push(each);
     const inMemory = segments.filter(({ bytes }) => bytes !== null);
-    const spare = inMemory.length - limits.linkSegmentsInMemory;
+    const spare = inMemory.length - linkLimits.linkSegmentsInMemory;
     for (const segment of inMemory.slice(0, Math.max(0, spare))) {
       if (this.files === null) this.dropFirst();
       else if (segment.stored === segment.used) segment.bytes = null;

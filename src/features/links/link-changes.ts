@@ -8,7 +8,6 @@ import type { Group, SharedSettings } from '../../group/group.js';
 import type { LogWriter } from '../../group/log-writer.js';
 import { refusalText } from '../../group/refusals.js';
 import { firstLevel } from '../../levels.js';
-import { limits } from '../../limits.js';
 import type { Chance } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import {
@@ -19,6 +18,7 @@ import {
 } from '../../statemachine/links/homes.js';
 import { linkSetSpec } from '../../statemachine/links/link-commands.js';
 import { isStorable } from '../../statemachine/links/stored-texts.js';
+import { linkLimits } from './limits.js';
 
 /** The name of a setting and its new value. An empty value removes it. */
 export type SettingChange = readonly [name: string, value: string];
@@ -31,7 +31,7 @@ export interface LinkChangesParts {
 }
 
 /** An attempt fails only because another change was made, such as that of each reader. */
-const attemptsMax = limits.linkReadersMax;
+const attemptsMax = linkLimits.linkReadersMax;
 const notCurrent = 'TRYAGAIN no leader confirmed in time that this node knows the present links';
 const noArgs = new Args();
 

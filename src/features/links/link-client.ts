@@ -26,6 +26,7 @@ import {
 import { packWords } from '../../statemachine/links/packed-words.js';
 import { deletionsIn, faultIn } from './copied-batch.js';
 import { LackingKeys } from './lacking-keys.js';
+import { linkLimits } from './limits.js';
 import { refusedText } from './line-texts.js';
 import { foundEmpty } from './lines.js';
 import { LinkConnection, type LinkConnectionParts } from './link-connection.js';
@@ -337,14 +338,14 @@ export class LinkClient {
     );
     const coming: NextBatch[] = [];
     const request = (index: number) => {
-      const lacking = this.lacking.ask(limits.linkBatchKeysMax);
+      const lacking = this.lacking.ask(linkLimits.linkBatchKeysMax);
       const { evictedLinked } = this.parts.group.keyspace();
       const evicted = session.takesEvicted ? ['EVICTED', String(evictedLinked)] : [];
       const words = [...evicted, ...lacking.flatMap(({ words }) => words)];
       const reply = connection.ask('TGCACHE', 'LINK-READ', 'NEXT', String(index), ...words);
       coming.push({ reply, keys: lacking.length });
     };
-    for (let left: number = limits.linkBatchesInFlight; left > 0; left--) request(0);
+    for (let left: number = linkLimits.linkBatchesInFlight; left > 0; left--) request(0);
     while (!this.isStopped) {
       const next = coming.shift()!;
       const reply = await next.reply;

@@ -2,10 +2,11 @@
  * Checks the JSON that clusters send each other. All of it may end up in the log or in shared
  * settings, so nothing is used that has another form. Later releases may add fields.
  */
-import { limits } from '../../limits.js';
+
 import { type Home, isHome, isPrefixText } from '../../statemachine/links/homes.js';
 import type { KeptAtHome } from '../../statemachine/links/kept-at-home.js';
 import { isName, jsonIn } from '../../statemachine/links/stored-texts.js';
+import { linkLimits } from './limits.js';
 import { type Reason, reasons } from './lines.js';
 import type { PrefixDigest } from './prefix-digest.js';
 
@@ -89,7 +90,7 @@ const matches =
     typeof found === 'string' && pattern.test(found);
 
 const arePrefixes: Check = (found) =>
-  Array.isArray(found) && found.length <= limits.linkPrefixesMax && found.every(isPrefixText);
+  Array.isArray(found) && found.length <= linkLimits.linkPrefixesMax && found.every(isPrefixText);
 const optional =
   (check: Check): Check =>
   (found) =>

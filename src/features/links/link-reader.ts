@@ -20,6 +20,7 @@ import type { ChangeRecorder } from './change-recorder.js';
 import { KeyBatch, nameOf } from './key-batch.js';
 import { endOf, type KeyLog, type KeyLogCursor } from './key-log.js';
 import { type KeyRecord, RecordKind } from './key-record.js';
+import { linkLimits } from './limits.js';
 import type { BatchHead, LinkRequest, SentHome } from './link-messages.js';
 import { areAlike, type Offer, offerOf } from './link-offer.js';
 import { homesIn, isWhole, readersIn } from './link-settings.js';
@@ -181,7 +182,7 @@ export class LinkReader {
     if (waitMs > 0) await new Promise<void>((resolve) => clock.after(waitMs, resolve));
     await this.waitForLimit();
     if (this.cursor.needsLoad) await this.cursor.load();
-    if (!this.hasMore && missing.length === 0) await this.news(limits.linkSilenceMs);
+    if (!this.hasMore && missing.length === 0) await this.news(linkLimits.linkSilenceMs);
     // The next changes may be in another segment, which is only on the disk.
     while (this.cursor.needsLoad && !this.cursor.isLost) await this.cursor.load();
     if (this.isEnded) return reopen;
@@ -199,7 +200,7 @@ export class LinkReader {
    */
   private async waitForLimit(): Promise<void> {
     const { clock } = this.parts;
-    const untilMs = Math.min(this.allowedMs, clock.monotonicMs() + limits.linkSilenceMs);
+    const untilMs = Math.min(this.allowedMs, clock.monotonicMs() + linkLimits.linkSilenceMs);
     while (!this.isEnded && !(this.hasSaidAll && (this.hasChanges || this.isAwaited))) {
       const leftMs = untilMs - clock.monotonicMs();
       if (leftMs <= 0) return;
@@ -262,7 +263,7 @@ export class LinkReader {
       if (keys.isFull || isLimited) return true;
       // Reading the clock takes as long as a short key.
       const isDue = ++checks % limits.keyScanSlotsBetweenChecks === 0;
-      return isDue && clock.monotonicMs() - beganMs > limits.linkBatchMsMax;
+      return isDue && clock.monotonicMs() - beganMs > linkLimits.linkBatchMsMax;
     };
     const homes = this.homesToSend;
     // The other cluster learns of a moved home only after all changes.
@@ -335,8 +336,8 @@ export class LinkReader {
       known.held ??= { key, since: { index, place: place - 1 } };
       return true;
     }
-    const intervalMs = size / limits.linkWholeBytesPerMs;
-    if (this.large.size < limits.linkWholeValuesMax) {
+    const intervalMs = size / linkLimits.linkWholeBytesPerMs;
+    if (this.large.size < linkLimits.linkWholeValuesMax) {
       this.large.set(name, { intervalMs, dueMs: nowMs + intervalMs, held: null });
     }
     return false;
@@ -422,7 +423,7 @@ export class LinkReader {
     const nowMs = this.parts.clock.monotonicMs();
     const limitMs = bytesPerSecond === 0 ? 0 : (bytes * 1000) / bytesPerSecond;
     this.allowedMs = Math.max(this.allowedMs, nowMs) + limitMs;
-    const pauseMs = isAtEnd && this.slot === null && !this.isAwaited ? limits.linkPauseMs : 0;
+    const pauseMs = isAtEnd && this.slot === null && !this.isAwaited ? linkLimits.linkPauseMs : 0;
     this.nextMs = nowMs + pauseMs;
   }
 }

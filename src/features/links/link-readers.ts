@@ -10,6 +10,7 @@ import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
 import { ownNameSetting } from '../../statemachine/links/homes.js';
 import { jsonText } from '../../statemachine/links/stored-texts.js';
+import { linkLimits } from './limits.js';
 import { refusedText } from './line-texts.js';
 import { called, settled } from './lines.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
@@ -102,7 +103,7 @@ export class LinkReaders {
     if (asked.reader === asked.source) return `ERR both clusters are called '${asked.source}'`;
     const readers = readersIn(sharedSettings);
     const known = readers.find(({ name }) => name === asked.reader);
-    if (known === undefined && readers.length >= limits.linkReadersMax) {
+    if (known === undefined && readers.length >= linkLimits.linkReadersMax) {
       return 'ERR too many clusters copy keys from here: remove one with TGCACHE LINK REMOVE';
     }
     const standingOf = standingsIn(sharedSettings, asked.source);

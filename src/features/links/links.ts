@@ -6,7 +6,6 @@
 import type { Group, SharedSettings } from '../../group/group.js';
 import type { OtherNodes } from '../../group/membership.js';
 import type { LinkStatus, LinksReport } from '../../group/node-reports.js';
-import { limits } from '../../limits.js';
 import { readHostPort } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import { keptCopiesLevel } from '../../statemachine/links/copied-keys.js';
@@ -19,6 +18,7 @@ import {
 } from '../../statemachine/links/homes.js';
 import { positionPrefix } from '../../statemachine/links/link-state.js';
 import { isName, jsonText } from '../../statemachine/links/stored-texts.js';
+import { linkLimits } from './limits.js';
 import { added, forced, given, isPending, removed } from './lines.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
 import { digestIn, type KnownHomes, knownHomesIn } from './link-messages.js';
@@ -613,8 +613,8 @@ function faultOf({ name, ownName: own, servers, prefixes }: NewLink): string | n
   if (pattern !== undefined) {
     return `ERR '${pattern}' is a pattern: name only the text that the keys begin with`;
   }
-  if (prefixes.length > limits.linkPrefixesMax) {
-    return `ERR a link has at most ${limits.linkPrefixesMax} prefixes`;
+  if (prefixes.length > linkLimits.linkPrefixesMax) {
+    return `ERR a link has at most ${linkLimits.linkPrefixesMax} prefixes`;
   }
   return prefixes.length === 0 ? 'ERR name at least one PREFIX' : overlapIn(prefixes);
 }

@@ -4,6 +4,7 @@
  * describes no single moment.
  */
 import { createHash, type Hash } from 'node:crypto';
+import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Members } from '../../statemachine/commands/value-type.js';
@@ -63,7 +64,7 @@ async function addString(
   hash: Hash,
 ): Promise<void> {
   const length = keyspace.valueLength(slot);
-  const piece = limits.streamedPieceBytes;
+  const piece = agreedLimits.streamedPieceBytes;
   if (length <= piece) {
     const start = keyspace.valueStart(slot);
     hash.update(keyspace.valueBuffer(slot).subarray(start, start + length));

@@ -1,7 +1,6 @@
 /** XREAD with BLOCK. The client waits at its own node, which applies all changes to streams. */
 import type { Group } from '../../group/group.js';
 import { olderNodes, refusalText } from '../../group/refusals.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import {
@@ -22,6 +21,7 @@ import { replyNews, startOfRead } from '../../statemachine/commands/streams/stre
 import { keyPositions } from '../../statemachine/key-arguments.js';
 import { specByName } from '../../statemachine/keyspace-commands.js';
 import type { KeyWaits } from './key-waits.js';
+import { waitingLimits } from './limits.js';
 import type { WaitedKeys } from './waited-keys.js';
 
 /** After this time a reader that waits for a leader asks again. */
@@ -127,7 +127,7 @@ async function caughtUp(
 ): Promise<boolean> {
   let untilMs = Number.POSITIVE_INFINITY;
   wait.onEnd(() => {
-    untilMs = clock.monotonicMs() + (wait.isCutShort ? 0 : limits.endedWaitMsMax);
+    untilMs = clock.monotonicMs() + (wait.isCutShort ? 0 : waitingLimits.endedWaitMsMax);
   });
   while (!(await group.catchUp())) {
     if (client.closed || wait.hasFailed(client.reply)) return false;

@@ -1,10 +1,11 @@
 /** Lists the keys for which clients wait, with the clients of all nodes added. */
-import { limits } from '../../limits.js';
+
 import { ReadableKeys } from '../../server/acl/readable-keys.js';
 import { collect } from '../http/all-nodes.js';
 import { type Exchange, sendJson } from '../http/exchange.js';
 import { encodePart } from '../http/percent.js';
 import { countParameter, type Route } from '../http/route.js';
+import { waitingLimits } from './limits.js';
 import type { WaitedKeyPage, WaitedKeyRow } from './shapes/waited-keys.js';
 import { parseWaitedKeys, waitedKeys } from './waited-keys.js';
 
@@ -43,7 +44,7 @@ export const waitedKeyRoutes: readonly Route[] = [
     about: 'The keys for which clients wait, as with BLPOP or XREAD, and how many do.',
     access: 'user',
     rights: ['type'],
-    parameters: [countParameter('keys', limits.waitedKeysShownMax, countDefault)],
+    parameters: [countParameter('keys', waitingLimits.waitedKeysShownMax, countDefault)],
     answers: {
       200:
         'The keys, those with most clients first. `hidden` counts keys that the user may not ' +

@@ -5,7 +5,6 @@
 
 import type { Group } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Word } from '../../resp/words.js';
 import type { Client } from '../../server/clients/client.js';
@@ -13,6 +12,7 @@ import type { SettingsAccess } from '../../settings/settings-access.js';
 import { type Handed, nodeOfProcess } from '../../statemachine/handed-out/handed-out.js';
 import type { DatabaseEvent, KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import { settleSpec } from '../../statemachine/keyspace-commands.js';
+import { waitingLimits } from './limits.js';
 
 export interface SettlementParts {
   readonly group: Group;
@@ -203,7 +203,7 @@ export class Settlement implements KeyListener {
   /** Keeps an element as long as its reply may still turn out to be lost. */
   private keep(client: Client, handed: Handed): void {
     this.release(client);
-    const room = limits.unreadElementsBytesMax - handed.answer.length;
+    const room = waitingLimits.unreadElementsBytesMax - handed.answer.length;
     if (handed.undo === null || room < 0) return;
     // The oldest replies are the most likely ones to have been read.
     for (const other of this.unread.keys()) {

@@ -7,7 +7,6 @@
  */
 import type { WriteFollower } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
-import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { commandOfAll } from '../../resp/words.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
@@ -20,6 +19,7 @@ import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
 import { handOutSpec, specByName } from '../../statemachine/keyspace-commands.js';
 import { homeRefusal } from '../../statemachine/links/home-rules.js';
+import { waitingLimits } from './limits.js';
 import { LostNodes, type LostNodesParts } from './lost-nodes.js';
 import type { BegunWait, WaitAnswer, WaitChanges } from './messages.js';
 
@@ -236,7 +236,7 @@ export class WaitQueue implements KeyListener, WriteFollower {
     const args = commandOfAll(words.map((word) => Buffer.from(word, 'latin1')));
     const spec = specByName(words[0]!) as WriteSpec;
     const positions = waitedPositions(spec, args);
-    if (this.keyCount + positions.length > limits.waitedKeysMax) return false;
+    if (this.keyCount + positions.length > waitingLimits.waitedKeysMax) return false;
     const keys = [...new Set(positions.map((at) => this.keyOf(spec, args, at, database)))];
     const sinceMs = clock.monotonicMs() - waitedMs;
     const queued: QueuedWait = {

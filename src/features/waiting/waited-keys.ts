@@ -5,10 +5,10 @@
  * themselves.
  */
 
+import { agreedLimits } from '../../agreed-limits.js';
 import type { Group } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import type { ClientWait } from '../../group/node-reports.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { Client } from '../../server/clients/client.js';
@@ -16,6 +16,7 @@ import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js'
 import { waitedPositions } from '../../statemachine/commands/blocking.js';
 import { keyPositions } from '../../statemachine/key-arguments.js';
 import { keepSpec } from '../../statemachine/keyspace-commands.js';
+import { waitingLimits } from './limits.js';
 
 /** The request to other nodes for the keys for which their clients wait. */
 export const waitedKeys = 'waited-keys';
@@ -61,7 +62,7 @@ interface Waiters {
 
 type BegunWait = Omit<ClientWait, 'moreKeys'>;
 
-const isShort = (name: string) => name.length <= limits.waitedNameBytesMax;
+const isShort = (name: string) => name.length <= agreedLimits.waitedNameBytesMax;
 
 /** Number of keys whose clients are compared for a report. */
 const keysComparedMax = 10_000;
@@ -116,7 +117,7 @@ export class WaitedKeys {
   waitOf(client: Client): ClientWait | null {
     const wait = this.waits.get(client);
     if (wait === undefined) return null;
-    const keys = wait.keys.slice(0, limits.clientWaitKeysMax).filter(isShort);
+    const keys = wait.keys.slice(0, waitingLimits.clientWaitKeysMax).filter(isShort);
     const group = wait.group !== null && isShort(wait.group) ? wait.group : null;
     return { ...wait, keys, group, moreKeys: wait.keys.length - keys.length };
   }
@@ -130,16 +131,18 @@ export class WaitedKeys {
     const found: [name: string, waiters: Waiters][] = [];
     for (const each of this.clients) if (found.push(each) === keysComparedMax) break;
     found.sort(([, one], [, other]) => other.clients - one.clients);
-    let groupsLeft: number = limits.waitedGroupsShownMax;
-    const keys = found.slice(0, limits.waitedKeysShownMax).map(([name, waiters]): WaitedKey => {
-      const space = name.indexOf(' ');
-      const { clients } = waiters;
-      const waited = { db: Number(name.slice(0, space)), key: name.slice(space + 1), clients };
-      if ((waiters.groups?.size ?? 0) > groupsLeft) return waited;
-      const groups = [...(waiters.groups ?? [])].filter(([group]) => isShort(group));
-      groupsLeft -= groups.length;
-      return { ...waited, groups };
-    });
+    let groupsLeft: number = waitingLimits.waitedGroupsShownMax;
+    const keys = found
+      .slice(0, waitingLimits.waitedKeysShownMax)
+      .map(([name, waiters]): WaitedKey => {
+        const space = name.indexOf(' ');
+        const { clients } = waiters;
+        const waited = { db: Number(name.slice(0, space)), key: name.slice(space + 1), clients };
+        if ((waiters.groups?.size ?? 0) > groupsLeft) return waited;
+        const groups = [...(waiters.groups ?? [])].filter(([group]) => isShort(group));
+        groupsLeft -= groups.length;
+        return { ...waited, groups };
+      });
     return { keys, total: this.clients.size };
   }
 

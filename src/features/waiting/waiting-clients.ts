@@ -31,6 +31,7 @@ import { processName } from '../../statemachine/handed-out/handed-out.js';
 import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
 import { handOutSpec } from '../../statemachine/keyspace-commands.js';
 import { replayAnswer } from '../../statemachine/once/answers.js';
+import { waitingLimits } from './limits.js';
 import { type WaitAnswer, type WaitChanges, waitingClients } from './messages.js';
 import { Settlement } from './settlement.js';
 import { WaitQueue } from './wait-queue.js';
@@ -665,7 +666,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
     if (group.usersMark !== this.usersMark) this.checkRights();
     for (const waiting of this.ending) {
       // A numbered command can be sent again to a node that has a leader.
-      const msMax = isNumbered(waiting) ? limits.waitMsMax : limits.endedWaitMsMax;
+      const msMax = isNumbered(waiting) ? limits.waitMsMax : waitingLimits.endedWaitMsMax;
       if (nowMs - waiting.endedMs! > msMax) this.giveUp(waiting);
     }
     this.settlement.tick();

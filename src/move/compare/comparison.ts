@@ -2,9 +2,10 @@
 
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { CommandError } from '../../admin/command-error.js';
-import { FAR_DUE_MAX_MS, limits } from '../../limits.js';
+import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
+import { moveLimits } from '../limits.js';
 import { shownKey } from '../rdb/shown-key.js';
 import type { Scope } from '../source/changes.js';
 import { isForbidden, type SourceReader } from '../source/source-reader.js';
@@ -52,7 +53,7 @@ export class Comparison {
   async run(): Promise<void> {
     const { pauseMs = usualPauseMs, scope, verdict } = this.options;
     for (const database of scope.databases) await this.compareDatabase(database);
-    if (this.count > limits.compareDifferencesMax) {
+    if (this.count > moveLimits.compareDifferencesMax) {
       const line = 'too many keys differ, so the others were not compared';
       verdict.lose({ kind: 'other', name: 'not compared' }, line);
     }
@@ -79,12 +80,12 @@ export class Comparison {
     const { cluster, match, scope, source } = this.options;
     const isWanted = (name: string) => scope.isWanted(Buffer.from(name, 'latin1'));
     for await (const page of source.names(database, match)) {
-      if (this.count > limits.compareDifferencesMax) return;
+      if (this.count > moveLimits.compareDifferencesMax) return;
       this.keys += page.length;
       await this.compare(database, page);
     }
     for await (const page of cluster.names(scope.databaseOf(database)!, match)) {
-      if (this.count > limits.compareDifferencesMax) return;
+      if (this.count > moveLimits.compareDifferencesMax) return;
       await this.compare(database, await source.missing(database, page.filter(isWanted)));
     }
   }

@@ -5,9 +5,9 @@
 
 import { CommandError } from '../../admin/command-error.js';
 import { type Operator, reportEveryMs, sizeText } from '../../admin/operator.js';
-import { limits } from '../../limits.js';
 import { formatHostPort, type HostPort } from '../../net/host-port.js';
 import { parseHostPort } from '../../settings/node-config.js';
+import { moveLimits } from '../limits.js';
 import type { FollowerStatus } from '../psync/follower.js';
 import { FollowerServer } from '../psync/follower-server.js';
 import { type ChangesOrder, ClusterChanges } from './cluster-changes.js';
@@ -35,7 +35,7 @@ export async function exportLive(
     source: changes,
     // The server may have a masteruser for its own replication.
     login: { user: null, password: options.listenPassword ?? password },
-    backlogBytes: options.backlog ?? limits.followerBacklogBytes,
+    backlogBytes: options.backlog ?? moveLimits.followerBacklogBytes,
     note: say,
   });
   await server.start(address).catch((error: Error) => {

@@ -1,7 +1,7 @@
 /** Finds out whether an imported file contains JSON or a table, and reads its records. */
 
-import { limits } from '../../limits.js';
 import { FileError } from '../file-error.js';
+import { moveLimits } from '../limits.js';
 import type { Base64Value } from './base64-value.js';
 import { CsvRecords } from './csv-records.js';
 import {
@@ -66,7 +66,8 @@ export class AnyRecords implements RecordReader {
     recordsOf: (reader: RecordReader) => Iterable<FileRecord>,
   ): Generator<FileRecord> {
     if (this.reader !== null) return yield* recordsOf(this.reader);
-    if (this.above.length < limits.importHeaderRowsMax) yield* this.objects(recordsOf(this.json));
+    if (this.above.length < moveLimits.importHeaderRowsMax)
+      yield* this.objects(recordsOf(this.json));
     if (this.reader !== null) return;
     yield* recordsOf(this.csv);
     if (this.csv.hasHeader) this.reader = this.csv;

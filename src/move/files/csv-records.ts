@@ -3,8 +3,8 @@
  * stand below a title. Each separator is tried until one of them gives a header.
  */
 
-import { limits } from '../../limits.js';
 import { FileError } from '../file-error.js';
+import { moveLimits } from '../limits.js';
 import { CsvRows, type Row } from './csv-rows.js';
 import { isOtherExpiry, knownName, otherExpiry } from './field-names.js';
 import type { Fields, FileRecord, RecordReader } from './file-records.js';
@@ -52,7 +52,7 @@ class Candidate {
   }
 
   get canHaveHeader(): boolean {
-    return this.above.length < limits.importHeaderRowsMax && !this.rows.hasLongRow;
+    return this.above.length < moveLimits.importHeaderRowsMax && !this.rows.hasLongRow;
   }
 
   /** Takes rows up to the header. */

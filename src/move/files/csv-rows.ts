@@ -2,7 +2,7 @@
  * Splits a table into rows and cells, also the rows above its records. Cells in quotes may contain
  * separators, line ends and doubled quotes (RFC 4180).
  */
-import { limits } from '../../limits.js';
+import { moveLimits } from '../limits.js';
 import {
   carriageReturn,
   endsLine,
@@ -30,7 +30,7 @@ export class CsvRows {
   private skipsSpaces = true;
   /** Number of cells that have a column. The text of all others is one more cell. */
   private columns = Number.POSITIVE_INFINITY;
-  private row = new RecordBytes(limits.importHeaderBytesMax);
+  private row = new RecordBytes(moveLimits.importHeaderBytesMax);
   /** The position in a cell. Two quotes in a quoted cell close it and open it again. */
   private place: 'start' | 'plain' | 'quoted' | 'closed' = 'start';
   private readonly marks: Uint8Array;

@@ -6,6 +6,7 @@
 import { limits } from '../../limits.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
+import { moveLimits } from '../limits.js';
 import { shownKey } from '../rdb/shown-key.js';
 
 /** Commands run and are answered in the order of the calls. */
@@ -123,7 +124,7 @@ export class KeySender {
     const { line, key } = source;
     const about = key === undefined ? '' : `'${shownKey(key)}' ${wasSent ? 'was refused: ' : ''}`;
     const refusal = { line, why: about + text };
-    if (this.refusals.length < limits.importRefusalsMax) this.refusals.push(refusal);
+    if (this.refusals.length < moveLimits.importRefusalsMax) this.refusals.push(refusal);
     this.options.onRefusal?.(refusal, source);
   }
 

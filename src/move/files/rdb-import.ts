@@ -1,5 +1,5 @@
 /** Imports a file that Redis or Valkey saved. */
-import { FAR_DUE_MAX_MS } from '../../limits.js';
+import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import { dumpOf } from '../../statemachine/commands/dump-format.js';
 import { typeOfKind } from '../../statemachine/commands/value-types.js';
 import { type RdbKey, type RdbOther, RdbReader } from '../rdb/rdb-reader.js';

@@ -7,11 +7,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TlsError } from '../../admin/client/tls-options.js';
 import { CommandError } from '../../admin/command-error.js';
-import { limits } from '../../limits.js';
 import type { HostPort } from '../../net/host-port.js';
 import { importFile } from '../files/import-file.js';
 import { KeySender, type Send } from '../files/key-sender.js';
 import { RdbContent } from '../import/rdb-content.js';
+import { moveLimits } from '../limits.js';
 import { RdbError } from '../rdb/rdb-reader.js';
 import { Changes, type Position, type Scope } from '../source/changes.js';
 import type { CommandKeys } from '../source/command-keys.js';
@@ -236,7 +236,7 @@ export class Follower {
         }
         if (error instanceof CommandError || error instanceof TlsError) throw error;
         if (this.isStopped) await new Promise(() => {});
-        if (this.fullCopies >= limits.importFullCopiesMax) {
+        if (this.fullCopies >= moveLimits.importFullCopiesMax) {
           throw new CommandError(
             `${source.name} has failed ${this.fullCopies} times to send all keys: ${message}. ` +
               'Its log says why. With --no-psync the keys are read one by one instead',

@@ -5,10 +5,10 @@
  */
 import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { newestLevel } from '../../levels.js';
-import { limits } from '../../limits.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
 import { kindOfDump } from '../../statemachine/commands/dump-format.js';
+import { moveLimits } from '../limits.js';
 import { expiringFieldsKind } from '../rdb/targets.js';
 import { differentInValkey, smallValueBytesMax } from '../repeatable-commands.js';
 import type { KeyState, SourceReader } from '../source/source-reader.js';
@@ -77,7 +77,7 @@ export class LargeValues {
 
   /** Call it for the keys of a full copy, before the changes after it arrive. */
   expect(database: number, key: Uint8Array, bytes: number): void {
-    if (bytes <= smallValueBytesMax || this.values.size >= limits.importLargeValuesMax) return;
+    if (bytes <= smallValueBytesMax || this.values.size >= moveLimits.importLargeValuesMax) return;
     const id = `${database} ${Buffer.from(key).toString('latin1')}`;
     if (!this.values.has(id)) this.values.set(id, null);
   }
@@ -106,7 +106,7 @@ export class LargeValues {
     const isKnown = this.has(database, name);
     // A payload may be compressed, so a value that was large once is not judged by it.
     const isLarge = state !== null && (isKnown || state.payload.length > smallValueBytesMax);
-    if (!isKnown && (!isLarge || this.values.size >= limits.importLargeValuesMax)) return;
+    if (!isKnown && (!isLarge || this.values.size >= moveLimits.importLargeValuesMax)) return;
     const id = `${database} ${name}`;
     if (!isLarge) return void this.values.delete(id);
     const hasExpiringFields = kindOfDump(state.payload, newestLevel()) >= expiringFieldsKind;

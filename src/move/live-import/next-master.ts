@@ -6,7 +6,6 @@
 
 import { randomBytes } from 'node:crypto';
 import { CommandError } from '../../admin/command-error.js';
-import { limits } from '../../limits.js';
 import {
   formatHostPort,
   type HostPort,
@@ -16,6 +15,7 @@ import {
 } from '../../net/host-port.js';
 import { ClusterChanges } from '../export/cluster-changes.js';
 import type { ExportOrder } from '../export/read-rdb.js';
+import { moveLimits } from '../limits.js';
 import { FollowerServer, type TakeOver } from '../psync/follower-server.js';
 
 export interface NextMasterOptions extends ExportOrder {
@@ -56,7 +56,7 @@ export class NextMaster {
       source: this.changes,
       // The old server may have a masteruser for its own replication.
       login: { user: null, password: this.password },
-      backlogBytes: limits.followerBacklogBytes,
+      backlogBytes: moveLimits.followerBacklogBytes,
       note: this.options.operator.say,
       ...(takeOver === null ? {} : { takeOver }),
     });

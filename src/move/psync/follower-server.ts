@@ -8,6 +8,7 @@ import { limits } from '../../limits.js';
 import { type HostPort, isLoopback, withoutMapping } from '../../net/host-port.js';
 import { ReadBuffer } from '../../net/read-into.js';
 import { Listener } from '../../net/sockets.js';
+import { moveLimits } from '../limits.js';
 import { ChangeLog } from './change-log.js';
 import { Follower, type FollowerLogin, type FollowerStatus } from './follower.js';
 import { FullCopy } from './full-copy.js';
@@ -90,7 +91,7 @@ export class FollowerServer {
   private refusal({ remoteAddress }: Socket): string | null {
     const isLocal = isLoopback(withoutMapping(remoteAddress ?? '127.0.0.1'));
     if (this.options.login.password === '' && !isLocal) return protectedText;
-    return this.followers.size < limits.followersMax
+    return this.followers.size < moveLimits.followersMax
       ? null
       : '-ERR max number of clients reached\r\n';
   }

@@ -7,9 +7,9 @@
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { RequestParser } from '../../resp/request-parser.js';
+import { moveLimits } from '../limits.js';
 import type { TargetName } from '../rdb/targets.js';
 import type { ChangeLog } from './change-log.js';
 import type { FullCopy } from './full-copy.js';
@@ -83,7 +83,7 @@ export class Follower {
   ) {
     this.isLoggedIn = parts.login.password === '';
     this.parser.authenticated = this.isLoggedIn;
-    this.parser.queryBytesMax = limits.followerQueryBytesMax;
+    this.parser.queryBytesMax = moveLimits.followerQueryBytesMax;
     socket.on('drain', () => {
       this.isFull = false;
       this.aliveAtMs = performance.now();
@@ -134,7 +134,7 @@ export class Follower {
         return this.end('has fallen behind by more than the backlog, and must copy all keys again');
       }
       if (this.isFull || this.position === log.end) return;
-      const bytes = log.read(this.position, limits.followerWriteBytes);
+      const bytes = log.read(this.position, moveLimits.followerWriteBytes);
       this.position += bytes.length;
       this.isFull = !this.socket.write(bytes);
     }
@@ -266,7 +266,7 @@ export class Follower {
       if (this.isClosed) return;
       note(`${this.address} did not get all keys: ${(error as Error).message}`);
       // It connects again at once, and each copy of all keys is work for the source.
-      await sleep(limits.followerRetryMs, undefined, { ref: false });
+      await sleep(moveLimits.followerRetryMs, undefined, { ref: false });
       if (!this.isClosed) this.end('is disconnected, so that it tries again');
     }
   }
@@ -281,7 +281,7 @@ export class Follower {
     this.aliveAtMs = performance.now();
     this.socket.write(`$${copy.length}\r\n`);
     while (this.sentBytes < copy.length!) {
-      const bytes = await copy.read(this.sentBytes, limits.followerWriteBytes);
+      const bytes = await copy.read(this.sentBytes, moveLimits.followerWriteBytes);
       if (this.isClosed) return;
       this.isFull = !this.socket.write(bytes);
       if (this.isFull) await new Promise<void>((resolve) => (this.drained = resolve));

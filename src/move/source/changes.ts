@@ -3,8 +3,9 @@
  * present state of these keys, so a key that was changed many times is copied once. Only for large
  * values the commands are kept too.
  */
-import { limits } from '../../limits.js';
+
 import type { Args } from '../../resp/args.js';
+import { moveLimits } from '../limits.js';
 import type { CommandKeys } from './command-keys.js';
 import { commandsFor, type Step } from './steps.js';
 
@@ -171,7 +172,7 @@ export class Changes {
     const { isUnknown, names, steps } = this.of(database);
     if (isUnknown) return undefined;
     if (!names.has(key) && this.isLarge(database, key)) steps.set(key, []);
-    if (this.stepBytes > limits.importStepBytesMax) steps.delete(key);
+    if (this.stepBytes > moveLimits.importStepBytesMax) steps.delete(key);
     names.add(key);
     if (names.size > namesMax) this.suspect(database);
     return steps.get(key);

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { CommandError } from '../../admin/command-error.js';
-import { limits } from '../../limits.js';
+import { moveLimits } from '../limits.js';
 
 /**
  * What can be lost. `part` is a part of a key that was copied. `other` is what has no name, such as
@@ -72,11 +72,11 @@ export class Verdict {
     const id = idOf(name);
     const known = group.named.get(id);
     const isOfKey = kind === 'key' || kind === 'part';
-    if (known === undefined && this.names >= limits.verdictNamesMax && isOfKey) {
+    if (known === undefined && this.names >= moveLimits.verdictNamesMax && isOfKey) {
       group.unnamed++;
     } else {
       if (known === undefined) this.names++;
-      group.named.set(id, { line: line.slice(0, limits.verdictLineLengthMax), advice });
+      group.named.set(id, { line: line.slice(0, moveLimits.verdictLineLengthMax), advice });
     }
     if (known === undefined) this.onLoss(line);
   }
@@ -133,7 +133,7 @@ export class Verdict {
       const shown = this.allGroups()
         .filter((group) => group.kind === kind)
         .flatMap(({ named }) => [...named.values()])
-        .slice(0, limits.verdictShownMax)
+        .slice(0, moveLimits.verdictShownMax)
         .map(({ line }) => line);
       const more = this.count(kind) - shown.length;
       return more === 0 ? shown : [...shown, `and ${more} more`];
@@ -182,6 +182,6 @@ export class Verdict {
 
 /** A digest stands for a long name, which may have many megabytes. */
 function idOf(name: string): string {
-  if (name.length <= limits.verdictLineLengthMax) return `=${name}`;
+  if (name.length <= moveLimits.verdictLineLengthMax) return `=${name}`;
   return `#${createHash('sha256').update(name).digest('base64url')}`;
 }

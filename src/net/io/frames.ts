@@ -5,7 +5,7 @@
  * previous frame.
  */
 import type { Socket } from 'node:net';
-import { limits } from '../../limits.js';
+import { netLimits } from '../limits.js';
 import { writeNow } from '../write-now.js';
 
 /** Stand in place of a length. */
@@ -29,7 +29,7 @@ const headerBytes = 12;
 
 /** Collects frames, and writes them with one system call. */
 export class FrameWriter {
-  private readonly buffer = Buffer.allocUnsafeSlow(limits.ioFramesBytes);
+  private readonly buffer = Buffer.allocUnsafeSlow(netLimits.ioFramesBytes);
   private used = 0;
   private isScheduled = false;
   private readonly flushScheduled = () => {
@@ -83,7 +83,7 @@ export class FrameWriter {
     const sent = writeNow(socket, [frames]);
     // The buffer is filled again while the socket waits, so the socket gets a copy.
     if (sent < used) socket.write(Buffer.from(frames.subarray(sent)));
-    if (socket.writableLength > limits.ioOutputBytesMax) socket.destroy();
+    if (socket.writableLength > netLimits.ioOutputBytesMax) socket.destroy();
   }
 }
 

@@ -6,6 +6,7 @@ import { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { limits } from '../../limits.js';
 import { version } from '../../version.js';
+import { netLimits } from '../limits.js';
 import { ReadBuffer } from '../read-into.js';
 import type { ClientCertificates } from '../tls/server-tls.js';
 import { writeNow } from '../write-now.js';
@@ -50,7 +51,7 @@ class Connection {
 
   received(bytes: Buffer): void {
     frames.data(this.id, bytes, this.takeUnreported());
-    if (channel.writableLength <= limits.ioWaitingBytesMax) return;
+    if (channel.writableLength <= netLimits.ioWaitingBytesMax) return;
     waiting.add(this);
     this.socket.pause();
   }
@@ -82,7 +83,8 @@ class Connection {
   private sent(bytes: number): void {
     this.unreported += bytes;
     // Short replies are reported with the next input.
-    if (this.isAsked || this.unreported > limits.ioUnreportedBytes / 2) this.report(signals.sent);
+    if (this.isAsked || this.unreported > netLimits.ioUnreportedBytes / 2)
+      this.report(signals.sent);
     if (this.unsent === 0) this.isAsked = false;
   }
 
@@ -131,7 +133,7 @@ function isLater(id: number, other: number): boolean {
 /** The descriptor that io-processes.ts passes. */
 const channel = new Socket({
   fd: 4,
-  onread: new ReadBuffer(limits.ioFramesBytes).onread((bytes) => reader.read(bytes)),
+  onread: new ReadBuffer(netLimits.ioFramesBytes).onread((bytes) => reader.read(bytes)),
 } as object);
 const frames = new FrameWriter(channel, setImmediate);
 channel.on('drain', () => {

@@ -6,8 +6,8 @@ import { type ChildProcess, fork } from 'node:child_process';
 import type { Socket } from 'node:net';
 import type { SecureContextOptions } from 'node:tls';
 import { fileURLToPath } from 'node:url';
-import { limits } from '../../limits.js';
 import { version } from '../../version.js';
+import { netLimits } from '../limits.js';
 import { intoBuffer, ReadBuffer, type Receive } from '../read-into.js';
 import type { ClientCertificates, OnReady, ServerTls } from '../tls/server-tls.js';
 import { FrameReader, FrameWriter, signals } from './frames.js';
@@ -62,10 +62,10 @@ class IoProcess {
     const receive = (bytes: Buffer) => {
       reader.read(bytes);
       // Further commands would only add replies to those that wait for the process.
-      if (channel.writableLength > limits.ioWaitingBytesMax) channel.pause();
+      if (channel.writableLength > netLimits.ioWaitingBytesMax) channel.pause();
     };
     const pipe = child.stdio[4] as Socket;
-    const channel = intoBuffer(pipe, new ReadBuffer(limits.ioFramesBytes), receive, false);
+    const channel = intoBuffer(pipe, new ReadBuffer(netLimits.ioFramesBytes), receive, false);
     channel.on('drain', () => channel.resume());
     channel.on('error', () => channel.destroy());
     channel.on('close', () => child.kill('SIGKILL'));
@@ -123,7 +123,7 @@ class IoProcess {
 function whenSilent(child: ChildProcess, onSilent: () => void): void {
   let checks = 0;
   const timer = setInterval(() => {
-    if (++checks * aliveIntervalMs > limits.ioSilenceMsMax) onSilent();
+    if (++checks * aliveIntervalMs > netLimits.ioSilenceMsMax) onSilent();
   }, aliveIntervalMs).unref();
   child.on('message', () => {
     checks = 0;
@@ -277,7 +277,7 @@ export class IoProcesses {
     this.ends = [...this.ends.filter((ms) => nowMs - ms < minuteMs), nowMs];
     const lost = process?.sockets.size ?? 0;
     const what = `an I/O process has ended (${why}) and disconnected ${lost} clients`;
-    if (this.ends.length < limits.ioProcessEndsMax) {
+    if (this.ends.length < netLimits.ioProcessEndsMax) {
       this.options.logger.warn({}, `${what}; another one starts`);
       void this.add();
       return;

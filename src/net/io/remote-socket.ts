@@ -8,6 +8,7 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { limits } from '../../limits.js';
+import { netLimits } from '../limits.js';
 import type { Receive } from '../read-into.js';
 import { type FrameWriter, signals } from './frames.js';
 import type { TlsFacts } from './messages.js';
@@ -28,7 +29,7 @@ export class RemoteSocket extends EventEmitter {
   private isPaused = false;
   /**
    * Input that was in flight when the connection was paused; null stands for its end. The process
-   * reads no more until this is empty, so `limits.ioWaitingBytesMax` and the buffers bound it.
+   * reads no more until this is empty, so `netLimits.ioWaitingBytesMax` and the buffers bound it.
    */
   private readonly early: (Buffer | null)[] = [];
   /** Set when the TLS handshake is complete, as in the sockets of node:tls. */
@@ -87,7 +88,7 @@ export class RemoteSocket extends EventEmitter {
 
   /** The last short replies count as sent. Their report arrives with the next input. */
   get writableLength(): number {
-    const isShort = this.unreported <= limits.ioUnreportedBytes;
+    const isShort = this.unreported <= netLimits.ioUnreportedBytes;
     return this.own.writableLength + (isShort ? 0 : this.unreported);
   }
 
@@ -105,7 +106,7 @@ export class RemoteSocket extends EventEmitter {
     }
     if (own.destroyed) return;
     this.unreported += bytes.length;
-    this.needsDrain ||= this.unreported > limits.ioUnreportedBytes;
+    this.needsDrain ||= this.unreported > netLimits.ioUnreportedBytes;
     this.frames.data(this.id, bytes);
   }
 
@@ -185,7 +186,7 @@ export class RemoteSocket extends EventEmitter {
     this.reported += bytes;
     const { awaited } = this;
     while (awaited.length > 0 && awaited[0]!.bytes <= this.reported) awaited.shift()!.done(true);
-    if (!this.needsDrain || this.unreported > limits.ioUnreportedBytes) return;
+    if (!this.needsDrain || this.unreported > netLimits.ioUnreportedBytes) return;
     this.needsDrain = false;
     this.emit('drain');
   }

@@ -2,7 +2,7 @@
  * Logs why connections were refused. Clients connect again and again, so each reason is logged for
  * a few addresses per minute, and the others are only counted.
  */
-import { limits } from '../../limits.js';
+import { netLimits } from '../limits.js';
 
 interface Reason {
   readonly sinceMs: number;
@@ -27,12 +27,12 @@ export class RefusalLog {
     let known = this.reasons.get(reason);
     const omitted = known?.omitted ?? 0;
     if (known === undefined || performance.now() - known.sinceMs > minuteMs) {
-      if (this.reasons.size >= limits.refusalReasonsMax) this.reasons.clear();
+      if (this.reasons.size >= netLimits.refusalReasonsMax) this.reasons.clear();
       known = { sinceMs: performance.now(), addresses: new Set(), omitted: 0 };
       this.reasons.set(reason, known);
       return this.write(reason, from, known, omitted);
     }
-    if (known.addresses.has(from) || known.addresses.size >= limits.refusalAddressesMax) {
+    if (known.addresses.has(from) || known.addresses.size >= netLimits.refusalAddressesMax) {
       known.omitted++;
       return;
     }

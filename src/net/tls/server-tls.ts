@@ -5,8 +5,8 @@
  */
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
-import { limits } from '../../limits.js';
 import { withoutMapping } from '../host-port.js';
+import { netLimits } from '../limits.js';
 import { refuse } from '../refuse.js';
 import { certificateProblem, handshakeProblem } from './causes.js';
 import type { Credentials } from './credentials.js';
@@ -80,7 +80,7 @@ export class ServerTls {
     const address = withoutMapping(raw.remoteAddress!);
     const start: Starting = { raw, address, onReady, speaksTls: false };
     this.starting.set(key, start);
-    raw.setTimeout(limits.tlsHandshakeMsMax, () => raw.destroy());
+    raw.setTimeout(netLimits.tlsHandshakeMsMax, () => raw.destroy());
     raw.on('error', () => raw.destroy());
     raw.once('close', () => this.closed(key, start));
     raw.once('readable', () => this.begin(key, start));
@@ -89,7 +89,7 @@ export class ServerTls {
 
   /** Maximum number of connections that have not completed the handshake. */
   get handshakesMax(): number {
-    return this.options.handshakesMax?.() ?? limits.tlsHandshakesMax;
+    return this.options.handshakesMax?.() ?? netLimits.tlsHandshakesMax;
   }
 
   /** Closes the connections that have not completed the handshake. */
@@ -123,7 +123,7 @@ export class ServerTls {
     this.isBeginning = true;
     setImmediate(() => {
       this.isBeginning = false;
-      const next = this.waiting.splice(0, limits.tlsHandshakesPerIteration);
+      const next = this.waiting.splice(0, netLimits.tlsHandshakesPerIteration);
       for (const { raw } of next) if (!raw.destroyed) this.current().emit('connection', raw);
       if (this.waiting.length > 0) this.beginSome();
     });
@@ -141,7 +141,7 @@ export class ServerTls {
       requestCert: mode !== 'no',
       // Refused here, so that the client gets a text with the reason.
       rejectUnauthorized: false,
-      handshakeTimeout: limits.tlsHandshakeMsMax,
+      handshakeTimeout: netLimits.tlsHandshakeMsMax,
     });
     const { version } = this.options.credentials;
     this.server.on('secureConnection', (socket) => this.secured(socket, mode, version));

@@ -11,6 +11,7 @@ import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, Entry, LogIndex, RaftStatus } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
 import type { AppliedState } from './applied-state.js';
 import type { Consensus } from './consensus.js';
 
@@ -19,11 +20,11 @@ const logWatchMs = 5000;
 
 /** Facts about the newest entries, each stored at its index modulo the capacity. */
 class NotesRing {
-  private readonly indexes = new Float64Array(limits.logNotesMax);
-  private readonly committedMs = new Float64Array(limits.logNotesMax);
-  private readonly tookMs = new Float64Array(limits.logNotesMax);
-  private readonly expired = new Uint32Array(limits.logNotesMax);
-  private readonly evicted = new Uint32Array(limits.logNotesMax);
+  private readonly indexes = new Float64Array(nodeLimits.logNotesMax);
+  private readonly committedMs = new Float64Array(nodeLimits.logNotesMax);
+  private readonly tookMs = new Float64Array(nodeLimits.logNotesMax);
+  private readonly expired = new Uint32Array(nodeLimits.logNotesMax);
+  private readonly evicted = new Uint32Array(nodeLimits.logNotesMax);
   private expiredBefore: number;
   private evictedBefore: number;
 
@@ -33,12 +34,12 @@ class NotesRing {
   }
 
   committed(entries: readonly Entry[], nowMs: number): void {
-    for (const { index } of entries) this.committedMs[index % limits.logNotesMax] = nowMs;
+    for (const { index } of entries) this.committedMs[index % nodeLimits.logNotesMax] = nowMs;
   }
 
   /** `cameMs` is undefined if the arrival time is not known. */
   applied(index: LogIndex, cameMs: number | undefined, { expired, evicted }: Left): void {
-    const at = index % limits.logNotesMax;
+    const at = index % nodeLimits.logNotesMax;
     this.indexes[at] = index;
     const committedMs = this.committedMs[at]!;
     // An entry that was committed before the recording began has no commit time.
@@ -52,7 +53,7 @@ class NotesRing {
   }
 
   of(index: LogIndex): EntryNotes | null {
-    const at = index % limits.logNotesMax;
+    const at = index % nodeLimits.logNotesMax;
     if (this.indexes[at] !== index) return null;
     const tookMs = this.tookMs[at]!;
     return {
@@ -68,7 +69,7 @@ class NotesRing {
    */
   slowestMs(sinceMs: number): number | null {
     let slowest = -1;
-    for (let at = 0; at < limits.logNotesMax; at++) {
+    for (let at = 0; at < nodeLimits.logNotesMax; at++) {
       const isOne = this.indexes[at] !== 0 && this.committedMs[at]! >= sinceMs;
       if (isOne && this.tookMs[at]! > slowest) slowest = this.tookMs[at]!;
     }

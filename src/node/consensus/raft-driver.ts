@@ -7,7 +7,6 @@
  * storage error stops the node and is never retried.
  */
 import { storageFault, TgError } from '../../errors.js';
-import { limits } from '../../limits.js';
 import type { Clock, LogStore, Transport } from '../../ports.js';
 import type { Effects, LogWrite, ReadReady, RoleChange } from '../../raft/effects.js';
 import type { Message } from '../../raft/messages.js';
@@ -20,6 +19,7 @@ import type {
   SnapshotMeta,
   Term,
 } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
 import type { Arrivals } from '../time/arrivals.js';
 import { tickMs } from '../time/ticker.js';
 import { LogWrites } from './log-writes.js';
@@ -356,8 +356,8 @@ export class RaftDriver {
 
   private applyForIteration(): void {
     const { clock, applier } = this.options;
-    const endMs = clock.monotonicMs() + limits.applyMsPerIterationMax;
-    let workLeft: number = limits.applyCommandsPerIterationMax;
+    const endMs = clock.monotonicMs() + nodeLimits.applyMsPerIterationMax;
+    let workLeft: number = nodeLimits.applyCommandsPerIterationMax;
     while (!this.failed) {
       // The core may return more entries after some were applied.
       this.executeEffects();

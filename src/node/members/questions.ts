@@ -14,6 +14,7 @@ import type { OtherNodes } from '../../group/membership.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
 
 export interface QuestionsOptions {
   readonly self: NodeId;
@@ -58,7 +59,7 @@ export class Questions implements OtherNodes {
     details: unknown = null,
     msMax: number = limits.questionMsMax,
   ): Promise<unknown> {
-    if (!this.peers.has(to) || this.asked.size >= limits.questionsMax) {
+    if (!this.peers.has(to) || this.asked.size >= nodeLimits.questionsMax) {
       return Promise.resolve(undefined);
     }
     this.lastId = (this.lastId + 1) >>> 0;
@@ -109,6 +110,6 @@ export class Questions implements OtherNodes {
   private async answerTo(about: string, details: string): Promise<string> {
     const answer = await this.options.answer(about, JSON.parse(details));
     const text = answer === undefined ? '' : JSON.stringify(answer);
-    return text.length > limits.answerLengthMax ? '' : text;
+    return text.length > nodeLimits.answerLengthMax ? '' : text;
   }
 }

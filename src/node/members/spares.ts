@@ -11,11 +11,11 @@
  */
 
 import { parseSpareNodes, type SpareNodes, spareNodesText } from '../../group/spare-nodes.js';
-import { limits } from '../../limits.js';
 import type { Logger } from '../../log.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, NodeId, RaftStatus } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
 import { until } from '../time/until.js';
 import { keepsQuorum, memberOf, replaced } from './configuration-changes.js';
 import type { MemberReconciler } from './member-reconciler.js';
@@ -206,7 +206,7 @@ export class Spares {
     const added = isNew ? [this.entryFor(replacement)] : [];
     return {
       spares: configuration.learners.filter(isSpare),
-      replaced: [...kept, ...added].slice(-limits.replacedMembersMax),
+      replaced: [...kept, ...added].slice(-nodeLimits.replacedMembersMax),
     };
   }
 

@@ -13,9 +13,9 @@ import {
   type SubscriptionKind,
   subscriptionKinds,
 } from '../../group/cluster-subscribers.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
 
 export interface SubscriberExchangeOptions {
   readonly clock: Pick<Clock, 'endOfIteration' | 'nextIteration' | 'monotonicMs'>;
@@ -113,7 +113,7 @@ export class SubscriberExchange {
       let next = rest.next();
       for (; next.done !== true; next = rest.next()) {
         this.put(message, ...next.value);
-        if (message.length >= limits.subscribersPieceBytes) break;
+        if (message.length >= nodeLimits.subscribersPieceBytes) break;
       }
       this.send(to, message.take());
       if (next.done !== true) this.options.clock.nextIteration(() => sendNext(what.more));
@@ -128,7 +128,7 @@ export class SubscriberExchange {
   }
 
   private put(message: SubscribersWriter, kind: SubscriptionKind, name: string): void {
-    if (name.length > limits.subscribedChannelBytesMax) return;
+    if (name.length > nodeLimits.subscribedChannelBytesMax) return;
     message.add(subscriptionKinds.indexOf(kind), this.listeners.own!.listeners(kind, name), name);
   }
 

@@ -4,7 +4,6 @@
  */
 
 import type { Refusal } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { resultFits } from '../../statemachine/apply-write.js';
 import type { SpecBase } from '../../statemachine/command-spec.js';
@@ -15,6 +14,7 @@ import { execSpec, specByOpcode } from '../../statemachine/keyspace-commands.js'
 import { forEachQueued } from '../../statemachine/transaction.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
+import { nodeLimits } from '../limits.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { Hooks } from './hooks.js';
 
@@ -61,7 +61,7 @@ export class Admission {
     // cluster, its limits and level must be logged first.
     if (!this.options.settingsApplied()) return 'overloaded';
     if (this.options.isHeld()) return 'overloaded';
-    const full = core.transferring || core.uncommittedBytes >= limits.uncommittedBytesMax;
+    const full = core.transferring || core.uncommittedBytes >= nodeLimits.uncommittedBytesMax;
     return full ? 'overloaded' : null;
   }
 

@@ -6,6 +6,7 @@ import { ByteReader } from '../../codec/byte-cursor.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
 
 export interface HeldMessagesOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
@@ -32,7 +33,7 @@ export class HeldMessages {
   received(from: NodeId, reader: ByteReader): void {
     const { isHeld, clock, execute } = this.options;
     const heldBytes = this.held.reduce((sum, { bytes }) => sum + bytes.length, 0);
-    const fits = heldBytes + reader.remaining <= limits.heldForwardBytesMax;
+    const fits = heldBytes + reader.remaining <= nodeLimits.heldForwardBytesMax;
     if (isHeld() && fits) {
       const bytes = new Uint8Array(reader.view(reader.remaining));
       this.held.push({ from, bytes, sinceMs: clock.monotonicMs() });

@@ -3,9 +3,9 @@
  * there are reads. src/raft/README.md says why a holder has every committed entry.
  */
 
+import { agreedLimits } from '../../agreed-limits.js';
 import type { SessionReadSpec } from '../../group/group.js';
 import type { LeaseReport } from '../../group/node-reports.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Lease } from '../../raft/leases.js';
 import type { RaftCore } from '../../raft/raft.js';
@@ -55,7 +55,7 @@ export class LeaseReads {
     const { lease } = core;
     const nowMs = clock.elapsedMs();
     const ageMs = this.ageOf(lease, nowMs);
-    if (ageMs > renewedShare * limits.leaseMs) this.ask(nowMs);
+    if (ageMs > renewedShare * agreedLimits.leaseMs) this.ask(nowMs);
     if (lease === null || !this.isValid(ageMs) || !this.hasApplied(lease, core)) return false;
     const mayRun =
       core.role === 'leader'
@@ -81,7 +81,7 @@ export class LeaseReads {
   }
 
   private isValid(ageMs: number): boolean {
-    return ageMs < trustedShare * limits.leaseMs;
+    return ageMs < trustedShare * agreedLimits.leaseMs;
   }
 
   /** No other node shows more than the leader has announced as committed. */
@@ -95,7 +95,7 @@ export class LeaseReads {
   }
 
   private ask(nowMs: number): void {
-    if (nowMs - this.askedMs < askedAgainShare * limits.leaseMs) return;
+    if (nowMs - this.askedMs < askedAgainShare * agreedLimits.leaseMs) return;
     this.options.consensus.driver!.act((core) => core.requestLease());
     // This is not earlier than the time that the core has put into the request.
     this.askedMs = this.options.clock.elapsedMs();
@@ -103,7 +103,7 @@ export class LeaseReads {
 
   /** True while the leader may count this node as a holder. */
   get hasAskedRecently(): boolean {
-    return this.options.clock.elapsedMs() - this.askedMs < 2 * limits.leaseMs;
+    return this.options.clock.elapsedMs() - this.askedMs < 2 * agreedLimits.leaseMs;
   }
 
   report(): LeaseReport {

@@ -2,8 +2,8 @@
 
 import type { Origin } from '../../group/group.js';
 import type { UncertainWrites } from '../../group/leadership-history.js';
-import { limits } from '../../limits.js';
 import type { Term } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
 import type { LostReplies } from './operation-queue.js';
 
 const readText = 'TRYAGAIN no leader confirmed in time that the read would not be old';
@@ -33,7 +33,7 @@ export class UncertainCounts {
   note(term: Term, count: number): void {
     if (count === 0) return;
     this.counts.set(term, (this.counts.get(term) ?? 0) + count);
-    if (this.counts.size > limits.leadershipHistoryTermsMax)
+    if (this.counts.size > nodeLimits.leadershipHistoryTermsMax)
       this.counts.delete(Math.min(...this.counts.keys()));
   }
 

@@ -23,6 +23,7 @@ import type { LogIndex, Term } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
 import type { BatchWriter } from '../../statemachine/batch-format.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
+import { nodeLimits } from '../limits.js';
 import { DeferredOps, type Prefetch } from './deferred-ops.js';
 
 /** Runs one waiting operation and writes its reply. */
@@ -188,7 +189,8 @@ export class OperationQueue {
   }
 
   get batchIsFull(): boolean {
-    const { batchBytesMax, batchCommandsMax } = limits;
+    const { batchBytesMax } = limits;
+    const { batchCommandsMax } = nodeLimits;
     const { isTaken, byteLength } = this.writer;
     return isTaken || byteLength >= batchBytesMax || this.formingCommands >= batchCommandsMax;
   }
@@ -212,7 +214,9 @@ export class OperationQueue {
       uncommitted++;
       if (segment.commands > this.formingCommands) return false;
     }
-    return uncommitted < limits.batchesInFlightMax && unapplied < limits.batchesUnappliedMax;
+    return (
+      uncommitted < nodeLimits.batchesInFlightMax && unapplied < nodeLimits.batchesUnappliedMax
+    );
   }
 
   /** True if every accepted operation has been answered. */
@@ -222,7 +226,7 @@ export class OperationQueue {
 
   /** True if no more reads or replies may wait. */
   get isFull(): boolean {
-    const { pendingReadsMax, pendingReadBytesMax } = limits;
+    const { pendingReadsMax, pendingReadBytesMax } = nodeLimits;
     return this.waiting >= pendingReadsMax || this.waitingBytes >= pendingReadBytesMax;
   }
 
@@ -560,7 +564,7 @@ export class OperationQueue {
     if (at <= 0) return true;
     const batch = this.segments[at] as BatchSegment;
     if (batch.index !== index || batch.term !== term) return true;
-    let left: number = limits.readsPerIterationMax;
+    let left: number = nodeLimits.readsPerIterationMax;
     for (const { ops } of this.segments.slice(0, at)) {
       left -= this.runSome(ops, left);
       if (ops.size > 0) return false;
@@ -724,7 +728,7 @@ export class OperationQueue {
    */
   private runConfirmed(): void {
     let finished = false;
-    let left: number = limits.readsPerIterationMax;
+    let left: number = nodeLimits.readsPerIterationMax;
     for (const segment of this.segments) {
       if (segment.kind !== 'reads') continue;
       if (!segment.confirmed || left <= 0) break;

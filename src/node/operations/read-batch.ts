@@ -8,10 +8,10 @@
  */
 
 import type { Origin } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import { Args } from '../../resp/args.js';
 import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
 import { AHEAD_MAX } from '../../statemachine/keyspace/key-prefetcher.js';
+import { nodeLimits } from '../limits.js';
 import { DeferredOps, type Prefetch } from './deferred-ops.js';
 import type { Execute } from './operation-queue.js';
 
@@ -44,7 +44,7 @@ export class ReadBatch {
    * too long to copy.
    */
   push(origin: Origin, spec: KeyspaceSpec, args: Args): boolean {
-    if (args.byteLength > limits.iterationReadBytesMax) return false;
+    if (args.byteLength > nodeLimits.iterationReadBytesMax) return false;
     this.ops.push(origin, spec, args, 0);
     origin.pending++;
     this.last = origin;

@@ -26,7 +26,6 @@ import type { ByteReader } from '../../codec/byte-cursor.js';
 import { encodeForwardBatch, readBatchRefusal } from '../../codec/forwarding.js';
 import { assert } from '../../errors.js';
 import { usersChanging } from '../../group/refusals.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Entry, LogIndex, NodeId, Term } from '../../raft/types.js';
 import {
@@ -41,6 +40,7 @@ import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
+import { nodeLimits } from '../limits.js';
 import type { CurrentUsers } from '../shared-settings/current-users.js';
 import { asError, lostReplies, type UncertainCounts } from './lost-operations.js';
 import type { Batch, BatchFailure, OperationQueue } from './operation-queue.js';
@@ -138,7 +138,10 @@ export class SentBatches {
 
   /** True if no more batches may wait. */
   get isFull(): boolean {
-    return this.batches.length >= limits.sentBatchesMax || this.bytes >= limits.pendingReadBytesMax;
+    return (
+      this.batches.length >= nodeLimits.sentBatchesMax ||
+      this.bytes >= nodeLimits.pendingReadBytesMax
+    );
   }
 
   private get hasSent(): boolean {

@@ -3,7 +3,7 @@
  * which of them are committed, so under a lease it answers only what none of them can change. Keys
  * that they evict are the exception that docs/consistency.md states.
  */
-import { limits } from '../../limits.js';
+
 import type { RaftCore } from '../../raft/raft.js';
 import type { Entry } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
@@ -16,6 +16,7 @@ import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
 import { specByOpcode } from '../../statemachine/keyspace-commands.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import { execOpcode, forEachQueued } from '../../statemachine/transaction.js';
+import { nodeLimits } from '../limits.js';
 
 const slots = 16_384;
 const slotMask = slots - 1;
@@ -49,7 +50,7 @@ export class UnappliedKeys {
     this.applied = -1;
     // In these states every entry may change deadlines or fields of keys that it does not name.
     if (keyspace.isCorrecting || keyspace.isSweeping || keyspace.hasLateTimers) return false;
-    if (last - appliedIndex > limits.leaseUnappliedEntriesMax) return false;
+    if (last - appliedIndex > nodeLimits.leaseUnappliedEntriesMax) return false;
     if (!isSame) {
       // Entries may have been replaced.
       [this.term, this.keyspace, this.named] = [core.term, keyspace, new Float64Array(slots)];
@@ -100,7 +101,7 @@ export class UnappliedKeys {
     reader.open(data);
     this.newestStampMs = Math.max(this.newestStampMs, reader.stampMs);
     if (reader.kind === PayloadKind.pulse || reader.kind === PayloadKind.touches) return;
-    if (reader.kind !== PayloadKind.batch || data.length > limits.leaseScannedBytesMax) {
+    if (reader.kind !== PayloadKind.batch || data.length > nodeLimits.leaseScannedBytesMax) {
       this.allNamed = index;
       return;
     }

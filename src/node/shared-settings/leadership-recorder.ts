@@ -12,11 +12,11 @@ import {
   parseLeadershipHistory,
 } from '../../group/leadership-history.js';
 import type { LeaderReason, LeaderTerm, Vote } from '../../group/node-reports.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { ElectionStatus, NodeId } from '../../raft/types.js';
 import type { AppliedState } from '../consensus/applied-state.js';
+import { nodeLimits } from '../limits.js';
 import { tickMs } from '../time/ticker.js';
 import type { ReplicatedSettings } from './replicated-settings.js';
 
@@ -81,7 +81,7 @@ export class LeadershipRecorder {
     const history = parseLeadershipHistory(state.machine.clusterSetting(leadershipHistorySetting));
     const before = history.filter(({ term }) => term < core.term);
     const text = JSON.stringify(
-      [this.termOf(core, before[0]), ...before].slice(0, limits.leadershipHistoryTermsMax),
+      [this.termOf(core, before[0]), ...before].slice(0, nodeLimits.leadershipHistoryTermsMax),
     );
     if (text === this.written) return;
     this.isWriting = true;

@@ -5,10 +5,10 @@
  */
 
 import type { OpenBackup } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { encodeBackup } from '../../storage/backup-format.js';
 import { version } from '../../version.js';
+import { nodeLimits } from '../limits.js';
 import type { Snapshotter } from './snapshotter.js';
 
 export interface BackedUpNode {
@@ -43,10 +43,10 @@ async function* paced(
 ): AsyncGenerator<Uint8Array, void, void> {
   let fromMs = clock.monotonicMs();
   for await (const piece of pieces) {
-    const restMs = (clock.monotonicMs() - fromMs) * limits.snapshotRestShare;
+    const restMs = (clock.monotonicMs() - fromMs) * nodeLimits.snapshotRestShare;
     yield piece;
     await new Promise<void>((resolve) =>
-      clock.after(Math.min(limits.snapshotRestMsMax, restMs), resolve),
+      clock.after(Math.min(nodeLimits.snapshotRestMsMax, restMs), resolve),
     );
     fromMs = clock.monotonicMs();
   }

@@ -4,11 +4,11 @@
  * because it was durable first (requirements 6, 42, 46).
  */
 import { TgError } from '../../errors.js';
-import { limits } from '../../limits.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';
 import type { RestoredLog, SnapshotMeta } from '../../raft/types.js';
 import { StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
 import type { Loading } from '../consensus/loading.js';
+import { nodeLimits } from '../limits.js';
 
 export interface Recovered {
   readonly log: RestoredLog;
@@ -34,7 +34,7 @@ export async function recover(
   await logStore.accept?.();
   if (found.replacing === null) return found;
   await logStore.reset(found.replacing);
-  return { ...found, log: await logStore.load(limits.logWindowBytesMax) };
+  return { ...found, log: await logStore.load(nodeLimits.logWindowBytesMax) };
 }
 
 /** Reads and checks the stores without changing them. */
@@ -47,7 +47,7 @@ export async function inspect(
   const snapshotBytes = latest === null ? 0 : await snapshots.byteLength(latest);
   loading.expect(snapshotBytes);
   const read = (logStore.inspect ?? logStore.load).bind(logStore);
-  let log = await read(limits.logWindowBytesMax, (index, bytes) => {
+  let log = await read(nodeLimits.logWindowBytesMax, (index, bytes) => {
     const isApplied = index > (latest?.lastIncludedIndex ?? 0);
     loading.expect(isApplied ? 2 * bytes : bytes);
     loading.took(bytes);

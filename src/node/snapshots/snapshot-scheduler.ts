@@ -8,8 +8,10 @@
  * A start applies the log after the last snapshot, which can take half of its time. So a snapshot
  * is also due when the log has hardly grown for some minutes, and when the state has shrunk.
  */
+
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
+import { nodeLimits } from '../limits.js';
 
 /** In quiet times a snapshot is worthwhile from this part of the log on that is due otherwise. */
 const quietShare = 1 / 8;
@@ -38,7 +40,7 @@ export class SnapshotScheduler {
 
   constructor(private readonly options: SnapshotSchedulerOptions) {
     const check = () => this.checkQuiet();
-    this.stopChecking = options.clock.every(limits.quietCheckMs, check);
+    this.stopChecking = options.clock.every(nodeLimits.quietCheckMs, check);
   }
 
   /** Call it for each entry. */
@@ -70,8 +72,8 @@ export class SnapshotScheduler {
     this.bytesAtCheck = bytes;
     // The log is shorter than before if a snapshot was taken.
     const isQuiet = grown >= 0 && grown < worthwhile;
-    this.quietMs = isQuiet ? this.quietMs + limits.quietCheckMs : 0;
-    const isLongEnough = this.quietMs >= stateBytes() / limits.quietSnapshotBytesPerMs;
+    this.quietMs = isQuiet ? this.quietMs + nodeLimits.quietCheckMs : 0;
+    const isLongEnough = this.quietMs >= stateBytes() / nodeLimits.quietSnapshotBytesPerMs;
     const isDue = (isQuiet && isLongEnough && bytes >= worthwhile) || (bytes > 0 && hasShrunk());
     if (isDue && this.stopWaiting === null) this.wait(bytes);
   }

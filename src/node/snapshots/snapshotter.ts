@@ -5,12 +5,12 @@
  */
 
 import type { SnapshotInfo } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import type { Clock, LogStore, SnapshotStore, Transport } from '../../ports.js';
 import type { GroupId, LogIndex, NodeId, SnapshotMeta } from '../../raft/types.js';
 import type { Keyspace } from '../../statemachine/keyspace/keyspace.js';
 import type { StateView } from '../../statemachine/state-machine.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
+import { nodeLimits } from '../limits.js';
 import { SnapshotScheduler } from './snapshot-scheduler.js';
 
 export interface SnapshotterOptions {
@@ -131,7 +131,7 @@ export class Snapshotter {
   applied(index: LogIndex, bytes: number): void {
     this.appliedBytes += bytes;
     const last = this.marks[this.marks.length - 1];
-    if (last === undefined || this.appliedBytes - last.bytes >= limits.logMarkBytes) {
+    if (last === undefined || this.appliedBytes - last.bytes >= nodeLimits.logMarkBytes) {
       this.marks.push({ index, bytes: this.appliedBytes });
     }
     if (!this.saving) this.scheduler.logGrew();
@@ -154,7 +154,7 @@ export class Snapshotter {
   private get hasShrunk(): boolean {
     const { snapshotBytes, workOwed } = this.options.keyspace();
     const savedBytes = this.lastKeyspaceBytes - snapshotBytes;
-    return !workOwed && savedBytes > Math.max(snapshotBytes / 2, limits.shrunkSnapshotBytesMin);
+    return !workOwed && savedBytes > Math.max(snapshotBytes / 2, nodeLimits.shrunkSnapshotBytesMin);
   }
 
   private place(): number {
@@ -265,7 +265,7 @@ export class Snapshotter {
   private rest(tookMs: number): Promise<void> | null {
     const bytesMax = Math.max(this.due, this.options.stateBytes()) / 2;
     if (this.stopped || this.appliedBytes - this.bytesAtSnapshot >= bytesMax) return null;
-    const restMs = Math.min(limits.snapshotRestMsMax, tookMs * limits.snapshotRestShare);
+    const restMs = Math.min(nodeLimits.snapshotRestMsMax, tookMs * nodeLimits.snapshotRestShare);
     return new Promise((resolve) => this.options.clock.after(restMs, resolve));
   }
 
@@ -282,7 +282,7 @@ export class Snapshotter {
   }
 
   private tailStart(snapshotIndex: LogIndex): LogIndex {
-    const floor = this.appliedBytes - limits.logTailBytes;
+    const floor = this.appliedBytes - nodeLimits.logTailBytes;
     while (this.marks.length > 1 && this.marks[1]!.bytes <= floor) this.marks.shift();
     const first = this.marks[0];
     if (first === undefined || first.bytes > floor) return 0;
@@ -301,7 +301,7 @@ export class Snapshotter {
       const peer = status.peers.find(({ id }) => id === to);
       const reached = Math.max(hold.index, peer?.matchIndex ?? 0);
       const there = reached >= status.commitIndex && !this.sendingTo.has(to);
-      const overdue = this.appliedBytes - hold.bytes > limits.logHeldBytesMax;
+      const overdue = this.appliedBytes - hold.bytes > nodeLimits.logHeldBytesMax;
       if (there || overdue || peer?.recentlyActive !== true) this.holds.delete(to);
       // The term of the follower's last entry is needed too.
       else from = Math.min(from, reached - 1);

@@ -2,9 +2,10 @@
  * Records when each uncommitted entry arrived at this node. A new leader may commit the entry of an
  * earlier one much later, but its timestamp was the log's time when it arrived.
  */
-import { limits } from '../../limits.js';
+
 import type { LogWrite } from '../../raft/effects.js';
 import type { LogIndex } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
 
 interface Arrival {
   readonly lastIndex: LogIndex;
@@ -22,7 +23,7 @@ export class Arrivals {
     }
     if (entries.length === 0) return;
     // If there are too many, the oldest entries count as arrived with the next write.
-    if (this.waiting.length >= limits.arrivalsMax) this.waiting.shift();
+    if (this.waiting.length >= nodeLimits.arrivalsMax) this.waiting.shift();
     this.waiting.push({ lastIndex: entries[entries.length - 1]!.index, atMs });
   }
 

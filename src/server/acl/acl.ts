@@ -8,12 +8,12 @@
  */
 
 import type { Group, SettingPairs, SharedSettings } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { fullName } from '../../statemachine/command-spec.js';
 import { specByOpcode } from '../../statemachine/keyspace-commands.js';
 import { forEachQueued } from '../../statemachine/transaction.js';
+import { serverLimits } from '../limits.js';
 import { AclChanges, type AclOutcome } from './acl-changes.js';
 import type { AclClient } from './acl-client.js';
 import { AclCommands, type ListedCommand } from './acl-commands.js';
@@ -552,5 +552,5 @@ export class Acl {
 
 /** Returns the name of the denied object for ACL LOG. */
 function deniedObject({ reason, index }: Denial, spec: CheckedSpec, args: Args): string {
-  return reason === 'command' ? fullName(spec) : args.text(index, limits.aclLogNameBytesMax);
+  return reason === 'command' ? fullName(spec) : args.text(index, serverLimits.aclLogNameBytesMax);
 }

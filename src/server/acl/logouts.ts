@@ -5,7 +5,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
-import { limits } from '../../limits.js';
+import { serverLimits } from '../limits.js';
 
 const prefix = 'logout:';
 
@@ -28,7 +28,8 @@ export class Logouts {
    */
   add(seal: string, untilMs: number, nowMs: number, keySetting: string): SettingPairs {
     const known = this.settings.clusterSettings(prefix);
-    const isFull = known.filter(([, until]) => Number(until) >= nowMs).length >= limits.logoutsMax;
+    const isFull =
+      known.filter(([, until]) => Number(until) >= nowMs).length >= serverLimits.logoutsMax;
     const gone = known.filter(([, until]) => isFull || Number(until) < nowMs);
     const forgotten = gone.map(([name]) => [name, ''] as const);
     return [...forgotten, isFull ? [keySetting, ''] : [settingOf(seal), String(untilMs)]];

@@ -4,8 +4,8 @@
  */
 
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
-import { limits } from '../../limits.js';
 import type { Chance } from '../../ports.js';
+import { serverLimits } from '../limits.js';
 import { hashPassword, isOneOf } from './passwords.js';
 
 const prefix = 'token:';
@@ -40,8 +40,8 @@ export class Tokens {
     user: string,
     nowMs: number,
   ): { readonly pairs: SettingPairs; readonly token: string } | string {
-    if (this.all.length >= limits.tokensMax) {
-      return `ERR the maximum of ${limits.tokensMax} tokens is reached: revoke some first`;
+    if (this.all.length >= serverLimits.tokensMax) {
+      return `ERR the maximum of ${serverLimits.tokensMax} tokens is reached: revoke some first`;
     }
     const id = this.chance.bytes(6).toString('hex');
     const token = `${id}_${this.chance.bytes(24).toString('base64url')}`;

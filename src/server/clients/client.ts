@@ -11,7 +11,6 @@
 import type { Group, Origin, ReadTracker, Refusal, SessionReadSpec } from '../../group/group.js';
 import { canReach } from '../../group/nodes.js';
 import { noAuth, usersChanging } from '../../group/refusals.js';
-import { limits } from '../../limits.js';
 import { withoutMapping } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
@@ -24,6 +23,7 @@ import type { Login } from '../acl/login.js';
 import { hasOldRights } from '../acl/script-rights.js';
 import type { User } from '../acl/user.js';
 import type { Faults } from '../faults.js';
+import { serverLimits } from '../limits.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
 import { ReplyQueue } from './reply-queue.js';
 import { Session } from './session.js';
@@ -263,8 +263,8 @@ export class Client implements Origin, Subscriber {
       this.stall === null &&
       !this.ending &&
       !this.closed &&
-      this.pending < limits.connectionPendingMax &&
-      this.pendingBytes < limits.connectionPendingBytesMax
+      this.pending < serverLimits.connectionPendingMax &&
+      this.pendingBytes < serverLimits.connectionPendingBytesMax
     );
   }
 
@@ -484,7 +484,7 @@ export class Client implements Origin, Subscriber {
   /** Whether the client reads so slowly that commands with more replies should wait. */
   get isBehind(): boolean {
     const { link, output } = this;
-    const isLong = link.unsentBytes + output.length > limits.connectionOutputSoftMax;
+    const isLong = link.unsentBytes + output.length > serverLimits.connectionOutputSoftMax;
     return (isLong || output.isUnmeasured) && link.hasInputRoom;
   }
 

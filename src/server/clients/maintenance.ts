@@ -15,9 +15,9 @@
 
 import type { Group, NodeAddress } from '../../group/group.js';
 import { canReach, seenBy, selfNode } from '../../group/nodes.js';
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { encodePush } from '../../resp/push.js';
+import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { Client } from './client.js';
 import type { ClientCommand, MaintenanceMode } from './session.js';
@@ -175,7 +175,7 @@ export class Maintenance {
       const now = clock.monotonicMs();
       if (group.leader() !== null) leaderSeenMs = now;
       const alone = now - leaderSeenMs >= drainLeaderlessMsMax;
-      if (alone || now - begun >= limits.drainMovingMsMax) return;
+      if (alone || now - begun >= serverLimits.drainMovingMsMax) return;
       await new Promise<void>((resolve) => void clock.after(pollIntervalMs, resolve));
     }
   }
@@ -231,7 +231,7 @@ export class Maintenance {
    */
   private checkTime(client: Client, mode: MaintenanceMode, notifiedAtMs: number): void {
     const sinceMs = this.parts.clock.monotonicMs() - notifiedAtMs;
-    if (this.draining || sinceMs < limits.movingSeconds * 1000) return;
+    if (this.draining || sinceMs < serverLimits.movingSeconds * 1000) return;
     mode.notifiedAtMs = null;
     this.leaving.delete(client);
   }
@@ -241,7 +241,7 @@ export class Maintenance {
       encodePush(3, 4, (message) => {
         message.text('MOVING');
         message.integer(this.nextSequence());
-        message.integer(limits.movingSeconds);
+        message.integer(serverLimits.movingSeconds);
         if (mode.endpoint === 'none') message.nil();
         else message.text(`${to.host}:${to.port}`);
       }),

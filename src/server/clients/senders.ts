@@ -7,6 +7,7 @@
 
 import { limits } from '../../limits.js';
 import type { Chance } from '../../ports.js';
+import { serverLimits } from '../limits.js';
 import type { Client } from './client.js';
 
 /** A client as it was when it sent a command. */
@@ -25,7 +26,7 @@ export const sendersByNumber = 'senders';
 const numberEnd = 2 ** 31;
 
 function keepNewest(senders: Map<unknown, Sender>): void {
-  if (senders.size <= limits.sendersMax) return;
+  if (senders.size <= serverLimits.sendersMax) return;
   const [oldest] = senders.keys();
   senders.delete(oldest);
 }

@@ -3,7 +3,6 @@
 import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import { selfNode } from '../../group/nodes.js';
 import { refusalText } from '../../group/refusals.js';
-import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { writeFields } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
@@ -15,6 +14,7 @@ import type { Client } from '../clients/client.js';
 import type { Maintenance } from '../clients/maintenance.js';
 import { shownMax } from '../command-checks.js';
 import type { Dispatcher } from '../dispatcher.js';
+import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { Monitors } from '../pushes/monitors.js';
@@ -284,7 +284,7 @@ function hello(
  * `what` begins the error. Names have a limited length, because lists contain those of all clients.
  */
 export function nameFault(what: string, name: string): string | null {
-  const { clientNameBytesMax } = limits;
+  const { clientNameBytesMax } = serverLimits;
   if (name.length > clientNameBytesMax) {
     return `ERR ${what} cannot have more than ${clientNameBytesMax} bytes.`;
   }

@@ -2,10 +2,11 @@
  * Formats commands for the slow log and MONITOR, without passwords. The slow log shortens long
  * ones.
  */
-import { limits } from '../../limits.js';
+
 import type { Args } from '../../resp/args.js';
 import { fullName, type SpecBase } from '../../statemachine/command-spec.js';
 import { isExec, scriptAsUser } from '../../statemachine/keyspace-commands.js';
+import { serverLimits } from '../limits.js';
 
 const hidden = '(redacted)';
 /** The values of SLOWLOG_ENTRY_MAX_ARGC and SLOWLOG_ENTRY_MAX_STRING in Redis. */
@@ -84,7 +85,7 @@ export function slowLogArguments(spec: SpecBase, args: Args): string[] {
  */
 export function monitorArguments(spec: SpecBase, args: Args): string[] {
   const texts: string[] = [];
-  let left: number = limits.monitoredBytesMax;
+  let left: number = serverLimits.monitoredBytesMax;
   for (let at = 0; at < args.count; at++) {
     if (left <= 0) return [...texts, `... (${args.count - at} more arguments)`];
     texts.push(shown(spec, args, at, left));

@@ -7,6 +7,7 @@ import { Args } from '../../resp/args.js';
 import type { User } from '../acl/user.js';
 import { maySeeArguments, seesEverything } from '../acl/visible-arguments.js';
 import type { CommandTable } from '../command-table.js';
+import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import { logBytesMax } from './redacted-arguments.js';
 import type { SlowCause } from './slow-cause.js';
@@ -112,7 +113,9 @@ export function slowCommandsFor(
 ): SlowCommands | undefined {
   const { count, order } = Object(details) as { count?: unknown; order?: unknown };
   if (!Number.isInteger(count) || Number(count) > limits.slowCommandsShownMax) return undefined;
-  const seen = slowLog.newest(limits.slowCommandsSeenMax).filter(({ cause }) => !cause.isOfConsole);
+  const seen = slowLog
+    .newest(serverLimits.slowCommandsSeenMax)
+    .filter(({ cause }) => !cause.isOfConsole);
   const since = clock.wallMs() / 1000 - hourSeconds;
   const lately = seen.filter(({ atSeconds }) => atSeconds >= since).length;
   if (order === 'slowest') seen.sort((a, b) => b.microseconds - a.microseconds);

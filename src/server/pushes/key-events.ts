@@ -4,9 +4,9 @@
  * the end of the event loop iteration, so that none ends up inside a reply.
  */
 
-import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { EventClass, KeyListener } from '../../statemachine/keyspace/key-listener.js';
+import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { KeyListeners } from './key-listeners.js';
 import type { PubSub } from './pubsub.js';
@@ -50,7 +50,7 @@ export class KeyEvents implements KeyListener {
   private waiting: KeyEvent[] = [];
   /** The events of an overwritten key, until the event of its command decides their position. */
   private held: KeyEvent[] = [];
-  /** What the waiting events count towards `limits.eventFieldBytesMax`. */
+  /** What the waiting events count towards `serverLimits.eventFieldBytesMax`. */
   private fieldBytes = 0;
   /** Number of waiting events that come from final changes. */
   private final = 0;
@@ -124,7 +124,7 @@ export class KeyEvents implements KeyListener {
     if (!this.parts.pubsub.hasListeners) return;
     const each = key.length + fieldOverheadBytes;
     const bytes = fields.reduce((sum, field) => sum + each + field.length, 0);
-    if (this.fieldBytes + bytes > limits.eventFieldBytesMax) return;
+    if (this.fieldBytes + bytes > serverLimits.eventFieldBytesMax) return;
     this.fieldBytes += bytes;
     this.add({ name, key: textOf(key), database, fields: fields.map((field) => textOf(field)) });
   }

@@ -2,7 +2,7 @@
  * Records which clients may have cached which keys (Redis: TrackingTable). It measures its size,
  * removes the oldest keys on request, and gradually removes the entries of disconnected clients.
  */
-import { limits } from '../../limits.js';
+import { serverLimits } from '../limits.js';
 
 /**
  * Approximate memory that V8 uses for a map entry with its string, for a set of holders, and for
@@ -117,7 +117,7 @@ export class TrackingTable {
   sweep(isThere: (id: number) => boolean): void {
     if (!this.oldestMoved) this.oldest = null;
     this.oldestMoved = false;
-    for (let step = 0; step < limits.trackingSweepKeys; step++) {
+    for (let step = 0; step < serverLimits.trackingSweepKeys; step++) {
       if (this.swept === null) {
         if (!this.needsSweep) return;
         this.needsSweep = false;

@@ -21,6 +21,7 @@ import type { KeyListener, Removal } from '../../statemachine/keyspace/key-liste
 import { isExec, specByOpcode } from '../../statemachine/keyspace-commands.js';
 import { forEachQueued } from '../../statemachine/transaction.js';
 import type { Client } from '../clients/client.js';
+import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import { BroadcastTracking } from './broadcast-tracking.js';
 import type { KeyListeners } from './key-listeners.js';
@@ -200,7 +201,7 @@ export class Tracking implements KeyListener {
    * all keys, node-redis misses the next invalidation of a key that it is just reading.
    */
   invalidateAll(clients: Iterable<Client>): void {
-    const isTooLong = this.table.items > limits.namedInvalidationsMax;
+    const isTooLong = this.table.items > serverLimits.namedInvalidationsMax;
     const ids: number[] = [];
     for (const client of clients) {
       const mode = this.modeOf(client);

@@ -10,6 +10,7 @@
  */
 
 import type { Socket } from 'node:net';
+import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
 import { RemoteSocket } from '../../net/io/remote-socket.js';
 import { type CertificateUsers, certificateUsers } from '../../net/tls/certificate-user.js';
@@ -21,6 +22,7 @@ import { RequestParser } from '../../resp/request-parser.js';
 import type { Client, ClientLink } from '../clients/client.js';
 import type { Connections } from '../clients/connections.js';
 import type { StreamedReplies } from '../clients/streamed-replies.js';
+import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { ResponseTimes } from '../metrics/response-times.js';
 import type { ServerStats } from '../metrics/stats.js';
@@ -183,7 +185,9 @@ export class RespConnection implements ClientLink {
    */
   private adjustInput(): void {
     const isUnread = this.client.stall === 'unread';
-    const most = isUnread ? limits.connectionUnreadInputMax : limits.connectionHeldBytesMax;
+    const most = isUnread
+      ? serverLimits.connectionUnreadInputMax
+      : serverLimits.connectionHeldBytesMax;
     const isFull = this.held.byteLength >= most;
     if (isFull === this.inputPaused) return;
     this.inputPaused = isFull;
@@ -192,7 +196,7 @@ export class RespConnection implements ClientLink {
   }
 
   get hasInputRoom(): boolean {
-    return this.held.byteLength < limits.connectionUnreadInputMax;
+    return this.held.byteLength < serverLimits.connectionUnreadInputMax;
   }
 
   get inputBytes(): number {
@@ -242,7 +246,7 @@ export class RespConnection implements ClientLink {
     piece.protocol = client.protocol;
     const made: Buffer[] = [];
     let bytes = 0;
-    while (bytes < limits.streamedPieceBytes) {
+    while (bytes < agreedLimits.streamedPieceBytes) {
       const late = output.nextLate;
       if (late === null) break;
       const isWhole = late.next(piece);
@@ -320,7 +324,7 @@ export class RespConnection implements ClientLink {
     const { client } = this;
     const { softBytes, softMs } = client.outputLimit;
     const unread = client.output.length + this.socket.writableLength;
-    if (client.outputBytes > limits.connectionOutputHardMax) client.closeAtOutputLimit();
+    if (client.outputBytes > serverLimits.connectionOutputHardMax) client.closeAtOutputLimit();
     else if (softBytes === 0 || unread <= softBytes) this.overSoftSinceMs = 0;
     else if (this.overSoftSinceMs === 0) this.overSoftSinceMs = nowMs;
     else if (nowMs - this.overSoftSinceMs > softMs) client.closeAtOutputLimit();

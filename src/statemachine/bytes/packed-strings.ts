@@ -1,5 +1,5 @@
 /** Many byte strings in one array, which takes far less memory than an object for each of them. */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { CapacityError, capacityText } from '../capacity-error.js';
 import { copyBytes } from './byte-ranges.js';
@@ -24,7 +24,7 @@ export class PackedStrings {
     const start = this.start(this.count);
     const end = start + to - from;
     if (end > this.bytes.length) {
-      const most = limits.collectedBytesMax;
+      const most = agreedLimits.collectedBytesMax;
       if (end > most) throw new CapacityError(capacityText(`a result has at most ${most} bytes`));
       const longer = new Uint8Array(Math.min(Math.max(end, 2 * this.bytes.length), most));
       longer.set(this.bytes.subarray(0, start));

@@ -3,8 +3,9 @@
  * They consist of strings. Each is a length with its bytes, a small integer, or compressed with
  * LZF. A value says itself where it ends.
  */
+
+import { agreedLimits } from '../../agreed-limits.js';
 import { newestLevel } from '../../levels.js';
-import { limits } from '../../limits.js';
 import { latin1Bytes, latin1Text } from '../batch-format.js';
 import { growthMax, unpackLzf } from '../bytes/lzf.js';
 
@@ -25,7 +26,7 @@ export class DumpReader {
   /** Null until it is needed, because most values are read without it. */
   private openedView: DataView | null = null;
   /** How many bytes may still be unpacked. */
-  private unpackedLeft: number = limits.unpackedBytesMax;
+  private unpackedLeft: number = agreedLimits.unpackedBytesMax;
 
   constructor(
     /** The kind of the value (ValueType.dumpKinds). */

@@ -1,7 +1,7 @@
 /** DUMP and RESTORE, which exchange the value of a key as an RDB payload of Redis. */
 
+import { agreedLimits, FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import { firstLevel, newestLevel } from '../../levels.js';
-import { FAR_DUE_MAX_MS, limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { largerThanMemory } from '../apply-write.js';
@@ -72,8 +72,9 @@ function checkRestore(args: Args): string | null {
 }
 
 const tooLong =
-  `ERR the payload contains more than ${limits.unpackedBytesMax / 2 ** 20} MB of compressed ` +
-  'strings: dump the value without compression, or copy its members with other commands';
+  `ERR the payload contains more than ${agreedLimits.unpackedBytesMax / 2 ** 20} MB of ` +
+  'compressed strings: dump the value without compression, or copy its members with ' +
+  'other commands';
 
 const unsupported =
   'ERR Bad data format: values of this type are not supported, such as modules and sets ' +

@@ -2,7 +2,7 @@
  * The payload of DUMP for a value with many members, written as strings. Its length has to be known
  * first, so all of it is encoded, in pieces, before the reply begins.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
 import type { Collection } from '../keyspace/trees/collection.js';
@@ -41,7 +41,7 @@ export function replyPayload(
   tail?: Uint8Array,
 ): void {
   const dumped = new DumpedItems(held, head, strings, tail);
-  sendStreamed(dumped, charge > limits.streamedPieceBytes, reply);
+  sendStreamed(dumped, charge > agreedLimits.streamedPieceBytes, reply);
 }
 
 class DumpedItems implements StreamedReply {
@@ -85,7 +85,7 @@ class DumpedItems implements StreamedReply {
   /** Returns true when everything is encoded. */
   private encodePiece(): boolean {
     const { held, strings, encodedBytes } = this;
-    while (this.encodedBytes - encodedBytes < limits.streamedPieceBytes) {
+    while (this.encodedBytes - encodedBytes < agreedLimits.streamedPieceBytes) {
       if (!held.exists()) return true;
       held.read();
       if (strings.isExpired?.(held.bytes, held.start)) {
@@ -108,7 +108,7 @@ class DumpedItems implements StreamedReply {
   private add(bytes: Uint8Array): void {
     if (this.used + bytes.length > this.part.length) {
       this.parts.push(this.part.subarray(0, this.used));
-      const doubled = Math.min(this.part.length * 2, limits.streamedPieceBytes);
+      const doubled = Math.min(this.part.length * 2, agreedLimits.streamedPieceBytes);
       this.part = new Uint8Array(Math.max(doubled, bytes.length));
       this.used = 0;
     }

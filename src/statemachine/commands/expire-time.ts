@@ -1,5 +1,5 @@
 /** Converts the times of EX, PX, EXAT, PXAT and the EXPIRE family to deadlines. */
-import { FAR_DUE_MAX_MS } from '../../limits.js';
+import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import type { Args } from '../../resp/args.js';
 import { parseInt64 } from '../bytes/numbers.js';
 import type { ApplyContext } from '../command-spec.js';

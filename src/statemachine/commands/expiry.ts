@@ -1,5 +1,5 @@
 /** The commands of the EXPIRE and TTL families, and PERSIST. */
-import { FAR_DUE_MAX_MS } from '../../limits.js';
+import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type {

@@ -2,6 +2,7 @@
  * Replies with strings from the items of a tree: all items, or one of them. Long replies are sent
  * in pieces and show the items as they were at the time of the command.
  */
+import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
 import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
@@ -69,7 +70,7 @@ export function replyItems(
   if (count === 0) return;
   tree.seekAt(from);
   const length = (tree.charge / tree.size) * count;
-  if (length > limits.streamedPieceBytes && reply.defers(length)) {
+  if (length > agreedLimits.streamedPieceBytes && reply.defers(length)) {
     return reply.late(new ItemsReply(keyspace.holdTree(tree, count, isReversed), strings, choose));
   }
   for (let left = count; left > 0; left--) {
@@ -150,7 +151,7 @@ class ItemsReply implements StreamedReply {
 
   next(reply: ReplySink): boolean {
     const { held, strings } = this;
-    for (let left: number = limits.streamedPieceBytes; left > 0; ) {
+    for (let left: number = agreedLimits.streamedPieceBytes; left > 0; ) {
       if (!held.exists()) return true;
       if (!this.isWanted) {
         left -= lineEnd.length * this.seekWanted(left);
@@ -166,7 +167,7 @@ class ItemsReply implements StreamedReply {
         continue;
       }
       const length = strings.end - strings.start;
-      const to = Math.min(length, this.sent + limits.streamedPieceBytes);
+      const to = Math.min(length, this.sent + agreedLimits.streamedPieceBytes);
       this.send(reply, to, length);
       left -= to - this.sent + lineEnd.length;
       this.sent = to;

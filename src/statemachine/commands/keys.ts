@@ -1,5 +1,5 @@
 /** Commands for keys of any type: DEL, EXISTS, TYPE, RENAME, COPY, FLUSHALL ... */
-import { limits } from '../../limits.js';
+
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { ByteRange, equalBytes } from '../bytes/byte-ranges.js';
@@ -7,6 +7,7 @@ import type { ApplyContext, KeyspaceSpec, ReadContext, WriteSpec } from '../comm
 import { ABSENT, type KeyspaceView } from '../keyspace/keyspace-view.js';
 import { Kept } from '../keyspace/record-table.js';
 import { isTree } from '../keyspace/trees/collection.js';
+import { machineLimits } from '../limits.js';
 import {
   checkDatabase,
   checkRange,
@@ -140,7 +141,7 @@ function entryOf(keyspace: ApplyContext['keyspace'], slot: number): Entry {
  */
 function steadyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
   const buffer = keyspace.valueBuffer(slot);
-  if (buffer.length <= limits.pooledValueBytesMax) return copyValue(keyspace, slot);
+  if (buffer.length <= machineLimits.pooledValueBytesMax) return copyValue(keyspace, slot);
   const start = keyspace.valueStart(slot);
   return buffer.subarray(start, start + keyspace.valueLength(slot));
 }

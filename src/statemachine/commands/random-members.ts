@@ -2,7 +2,7 @@
  * Chooses random members of a hash, set or sorted set, for HRANDFIELD and similar commands. In a
  * transaction the random numbers come from the log.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { parseInt64 } from '../bytes/numbers.js';
@@ -15,7 +15,8 @@ import { notAnInteger, syntaxError } from './spec-helpers.js';
 
 const longMax = 2n ** 63n - 1n;
 const outOfLong = `ERR value is out of range, value must between ${-longMax} and ${longMax}`;
-const tooManyRepeats = `ERR value is out of range, must be at least -${limits.randomRepeatsMax}`;
+const { randomRepeatsMax } = agreedLimits;
+const tooManyRepeats = `ERR value is out of range, must be at least -${randomRepeatsMax}`;
 /** Up to this number, members are found by their index. More are visited in their order. */
 const picksMax = 1000;
 /** Up to this number, and this share of all, their places are chosen before the visit. */
@@ -42,7 +43,7 @@ export function randomWanted(args: Args, word: string): RandomWanted | string {
   if (args.count > 4 || (hasValues && !args.is(3, word))) return syntaxError;
   const isTooLong = count < -longMax / 2n || count > longMax / 2n;
   if (hasValues && isTooLong) return 'ERR value is out of range';
-  if (count < -limits.randomRepeatsMax) return tooManyRepeats;
+  if (count < -randomRepeatsMax) return tooManyRepeats;
   return { count: Number(count), hasValues };
 }
 

@@ -1,5 +1,5 @@
 /** The cursor and the options of SCAN, HSCAN and similar commands. */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import type { Args } from '../../resp/args.js';
 import { parseInt64 } from '../bytes/numbers.js';
 import { notAnInteger, syntaxError } from './spec-helpers.js';
@@ -21,7 +21,7 @@ const boundedFromLevel = 5;
 
 /** Returns the total length of the visited names and values after which a scan ends. */
 export function scanBytesMax(level: number): number {
-  return level < boundedFromLevel ? Number.POSITIVE_INFINITY : limits.scanBytesMax;
+  return level < boundedFromLevel ? Number.POSITIVE_INFINITY : agreedLimits.scanBytesMax;
 }
 
 export interface ScanOptions {
@@ -57,7 +57,7 @@ export function scanOptions(
       const count = parseInt64(args.bytes, args.start(at + 1), args.end(at + 1));
       if (count === null) return notAnInteger;
       if (count < 1) return syntaxError;
-      found.count = Math.min(Number(count), limits.scanSlotsMax);
+      found.count = Math.min(Number(count), agreedLimits.scanSlotsMax);
     } else return syntaxError;
   }
   return found;

@@ -2,12 +2,15 @@
  * Replies that are long or take long to create. Commands send them in pieces if the sink supports
  * it, and otherwise at once.
  */
+
+import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
 import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
 import { latin1Bytes } from '../batch-format.js';
 import { copyBytes } from '../bytes/byte-ranges.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
 import type { HeldValue, KeyWalk } from '../keyspace/streamed-reads.js';
+import { machineLimits } from '../limits.js';
 
 export type KeyTest = (bytes: Uint8Array, start: number, end: number) => boolean;
 
@@ -79,7 +82,7 @@ class ValueReply extends ReplyOfValue {
   }
 
   next(reply: ReplySink): boolean {
-    const end = Math.min(this.end, this.at + limits.streamedValuePieceBytes);
+    const end = Math.min(this.end, this.at + machineLimits.streamedValuePieceBytes);
     const bytes = this.value.view(this.at, end);
     if (!this.begun) reply.raw(bulkHeader(this.length));
     this.begun = true;
@@ -109,7 +112,7 @@ export class LookedUp extends ReplyOfValue {
   }
 
   next(reply: ReplySink): boolean {
-    const end = Math.min(this.end, this.at + limits.streamedPieceBytes);
+    const end = Math.min(this.end, this.at + agreedLimits.streamedPieceBytes);
     const found = this.look(this.value.view(this.at, end), this.at);
     this.at = end;
     if (found === null && end < this.end) return false;
@@ -140,7 +143,7 @@ export function countKeys(
 }
 
 function giveKeys(late: OfKeys, keyspace: StreamedView, reply: ReplySink): void {
-  sendStreamed(late, keyspace.slotLimit > limits.streamedPieceKeys, reply);
+  sendStreamed(late, keyspace.slotLimit > agreedLimits.streamedPieceKeys, reply);
 }
 
 abstract class OfKeys implements StreamedReply {
@@ -170,7 +173,7 @@ abstract class OfKeys implements StreamedReply {
 
 class KeyCount extends OfKeys {
   next(reply: ReplySink): boolean {
-    if (!this.walk.step(limits.streamedPieceKeys)) return false;
+    if (!this.walk.step(agreedLimits.streamedPieceKeys)) return false;
     reply.integer(this.count);
     return true;
   }
@@ -199,7 +202,7 @@ class KeysReply extends OfKeys {
 
   next(reply: ReplySink): boolean {
     if (!this.allFound) {
-      this.allFound = this.walk.step(limits.streamedPieceKeys) || this.count >= this.most;
+      this.allFound = this.walk.step(agreedLimits.streamedPieceKeys) || this.count >= this.most;
       if (!this.allFound) return false;
       this.walk.close();
       this.parts.push(this.part.subarray(0, this.used));
@@ -228,7 +231,7 @@ class KeysReply extends OfKeys {
 
   private nextPart(needed: number): void {
     this.parts.push(this.part.subarray(0, this.used));
-    const doubled = Math.min(this.part.length * 2, limits.streamedPieceBytes);
+    const doubled = Math.min(this.part.length * 2, agreedLimits.streamedPieceBytes);
     this.part = new Uint8Array(Math.max(doubled, needed));
     this.used = 0;
   }

@@ -2,11 +2,12 @@
  * Shows operators which keys would be evicted next and why, and how often the keys of each queue
  * are used. It inspects a bounded number of keys and changes nothing.
  */
-import { limits } from '../../limits.js';
+
 import { isLimited } from '../keyspace/capacity.js';
 import { Int, Num } from '../keyspace/header.js';
 import type { KeyspaceState } from '../keyspace/keyspace-state.js';
 import { Queue } from '../keyspace/record-table.js';
+import { machineLimits } from '../limits.js';
 import type { EvictionPolicy, Previewed } from './eviction.js';
 
 export interface NextKey extends Previewed {
@@ -73,7 +74,7 @@ export class EvictionPreview {
     let steps = 0;
     let staying = 0;
     for (const key of this.policy.preview()) {
-      if (found.length >= count || ++steps > limits.previewStepsMax) break;
+      if (found.length >= count || ++steps > machineLimits.previewStepsMax) break;
       staying = key.leaves ? staying : staying + 1;
       if (staying > stayingMax && !key.leaves) continue;
       found.push({ ...key, alsoStay: key.leaves ? Math.max(0, staying - stayingMax) : 0 });
@@ -109,8 +110,8 @@ export class EvictionPreview {
     const { records } = state;
     const seen = [0, 1, 2, 3].map(() => ({ bytes: 0, uses: [0, 0, 0, 0] }));
     const slots = state.header.ints[Int.slotLimit]!;
-    const isWhole = slots <= limits.previewSampleKeys;
-    for (let at = 0; at < Math.min(slots, limits.previewSampleKeys); at++) {
+    const isWhole = slots <= machineLimits.previewSampleKeys;
+    for (let at = 0; at < Math.min(slots, machineLimits.previewSampleKeys); at++) {
       const slot = isWhole ? at : Math.floor(((at * goldenShare) % 1) * slots);
       if (!records.isHeld(slot)) continue;
       const queue = seen[records.queue(slot)]!;

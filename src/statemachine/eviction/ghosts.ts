@@ -7,7 +7,7 @@
  * belongs.
  */
 
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { type Header, Int } from '../keyspace/header.js';
 import { linearBucket, linearParent, rehash } from '../keyspace/key-hash.js';
 import type { PagedInts } from '../keyspace/paged-region.js';
@@ -121,7 +121,9 @@ export class GhostTable {
 
   /** True if the table is far larger than the number of keys requires. */
   get isOversized(): boolean {
-    return this.ints[Int.ghostSets]! > 2 * this.wantedSets + limits.spareTableEntriesMax / WAYS;
+    return (
+      this.ints[Int.ghostSets]! > 2 * this.wantedSets + agreedLimits.spareTableEntriesMax / WAYS
+    );
   }
 
   /** Removes the last set with its ghosts. In an oversized table most of them are outdated. */

@@ -3,7 +3,7 @@
  * jobs, and what the setting `keep-prefixes` names. Eviction never visits them, however many there
  * are. The record of a key says why it is kept (Kept).
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { Int, Num } from '../keyspace/header.js';
 import { hashOfName } from '../keyspace/key-hash.js';
 import type { KeyspaceState } from '../keyspace/keyspace-state.js';
@@ -51,7 +51,7 @@ export class KeepingPolicy implements EvictionPolicy {
   }
 
   victim(protectedSlot: number, shortage: Shortage): number {
-    for (let step = 0; step < limits.evictionStepsMax; step++) {
+    for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
       const slot = this.policy.victim(protectedSlot, shortage);
       if (slot === ABSENT || !this.isSweeping) return slot;
       const reason = this.reasonFor(slot);

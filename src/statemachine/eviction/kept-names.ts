@@ -3,7 +3,7 @@
  * those that clients have waited for. The latter are part of the state and outlive their keys, as a
  * queue without jobs is no key. A name counts in all databases.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { latin1Text } from '../batch-format.js';
 import { hashBytes } from '../keyspace/key-hash.js';
 import { decodePrefix, startsWith } from '../links/homes.js';
@@ -61,7 +61,7 @@ export class KeptNames {
    * name was known.
    */
   addWaitedFor(name: Uint8Array): boolean {
-    if (name.length > limits.waitedNameBytesMax) return true;
+    if (name.length > agreedLimits.waitedNameBytesMax) return true;
     const text = latin1Text(name);
     const known = this.waitedFor.get(text);
     const hash = known ?? hashBytes(name, 0, name.length);
@@ -69,7 +69,7 @@ export class KeptNames {
     this.waitedFor.set(text, hash);
     if (known !== undefined) return false;
     this.count(hash, 1);
-    if (this.waitedFor.size > limits.waitedNamesMax) {
+    if (this.waitedFor.size > agreedLimits.waitedNamesMax) {
       const [oldest] = this.waitedFor;
       this.waitedFor.delete(oldest![0]);
       this.count(oldest![1], -1);

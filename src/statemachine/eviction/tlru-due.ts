@@ -4,7 +4,7 @@
  * the order of their use. Keys that are postponed wait in the queue of probation.
  */
 
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { Int } from '../keyspace/header.js';
 import type { KeyspaceState } from '../keyspace/keyspace-state.js';
 import { ABSENT, Queue } from '../keyspace/record-table.js';
@@ -72,7 +72,7 @@ export class DuePolicy implements EvictionPolicy {
   /** Puts back keys that are no longer protected, beginning with those that were first in order. */
   private requeuePostponed(): void {
     const { probation, ownKeys } = this.state;
-    for (let step = 0; step < limits.evictionStepsMax; step++) {
+    for (let step = 0; step < agreedLimits.evictionStepsMax; step++) {
       const slot = probation.oldest(ABSENT);
       if (slot === ABSENT || ownKeys.has(slot)) return;
       this.requeue(slot);

@@ -2,7 +2,7 @@
  * Predicts what TLRU would do next. It goes through both queues from their ends by the same rules
  * as TlruPolicy.victim, and keeps the changes that this would cause outside of the state.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { Int, Num } from '../keyspace/header.js';
 import type { KeyspaceState } from '../keyspace/keyspace-state.js';
 import { type EvictionCause, type Previewed, type Shortage, shortageOf } from './eviction.js';
@@ -75,7 +75,7 @@ export class TlruPreview {
       const charge = state.chargeOf(slot);
       if (fromProbation) this.leaveProbation(charge);
       if (this.isPassedOver(slot, charge)) {
-        if (step >= limits.evictionStepsMax) return null;
+        if (step >= agreedLimits.evictionStepsMax) return null;
         continue;
       }
       const { nums } = state.header;
@@ -87,7 +87,7 @@ export class TlruPreview {
       const left = fromProbation ? firstUses(charge, mean) : uses - roundCost(charge, mean);
       const usesForSize = fromProbation ? Math.min(uses, left) : 0;
       const stays = fromProbation ? isProven(uses) : left >= 0;
-      if (!stays || step >= limits.evictionStepsMax) {
+      if (!stays || step >= agreedLimits.evictionStepsMax) {
         const why: EvictionCause = stays ? 'rounds-given' : fromProbation ? 'unproven' : 'unpaid';
         yield { slot, uses, usesForSize, leaves: true, why };
         this.go(charge);

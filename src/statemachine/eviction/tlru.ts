@@ -4,7 +4,7 @@
  * loops. Under `allkeys-tlru` all keys are in the queues, under `volatile-tlru` only those with a
  * due time. It uses integers only.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { isLimited } from '../keyspace/capacity.js';
 import { Int, Num } from '../keyspace/header.js';
 import type { KeyspaceState } from '../keyspace/keyspace-state.js';
@@ -87,11 +87,11 @@ export class TlruPolicy implements EvictionPolicy {
       if (slot === ABSENT) return slot;
       if (this.volatileOnly && !state.records.hasDue(slot)) {
         // A policy for all keys queued this one, and the sweep has not reached it yet.
-        if (step >= limits.evictionStepsMax) return ABSENT;
+        if (step >= agreedLimits.evictionStepsMax) return ABSENT;
         state.detach(slot);
         continue;
       }
-      if (step >= limits.evictionStepsMax) return slot;
+      if (step >= agreedLimits.evictionStepsMax) return slot;
       if (!(fromProbation ? this.promote(slot) : this.spare(slot))) return slot;
     }
   }

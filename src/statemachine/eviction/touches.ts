@@ -4,8 +4,9 @@
  * has an effect. An encoded batch has the count of changes at which the slots were valid, followed
  * by the sorted slots as deltas.
  */
+
+import { agreedLimits } from '../../agreed-limits.js';
 import { TgError } from '../../errors.js';
-import { limits } from '../../limits.js';
 
 /** The part of the keyspace that the collector needs. */
 export interface TouchedKeyspace {
@@ -15,8 +16,8 @@ export interface TouchedKeyspace {
 }
 
 export class TouchCollector {
-  private readonly slots = new Int32Array(limits.touchSlotsMax);
-  private readonly versions = new Float64Array(limits.touchSlotsMax);
+  private readonly slots = new Int32Array(agreedLimits.touchSlotsMax);
+  private readonly versions = new Float64Array(agreedLimits.touchSlotsMax);
   private held = 0;
   /** Has one bit per slot, which is set if the slot was recorded in this window. */
   private noted = new Uint32Array(1024);
@@ -28,7 +29,7 @@ export class TouchCollector {
 
   /** Call when a read has used the key in this slot. */
   note(keyspace: TouchedKeyspace, slot: number): void {
-    if (this.held === limits.touchSlotsMax) return;
+    if (this.held === agreedLimits.touchSlotsMax) return;
     const word = slot >>> 5;
     if (word >= this.noted.length) this.widen(word);
     const bit = 1 << (slot & 31);
@@ -88,7 +89,7 @@ export function decodeTouches(bytes: Uint8Array, start: number, end: number): To
   const reader = new VarintReader(bytes, start, end);
   const validAt = reader.next();
   const count = reader.next();
-  if (count > limits.touchSlotsMax) throw damaged();
+  if (count > agreedLimits.touchSlotsMax) throw damaged();
   const slots = new Int32Array(count);
   let previous = -1;
   for (let index = 0; index < count; index++) {

@@ -21,7 +21,7 @@
  * KEEP names keys that clients have waited for, so that they are never evicted. HAND-OUT does the
  * same for the keys of its command.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import type { Args } from '../../resp/args.js';
 import { nullSink, type ReplySink } from '../../resp/reply-sink.js';
 import { applyWrite } from '../apply-write.js';
@@ -154,9 +154,9 @@ function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | 
   const command = args.from(commandAt);
   if (!wakesUp(context, args, spec)) return null;
   keyspace.listener?.handingOut?.(args.text(1), Number(args.text(2)), spec.name);
-  const recorder = new WholeAnswer(limits.handedAnswerBytesMax);
+  const recorder = new WholeAnswer(agreedLimits.handedAnswerBytesMax);
   recorder.begin(nullSink);
-  context.answerBytes = limits.handedAnswerBytes;
+  context.answerBytes = agreedLimits.handedAnswerBytes;
   applyWrite(context, spec, command, recorder);
   context.answerBytes = Number.POSITIVE_INFINITY;
   const keys = keyPositions(withKeysOfLevel(spec, context.level), command);

@@ -3,7 +3,7 @@
  * client reports that the reply has left. They are part of the state and equal on every node. So an
  * element returns to its key if the client or its node is lost first.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 
 /** The commands that add removed elements again. */
 export type Undo = 'lpush' | 'rpush' | 'zadd';
@@ -50,7 +50,7 @@ export class HandedOut {
 
   /** True if no more elements may be handed out until some are settled. */
   get isFull(): boolean {
-    return this.count >= limits.handedOutMax || this.bytes >= limits.handedOutBytesMax;
+    return this.count >= agreedLimits.handedOutMax || this.bytes >= agreedLimits.handedOutBytesMax;
   }
 
   /** All entries, in the order in which they were added. */

@@ -3,7 +3,7 @@
  * like `maxmemory` and `maxkeys`, well before a width is used up. What lies between is the reserve
  * for pages that are partly used, and for writes that were accepted already (within-capacity.ts).
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { capacityText, noFreePage } from '../capacity-error.js';
 import { type Header, Int, Num } from './header.js';
 import { type BlockStore, SLAB_PAGE_BYTES } from './slab.js';
@@ -23,8 +23,8 @@ const sizeText = (bytes: number) =>
   bytes >= 2 ** 30 ? `${bytes / 2 ** 30} GiB` : `${bytes / 2 ** 20} MiB`;
 
 const blocksLimitText = () =>
-  `it holds at most ${sizeText(limits.blockBytesMax)} of keys, members and short values`;
-const keysLimitText = () => `it holds at most ${limits.keysMax} keys`;
+  `it holds at most ${sizeText(agreedLimits.blockBytesMax)} of keys, members and short values`;
+const keysLimitText = () => `it holds at most ${agreedLimits.keysMax} keys`;
 
 /** Returns true if `maxmemory` or `maxkeys` is set. Otherwise no key is ever evicted. */
 export function isLimited({ nums }: Header): boolean {
@@ -33,8 +33,9 @@ export function isLimited({ nums }: Header): boolean {
 
 /** Returns the limits that each write needs. A small object is several times as fast to read. */
 function limitsOfWrites() {
-  const { slabPagesMax, reservedPages, removalPages, blockBytesMax, chargedBytesMax } = limits;
-  const { keysMax, reservedKeys, treeItemsMax, treeBytesMax } = limits;
+  const { slabPagesMax, reservedPages, removalPages, blockBytesMax, chargedBytesMax } =
+    agreedLimits;
+  const { keysMax, reservedKeys, treeItemsMax, treeBytesMax } = agreedLimits;
   return {
     slabPagesMax,
     reservedPages,
@@ -124,7 +125,7 @@ export class Capacity {
       return capacityText(keysLimitText());
     }
     if (nums[Num.usedBytes]! < this.limits.chargedBytesMax) return null;
-    return capacityText(`used_memory is at most ${limits.chargedBytesMax}, also with copies`);
+    return capacityText(`used_memory is at most ${agreedLimits.chargedBytesMax}, also with copies`);
   }
 
   /** The error with which a leader protects members below `capacityLevel`, or null. */

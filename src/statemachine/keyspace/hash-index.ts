@@ -3,7 +3,7 @@
  * there are more keys than buckets, one bucket is added, so there is never a long rehash.
  * Compaction removes buckets in the same way. A bucket holds slot + 1.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { equalBytes } from '../bytes/byte-ranges.js';
 import { type Header, Int } from './header.js';
 import { linearBucket, linearParent } from './key-hash.js';
@@ -25,8 +25,8 @@ export class HashIndex {
 
   /** Call once for a keyspace without keys. */
   initialize(): void {
-    this.ints[Int.bucketCount] = limits.firstBuckets;
-    this.buckets.reserve(limits.firstBuckets);
+    this.ints[Int.bucketCount] = agreedLimits.firstBuckets;
+    this.buckets.reserve(agreedLimits.firstBuckets);
   }
 
   /**
@@ -79,7 +79,9 @@ export class HashIndex {
 
   /** True if there are far more buckets than keys. */
   get isOversized(): boolean {
-    return this.ints[Int.bucketCount]! > 2 * this.ints[Int.size]! + limits.spareTableEntriesMax;
+    return (
+      this.ints[Int.bucketCount]! > 2 * this.ints[Int.size]! + agreedLimits.spareTableEntriesMax
+    );
   }
 
   /** Removes the last bucket. Its keys return to the bucket from which it was split. */

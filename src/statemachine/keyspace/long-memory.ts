@@ -4,7 +4,7 @@
  * allocator does not return the gaps between such buffers to the system. So further ones are pages
  * of pools (page-memory.ts), with four sizes per doubling. This is no part of the state.
  */
-import { limits } from '../../limits.js';
+import { machineLimits } from '../limits.js';
 import { PageMemory } from './page-memory.js';
 
 /** Shorter pages are few, or hardly matter. */
@@ -21,7 +21,7 @@ export class LongMemory {
 
   /** Returns memory filled with zeros. */
   take(length: number): Uint8Array {
-    const fitsPool = length > POOLED_BYTES_MIN && length <= limits.pooledValueBytesMax;
+    const fitsPool = length > POOLED_BYTES_MIN && length <= machineLimits.pooledValueBytesMax;
     if (fitsPool && this.aloneBytes + length > this.aloneBytesMax()) {
       const pool = this.poolFor(length);
       return this.own(pool, pool.take(), length);

@@ -7,7 +7,7 @@
  * Released pages are reused. If many stay unused, the region moves the other pages out of their
  * arenas (PagedRegion.returnMemory). All of this is local to the node and no part of the state.
  */
-import { limits } from '../../limits.js';
+import { machineLimits } from '../limits.js';
 import { prefault } from './prefaulted-memory.js';
 
 /** Unused pages stay as long as they are at most this share of the used ones. */
@@ -57,7 +57,7 @@ export class PageMemory {
     private readonly pageBytes: number,
     private readonly aloneMax: number,
   ) {
-    this.pagesPerArena = Math.ceil(limits.pageArenaBytes / pageBytes);
+    this.pagesPerArena = Math.ceil(machineLimits.pageArenaBytes / pageBytes);
   }
 
   get usedBytes(): number {
@@ -147,7 +147,7 @@ export class PageMemory {
   /** True if so many pages of arenas are unused that some should be returned. */
   get hasSurplus(): boolean {
     const unused = this.allocatedBytes - this.usedBytes - this.spare.length * this.pageBytes;
-    const most = Math.max(limits.sparePagesBytes, this.usedBytes * spareShare);
+    const most = Math.max(machineLimits.sparePagesBytes, this.usedBytes * spareShare);
     return this.leaving !== null || unused > (this.taken === 0 ? 0 : most);
   }
 

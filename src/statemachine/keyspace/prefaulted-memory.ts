@@ -4,7 +4,7 @@
  * nodes for seconds, at the same time. So the memory for the next entry is prepared in small steps,
  * and the event loop runs in between. This is local to the node and no part of the state.
  */
-import { limits } from '../../limits.js';
+import { machineLimits } from '../limits.js';
 
 const systemPageBytes = 4096;
 
@@ -41,7 +41,7 @@ export class PrefaultedMemory {
     const next = this.buffers.find(({ bytes, touched }) => touched < bytes.length);
     if (next === undefined) return true;
     const { bytes } = next;
-    const end = Math.min(bytes.length, next.touched + limits.readyPieceBytes);
+    const end = Math.min(bytes.length, next.touched + machineLimits.readyPieceBytes);
     prefault(bytes, next.touched, end);
     next.touched = end;
     return false;
@@ -49,7 +49,7 @@ export class PrefaultedMemory {
 
   /** Returns memory filled with zeros, or null if no buffer of about this length is prepared. */
   take(length: number): Uint8Array | null {
-    const most = length + limits.readySlackBytes;
+    const most = length + machineLimits.readySlackBytes;
     const fits = ({ bytes }: Ready) => bytes.length >= length && bytes.length <= most;
     const at = this.buffers.findIndex(fits);
     if (at < 0) return null;

@@ -3,7 +3,7 @@
  * evicts keys when a write needs space (rule 4), and adopts keys after a change of policy. Each
  * call does a bounded amount of work and leaves the rest to later calls, equally on every replica.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import {
   type EvictionPolicy,
   postponementsMax,
@@ -53,10 +53,10 @@ export class SpaceReclaimer {
     this.forgetNew();
     if (this.ints[WALL_SHIFT_AT] !== 0) this.shiftDeadlines();
     this.expire();
-    if (this.state.level >= pacedLevel) this.free(limits.bytesFreedPerEntry);
+    if (this.state.level >= pacedLevel) this.free(agreedLimits.bytesFreedPerEntry);
     else {
-      const more = entryBytes / limits.entryBytesPerFreedBlock;
-      this.state.graves.freeBlocks(limits.blocksFreedPerEntry + more);
+      const more = entryBytes / agreedLimits.entryBytesPerFreedBlock;
+      this.state.graves.freeBlocks(agreedLimits.blocksFreedPerEntry + more);
     }
     this.sweep();
     if (this.shortage(0, 0) !== null) this.make(0, 0, ABSENT);
@@ -91,7 +91,7 @@ export class SpaceReclaimer {
   keepPace(): void {
     const { blocks, level } = this.state;
     const allocated = blocks.newBytes + blocks.newLongBytes;
-    if (allocated < limits.pacedBytesMin || level < pacedLevel) return;
+    if (allocated < agreedLimits.pacedBytesMin || level < pacedLevel) return;
     this.expire(Math.ceil(blocks.newBytes / CHARGE_OVERHEAD_BYTES));
     // No key counts less than its overhead.
     if (this.shortage(0, 0) !== null) {
@@ -135,7 +135,7 @@ export class SpaceReclaimer {
     bytes: number,
     keys: number,
     protectedSlot: number,
-    most: number = limits.evictPerWriteMax,
+    most: number = agreedLimits.evictPerWriteMax,
   ): void {
     for (let evicted = 0, postponed = 0; evicted < most; ) {
       const shortage = this.shortage(bytes, keys);
@@ -251,10 +251,10 @@ export class SpaceReclaimer {
   }
 
   /** Removes at most `most` expired keys and members. */
-  private expire(most: number = limits.expirePerEntryMax): void {
+  private expire(most: number = agreedLimits.expirePerEntryMax): void {
     const { wheel } = this.state;
     const nowMs = this.nums[Num.nowMs]!;
-    let moves = Math.max(most, limits.cascadePerEntryMax);
+    let moves = Math.max(most, agreedLimits.cascadePerEntryMax);
     for (let left = most; left > 0; ) {
       const slot = wheel.nextDue(nowMs, moves);
       moves -= wheel.stepsTaken;
@@ -269,9 +269,9 @@ export class SpaceReclaimer {
     const { ints } = this;
     const { records } = this.state;
     const from = ints[WALL_SHIFT_AT]! - 1;
-    const end = Math.min(ints[Int.slotLimit]!, from + limits.deadlinesSeenPerEntryMax);
+    const end = Math.min(ints[Int.slotLimit]!, from + agreedLimits.deadlinesSeenPerEntryMax);
     let slot = from;
-    for (let moves = 0; slot < end && moves < limits.deadlinesMovedPerEntryMax; slot++) {
+    for (let moves = 0; slot < end && moves < agreedLimits.deadlinesMovedPerEntryMax; slot++) {
       if (records.isTimer(slot)) {
         const owner = this.state.timers.ownerOf(slot);
         this.openMembers(owner);
@@ -293,7 +293,7 @@ export class SpaceReclaimer {
     const from = this.ints[Int.sweepAt]!;
     if (from < 0) return;
     const end = this.ints[Int.slotLimit]!;
-    const to = Math.min(end, from + limits.sweepPerEntryMax);
+    const to = Math.min(end, from + agreedLimits.sweepPerEntryMax);
     for (let slot = from; slot < to; slot++) {
       if (!this.state.records.isHeld(slot)) continue;
       this.policy.adopt(slot);

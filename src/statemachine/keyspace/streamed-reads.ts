@@ -5,7 +5,7 @@
  * walk keeps a flushed state in memory. Single values are copied out of it, because otherwise one
  * slow client would hold the memory of all keys.
  */
-import { limits } from '../../limits.js';
+import { machineLimits } from '../limits.js';
 import { type Header, Int, Num } from './header.js';
 import { Field, type RecordTable } from './record-table.js';
 import type { BlockStore } from './slab.js';
@@ -70,7 +70,7 @@ export class StreamedReads {
 
   /** Iterates over the keys that a database has now. Call close() on the result. */
   walk(internal: number, visit: VisitKey): KeyWalk {
-    const isNotified = this.walks.size < limits.keyWalksMax;
+    const isNotified = this.walks.size < machineLimits.keyWalksMax;
     const walk = new KeyWalk(this.state, internal, visit, isNotified, () => {
       this.walks.delete(walk);
       this.updateActive();

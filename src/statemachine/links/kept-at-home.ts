@@ -3,7 +3,7 @@
  * clients have waited, and `keep-prefixes`. It travels with the news of a move, and the new home
  * adds it to what it keeps itself. All texts are those of encodePrefix().
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { latin1Bytes } from '../batch-format.js';
 import type { ApplyContext } from '../command-spec.js';
 import type { KeptNames } from '../eviction/kept-names.js';
@@ -40,7 +40,7 @@ export function keepAsLastHome(
     (Array.isArray(found) ? found : [])
       .filter(isPrefixText)
       .filter((text) => text !== '' && text.startsWith(prefix));
-  for (const name of under(names).slice(-limits.waitedNamesMax)) {
+  for (const name of under(names).slice(-agreedLimits.waitedNamesMax)) {
     keyspace.keepWaitedFor(decodePrefix(name));
   }
   const added = under(prefixes).filter((text) => {
@@ -50,7 +50,7 @@ export function keepAsLastHome(
   if (added.length === 0) return;
   const own = links.get(setting).split(' ').filter(Boolean);
   // If the setting cannot hold them all, the linked prefix stands for its parts.
-  const isTooMany = own.length + added.length > limits.keepPrefixesMax && prefix !== '';
+  const isTooMany = own.length + added.length > agreedLimits.keepPrefixesMax && prefix !== '';
   const text = [...own, ...(isTooMany ? [prefix] : added)].join(' ');
   links.set(setting, text);
   keyspace.keepPrefixes(text);

@@ -5,7 +5,7 @@
  * arrays in RESP2, and replies that have a form for each protocol. Replies that were already
  * encoded are read in the same way.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { nullSink, type ReplySink, type StreamedReply } from '../../resp/reply-sink.js';
 import { textOfBytes } from '../scripts/lua-reply.js';
 
@@ -25,7 +25,7 @@ export class AnswerRecorder implements ReplySink {
   private isWhole = true;
 
   /** @param bytesMax Maximum length of an answer that is stored. */
-  constructor(private readonly bytesMax: number = limits.onceAnswerBytesMax) {}
+  constructor(private readonly bytesMax: number = agreedLimits.onceAnswerBytesMax) {}
 
   begin(reply: ReplySink): void {
     this.reply = reply;
@@ -39,7 +39,7 @@ export class AnswerRecorder implements ReplySink {
 
   /** The answer if it is short enough to be stored among the newest ones of its session. */
   get shortAnswer(): string {
-    return this.kept.length > limits.onceAnswerBytesMax ? tooLong : this.answer;
+    return this.kept.length > agreedLimits.onceAnswerBytesMax ? tooLong : this.answer;
   }
 
   private add(part: string): void {

@@ -9,10 +9,11 @@
  * are discarded; these sessions remain and can continue with newer numbers.
  *
  * Answers that may contain jobs are also held apart from these, until their client confirms them.
- * If there are too many, new commands are refused, unless some were held for `limits.onceHeldMs`.
+ * If there are too many, new commands are refused, unless some were held for `onceHeldMs`.
  */
+
+import { agreedLimits } from '../../agreed-limits.js';
 import { assert } from '../../errors.js';
-import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import { latin1Bytes } from '../batch-format.js';
 import { equalBytes } from '../bytes/byte-ranges.js';
@@ -93,7 +94,7 @@ export class Sessions {
 
   /** Opens a session and returns its name, or null if no other session can be removed for it. */
   open(secret: string, nowMs: number): string | null {
-    if (this.count >= limits.onceSessionsMax) {
+    if (this.count >= agreedLimits.onceSessionsMax) {
       let unneeded = this.oldest;
       while (unneeded !== null && mustHold(unneeded, nowMs)) unneeded = unneeded.newer;
       if (unneeded === null) return null;
@@ -162,7 +163,7 @@ export class Sessions {
     if (number > session.newest) this.advance(session, number);
     session.answers[number & (session.answers.length - 1)] = answer;
     this.charge(session, answerBytes + answer.length);
-    if (this.answersBytes > limits.onceBytesMax) this.makeRoom(session);
+    if (this.answersBytes > agreedLimits.onceBytesMax) this.makeRoom(session);
   }
 
   /** Holds the answer to the same attempt until its client confirms it, unless it is nil. */
@@ -180,7 +181,11 @@ export class Sessions {
    * whose time is over, as their clients are idle or dead.
    */
   makeRoomToHold(nowMs: number): boolean {
-    for (let each = this.oldest; this.heldBytes >= limits.onceHeldBytesMax; each = each.newer) {
+    for (
+      let each = this.oldest;
+      this.heldBytes >= agreedLimits.onceHeldBytesMax;
+      each = each.newer
+    ) {
       if (each === null) return false;
       if (!mustHold(each, nowMs)) this.release(each, Number.POSITIVE_INFINITY);
     }
@@ -243,7 +248,7 @@ export class Sessions {
   }
 
   private makeRoom(current: Linked): void {
-    const most = limits.onceBytesMax * keptShare;
+    const most = agreedLimits.onceBytesMax * keptShare;
     for (let each = this.oldest; each !== null && this.answersBytes > most; each = each.newer) {
       if (each !== current) this.forget(each, each.newest);
     }
@@ -304,14 +309,14 @@ function answerIn(session: Session, number: number): string | null {
 }
 
 function mustHold({ held, heldSinceMs }: Session, nowMs: number): boolean {
-  return held.size > 0 && nowMs - heldSinceMs < limits.onceHeldMs;
+  return held.size > 0 && nowMs - heldSinceMs < agreedLimits.onceHeldMs;
 }
 
 /**
  * Returns the highest discarded number: it is far behind the newest one, or its memory was needed.
  */
 export function discardedIn({ newest, forgotten }: Pick<Session, 'newest' | 'forgotten'>): number {
-  return Math.max(forgotten, newest - limits.onceAnswersMax);
+  return Math.max(forgotten, newest - agreedLimits.onceAnswersMax);
 }
 
 /** Returns the length of `answers` for all numbers that are not discarded. */
@@ -357,5 +362,5 @@ function numberAt({ bytes }: Args, start: number, end: number): number {
   return value;
 }
 
-const { onceAnswersMax } = limits;
+const { onceAnswersMax } = agreedLimits;
 assert((onceAnswersMax & (onceAnswersMax - 1)) === 0, 'answers of a session: no power of two');

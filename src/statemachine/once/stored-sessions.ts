@@ -4,7 +4,7 @@
  * one char per byte and consists of a line for each session, and for each of its answers a line
  * followed by the answer. The lines of held answers end with the time since which they are held.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { corrupt } from '../snapshots/snapshot-format.js';
 import { TextKind, textChunk, textInChunk } from '../snapshots/text-chunks.js';
 import { discardedIn, places, type Session, Sessions, type SessionWatcher } from './sessions.js';
@@ -28,7 +28,7 @@ export class StoredSessions implements SessionWatcher {
   /** Returns null after the last chunk. */
   next(): Uint8Array | null {
     let text = '';
-    while (text.length < limits.snapshotChunkBytes / 2) {
+    while (text.length < agreedLimits.snapshotChunkBytes / 2) {
       const part = this.parts.next();
       if (part.done) break;
       text += part.value;

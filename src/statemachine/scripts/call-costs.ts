@@ -4,7 +4,7 @@
  * an endless loop ends within seconds, and a script that scans millions of keys reaches its end.
  */
 
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { isQuickCommand, type KeyspaceSpec } from '../command-spec.js';
 import { exactOptionsLevel } from '../key-arguments.js';
 import type { Machine } from '../lua/machine.js';
@@ -33,7 +33,7 @@ export class CallCosts {
   ) {}
 
   begin(): void {
-    this.stepsLeft = limits.scriptCallStepsMax;
+    this.stepsLeft = agreedLimits.scriptCallStepsMax;
   }
 
   /** Call before a command runs. `spec` is null for commands that do not need the keyspace. */
@@ -68,7 +68,7 @@ function visitedBy(name: string, words: readonly string[], level: number): numbe
       ? words.findIndex((word, at) => at > 1 && word.toLowerCase() === 'count')
       : countOptionIn(words, name === 'scan' ? 2 : 3);
   const count = option < 0 ? 0 : Number(words[option + 1]);
-  return count > 0 ? Math.min(count, limits.scanSlotsMax) : 0;
+  return count > 0 ? Math.min(count, agreedLimits.scanSlotsMax) : 0;
 }
 
 /** Returns the position of the last option COUNT, which is the one that a scan uses, or -1. */

@@ -3,7 +3,7 @@
  * undone before the next one. Otherwise a node that starts from a snapshot, which does not contain
  * them, would get other results.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { CapacityError } from '../capacity-error.js';
 import { redis8Level } from '../commands/newer-options.js';
@@ -120,13 +120,16 @@ export class Engine {
   /** Returns the cost of the last run. */
   costOfRun(): Cost {
     const { steps, bytesLeft } = this.machine;
-    return { steps: limits.scriptStepsMax - steps, bytes: limits.scriptMadeBytesMax - bytesLeft };
+    return {
+      steps: agreedLimits.scriptStepsMax - steps,
+      bytes: agreedLimits.scriptMadeBytesMax - bytesLeft,
+    };
   }
 
   /** Runs `work` within the limits for scripts, and returns its first value or the error. */
   run(name: string, running: ScriptRun | null, work: () => Value): Value | Failure {
     const { machine, redis, environment } = this;
-    machine.begin({ steps: limits.scriptStepsMax, bytes: limits.scriptMadeBytesMax });
+    machine.begin({ steps: agreedLimits.scriptStepsMax, bytes: agreedLimits.scriptMadeBytesMax });
     environment.begin(running?.context.random() ?? 0);
     redis.begin();
     this.running = running;

@@ -4,8 +4,8 @@
  * it as it was after loading (LibraryMemory), and costs the steps of loading too.
  */
 
-import { limits } from '../../limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { machineLimits } from '../limits.js';
 import { SyntaxFault } from '../lua/lexer.js';
 import type { Arguments } from '../lua/library/arguments.js';
 import { define } from '../lua/library/library.js';
@@ -253,7 +253,7 @@ function keptBytes({ steps, bytes }: Cost): number {
 /** Releases a loaded library if it cannot be restored for the next call, or takes much memory. */
 function releaseChanged(compiled: Compiled): void {
   const { memory, cost } = compiled.loaded!;
-  if (memory.isIntact && keptBytes(cost) <= limits.loadedLibraryBytesMax) return;
+  if (memory.isIntact && keptBytes(cost) <= machineLimits.loadedLibraryBytesMax) return;
   compiled.engine.keptBytes -= keptBytes(cost);
   compiled.loaded = null;
 }

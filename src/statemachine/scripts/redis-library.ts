@@ -1,6 +1,6 @@
 /** The table `redis` for scripts, and the changes that Redis makes to functions of Lua. */
 
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { textOfFraction } from '../../resp/double-text.js';
 import { sha1Hex } from '../bytes/sha1.js';
 import { CapacityError } from '../capacity-error.js';
@@ -263,7 +263,7 @@ function lengthOf(words: readonly string[]): number {
 
 /** @throws ScriptEnd if the script has changed so much that undoing it needs too much memory. */
 function checkChanges({ writes }: ScriptRun): void {
-  if (writes!.keyspace.undoBytes <= limits.scriptUndoBytesMax) return;
+  if (writes!.keyspace.undoBytes <= agreedLimits.scriptUndoBytesMax) return;
   throw new ScriptEnd('the script changes too much data');
 }
 

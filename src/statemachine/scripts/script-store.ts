@@ -3,7 +3,7 @@
  * on every node. The total size of scripts is limited. The oldest ones are removed first, because
  * clients send a missing script again.
  */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 
 export interface Library {
   readonly name: string;
@@ -34,7 +34,7 @@ export class ScriptStore {
     this.scripts.set(sha, source);
     this.scriptBytes += source.length;
     for (const [oldest, { length }] of this.scripts) {
-      if (this.scriptBytes <= limits.scriptBytesMax || oldest === sha) break;
+      if (this.scriptBytes <= agreedLimits.scriptBytesMax || oldest === sha) break;
       this.scripts.delete(oldest);
       this.scriptBytes -= length;
     }

@@ -4,13 +4,13 @@
  */
 import { assert } from '../../errors.js';
 import { firstLevel } from '../../levels.js';
-import { limits } from '../../limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { latin1Bytes } from '../batch-format.js';
 import { equalBytes } from '../bytes/byte-ranges.js';
 import { sha1Hex } from '../bytes/sha1.js';
 import type { ApplyContext, KnownScripts, ReadContext } from '../command-spec.js';
+import { machineLimits } from '../limits.js';
 import { SyntaxFault } from '../lua/lexer.js';
 import { first, type LuaFunction } from '../lua/value.js';
 import type { FindCommand, ScriptRun } from './call.js';
@@ -78,10 +78,10 @@ export class Scripts implements KnownScripts {
   private get engine(): Engine {
     const { engines } = this;
     const newest = engines.at(-1);
-    const share = limits.compiledBytesMax / enginesMax;
+    const share = machineLimits.compiledBytesMax / enginesMax;
     if (newest !== undefined && newest.usedBytes < share) return newest;
     const used = () => engines.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
-    while (used() > limits.compiledBytesMax - share) this.releaseOldest();
+    while (used() > machineLimits.compiledBytesMax - share) this.releaseOldest();
     const engine = new Engine(this.findCommand, this.clusterLevel);
     engines.push(engine);
     return engine;

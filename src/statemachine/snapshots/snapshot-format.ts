@@ -4,8 +4,9 @@
  * numbers are little endian. The first chunk contains the header. The header and the descriptions
  * of pages determine which chunks follow, so writer and reader use the same plan.
  */
+
+import { agreedLimits } from '../../agreed-limits.js';
 import { TgError } from '../../errors.js';
-import { limits } from '../../limits.js';
 import { ownKeysLevel } from '../eviction/own-keys.js';
 import { compactionLevel } from '../keyspace/compaction/compaction.js';
 import {
@@ -107,8 +108,8 @@ function* tableParts(kind: number, bytes: number, pageBytes: number): Generator<
 }
 
 function* pieces(kind: number, page: number, bytes: number): Generator<Part, void, void> {
-  for (let start = 0; start < bytes; start += limits.snapshotChunkBytes) {
-    yield { kind, page, start, end: Math.min(bytes, start + limits.snapshotChunkBytes) };
+  for (let start = 0; start < bytes; start += agreedLimits.snapshotChunkBytes) {
+    yield { kind, page, start, end: Math.min(bytes, start + agreedLimits.snapshotChunkBytes) };
   }
 }
 

@@ -1,12 +1,12 @@
 /** Chunks of a snapshot that contain text, with one char per byte. */
-import { limits } from '../../limits.js';
+import { agreedLimits } from '../../agreed-limits.js';
 import { textOfBytes } from '../scripts/lua-reply.js';
 import { CHUNK_HEADER_BYTES, checksum, corrupt } from './snapshot-format.js';
 
 /** Identify these chunks. The chunks of the keyspace have smaller kinds. */
 export const TextKind = { sessions: 100, handedOut: 101, waitedFor: 102 } as const;
 
-const chunkChars = limits.snapshotChunkBytes / 2;
+const chunkChars = agreedLimits.snapshotChunkBytes / 2;
 
 /** Returns chunks with these texts, which are divided among them at any place. */
 export function* textChunks(

@@ -1,11 +1,12 @@
 /** The stream of changes contains everything that happened, and is the same at every node. */
 import { describe, expect, it } from 'vitest';
 import { type Change, positionIn, positionText } from '../../../src/features/changes/change.js';
+import { changeLimits } from '../../../src/features/changes/limits.js';
 import { newestLevel } from '../../../src/levels.js';
-import { limits } from '../../../src/limits.js';
 import { typeNamed } from '../../../src/statemachine/commands/value-types.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { TransactionBuilder } from '../../../src/statemachine/transaction.js';
+import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { LogMaker } from '../../statemachine/log-maker.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
@@ -154,10 +155,10 @@ describe('a reader', () => {
       ['SET', 'b', 'x'],
     ];
     for (const words of commands) builder.queue(specOf(words[0]!), argsOf(...words));
-    const real = { ...limits };
-    Object.assign(limits, { scriptCallStepsMax: 5000 });
+    const real = currentLimits();
+    setLimits({ scriptCallStepsMax: 5000 });
     const reply = world.log.exec(builder.build());
-    Object.assign(limits, real);
+    setLimits(real);
     expect(reply).toContain('nothing was changed');
     world.settle();
     expect(follower.changes.map(({ event, key, ttlMs }) => [event, String(key), ttlMs])).toEqual([
@@ -190,7 +191,7 @@ describe('a reader', () => {
     slow.isFull = true;
     const newest = await world.follow({ newest: 3 });
     const key = 'k'.repeat(600_000);
-    const count = Math.ceil(limits.changesBytesMax / key.length) + 20;
+    const count = Math.ceil(changeLimits.changesBytesMax / key.length) + 20;
     for (let each = 0; each < count; each++) {
       world.log.run('SET', `${each}${key}`, 'x');
       world.settle();
@@ -209,7 +210,7 @@ describe('a reader', () => {
     world.settle();
     expect(first.ending).toBe('too-old');
     const second = await world.follow();
-    world.log.run('MSET', 'k'.repeat(limits.changesPieceBytes), 'x', 'next', 'x');
+    world.log.run('MSET', 'k'.repeat(changeLimits.changesPieceBytes), 'x', 'next', 'x');
     world.settle();
     expect(second.ending).toBe('too-old');
     const third = await world.follow({}, { index: 1, place: 1 });
@@ -229,11 +230,11 @@ it('changes are recorded while they are read, and for some minutes after', async
   expect(keyspace.listener).toBeNull();
   const { reader } = await world.follow();
   expect(world.askedOthers).toBe(1);
-  world.nowMs += limits.changesHeldMs * 2;
+  world.nowMs += changeLimits.changesHeldMs * 2;
   world.feed.tick();
   expect(world.askedOthers).toBe(2);
   world.feed.leave(reader);
-  world.nowMs += limits.changesHeldMs;
+  world.nowMs += changeLimits.changesHeldMs;
   world.feed.tick();
   expect(keyspace.listener).not.toBeNull();
   world.nowMs += 1;
@@ -251,7 +252,7 @@ it('a leader sends changes at once to nodes where they are read, and many togeth
   for (const key of ['a', 'b', 'c']) world.log.run('SET', key, 'x');
   world.settle();
   expect(world.hurried).toBe(2);
-  world.nowMs += 3 * limits.changesAskedAgainMs;
+  world.nowMs += 3 * changeLimits.changesAskedAgainMs;
   world.feed.tick();
   world.log.run('SET', 'a', 'x');
   world.settle();

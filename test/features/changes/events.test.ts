@@ -1,7 +1,7 @@
 /** The stream of changes as events. */
 import { beforeEach, expect, it } from 'vitest';
+import { changeLimits } from '../../../src/features/changes/limits.js';
 import type { ChangesPart } from '../../../src/features/changes/shapes/changes.js';
-import { limits } from '../../../src/limits.js';
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { type EventSource, listen } from '../http/events.js';
 
@@ -83,7 +83,7 @@ it('a client that stops reading is disconnected after an event with the reason',
   await until(() => slow.events.length === 1);
   slow.pause();
   const key = 'k'.repeat(900_000);
-  const count = limits.changesBytesMax / key.length + 20;
+  const count = changeLimits.changesBytesMax / key.length + 20;
   for (let each = 0; each < count; each++) {
     await node.http('POST', '/', { body: JSON.stringify(['SET', `${each}${key}`, 'x']) });
   }

@@ -1,7 +1,7 @@
 /** Who reads or writes slowly costs the node no memory beyond a bound. */
 
 import { beforeEach, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { transportLimits } from '../../../src/transport/limits.js';
 import { now, pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { responseTo } from './requests.js';
 
@@ -60,7 +60,7 @@ it('an announced length takes no memory, and one that is too long is refused', a
   expect(process.memoryUsage().rss - before).toBeLessThan(100 * MiB);
   for (const socket of sockets) socket.destroy();
   await until(() => node.server.clients.size === 0);
-  const headers = { 'content-length': String(limits.peerMessageBytesMax) };
+  const headers = { 'content-length': String(transportLimits.peerMessageBytesMax) };
   const refused = await node.http('PUT', '/v1/keys/a', { headers, body: 'x' });
   expect(refused.status).toBe(413);
 });

@@ -1,6 +1,6 @@
 /** /v1/command: one command, whose words and answers keep every byte and their kinds. */
 import { beforeAll, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { httpLimits } from '../../../src/features/http/limits.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 
 let node: ScenarioNode;
@@ -65,11 +65,11 @@ it.each([
 
 it('leaves out a reply that is too long, and returns its length', async () => {
   await reply('SET', 'long', 'x');
-  await reply('SETRANGE', 'long', String(limits.commandReplyBytesMax), 'x');
+  await reply('SETRANGE', 'long', String(httpLimits.commandReplyBytesMax), 'x');
   const [status, answer] = await send(['GET', 'long']);
   expect(status).toBe(200);
   expect(answer.reply).toBeUndefined();
-  expect(answer.bytes).toBeGreaterThan(limits.commandReplyBytesMax);
+  expect(answer.bytes).toBeGreaterThan(httpLimits.commandReplyBytesMax);
   const many = Array.from({ length: 30_000 }, () => 'k');
   expect((await reply('MGET', ...many)).length).toBe(many.length);
 });

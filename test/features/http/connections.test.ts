@@ -1,7 +1,7 @@
 /** Several requests of one connection, and connections that end or go wrong in the middle. */
 
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { httpLimits } from '../../../src/features/http/limits.js';
 import {
   type Client,
   type Cluster,
@@ -45,14 +45,16 @@ describe('requests of one connection', () => {
   });
 
   it('are refused if too many wait, and all are answered', async () => {
-    const count = limits.httpPipelinedMax + 300;
+    const count = httpLimits.httpPipelinedMax + 300;
     const release = holdAnswers(cluster);
     client.send(request('GET /get/k').repeat(count));
     await untilPending(node);
     await pass(100);
     release();
     const all = await answers(count);
-    expect(all.slice(0, limits.httpPipelinedMax).every((status) => status === '200')).toBe(true);
+    expect(all.slice(0, httpLimits.httpPipelinedMax).every((status) => status === '200')).toBe(
+      true,
+    );
     expect(new Set(all)).toEqual(new Set(['200', '503']));
   });
 

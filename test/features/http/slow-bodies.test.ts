@@ -1,6 +1,6 @@
 /** Bodies that arrive slowly, or not at all. */
 import { beforeEach, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { httpLimits } from '../../../src/features/http/limits.js';
 import {
   type Client,
   now,
@@ -23,7 +23,7 @@ const head = (line: string, length: number) =>
 it('a body is accepted if each part arrives just in time', async () => {
   client.send(head('PUT /v1/keys/k', 2));
   for (const letter of 'ab') {
-    await pass(limits.httpIdleMsMax - 10);
+    await pass(httpLimits.httpIdleMsMax - 10);
     client.send(letter);
   }
   await client.until(() => client.received.startsWith('HTTP/1.1 204'));
@@ -36,7 +36,7 @@ it.each(['PUT /v1/keys/k', 'POST /', 'POST /v1/import'])(
     const sentMs = now();
     client.send(`${head(line, 1000)}{"key":"set","value":"x"}\n{"key":`);
     const answer = await client.rest();
-    expect(now() - sentMs).toBeCloseTo(limits.httpIdleMsMax, -2);
+    expect(now() - sentMs).toBeCloseTo(httpLimits.httpIdleMsMax, -2);
     expect(answer).toMatch(/^HTTP\/1.1 408 .*connection: close.*nothing of the body came/is);
     if (line.endsWith('import')) expect(answer).toMatch(/; 1 keys were set before/);
   },

@@ -3,7 +3,7 @@ import {
   HistoryRing,
   type RecordedEvent,
 } from '../../../src/features/inspection/key-history/history-ring.js';
-import { limits } from '../../../src/limits.js';
+import { inspectionLimits } from '../../../src/features/inspection/limits.js';
 
 const change = (hash: number, index: number, timeMs: number): RecordedEvent => ({
   ...{ hash, tail: -7, database: 15, index, place: 1, timeMs },
@@ -69,7 +69,7 @@ describe('the ring of changes', () => {
       expect(ring.takes(1000)).toBe(true);
       ring.add(change(at, at, 1000));
     }
-    const soonMs = 1000 + limits.keyHistorySpanMs - 1;
+    const soonMs = 1000 + inspectionLimits.keyHistorySpanMs - 1;
     expect(ring.takes(soonMs)).toBe(false);
     expect(ring.sinceMs).toBe(soonMs);
     expect(ring.takes(soonMs + 1)).toBe(true);

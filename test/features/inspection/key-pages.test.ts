@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { decodePart } from '../../../src/features/http/percent.js';
 import type { Folders, OrderedKeyPage } from '../../../src/features/http/shapes/keys.js';
-import { limits } from '../../../src/limits.js';
+import { inspectionLimits } from '../../../src/features/inspection/limits.js';
 import { ByteRange } from '../../../src/statemachine/bytes/byte-ranges.js';
 import { Prng } from '../../../src/statemachine/prng.js';
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
@@ -135,16 +135,16 @@ describe('folders', () => {
   });
 
   it('may be more than can be counted at a time', async () => {
-    const many = 2 * limits.foldersCountedMax;
+    const many = 2 * inspectionLimits.foldersCountedMax;
     for (let at = 0; at < many; at++) {
       put(`f${at}:x`, 1, 0, 5);
       // They come late, and are found all the same.
       if (at > many - 1000) put(`large:${at}`, 1, 0, 5);
     }
     const { folders, moreFolders, moreKeys, moreBytes }: Folders = await get('/v1/folders?db=5');
-    expect(folders).toHaveLength(limits.foldersShownMax);
+    expect(folders).toHaveLength(inspectionLimits.foldersShownMax);
     expect(folders.find(({ name }) => name === 'large%3A')?.keys).toBe(999);
-    expect(moreKeys).toBe(many - limits.foldersShownMax + 1);
+    expect(moreKeys).toBe(many - inspectionLimits.foldersShownMax + 1);
     expect(Math.abs(moreFolders / moreKeys - 1)).toBeLessThan(0.02);
     const [small] = folders.filter(({ keys }) => keys === 1);
     expect(Math.abs(moreBytes / moreKeys / small!.bytes - 1)).toBeLessThan(0.1);
@@ -222,7 +222,7 @@ it('a look at all keys ends with its request, and there are not too many at once
   const user = node.server.acl.defaultUser;
   const wanted = { user, database: 5, match: null, type: null };
   let isOver = false;
-  const all = Array.from({ length: limits.keyScansMax }, () =>
+  const all = Array.from({ length: inspectionLimits.keyScansMax }, () =>
     keyScans.schedule(
       keyScans.begin(wanted, () => {}),
       () => isOver,

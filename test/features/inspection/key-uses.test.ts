@@ -1,7 +1,7 @@
 /** The estimate of how often each key is used, from a sample of the commands. */
 import { expect, it } from 'vitest';
 import { KeyUses } from '../../../src/features/inspection/key-uses.js';
-import { limits } from '../../../src/limits.js';
+import { inspectionLimits } from '../../../src/features/inspection/limits.js';
 import type { Args } from '../../../src/resp/args.js';
 import { commandOf } from '../../../src/resp/words.js';
 import type { SpecBase } from '../../../src/statemachine/command-spec.js';
@@ -63,7 +63,7 @@ it('finds the busy keys among 200,000, and estimates how busy they are', () => {
   isNear(reads + writes, 50_000);
   // All others are used equally, so any of them is far below.
   expect(keys[2]?.reads ?? 0).toBeLessThan(100);
-  expect(traffic.sampled).toBeLessThan(1.3 * 60 * limits.keyUsesSampledPerSecond);
+  expect(traffic.sampled).toBeLessThan(1.3 * 60 * inspectionLimits.keyUsesSampledPerSecond);
 });
 
 it('is exact while few commands run, and forgets keys that are no longer used', () => {
@@ -80,7 +80,7 @@ it('is exact while few commands run, and forgets keys that are no longer used', 
 it('takes few samples of a sudden burst, and soon many again of little traffic', () => {
   const traffic = new Traffic();
   traffic.pass(1, 1_000_000, () => traffic.run(() => commandOf('GET', 'k'), 'get'));
-  expect(traffic.sampled).toBeLessThan(12 * limits.keyUsesSampledPerSecond);
+  expect(traffic.sampled).toBeLessThan(12 * inspectionLimits.keyUsesSampledPerSecond);
   expect(traffic.busiest.reads).toBeGreaterThan(700_000);
   traffic.pass(2, 0, () => {});
   traffic.sampled = 0;
@@ -118,9 +118,9 @@ it('remembers a limited number of keys, and none with a very long name', () => {
   let nth = 0;
   traffic.pass(1, 400, () => traffic.run(() => commandOf('GET', 'often'), 'get'));
   traffic.pass(20, 400, () => traffic.run(() => commandOf('GET', `once${nth++}`), 'get'));
-  traffic.run(() => commandOf('GET', 'x'.repeat(limits.keyUsesNameBytesMax + 1)), 'get');
+  traffic.run(() => commandOf('GET', 'x'.repeat(inspectionLimits.keyUsesNameBytesMax + 1)), 'get');
   const { keys } = traffic.busiest;
-  expect(keys).toHaveLength(limits.keyUsesReportedMax);
+  expect(keys).toHaveLength(inspectionLimits.keyUsesReportedMax);
   expect(keys[0]!.key).toBe('often');
   expect(keys.some(({ key }) => key.startsWith('x'))).toBe(false);
 });

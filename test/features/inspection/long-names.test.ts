@@ -3,8 +3,8 @@ import { beforeAll, expect, it } from 'vitest';
 import { jsonOfRows } from '../../../src/features/http/long-json.js';
 import { decodePart } from '../../../src/features/http/percent.js';
 import type { Folders, KeyPage } from '../../../src/features/http/shapes/keys.js';
+import { inspectionLimits } from '../../../src/features/inspection/limits.js';
 import type { Eviction } from '../../../src/features/inspection/shapes/eviction.js';
-import { limits } from '../../../src/limits.js';
 import { ByteRange } from '../../../src/statemachine/bytes/byte-ranges.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 
@@ -38,7 +38,7 @@ it.each(['', '&order=key', '&order=-bytes'])('pages%s contain each name once', a
     const page = await get<KeyPage>(path);
     const keys = page.keys.map(({ key }) => decodePart(key));
     const bytes = keys.slice(1).reduce((sum, key) => sum + key.length, 0);
-    expect(bytes).toBeLessThan(limits.httpPageNameBytesMax + length);
+    expect(bytes).toBeLessThan(inspectionLimits.httpPageNameBytesMax + length);
     found.push(...keys);
     cursor = page.cursor!;
     path = `/v1/keys?count=100${order}&cursor=${encodeURIComponent(cursor)}`;

@@ -2,8 +2,8 @@
 import { afterEach, expect, it } from 'vitest';
 import { endOf, KeyLog, type KeyLogCursor } from '../../../src/features/links/key-log.js';
 import { RecordKind } from '../../../src/features/links/key-record.js';
-import { limits } from '../../../src/limits.js';
-import type { ChangeFiles } from '../../../src/ports.js';
+import { linkLimits } from '../../../src/features/links/limits.js';
+import type { ChangeFiles } from '../../../src/storage/change-files.js';
 
 class Files implements ChangeFiles {
   readonly all = new Map<number, Buffer>();
@@ -78,25 +78,25 @@ it('returns the changes after a position, and counts equal ones in a row once', 
 
 it('reads old changes from files, and deletes the oldest ones', async () => {
   const log = newLog();
-  const long = 'x'.repeat(limits.linkSegmentBytes / 2);
-  const count = 2 * limits.linkSegmentsInMemory + 10;
+  const long = 'x'.repeat(linkLimits.linkSegmentBytes / 2);
+  const count = 2 * linkLimits.linkSegmentsInMemory + 10;
   const first = log.after(endOf(0));
   for (let index = 1; index <= count; index++) {
     add(log, index, `${index} ${long}`);
     await log.store(index);
   }
-  expect(files.all.size).toBeGreaterThan(limits.linkSegmentsInMemory);
+  expect(files.all.size).toBeGreaterThan(linkLimits.linkSegmentsInMemory);
   const found = await read(first);
   expect(found.map((key) => Number.parseInt(key, 10))).toEqual(
     Array.from({ length: count }, (_, at) => at + 1),
   );
-  const limit = Object.getOwnPropertyDescriptor(limits, 'linkLogBytesMax')!;
-  Object.defineProperty(limits, 'linkLogBytesMax', {
+  const limit = Object.getOwnPropertyDescriptor(linkLimits, 'linkLogBytesMax')!;
+  Object.defineProperty(linkLimits, 'linkLogBytesMax', {
     ...limit,
-    value: 4 * limits.linkSegmentBytes,
+    value: 4 * linkLimits.linkSegmentBytes,
   });
   await log.store(count + 1);
-  Object.defineProperty(limits, 'linkLogBytesMax', limit);
+  Object.defineProperty(linkLimits, 'linkLogBytesMax', limit);
   expect(log.after(endOf(1))).toBeNull();
   expect(log.after(endOf(count - 1))).not.toBeNull();
   expect(files.all.size).toBeLessThan(8);
@@ -140,7 +140,7 @@ it('records an entry again if only a part of it was stored', async () => {
   const log = newLog();
   add(log, 3, 'a');
   await log.store(7);
-  const long = 'x'.repeat(limits.linkSegmentBytes / 2);
+  const long = 'x'.repeat(linkLimits.linkSegmentBytes / 2);
   const names = ['b', 'c', 'd', 'e', 'f'];
   for (const name of names) add(log, 8, name + long);
   // Written without a mark, as the entry is not complete.

@@ -2,12 +2,13 @@
 
 import type { Redis } from 'ioredis';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import * as features from '../../../src/features/features.js';
 import { faultIn } from '../../../src/features/links/copied-batch.js';
+import { linkLimits } from '../../../src/features/links/limits.js';
 import { LinkConnection } from '../../../src/features/links/link-connection.js';
 import { batchHeadIn } from '../../../src/features/links/link-messages.js';
 import { homesIn, positionOf } from '../../../src/features/links/link-settings.js';
-import { limits } from '../../../src/limits.js';
 import type { Reply } from '../../../src/resp/reply.js';
 import { type ScenarioNode, scenario, startNode } from '../../harness/scenario/index.js';
 import { eventually } from '../../harness/scenario/situations.js';
@@ -31,7 +32,7 @@ async function start(): Promise<void> {
 
 /** Waits until the link has applied this number of batches of the connection. */
 const requests = (batches: number) =>
-  eventually(() => home.nexts.length, limits.linkBatchesInFlight + batches);
+  eventually(() => home.nexts.length, linkLimits.linkBatchesInFlight + batches);
 const links = () => node.use(features.links).linkClients;
 const error = () => links().statuses[0]!.error;
 const position = () => positionOf(node.parts.sharedSettings, 'eu');
@@ -67,9 +68,9 @@ describe('a link', () => {
     home.send({ homes }, 'm 0 0', 'k:large', [['hset', 'field', 'v']]);
     await requests(2);
     // The requests that were sent ahead are answered first.
-    for (let left = limits.linkBatchesInFlight - 1; left > 0; left--) home.send({});
-    await requests(limits.linkBatchesInFlight + 1);
-    expect(home.nexts[limits.linkBatchesInFlight + 1]).toEqual(['0', '0', 'k:large']);
+    for (let left = linkLimits.linkBatchesInFlight - 1; left > 0; left--) home.send({});
+    await requests(linkLimits.linkBatchesInFlight + 1);
+    expect(home.nexts[linkLimits.linkBatchesInFlight + 1]).toEqual(['0', '0', 'k:large']);
     expect(homeNow()).toBe('eu');
     home.send({}, 's 0 0', 'k:large', 'whole');
     await eventually(homeNow, 'us');
@@ -147,7 +148,7 @@ describe('a link', () => {
   it('does the same if a batch needs more pages than are left', async () => {
     home.send({}, 's 0 0', 'k:1', 'a', 's 0 0', 'k:2', 'a');
     await requests(1);
-    onTestFinished(useLimits({ reservedPages: limits.slabPagesMax }));
+    onTestFinished(useLimits({ reservedPages: agreedLimits.slabPagesMax }));
     home.send(
       { at: '11' },
       's 0 0',

@@ -3,11 +3,12 @@
 import type { Redis } from 'ioredis';
 import { beforeAll, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
+import { linkLimits } from '../../../src/features/links/limits.js';
 import type { BatchHead, LinkRequest } from '../../../src/features/links/link-messages.js';
 import { NoAnswer } from '../../../src/features/links/link-status.js';
-import { limits } from '../../../src/limits.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { countWrites, eventually } from '../../harness/scenario/situations.js';
+import { setLimits } from '../../harness/set-limits.js';
 
 let node: ScenarioNode;
 let redis: Redis;
@@ -313,9 +314,9 @@ it('LINK-WAIT gives other nodes time to answer, also when its own is nearly over
 });
 
 it('sends held values at once when the home moves', async () => {
-  const { linkWholeBytesPerMs } = limits;
-  onTestFinished(() => void Object.assign(limits, { linkWholeBytesPerMs }));
-  Object.assign(limits, { linkWholeBytesPerMs: 1 });
+  const { linkWholeBytesPerMs } = linkLimits;
+  onTestFinished(() => setLimits({ linkWholeBytesPerMs }));
+  setLimits({ linkWholeBytesPerMs: 1 });
   const long = 'x'.repeat(500_000);
   await open();
   await next();

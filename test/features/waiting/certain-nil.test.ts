@@ -1,8 +1,9 @@
 /** Nil means that a waiting command has taken nothing, and that there was nothing to take. */
 
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import * as features from '../../../src/features/features.js';
-import { limits } from '../../../src/limits.js';
+import { waitingLimits } from '../../../src/features/waiting/limits.js';
 import {
   type Cluster,
   type Given,
@@ -12,6 +13,7 @@ import {
   until,
 } from '../../harness/scenario/index.js';
 import { blockedAt, cutOff } from '../../harness/scenario/situations.js';
+import { setLimits } from '../../harness/set-limits.js';
 import { useLimits } from '../../harness/sim/profile.js';
 
 let cluster: Cluster;
@@ -61,10 +63,10 @@ describe('in a cluster', () => {
 
   it('a worker gets no nil while too many jobs are on their way to others', async () => {
     await addJobs();
-    const { handedOutMax } = limits;
-    Object.assign(limits, { handedOutMax: 0 });
+    const { handedOutMax } = agreedLimits;
+    setLimits({ handedOutMax: 0 });
     const reply = run(follower, 'BLPOP k 0.01');
-    await pass(500).finally(() => Object.assign(limits, { handedOutMax }));
+    await pass(500).finally(() => setLimits({ handedOutMax }));
     expect(await reply).toEqual(['k', 'job']);
   });
 
@@ -84,7 +86,7 @@ describe('in a cluster', () => {
     });
 
     it('workers hear in the end that the outcome is unknown', async () => {
-      const replies = await hang(limits.endedWaitMsMax + 1000);
+      const replies = await hang(waitingLimits.endedWaitMsMax + 1000);
       expect(replies).toEqual([error('^UNCERTAIN '), error('^UNCERTAIN ')]);
     });
   });

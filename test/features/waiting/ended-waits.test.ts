@@ -2,6 +2,7 @@
 
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
+import { waitingLimits } from '../../../src/features/waiting/limits.js';
 import type { WaitChanges } from '../../../src/features/waiting/messages.js';
 import { limits } from '../../../src/limits.js';
 import {
@@ -109,7 +110,7 @@ describe('after a short break between a node and the leader', () => {
     const node = cluster.node('n2');
     cluster.isolate(node);
     blockedAt(node)[0]!.close();
-    await pass(limits.endedWaitMsMax + 500);
+    await pass(waitingLimits.endedWaitMsMax + 500);
     cluster.heal();
     await pass(2000);
     await cluster.leader.command('RPUSH', 'k', 'job');

@@ -7,7 +7,6 @@ import {
   type PastChanges,
 } from '../../../src/features/inspection/key-history/key-history.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
-import { limits } from '../../../src/limits.js';
 import { handOutSpec, settleSpec } from '../../../src/statemachine/keyspace-commands.js';
 import {
   type Client,
@@ -19,6 +18,7 @@ import {
   waitFor,
 } from '../../harness/scenario/index.js';
 import { blockedAt, eventually } from '../../harness/scenario/situations.js';
+import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { plainOrigin } from '../../node/plain-origin.js';
 import { moveHome } from '../links/moved-home.js';
 
@@ -32,9 +32,9 @@ async function use(chosen: ScenarioNode): Promise<void> {
 }
 
 beforeEach(async () => use(await startNode()));
-const real = { ...limits };
+const real = currentLimits();
 afterEach(() => {
-  Object.assign(limits, real);
+  setLimits(real);
 });
 
 async function ask(...words: string[]): Promise<string> {
@@ -301,7 +301,7 @@ describe('with `lost-pops return-on-reset` an element returns', () => {
   });
 
   it('also if earlier clients have got as much as a node keeps', async () => {
-    Object.assign(limits, { unreadElementsBytesMax: job.length + 1 });
+    setLimits({ unreadElementsBytesMax: job.length + 1 });
     await ask('RPUSH', 'k', 'job');
     expect(await ask('BLPOP', 'k', '0')).toBe(job);
     await block('BLPOP', 'k', '0');

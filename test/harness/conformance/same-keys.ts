@@ -1,7 +1,7 @@
 /** Reads all keys of a server, to compare them with those of another one. */
 
 import { expect } from 'vitest';
-import { FAR_DUE_MAX_MS } from '../../../src/limits.js';
+import { FAR_DUE_MAX_MS } from '../../../src/agreed-limits.js';
 import type { Reply, RespPipe } from './resp-pipe.js';
 
 const databases = Array.from({ length: 16 }, (_, at) => String(at));

@@ -3,11 +3,11 @@
  * everything happens inside MemoryNetwork.deliver(), except for a break, which is told at once.
  */
 import { assert } from '../../../src/errors.js';
-import { limits } from '../../../src/limits.js';
 import type { PeerHello, Transport, TransportHandler } from '../../../src/ports.js';
 import type { Message } from '../../../src/raft/messages.js';
 import type { GroupId, Member, NodeId, SnapshotMeta } from '../../../src/raft/types.js';
 import { ChunkQueue } from '../../../src/transport/chunk-queue.js';
+import { transportLimits } from '../../../src/transport/limits.js';
 import { SnapshotGate } from '../../../src/transport/snapshot-gate.js';
 import type { MemoryNetwork } from './memory-network.js';
 
@@ -163,7 +163,7 @@ class Pump {
   #wake: (() => void) | null = null;
 
   constructor() {
-    this.queue = new ChunkQueue(limits.snapshotQueueBytesMax, {
+    this.queue = new ChunkQueue(transportLimits.snapshotQueueBytesMax, {
       onFull: () => {
         this.#full = true;
       },

@@ -3,8 +3,13 @@
  * cluster, limits that are small enough to make rare paths common, the behaviour of network, disks
  * and clocks, and the list of faults.
  */
+
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
+import { transportLimits } from '../../../src/transport/limits.js';
 import { generator } from '../../raft/support.js';
+import { currentLimits, setLimits } from '../set-limits.js';
 import { crashKinds, type Fault, type FaultKind, faultKinds, memberKinds } from './faults.js';
 import { tinyPages } from './tiny-pages.js';
 
@@ -175,27 +180,27 @@ function settingsOf(random: Random, evicting: boolean): Record<string, string> {
 function limitsOf(random: Random): Record<string, number> {
   const pick = (...values: number[]) => values[random(values.length)]!;
   return {
-    batchCommandsMax: pick(1, 2, 8, limits.batchCommandsMax),
-    appendBytesMax: pick(64, 300, 2000, limits.appendBytesMax),
-    inflightAppendsMax: pick(1, 2, 8, limits.inflightAppendsMax),
-    inflightBytesMax: pick(2000, 20_000, limits.inflightBytesMax),
-    committedBytesMax: pick(64, 1000, limits.committedBytesMax),
-    logWindowBytesMax: pick(200, 2000, 20_000, limits.logWindowBytesMax),
+    batchCommandsMax: pick(1, 2, 8, nodeLimits.batchCommandsMax),
+    appendBytesMax: pick(64, 300, 2000, nodeLimits.appendBytesMax),
+    inflightAppendsMax: pick(1, 2, 8, nodeLimits.inflightAppendsMax),
+    inflightBytesMax: pick(2000, 20_000, nodeLimits.inflightBytesMax),
+    committedBytesMax: pick(64, 1000, nodeLimits.committedBytesMax),
+    logWindowBytesMax: pick(200, 2000, 20_000, nodeLimits.logWindowBytesMax),
     logWritesMax: pick(1, 2, limits.logWritesMax),
-    uncommittedBytesMax: pick(4000, limits.uncommittedBytesMax),
-    readTokensMax: pick(4, 64, limits.readTokensMax),
-    applyCommandsPerIterationMax: pick(1, 1, 4, limits.applyCommandsPerIterationMax),
+    uncommittedBytesMax: pick(4000, nodeLimits.uncommittedBytesMax),
+    readTokensMax: pick(4, 64, nodeLimits.readTokensMax),
+    applyCommandsPerIterationMax: pick(1, 1, 4, nodeLimits.applyCommandsPerIterationMax),
     logTailBytes: pick(0, 200, 2000, 20_000),
     logMarkBytes: pick(1, 100, 1000),
-    snapshotChunkBytes: pick(262_144, limits.snapshotChunkBytes),
-    snapshotQueueBytesMax: pick(100, 2000, limits.snapshotQueueBytesMax),
-    expirePerEntryMax: pick(1, 2, limits.expirePerEntryMax),
-    cascadePerEntryMax: pick(1, 3, limits.cascadePerEntryMax),
-    evictPerWriteMax: pick(1, 4, limits.evictPerWriteMax),
-    evictionStepsMax: pick(2, limits.evictionStepsMax),
+    snapshotChunkBytes: pick(262_144, agreedLimits.snapshotChunkBytes),
+    snapshotQueueBytesMax: pick(100, 2000, transportLimits.snapshotQueueBytesMax),
+    expirePerEntryMax: pick(1, 2, agreedLimits.expirePerEntryMax),
+    cascadePerEntryMax: pick(1, 3, agreedLimits.cascadePerEntryMax),
+    evictPerWriteMax: pick(1, 4, agreedLimits.evictPerWriteMax),
+    evictionStepsMax: pick(2, agreedLimits.evictionStepsMax),
     waitMsMax: pick(10, 40, 150, limits.waitMsMax),
-    leaseMs: pick(40, 150, limits.leaseMs),
-    leaseUnappliedEntriesMax: pick(2, limits.leaseUnappliedEntriesMax),
+    leaseMs: pick(40, 150, agreedLimits.leaseMs),
+    leaseUnappliedEntriesMax: pick(2, nodeLimits.leaseUnappliedEntriesMax),
     keyHistoryChangesMax: 16,
     bytesFreedPerEntry: 1,
     pacedBytesMin: 1000,
@@ -210,10 +215,9 @@ const pageArenaBytes = 2 * 1024 * 1024;
 
 /** Applies small limits and returns a function that restores them. */
 export function useLimits(changes: Readonly<Record<string, number>>): () => void {
-  const target = limits as unknown as Record<string, number>;
-  const before = { ...target };
-  Object.assign(target, { scriptCallStepsMax, pageArenaBytes }, changes);
-  return () => Object.assign(target, before);
+  const before = currentLimits();
+  setLimits({ scriptCallStepsMax, pageArenaBytes }, changes);
+  return () => setLimits(before);
 }
 
 interface FaultPlan {

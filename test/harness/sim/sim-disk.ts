@@ -6,9 +6,10 @@
 
 import { decodeEntry, encodeEntry } from '../../../src/codec/log-record.js';
 import { TgError } from '../../../src/errors.js';
-import type { ChangeFiles, LogStore, SnapshotStore, SnapshotWriter } from '../../../src/ports.js';
+import type { LogStore, SnapshotStore, SnapshotWriter } from '../../../src/ports.js';
 import type { LogWrite } from '../../../src/raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../../../src/raft/types.js';
+import type { ChangeFiles } from '../../../src/storage/change-files.js';
 import { MemoryDisk } from '../in-memory/memory-disk.js';
 import { MemoryLogStore } from '../in-memory/memory-log-store.js';
 import { MemorySnapshotStore } from '../in-memory/memory-snapshot-store.js';

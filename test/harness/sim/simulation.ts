@@ -5,8 +5,9 @@
  * of all keys.
  */
 
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import { firstLevel } from '../../../src/levels.js';
-import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import type { NodeConfig } from '../../../src/settings/node-config.js';
 import { CachingClients } from './caching-clients.js';
 import { ConnectionPool } from './connection.js';
@@ -121,7 +122,8 @@ export class Simulation implements Recovered {
     this.links = new Links(scheduler, stream(seed, 1), watch, profile.codec);
     this.setWeather(profile.loss, profile.duplicate, profile.delayMaxMs);
     this.nodes = this.makeNodes();
-    if (profile.evicting && this.hasLeasesEverywhere) this.history.evictedMsMax = limits.leaseMs;
+    if (profile.evicting && this.hasLeasesEverywhere)
+      this.history.evictedMsMax = agreedLimits.leaseMs;
     this.invariants = new Invariants(this.nodes, 5, 97);
     this.nemesis = new Nemesis(this.nodes, this.links, scheduler);
     this.workloads = [
@@ -301,7 +303,7 @@ export class Simulation implements Recovered {
    * The time for a node to catch up, which may need the whole log entry by entry over a slow link.
    */
   private get catchUpMs(): number {
-    return (this.invariants.safety.highestCommit * slowAnswerMs) / limits.inflightAppendsMax;
+    return (this.invariants.safety.highestCommit * slowAnswerMs) / nodeLimits.inflightAppendsMax;
   }
 
   /** Restarts ended processes repeatedly, as a process supervisor does. */

@@ -1,6 +1,6 @@
 /** What a verdict remembers, forgets and says. */
 import { expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { moveLimits } from '../../../src/move/limits.js';
 import { checkIndexes } from '../../../src/move/live-import/search-indexes.js';
 import { keyIn, savedVerdictSchema, Verdict } from '../../../src/move/verdict/verdict.js';
 
@@ -40,12 +40,12 @@ it('counts the losses of its parts, which are saved by themselves', () => {
 
 it('only counts the keys above its limit, and never takes them for mended', () => {
   const verdict = new Verdict();
-  const names = Array.from({ length: limits.verdictNamesMax + 5 }, (_, at) => `key:${at}`);
+  const names = Array.from({ length: moveLimits.verdictNamesMax + 5 }, (_, at) => `key:${at}`);
   for (const name of names) verdict.lose(keyIn(0, name), name);
   verdict.lose({ kind: 'functions' }, 'the functions');
-  expect(verdict.save()[0]!.named).toHaveLength(limits.verdictNamesMax);
-  expect(verdict.report().slice(limits.verdictShownMax)).toEqual([
-    `  and ${names.length - limits.verdictShownMax} more`,
+  expect(verdict.save()[0]!.named).toHaveLength(moveLimits.verdictNamesMax);
+  expect(verdict.report().slice(moveLimits.verdictShownMax)).toEqual([
+    `  and ${names.length - moveLimits.verdictShownMax} more`,
     '  the functions',
     expect.stringMatching(/counted again only by a new copy/),
   ]);

@@ -1,7 +1,7 @@
 /** The order in which the driver reports results to the core (requirements 4, 9, 46, 47). */
 import { describe, expect, it } from 'vitest';
 import { TgError } from '../../../src/errors.js';
-import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import { configEntry, configurationOf, restoredLog, three } from '../../raft/support.js';
 import { DriverWorld, settle } from './fake-drives.js';
 
@@ -104,14 +104,14 @@ describe('RaftDriver', () => {
       const most = mostAtOnce((world) => {
         world.commandsPerEntry = 1000;
       });
-      expect(most).toBeLessThanOrEqual(Math.ceil(limits.applyCommandsPerIterationMax / 1000));
+      expect(most).toBeLessThanOrEqual(Math.ceil(nodeLimits.applyCommandsPerIterationMax / 1000));
     });
 
     it('requirement 9: serves others between entries that take long', () => {
       const most = mostAtOnce((world) => {
         world.msPerEntry = 5;
       });
-      expect(most).toBeLessThanOrEqual(Math.ceil(limits.applyMsPerIterationMax / 5));
+      expect(most).toBeLessThanOrEqual(Math.ceil(nodeLimits.applyMsPerIterationMax / 5));
     });
   });
 

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ByteReader } from '../../../src/codec/byte-cursor.js';
-import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import { SubscriberExchange } from '../../../src/node/members/subscriber-exchange.js';
 import { AclCommands } from '../../../src/server/acl/acl-commands.js';
 import { User } from '../../../src/server/acl/user.js';
@@ -127,11 +127,11 @@ describe('who listens at other nodes', () => {
 
   it('is told in pieces, while more comes and goes', () => {
     const name = (at: number) => `${at}`.padStart(1000, '-');
-    const count = Math.ceil((3 * limits.subscribersPieceBytes) / 1000);
+    const count = Math.ceil((3 * nodeLimits.subscribersPieceBytes) / 1000);
     for (let at = 0; at < count; at++) b.pubsub.subscribe(b.client, 'channels', name(at));
     b.meets('a');
     expect(b.sent).toHaveLength(1);
-    expect(b.sent[0]!.length).toBeLessThan(limits.subscribersPieceBytes + 2000);
+    expect(b.sent[0]!.length).toBeLessThan(nodeLimits.subscribersPieceBytes + 2000);
     b.pubsub.unsubscribe(b.client, 'channels', name(0));
     b.pubsub.unsubscribe(b.client, 'channels', name(count - 1));
     b.pubsub.subscribe(b.client, 'channels', 'new');

@@ -1,6 +1,6 @@
 /** Writes of several turns become one entry while the disks are busy with those before. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 import { FakeClock } from '../fake-clock.js';
 import { type LeaderGroup, leaderGroup } from '../leader-group.js';
@@ -43,7 +43,7 @@ const replies = () => origin.reply.take()?.toString() ?? '';
 
 describe('group commit', () => {
   it('has a bounded number of batches on their way, and gathers meanwhile', () => {
-    const most = limits.batchesInFlightMax;
+    const most = nodeLimits.batchesInFlightMax;
     for (let value = 0; value < most + 2; value++) write(value);
     expect(proposed).toHaveLength(most);
     applyNext();
@@ -54,7 +54,7 @@ describe('group commit', () => {
   });
 
   it('proposes what was gathered as soon as a batch is committed, before that is applied', () => {
-    const most = limits.batchesInFlightMax;
+    const most = nodeLimits.batchesInFlightMax;
     for (let value = 0; value < most + 1; value++) write(value);
     expect(proposed).toHaveLength(most);
     leader.applier.committed([
@@ -65,7 +65,7 @@ describe('group commit', () => {
   });
 
   it('answers what was gathered when it cannot be proposed any more', () => {
-    const most = limits.batchesInFlightMax;
+    const most = nodeLimits.batchesInFlightMax;
     for (let value = 0; value < most + 1; value++) write(value);
     refuses = true;
     while (applied < proposed.length) applyNext();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Origin } from '../../../src/group/group.js';
-import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import { type Execute, OperationQueue } from '../../../src/node/operations/operation-queue.js';
 import type { Args } from '../../../src/resp/args.js';
 import { nullSink, type ReplySink } from '../../../src/resp/reply-sink.js';
@@ -105,7 +105,7 @@ class TestOrigin implements Origin {
 
 describe('OperationQueue', () => {
   describe('executes no more reads in an event loop iteration than it may', () => {
-    const count = 2 * limits.readsPerIterationMax + 5;
+    const count = 2 * nodeLimits.readsPerIterationMax + 5;
     const names = Array.from({ length: count }, (_, at) => `a read ${at}`);
     const pushAll = ({ queue }: World, origin: Origin) => {
       for (let at = 0; at < count; at++) queue.pushRead(origin, read, argsOf('get', String(at)));
@@ -119,9 +119,9 @@ describe('OperationQueue', () => {
       world.queue.pushRead(b, read, argsOf('get', 'last'));
       world.queue.assignToken(2);
       world.queue.confirmThrough(2);
-      expect(world.events).toHaveLength(limits.readsPerIterationMax);
+      expect(world.events).toHaveLength(nodeLimits.readsPerIterationMax);
       expect(world.nextTurn()).toBe(true);
-      expect(world.events).toHaveLength(2 * limits.readsPerIterationMax);
+      expect(world.events).toHaveLength(2 * nodeLimits.readsPerIterationMax);
       expect(world.nextTurn()).toBe(true);
       expect(world.events).toEqual([...names, 'b read last']);
       expect(world.nextTurn()).toBe(false);
@@ -159,7 +159,7 @@ describe('OperationQueue', () => {
       const world = new World();
       expect(world.queue.wantsToEndBatch).toBe(false);
       const places = fill(world, 100);
-      expect(places).toHaveLength(limits.batchesInFlightMax);
+      expect(places).toHaveLength(nodeLimits.batchesInFlightMax);
       world.queue.committedThrough(places[0]!.index);
       expect(world.queue.wantsToEndBatch).toBe(true);
     });
@@ -193,7 +193,7 @@ describe('OperationQueue', () => {
         places.push(...more);
         world.queue.committedThrough(places.at(-1)!.index);
       }
-      expect(places).toHaveLength(limits.batchesUnappliedMax);
+      expect(places).toHaveLength(nodeLimits.batchesUnappliedMax);
       world.commit(places[0]!);
       expect(world.queue.wantsToEndBatch).toBe(true);
     });
@@ -202,7 +202,7 @@ describe('OperationQueue', () => {
       const world = new World();
       fill(world, 100);
       world.queue.failWrites(lost, () => {});
-      expect(fill(world, 100)).toHaveLength(limits.batchesInFlightMax);
+      expect(fill(world, 100)).toHaveLength(nodeLimits.batchesInFlightMax);
     });
   });
 

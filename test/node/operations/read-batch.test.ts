@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Origin } from '../../../src/group/group.js';
-import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import { ReadBatch } from '../../../src/node/operations/read-batch.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
@@ -81,7 +81,9 @@ describe('reads of a turn', () => {
   it('are none with a long key, which would be copied', () => {
     const a = origin(1);
     reads.push(a, get, argsOf('GET', 'x'));
-    expect(reads.push(a, get, argsOf('GET', 'k'.repeat(limits.iterationReadBytesMax)))).toBe(false);
+    expect(reads.push(a, get, argsOf('GET', 'k'.repeat(nodeLimits.iterationReadBytesMax)))).toBe(
+      false,
+    );
     expect([events, a.pending]).toEqual([[], 1]);
   });
 });

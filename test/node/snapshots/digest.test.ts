@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
 import { digestOf } from '../../../src/node/snapshots/digest.js';
+import { machineLimits } from '../../../src/statemachine/limits.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { settle } from '../consensus/fake-drives.js';
@@ -9,7 +9,7 @@ import { FakeClock } from '../fake-clock.js';
 it('digests that are asked for at once leave views for snapshots', async () => {
   const clock = new FakeClock();
   const machine = new StateMachine();
-  const digests = Array.from({ length: 2 * limits.snapshotViewsMax }, () =>
+  const digests = Array.from({ length: 2 * machineLimits.snapshotViewsMax }, () =>
     digestOf(machine, clock),
   );
   const snapshot = machine.openSnapshot();

@@ -1,6 +1,7 @@
 /** Members take their snapshots one after another, and none waits forever. */
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import { SnapshotScheduler } from '../../../src/node/snapshots/snapshot-scheduler.js';
 import { FakeClock } from '../fake-clock.js';
 
@@ -94,7 +95,9 @@ describe('SnapshotScheduler', () => {
 
   it('begins early if the log has hardly grown for long enough, and only once', () => {
     const world = new World(0);
-    const checks = Math.ceil(stateBytes / limits.quietSnapshotBytesPerMs / limits.quietCheckMs);
+    const checks = Math.ceil(
+      stateBytes / nodeLimits.quietSnapshotBytesPerMs / nodeLimits.quietCheckMs,
+    );
     world.grow(50);
     world.check();
     for (let at = 1; at < checks; at++) world.check();

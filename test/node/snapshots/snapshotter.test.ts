@@ -1,6 +1,6 @@
 /** Snapshots while entries are applied (requirements 42, 48). */
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import { Snapshotter } from '../../../src/node/snapshots/snapshotter.js';
 import type { StateView } from '../../../src/statemachine/state-machine.js';
 import { MemoryDisk } from '../../harness/in-memory/memory-disk.js';
@@ -86,7 +86,7 @@ describe('Snapshotter', () => {
     const status = core.status();
     core.status = () => ({ ...status, commitIndex: applied, peers: [peer as never] });
     await world.grow(1, 64);
-    expect(world.compactions.at(-1)?.through).toBe(64 - limits.logTailBytes / mib);
+    expect(world.compactions.at(-1)?.through).toBe(64 - nodeLimits.logTailBytes / mib);
     world.snapshotter.send('n3');
     await settle();
     applied = 192;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import { Arrivals } from '../../../src/node/time/arrivals.js';
 import { append, range } from '../../harness/conformance/log-store.js';
 
@@ -22,7 +22,7 @@ describe('Arrivals', () => {
 
   it('is bounded: without a place an entry came when a later one did', () => {
     const arrivals = new Arrivals();
-    for (let index = 1; index <= limits.arrivalsMax + 1; index++) {
+    for (let index = 1; index <= nodeLimits.arrivalsMax + 1; index++) {
       arrivals.came(append(range(index, index, 1)), index);
     }
     expect(arrivals.take(1)).toBe(2);

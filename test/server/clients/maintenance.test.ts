@@ -3,7 +3,7 @@
  * meanwhile.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { serverLimits } from '../../../src/server/limits.js';
 import {
   type Client,
   type Cluster,
@@ -239,7 +239,7 @@ describe('a node that stops', () => {
     await says('SUBSCRIBE c\r\n', ':1\r\n');
     await client.rest();
     await stopped;
-    expect(now() - begunMs).toBeLessThan(limits.drainMovingMsMax / 10);
+    expect(now() - begunMs).toBeLessThan(serverLimits.drainMovingMsMax / 10);
   });
 
   it('waits until a prepared connection is used', async () => {

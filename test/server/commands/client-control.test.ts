@@ -3,7 +3,7 @@
  * MONITOR and NO-TOUCH.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { serverLimits } from '../../../src/server/limits.js';
 import { replicasWith } from '../../../src/server/stored-writes.js';
 import {
   type Client,
@@ -275,9 +275,9 @@ describe('MONITOR', () => {
 
   it('shows only the beginning of a command with megabytes', async () => {
     await ask(one, 'MONITOR');
-    await ask(two, 'SET', 'a', '\u0001'.repeat(limits.monitoredBytesMax), 'EX', '60');
+    await ask(two, 'SET', 'a', '\u0001'.repeat(serverLimits.monitoredBytesMax), 'EX', '60');
     await one.until(() => one.received.endsWith('arguments)"\r\n'));
-    const { monitoredBytesMax: most } = limits;
+    const { monitoredBytesMax: most } = serverLimits;
     const [text = ''] = shown();
     expect(text.length).toBeLessThan(4 * most + 200);
     expect(text.replace(/(\\x01)+/, '')).toBe(

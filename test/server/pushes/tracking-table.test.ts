@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { serverLimits } from '../../../src/server/limits.js';
 import { TrackingTable } from '../../../src/server/pushes/tracking-table.js';
 import { Prng } from '../../../src/statemachine/prng.js';
 
@@ -38,7 +38,7 @@ describe('the table of client tracking', () => {
     const table = new TrackingTable();
     const random = new Prng();
     random.seed(7);
-    const keys = 3 * limits.trackingSweepKeys;
+    const keys = 3 * serverLimits.trackingSweepKeys;
     for (let id = 1; id <= 4; id++) {
       for (let at = 0; at < keys; at++) if (random.next() % 2 === 0) table.add(`k${at}`, id);
     }

@@ -1,6 +1,6 @@
 /** CLIENT TRACKING at one node. */
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { serverLimits } from '../../../src/server/limits.js';
 import {
   type Client,
   encode,
@@ -99,7 +99,10 @@ describe('CLIENT TRACKING', () => {
   it('does not name the keys if very many are tracked', async () => {
     const reader = await open();
     await talk(reader, ['CLIENT', 'TRACKING', 'ON'], ok);
-    const keys = Array.from({ length: limits.namedInvalidationsMax + 1 }, (_, at) => `k${at}`);
+    const keys = Array.from(
+      { length: serverLimits.namedInvalidationsMax + 1 },
+      (_, at) => `k${at}`,
+    );
     reader.send(`*${keys.length + 1}\r\n${['EXISTS', ...keys].map(bulk).join('')}`);
     await reader.take(':0\r\n'.length);
     node.server.tracking.leave();

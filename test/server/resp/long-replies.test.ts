@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { slotOf } from '../../../src/group/crc16.js';
-import { limits } from '../../../src/limits.js';
+import { serverLimits } from '../../../src/server/limits.js';
+import { machineLimits } from '../../../src/statemachine/limits.js';
 import { howMany } from '../../harness/full.js';
 import {
   type Client,
@@ -12,6 +13,7 @@ import {
   until,
 } from '../../harness/scenario/index.js';
 import { clientsOf, eventually, pendingAt } from '../../harness/scenario/situations.js';
+import { setLimits } from '../../harness/set-limits.js';
 
 let node: ScenarioNode;
 
@@ -88,20 +90,20 @@ describe.each(modes)('a client that writes all before it reads, %s', (_, consist
     await sendAll(client, encode('GET', 'key:0').repeat(commands));
     await until(() => seen(client).stall === 'unread');
     // The commands need less memory than their replies.
-    expect(seen(client).outputBytes).toBeLessThan(8 * limits.connectionOutputSoftMax);
+    expect(seen(client).outputBytes).toBeLessThan(8 * serverLimits.connectionOutputSoftMax);
     await readAll(client, commands * (400 + '$400\r\n\r\n'.length));
     client.close();
   });
 
   it('is answered in its order whatever comes beyond what may wait', async () => {
-    const { connectionUnreadInputMax: real } = limits;
-    onTestFinished(() => void Object.assign(limits, { connectionUnreadInputMax: real }));
-    Object.assign(limits, { connectionUnreadInputMax: howMany(real / 4, real) });
+    const { connectionUnreadInputMax: real } = serverLimits;
+    onTestFinished(() => setLimits({ connectionUnreadInputMax: real }));
+    setLimits({ connectionUnreadInputMax: howMany(real / 4, real) });
     const client = await silentClient();
     const part = 'x'.repeat(100_000);
-    const commands = Math.ceil((1.2 * limits.connectionUnreadInputMax) / part.length);
+    const commands = Math.ceil((1.2 * serverLimits.connectionUnreadInputMax) / part.length);
     await sendAll(client, encode('ECHO', part).repeat(commands) + encode('INCR', 'n'));
-    expect(seen(client).queryBytes).toBeLessThan(1.1 * limits.connectionUnreadInputMax);
+    expect(seen(client).queryBytes).toBeLessThan(1.1 * serverLimits.connectionUnreadInputMax);
     const bytes = commands * (part.length + '$100000\r\n\r\n'.length) + 4;
     expect(await readAll(client, bytes)).toMatch(/x\r\n:1\r\n$/);
     client.close();
@@ -198,7 +200,7 @@ describe('a long reply', () => {
   });
 
   it('comes behind short ones that the client took late', async () => {
-    const length = 2 * limits.streamedValuePieceBytes;
+    const length = 2 * machineLimits.streamedValuePieceBytes;
     await fill(1, length);
     const client = await silentClient();
     const socket = [...scenario().wires.sockets].find(

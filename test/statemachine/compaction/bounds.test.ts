@@ -1,6 +1,6 @@
 /** Memory and snapshots follow the keys that are there, for every type and every way to shrink. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { encodeLevel, encodeSettings } from '../../../src/statemachine/batch-format.js';
 import { compactionLevel } from '../../../src/statemachine/keyspace/compaction/compaction.js';
@@ -8,6 +8,7 @@ import { Steps } from '../../../src/statemachine/keyspace/compaction/steps.js';
 import { Int, SIZE_CLASSES } from '../../../src/statemachine/keyspace/header.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { BLOCK_BYTES_MAX } from '../../../src/statemachine/keyspace/size-classes.js';
+import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { tinyPages } from '../../harness/sim/tiny-pages.js';
 import { type CommandMachine, restored } from '../command-machine.js';
 import { drain, stringsOf } from '../long-replies.js';
@@ -16,13 +17,13 @@ import { audit, stateOf } from './audit.js';
 import { newMachine, pulse, settle } from './machines.js';
 
 const MiB = 1024 * 1024;
-const real = { ...limits };
+const real = currentLimits();
 // The data is a tenth of what is worth compacting in a real node, and so are these limits.
 beforeEach(() => {
-  Object.assign(limits, { compactionBytesMin: MiB / 4, slabPagesAloneMax: 1 });
-  Object.assign(limits, { sparePagesBytes: MiB / 4, spareTableEntriesMax: 4096 });
+  setLimits({ compactionBytesMin: MiB / 4, slabPagesAloneMax: 1 });
+  setLimits({ sparePagesBytes: MiB / 4, spareTableEntriesMax: 4096 });
 });
-afterEach(() => void Object.assign(limits, real));
+afterEach(() => setLimits(real));
 
 const numbers = (count: number) => Array.from({ length: count }, (_, number) => number);
 const isDoomed = (number: number) => number % 20 > 0;
@@ -232,7 +233,7 @@ describe('long values', () => {
     drain(started(machine, 'GET', key), () => {});
 
   function withLongValues(): CommandMachine {
-    Object.assign(limits, { longValuesAloneBytes: MiB });
+    setLimits({ longValuesAloneBytes: MiB });
     const machine = newMachine();
     for (const number of numbers(100)) machine.run('SET', `k${number}`, value(number));
     return machine;
@@ -286,7 +287,7 @@ it('the work of an entry is bounded, also within a leaf of long members', () => 
     most = Math.max(most, keyspace.compactionSteps - before);
   }
   expect(most).toBeGreaterThan(0);
-  expect(most).toBeLessThan(limits.compactionStepsMax + 2 * Steps.page);
+  expect(most).toBeLessThan(agreedLimits.compactionStepsMax + 2 * Steps.page);
   expectBounds(machine);
 });
 
@@ -326,15 +327,15 @@ describe('values that share their nodes', () => {
 });
 
 it('leaves half of the reserved pages for deletions, if writes have taken the holes', () => {
-  Object.assign(limits, tinyPages, { compactionStepsPerKiB: 0, compactionStepsPerMs: 100 });
+  setLimits(tinyPages, { compactionStepsPerKiB: 0, compactionStepsPerMs: 100 });
   const machine = newMachine();
   const { blocks } = stateOf(machine.machine.keyspace);
   each(machine, ['MSET'], numbers(500), (number) => [`k${number}`, text(number, 1000)]);
   each(machine, ['DEL'], numbers(250), (number) => [`k${2 * number}`]);
   each(machine, ['MSET'], numbers(130), (number) => [`n${number}`, text(number, 1000)]);
-  Object.assign(limits, { slabPagesMax: blocks.openPages + 8, reservedPages: 8 });
+  setLimits({ slabPagesMax: blocks.openPages + 8, reservedPages: 8 });
   let most = 0;
   for (; machine.machine.keyspace.workOwed; pulse(machine)) most = Math.max(most, blocks.openPages);
-  expect(limits.slabPagesMax - most).toBe(4);
+  expect(agreedLimits.slabPagesMax - most).toBe(4);
   audit(machine.machine.keyspace);
 });

@@ -1,9 +1,9 @@
 /** Compaction changes no reply, and is the same on every replica, whatever happens beside it. */
 import { afterEach, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import type { StateView } from '../../../src/statemachine/state-machine.js';
 import { howMany } from '../../harness/full.js';
+import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { tinyPages } from '../../harness/sim/tiny-pages.js';
 import { generator } from '../../raft/support.js';
 import { type CommandMachine, restored } from '../command-machine.js';
@@ -12,8 +12,8 @@ import { argsOf, specOf } from '../words.js';
 import { audit, stateOf } from './audit.js';
 import { newMachine, pulse, settle } from './machines.js';
 
-const real = { ...limits };
-afterEach(() => void Object.assign(limits, real));
+const real = currentLimits();
+afterEach(() => setLimits(real));
 
 type Random = (bound: number) => number;
 
@@ -108,15 +108,14 @@ function repliesOf(seed: number, machine: CommandMachine, beside = (_step: numbe
 const seeds = Array.from({ length: howMany(4, 200) }, (_, seed) => seed);
 
 it.each(seeds)('seed %i', (seed) => {
-  Object.assign(limits, { scriptCallStepsMax: 3000, streamedPieceBytes: 2000 });
+  setLimits({ scriptCallStepsMax: 3000, streamedPieceBytes: 2000 });
   const plain = newMachine();
   const expected = repliesOf(seed, plain);
   expect(plain.machine.keyspace.compactionSteps).toBe(0);
 
   const steps = [30, 300, 3000, 100_000][seed % 4]!;
-  Object.assign(limits, tinyPages, { compactionStepsPerEntry: steps });
-  if (seed % 8 < 4)
-    Object.assign(limits, { compactionStepsPerKiB: 20, compactionStepsPerMs: 3000 });
+  setLimits(tinyPages, { compactionStepsPerEntry: steps });
+  if (seed % 8 < 4) setLimits({ compactionStepsPerKiB: 20, compactionStepsPerMs: 3000 });
   const machine = newMachine();
   let check = () => {};
   const replies = repliesOf(seed, machine, (step) => {

@@ -1,6 +1,6 @@
 /** Keys that are never evicted: queues, streams with groups, and those under `keep-prefixes`. */
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';
 import { encodeLevel, encodeSettings } from '../../../src/statemachine/batch-format.js';
 import type { PolicyName } from '../../../src/statemachine/eviction/eviction.js';
@@ -136,7 +136,7 @@ describe.each(policies)('%s never evicts', (policy) => {
   });
 
   it('anything else while only one other key is left, and refuses writes without it', () => {
-    const kept = 3 * limits.evictionStepsMax;
+    const kept = 3 * agreedLimits.evictionStepsMax;
     const machine = machineWith({ ...settings, maxkeys: `${kept + 1}`, 'keep-prefixes': 'q' });
     for (let at = 0; at < kept; at++) machine.run('set', `q${at}`, 'x', 'ex', '5000');
     for (const key of ['a', 'b', 'c']) machine.run('set', key, 'x', 'ex', '9999');
@@ -224,7 +224,7 @@ describe('the names that clients have waited for', () => {
     waitFor(machine, 'first', 'second');
     const { names, keptKeys } = machine.machine.keyspace;
     expect(keptKeys).toBe(1);
-    const others = Array.from({ length: limits.waitedNamesMax - 1 }, (_, at) => `n${at}`);
+    const others = Array.from({ length: agreedLimits.waitedNamesMax - 1 }, (_, at) => `n${at}`);
     waitFor(machine, 'second', ...others);
     expect(names.allWaitedFor).toEqual(['second', ...others]);
     fill(machine);
@@ -238,7 +238,7 @@ describe('the names that clients have waited for', () => {
 
   it('may be any bytes, and long ones count while the key exists', () => {
     const machine = machineWith({ maxkeys: '10' });
-    const long = 'x'.repeat(limits.waitedNameBytesMax + 1);
+    const long = 'x'.repeat(agreedLimits.waitedNameBytesMax + 1);
     const strange = '12 \0\xff\n=';
     machine.run('rpush', long, 'a');
     waitFor(machine, long, strange);

@@ -1,10 +1,10 @@
 /** Rule 7: the evictions that a write causes never take its own keys. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { limits } from '../../../src/limits.js';
 import { encodePulse, encodeSettings } from '../../../src/statemachine/batch-format.js';
 import { handOutSpec } from '../../../src/statemachine/keyspace-commands.js';
 import { TransactionBuilder } from '../../../src/statemachine/transaction.js';
 import { howMany } from '../../harness/full.js';
+import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { CommandMachine, restored } from '../command-machine.js';
 import { random } from '../keyspace-helpers.js';
 import { argsOf, specOf } from '../words.js';
@@ -30,9 +30,9 @@ function full(policy: string, level = '7'): CommandMachine {
 
 /** Lets a write evict only a few keys, unless it allocates at least `pacedBytesMin`. */
 function slowly(pacedBytesMin = 1e9): void {
-  const real = { ...limits };
-  Object.assign(limits, { evictPerWriteMax: 4, pacedBytesMin });
-  onTestFinished(() => void Object.assign(limits, real));
+  const real = currentLimits();
+  setLimits({ evictPerWriteMax: 4, pacedBytesMin });
+  onTestFinished(() => setLimits(real));
 }
 
 function settle(machine: CommandMachine): void {

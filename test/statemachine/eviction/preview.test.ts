@@ -1,7 +1,8 @@
 /** The preview must list the keys that are then evicted, for every policy and limit. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { agreedLimits } from '../../../src/agreed-limits.js';
+import { inspectionLimits } from '../../../src/features/inspection/limits.js';
 import type { PolicyName, Previewed } from '../../../src/statemachine/eviction/eviction.js';
 import { hashBytes } from '../../../src/statemachine/keyspace/key-hash.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
@@ -62,7 +63,7 @@ const newNames = Array.from({ length: 1000 }, (_, at) => `n${at + 100}`).filter(
 
 function leaving(keyspace: Keyspace): PreviewedKey[] {
   return keyspace.outlook
-    .next(limits.previewKeysMax)
+    .next(inspectionLimits.previewKeysMax)
     .filter(({ leaves }) => leaves)
     .map((key) => {
       const { slot } = key;
@@ -83,13 +84,13 @@ describe.each(cases)('under %s with %s', (policy, limit) => {
       const keyspace = filled(seed, policy, limit);
       const held = limit === 'maxkeys' ? keyspace.size : keyspace.usedBytes;
       configure(keyspace, policy, limit, Math.ceil((held * tenths) / 10));
-      const rows = keyspace.outlook.next(limits.previewKeysMax);
+      const rows = keyspace.outlook.next(inspectionLimits.previewKeysMax);
       const predicted = leaving(keyspace).map(({ name }) => name);
       const evicted = listen(keyspace);
       while (keyspace.workOwed) keyspace.advance(0);
       const both = Math.min(predicted.length, evicted.length);
       expect(evicted.slice(0, both)).toEqual(predicted.slice(0, both));
-      if (rows.length < limits.previewKeysMax) expect(both).toBe(evicted.length);
+      if (rows.length < inspectionLimits.previewKeysMax) expect(both).toBe(evicted.length);
       seen += both;
     });
     fc.assert(lowered, runs);
@@ -121,7 +122,7 @@ describe('the preview', () => {
   it('changes nothing, and gives a reason for each key', () => {
     const keyspace = filled(3, 'allkeys-tlru', 'maxkeys');
     const before = snapshot(keyspace);
-    const rows = keyspace.outlook.next(limits.previewKeysMax);
+    const rows = keyspace.outlook.next(inspectionLimits.previewKeysMax);
     keyspace.outlook.queues();
     expect(Buffer.concat(snapshot(keyspace)).equals(Buffer.concat(before))).toBe(true);
     for (const { leaves, why, uses } of rows) {
@@ -143,7 +144,7 @@ describe('the preview', () => {
       [true, 'rounds-given'],
       [false, 'proven'],
     ]);
-    expect(rows[3]!.alsoStay).toBe(limits.evictionStepsMax - 3);
+    expect(rows[3]!.alsoStay).toBe(agreedLimits.evictionStepsMax - 3);
   });
 
   it('is empty if no key can be evicted', () => {

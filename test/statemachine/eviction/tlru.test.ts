@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import type { PolicyName } from '../../../src/statemachine/eviction/eviction.js';
 import { hashBytes } from '../../../src/statemachine/keyspace/key-hash.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
@@ -215,7 +215,7 @@ describe('TLRU', () => {
     keyspace.configure({ maxmemory: 0, maxkeys: 100, policy: 'allkeys-tlru' });
     expect(keyspace.size).toBe(3000);
     keyspace.advance(1);
-    expect(keyspace.size).toBe(3000 - limits.evictPerWriteMax);
+    expect(keyspace.size).toBe(3000 - agreedLimits.evictPerWriteMax);
     expect(keyspace.workOwed).toBe(true);
     while (keyspace.workOwed) keyspace.advance(keyspace.nowMs);
     expect(keyspace.size).toBe(100);

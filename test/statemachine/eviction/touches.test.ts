@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import { TgError } from '../../../src/errors.js';
-import { limits } from '../../../src/limits.js';
 import {
   decodeTouches,
   encodeTouches,
@@ -50,11 +50,11 @@ describe('TouchCollector', () => {
   it('has a limited size', () => {
     const collector = new TouchCollector();
     const keyspace = { slotLimit: 10 ** 9, wantsTouch: () => true, version: () => 1 };
-    for (let slot = 0; slot < limits.touchSlotsMax + 500; slot++) {
+    for (let slot = 0; slot < agreedLimits.touchSlotsMax + 500; slot++) {
       collector.note(keyspace, slot * 3);
     }
-    expect(collector.count).toBe(limits.touchSlotsMax);
-    expect(collector.drain(keyspace).length).toBe(limits.touchSlotsMax);
+    expect(collector.count).toBe(agreedLimits.touchSlotsMax);
+    expect(collector.drain(keyspace).length).toBe(agreedLimits.touchSlotsMax);
   });
 });
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { ABSENT, type MutableKeyspace } from '../../../src/statemachine/keyspace/keyspace-view.js';
 import {
@@ -198,14 +198,14 @@ describe('Keyspace', () => {
 
   it('hides expired keys at once, and removes a limited number per entry', () => {
     const keyspace = new Keyspace();
-    const count = limits.expirePerEntryMax * 2 + 10;
+    const count = agreedLimits.expirePerEntryMax * 2 + 10;
     keyspace.advance(999);
     for (let at = 0; at < count; at++) put(keyspace, `k${at}`, 'v', 1000);
     expect(has(keyspace, 'k5')).toBe(true);
     expect(keyspace.expiryOwed).toBe(false);
     keyspace.advance(1000);
     for (let at = 0; at < count; at++) expect(has(keyspace, `k${at}`)).toBe(false);
-    expect(keyspace.size).toBe(count - limits.expirePerEntryMax);
+    expect(keyspace.size).toBe(count - agreedLimits.expirePerEntryMax);
     expect(keyspace.expiryOwed).toBe(true);
     keyspace.advance(1000);
     keyspace.advance(1000);
@@ -215,7 +215,7 @@ describe('Keyspace', () => {
 
   it('creates a new key in place of an expired one that is not removed yet', () => {
     const keyspace = new Keyspace();
-    const count = limits.expirePerEntryMax + 10;
+    const count = agreedLimits.expirePerEntryMax + 10;
     for (let at = 0; at < count; at++) put(keyspace, `k${at}`, 'old', 1000);
     keyspace.advance(2000);
     const owed = keyspace.size;

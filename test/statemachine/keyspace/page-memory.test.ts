@@ -1,16 +1,16 @@
 /** Pages in arenas must be zeroed, never shared, and released as a whole. */
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
 import { PageMemory } from '../../../src/statemachine/keyspace/page-memory.js';
 import {
   type GranuleKeeper,
   OpenViews,
   PagedRegion,
 } from '../../../src/statemachine/keyspace/paged-region.js';
+import { machineLimits } from '../../../src/statemachine/limits.js';
 
 const perArena = 4;
-const pageBytes = limits.pageArenaBytes / perArena;
-const alone = limits.tablePagesAloneMax;
+const pageBytes = machineLimits.pageArenaBytes / perArena;
+const alone = machineLimits.tablePagesAloneMax;
 
 describe('PageMemory', () => {
   it('returns separate buffers first and then pages of arenas, which never overlap', () => {
@@ -118,8 +118,8 @@ describe('PageMemory', () => {
     views.open(other);
     views.close(other);
     for (let left = held(); left > 0; left = held()) {
-      expect(views.giveBack()).toBe(left > limits.snapshotCopiesStepBytes);
-      expect(left - held()).toBe(limits.snapshotCopiesStepBytes);
+      expect(views.giveBack()).toBe(left > machineLimits.snapshotCopiesStepBytes);
+      expect(left - held()).toBe(machineLimits.snapshotCopiesStepBytes);
     }
     expect(views.giveBack()).toBe(false);
   });

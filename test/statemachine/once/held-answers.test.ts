@@ -1,6 +1,6 @@
 /** Answers that may be the only copy of a job stay until their client has confirmed them. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import { execSpec, handOutSpec } from '../../../src/statemachine/keyspace-commands.js';
 import { openSessionSpec } from '../../../src/statemachine/once/open-session.js';
 import { TransactionBuilder } from '../../../src/statemachine/transaction.js';
@@ -117,7 +117,7 @@ describe('with three answers that fill the space', () => {
 
   it('a client that is dead delays others for a minute', () => {
     const other = machine.openSession();
-    machine.nowMs += limits.onceHeldMs - 1;
+    machine.nowMs += agreedLimits.onceHeldMs - 1;
     machine = Object.assign(restored(machine), { nowMs: machine.nowMs });
     expect(lpop(other, '1')).toMatch(/^-TRYAGAIN /);
     machine.nowMs++;
@@ -143,7 +143,7 @@ it('no session is opened for a minute if all others hold answers', () => {
   for (const session of sessions) machine.once(session, 1, 'LPOP', 'list');
   const open = argsOf('tgcache', 'session', 'secret');
   expect(machine.runArgs(openSessionSpec.opcode, open)).toMatch(/^-TRYAGAIN /);
-  machine.nowMs += limits.onceHeldMs;
+  machine.nowMs += agreedLimits.onceHeldMs;
   expect(machine.openSession()).toBe('5-secret');
   expect(pop('LPOP', 'list')).toMatch(/^-NOSESSION /);
 });

@@ -3,10 +3,11 @@
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { agreedLimits } from '../../../src/agreed-limits.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { nullSink, type ReplySink } from '../../../src/resp/reply-sink.js';
 import { execSpec } from '../../../src/statemachine/keyspace-commands.js';
+import { machineLimits } from '../../../src/statemachine/limits.js';
 import { Sessions } from '../../../src/statemachine/once/sessions.js';
 import { StateMachine, StateMachineRestorer } from '../../../src/statemachine/state-machine.js';
 import { TransactionBuilder } from '../../../src/statemachine/transaction.js';
@@ -14,7 +15,7 @@ import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 import { Draw, sampleLibrary, writeSamples } from '../write-samples.js';
 
-const { onceAnswersMax: answersMax, onceSessionsMax: sessionsMax } = limits;
+const { onceAnswersMax: answersMax, onceSessionsMax: sessionsMax } = agreedLimits;
 
 function restored(machine: CommandMachine): CommandMachine {
   const restorer = new StateMachineRestorer();
@@ -50,7 +51,7 @@ describe('a session', () => {
   it('reports that a write was applied if its answer is too long to store', () => {
     const machine = new CommandMachine();
     const session = machine.openSession();
-    const long = 'v'.repeat(limits.onceAnswerBytesMax + 1);
+    const long = 'v'.repeat(agreedLimits.onceAnswerBytesMax + 1);
     machine.run('SET', 'k', long);
     expect(machine.once(session, 1, 'GETDEL', 'k')).toHaveLength(long.length + 10);
     expect(machine.once(session, 1, 'GETDEL', 'k')).toMatch(/^-DONE /);
@@ -83,16 +84,16 @@ describe('all sessions together', () => {
   it('discard the answers of the least recently used sessions', () => {
     const sessions = new Sessions();
     const names = ['a', 'b', 'c'].map((secret) => sessions.open(secret, 0)!);
-    const answer = `+${'v'.repeat(limits.onceAnswerBytesMax - 3)}\r\n`;
+    const answer = `+${'v'.repeat(agreedLimits.onceAnswerBytesMax - 3)}\r\n`;
     const tryAt = (name: string, number: number) => {
       const known = sessions.find(argsOf(name, String(number)));
       if (known === null) sessions.keep(answer);
       return known;
     };
-    const each = Math.floor(limits.onceBytesMax / answer.length / 3);
+    const each = Math.floor(agreedLimits.onceBytesMax / answer.length / 3);
     for (const name of names) for (let at = 1; at <= each; at++) tryAt(name, at);
     const before = sessions.bytes;
-    expect(before).toBeLessThanOrEqual(limits.onceBytesMax);
+    expect(before).toBeLessThanOrEqual(agreedLimits.onceBytesMax);
     // The first session was used again, so the answers of the second one must be discarded.
     expect(tryAt(names[0]!, 1)).toBe(answer);
     for (let at = 1; sessions.bytes >= before; at++) tryAt(names[2]!, each + at);
@@ -102,7 +103,7 @@ describe('all sessions together', () => {
     expect(tryAt(names[1]!, each + 1)).toBeNull();
     // A single session discards the older half of its answers.
     for (let at = 1; at < 4 * each; at++) tryAt(names[0]!, each + at);
-    expect(sessions.bytes).toBeLessThanOrEqual(limits.onceBytesMax);
+    expect(sessions.bytes).toBeLessThanOrEqual(agreedLimits.onceBytesMax);
     expect(tryAt(names[0]!, 5 * each - 1)).toBe(answer);
   });
 });
@@ -131,14 +132,17 @@ describe('an answer', () => {
     const late = new ReplyBuffer(undefined, true);
     const sinks: ReplySink[] = [new ReplyBuffer(), late, nullSink];
     const machines = sinks.map(() => new CommandMachine());
-    const long = 'v'.repeat(limits.streamedPieceBytes + 1);
+    const long = 'v'.repeat(agreedLimits.streamedPieceBytes + 1);
     for (const [at, machine] of machines.entries()) {
       const session = machine.openSession();
       machine.run('SET', 'long', long);
-      const keys = Array.from({ length: limits.streamedPieceKeys }, (_, key) => [`k${key}`, 'v']);
+      const keys = Array.from({ length: agreedLimits.streamedPieceKeys }, (_, key) => [
+        `k${key}`,
+        'v',
+      ]);
       machine.run('MSET', ...keys.flat());
       // On one of the nodes, so many other iterations are open that this one cannot wait.
-      const walks = at === 0 ? limits.keyWalksMax : 0;
+      const walks = at === 0 ? machineLimits.keyWalksMax : 0;
       for (let walk = 0; walk < walks; walk++) machine.machine.keyspace.walkKeys(0, () => {});
       const commands = [
         ['GET', 'long'],
@@ -202,7 +206,8 @@ describe('each write', () => {
         const { changes, size, usedBytes } = machine.machine.keyspace;
         const repeated = machine.once(session, number, ...words);
         // The registers that PFDEBUG returns are too long to be kept.
-        if (first.length > limits.onceAnswerBytesMax) expect(repeated, name).toMatch(/^-DONE /);
+        if (first.length > agreedLimits.onceAnswerBytesMax)
+          expect(repeated, name).toMatch(/^-DONE /);
         else expect(repeated, name).toBe(first);
         const { keyspace } = machine.machine;
         expect([keyspace.changes, keyspace.size, keyspace.usedBytes]).toEqual([
@@ -219,7 +224,7 @@ describe('a snapshot', () => {
   it('contains the sessions of its log position, although they change while it is read', () => {
     const machine = new CommandMachine();
     const sessions = Array.from({ length: 20 }, () => machine.openSession());
-    const text = 'v'.repeat(limits.onceAnswerBytesMax / 2);
+    const text = 'v'.repeat(agreedLimits.onceAnswerBytesMax / 2);
     machine.run('SET', 'k', text);
     for (const session of sessions) {
       for (let at = 1; at < 5; at++) machine.once(session, at, 'SET', 'k', text, 'GET');

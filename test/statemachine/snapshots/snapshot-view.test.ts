@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { TgError } from '../../../src/errors.js';
-import { limits } from '../../../src/limits.js';
 import type { PolicyName } from '../../../src/statemachine/eviction/eviction.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
+import { machineLimits } from '../../../src/statemachine/limits.js';
 import { KeyspaceRestorer } from '../../../src/statemachine/snapshots/keyspace-restorer.js';
 import { howMany } from '../../harness/full.js';
 import {
@@ -51,7 +51,7 @@ describe('snapshot view', () => {
     const keyspace = lived(21, 3000);
     const next = random(9);
     const open = [];
-    for (let at = 0; at < limits.snapshotViewsMax; at++) {
+    for (let at = 0; at < machineLimits.snapshotViewsMax; at++) {
       const expected = snapshot(keyspace);
       open.push({ expected, view: keyspace.openView() });
       for (let step = 0; step < 700; step++) randomStep(keyspace, next, 4000);
@@ -66,7 +66,7 @@ describe('snapshot view', () => {
 
   it('refuses more views than the limit, and accepts new ones after one is closed', () => {
     const keyspace = lived(2, 100);
-    const views = Array.from({ length: limits.snapshotViewsMax }, () => keyspace.openView());
+    const views = Array.from({ length: machineLimits.snapshotViewsMax }, () => keyspace.openView());
     expect(() => keyspace.openView()).toThrow(TgError);
     views[2]!.close();
     views[2]!.close();

@@ -2,8 +2,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { Links } from '../../../jepsen-lite/links.js';
 import { Relay } from '../../../jepsen-lite/relay.js';
-import { limits } from '../../../src/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
 import { Prng } from '../../../src/statemachine/prng.js';
+import { transportLimits } from '../../../src/transport/limits.js';
 import { howMany } from '../../harness/full.js';
 import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import type { PlainClient } from '../../harness/processes/plain-client.js';
@@ -50,7 +51,10 @@ describe('a slow follower', () => {
     }
     client.close();
     console.log(`450 MB past a stopped follower: ${Math.round(before)} to ${Math.round(most)} MiB`);
-    const held = limits.logWindowBytesMax + limits.inflightBytesMax + limits.peerOutputBytesMax;
+    const held =
+      nodeLimits.logWindowBytesMax +
+      nodeLimits.inflightBytesMax +
+      transportLimits.peerOutputBytesMax;
     expect(most - before).toBeLessThan(held / mib + 150);
     cluster.resume(stopped);
     await cluster.equalDigest(60_000);

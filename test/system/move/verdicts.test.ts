@@ -7,7 +7,7 @@ import { createConnection, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
-import { limits } from '../../../src/limits.js';
+import { moveLimits } from '../../../src/move/limits.js';
 import { call } from '../../cmd/call.js';
 import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { RunningCommand } from './running-command.js';
@@ -212,7 +212,7 @@ it('gives up if the source never sends all keys, and keeps no files open', async
   const importer = follow(`redis://127.0.0.1:${port}`);
   expect(await importer.code).toBe(1);
   expect(importer.text).toMatch(/has failed 5 times to send all keys: .*--no-psync/);
-  expect(open).toEqual(Array(limits.importFullCopiesMax).fill(0));
+  expect(open).toEqual(Array(moveLimits.importFullCopiesMax).fill(0));
 });
 
 it('is incomplete after slots have moved, and then copies all keys again', async () => {

@@ -9,6 +9,7 @@ import { childrenOf } from '../../../jepsen-lite/child-processes.js';
 import { limits } from '../../../src/limits.js';
 import { IoProcesses } from '../../../src/net/io/io-processes.js';
 import { RemoteSocket } from '../../../src/net/io/remote-socket.js';
+import { netLimits } from '../../../src/net/limits.js';
 import { RespListener } from '../../../src/server/resp/resp-listener.js';
 import { freePorts } from '../../../src/testing/ports.js';
 import { waitFor } from '../../harness/processes/clusters.js';
@@ -257,7 +258,7 @@ describe('an I/O process that ends', () => {
   });
 
   it('no longer reads is ended when too much waits for it', async () => {
-    const bound = limits as { ioOutputBytesMax: number };
+    const bound = netLimits as { ioOutputBytesMax: number };
     vi.spyOn(bound, 'ioOutputBytesMax', 'get').mockReturnValue(1_000_000);
     await start(1);
     const client = await subscriber();
@@ -274,7 +275,7 @@ describe('an I/O process that ends', () => {
   it('because it hangs is replaced, and the others are not', async () => {
     await start(2);
     const clients = [await subscriber(), await subscriber()];
-    const bound = vi.spyOn(limits as { ioSilenceMsMax: number }, 'ioSilenceMsMax', 'get');
+    const bound = vi.spyOn(netLimits as { ioSilenceMsMax: number }, 'ioSilenceMsMax', 'get');
     bound.mockReturnValue(5000);
     const [hanging, other] = pids() as [number, number];
     process.kill(hanging, 'SIGSTOP');
@@ -287,7 +288,7 @@ describe('an I/O process that ends', () => {
   });
 
   it('because it hangs at its start does not keep the node from serving clients', async () => {
-    vi.spyOn(limits as { ioSilenceMsMax: number }, 'ioSilenceMsMax', 'get').mockReturnValue(0);
+    vi.spyOn(netLimits as { ioSilenceMsMax: number }, 'ioSilenceMsMax', 'get').mockReturnValue(0);
     const { warned, ping } = await startProgram("process.on('message', () => {})");
     expect(warned[0]).toMatch('it did not respond');
     expect(await ping()).toBe('PONG');
@@ -296,7 +297,7 @@ describe('an I/O process that ends', () => {
   it('again and again is not replaced, and the node serves clients itself', async () => {
     const { warned, ping } = await startProgram('process.exit(7)');
     await waitFor('the last attempt', () =>
-      warned.length === limits.ioProcessEndsMax ? true : null,
+      warned.length === netLimits.ioProcessEndsMax ? true : null,
     );
     expect(warned.at(-1)).toMatch(/exit code 7.* not replaced.* 0 of 1 io-processes are left/);
     expect(await ping()).toBe('PONG');

@@ -1,11 +1,12 @@
 /** Runs one command for a command line. The answer preserves the reply types of Redis. */
-import { limits } from '../../../limits.js';
+
 import { wordJson } from '../../../move/json/utf8-text.js';
 import type { Reply } from '../../../resp/reply.js';
 import type { Word } from '../../../resp/words.js';
 import { throwIfError } from '../ask.js';
 import { type Exchange, sendText } from '../exchange.js';
 import { HttpError } from '../http-error.js';
+import { httpLimits } from '../limits.js';
 import type { Route } from '../route.js';
 import type { CommandReply } from '../shapes/command.js';
 import { bodyOf, commandFrom } from './commands.js';
@@ -68,7 +69,7 @@ async function runCommand(exchange: Exchange): Promise<void> {
   const ms = Math.round((server.clock.monotonicMs() - begunMs) * 100) / 100;
   const { replyBytes: bytes, saidStatus } = caller;
   const figures = `"bytes":${bytes},"ms":${ms}`;
-  const isShort = bytes <= limits.commandReplyBytesMax;
+  const isShort = bytes <= httpLimits.commandReplyBytesMax;
   const json = saidStatus
     ? JSON.stringify({ status: String(reply) })
     : isShort && (await wholeJson(exchange, reply));

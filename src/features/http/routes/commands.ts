@@ -9,6 +9,7 @@ import { commandOf, commandOfAll, type Word } from '../../../resp/words.js';
 import { throwIfError } from '../ask.js';
 import { type Exchange, sendText } from '../exchange.js';
 import { busy, HttpError } from '../http-error.js';
+import { httpLimits } from '../limits.js';
 import { decodePart } from '../percent.js';
 import { base64JsonOf, jsonOf } from '../reply-json.js';
 import type { Body, Method, Route, Schema } from '../route.js';
@@ -83,8 +84,8 @@ export async function bodyOf(exchange: Exchange): Promise<unknown> {
 async function commandsOf(exchange: Exchange): Promise<readonly Args[]> {
   const body = await bodyOf(exchange);
   if (!Array.isArray(body)) throw new HttpError(400, 'ERR the body must be an array of commands');
-  if (body.length > limits.httpCommandsMax) {
-    throw new HttpError(413, `ERR more than ${limits.httpCommandsMax} commands at once`);
+  if (body.length > httpLimits.httpCommandsMax) {
+    throw new HttpError(413, `ERR more than ${httpLimits.httpCommandsMax} commands at once`);
   }
   return body.map((each) => commandFrom(each));
 }

@@ -19,6 +19,7 @@ import { fullName } from '../../../statemachine/command-spec.js';
 import { ABSENT, type StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
 import type { KeyScan, KeyScanScheduler, KeyVisitor } from '../key-scans/key-scans.js';
 import { keyOf } from '../key-scans/key-stats.js';
+import { inspectionLimits } from '../limits.js';
 import { changeKeys, commandOf, type JobAction, type SeenKey, type Worker } from './key-changes.js';
 
 /** Maximum pause of a job after a change. */
@@ -184,7 +185,7 @@ export class Job {
       await this.change(found, false);
       found = [];
       bytes = 0;
-      if (this.open.length > limits.jobKeysOpenMax) await this.changeOpen();
+      if (this.open.length > inspectionLimits.jobKeysOpenMax) await this.changeOpen();
     }
   }
 

@@ -2,7 +2,7 @@
  * The jobs of this node: those in progress and the last ones that ended. They are kept only in
  * memory, so they end with the node.
  */
-import { limits } from '../../../limits.js';
+import { inspectionLimits } from '../limits.js';
 import { Job, type JobOrder, type JobParts } from './job.js';
 import type { Worker } from './key-changes.js';
 
@@ -31,12 +31,14 @@ export class Jobs {
   constructor(private readonly parts: JobParts & { readonly nodeId: string }) {}
 
   get isFull(): boolean {
-    return this.jobs.filter(({ hasEnded }) => !hasEnded).length >= limits.jobsMax;
+    return this.jobs.filter(({ hasEnded }) => !hasEnded).length >= inspectionLimits.jobsMax;
   }
 
   /** The client of the worker belongs to the job and is closed with it. */
   begin(order: JobOrder, worker: Worker): JobReport {
-    const ended = this.jobs.filter(({ hasEnded }) => hasEnded).slice(-limits.jobsEndedMax);
+    const ended = this.jobs
+      .filter(({ hasEnded }) => hasEnded)
+      .slice(-inspectionLimits.jobsEndedMax);
     // The id contains the time, so that it differs from the ids before a restart.
     const id = `${this.parts.nodeId}-${this.parts.clock.wallMs().toString(36)}${this.begun++}`;
     const job = new Job(id, order, worker, this.parts);

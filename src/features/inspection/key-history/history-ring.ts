@@ -4,7 +4,7 @@
  * takes little memory: what all changes of a log entry have in common is stored once.
  */
 import { assert } from '../../../errors.js';
-import { limits } from '../../../limits.js';
+import { inspectionLimits } from '../limits.js';
 
 /** A change to record. One object is reused for all changes. */
 export interface RecordedEvent {
@@ -89,7 +89,7 @@ export class HistoryRing {
     if (this.count < this.capacity) return true;
     const entry = this.changes[(this.count & this.mask) * wordsPerChange + Word.entry]!;
     const oldestMs = this.entries[(entry & this.mask) * 2 + 1]!;
-    if (nowMs - oldestMs >= limits.keyHistorySpanMs) return true;
+    if (nowMs - oldestMs >= inspectionLimits.keyHistorySpanMs) return true;
     this.beganMs = nowMs;
     return false;
   }

@@ -21,6 +21,7 @@ import type {
 } from '../../../statemachine/keyspace/key-listener.js';
 import { specByName } from '../../../statemachine/keyspace-commands.js';
 import type { WaitingClients } from '../../waiting/waiting-clients.js';
+import { inspectionLimits } from '../limits.js';
 import { HistoryRing, type RecordedEvent } from './history-ring.js';
 
 /** `deleted` includes keys that were renamed or flushed, `expired` those that were evicted. */
@@ -102,9 +103,9 @@ function tailOf(bytes: Uint8Array, start: number, end: number): number {
 
 export class KeyHistory implements KeyListener {
   private readonly rings: Readonly<Record<ChangeKind, HistoryRing>> = {
-    deleted: new HistoryRing(limits.keyHistoryChangesMax),
-    expired: new HistoryRing(limits.keyHistoryChangesMax),
-    changed: new HistoryRing(limits.keyHistoryChangesMax),
+    deleted: new HistoryRing(inspectionLimits.keyHistoryChangesMax),
+    expired: new HistoryRing(inspectionLimits.keyHistoryChangesMax),
+    changed: new HistoryRing(inspectionLimits.keyHistoryChangesMax),
   };
   /** Changes of whole databases, the newest first. */
   private databaseChanges: readonly DatabaseChange[] = [];
@@ -186,7 +187,7 @@ export class KeyHistory implements KeyListener {
     const node = this.nodes.numberOf(nodeId);
     const ofRing = (ring: HistoryRing): readonly ChangeSender[] =>
       ring
-        .ofNodeAfter(node, after, limits.keyHistorySendersMax)
+        .ofNodeAfter(node, after, inspectionLimits.keyHistorySendersMax)
         .map(({ index, place, hash, sender }) => [index, place, hash, nodeId, sender]);
     return {
       deleted: ofRing(this.rings.deleted),
@@ -298,8 +299,8 @@ export class KeyHistory implements KeyListener {
     this.note(event, true);
     const databases = event === 'flushall' ? [] : [database, other];
     const all = [{ ...this.shown(this.newest), databases }, ...this.databaseChanges];
-    const dropped = all[limits.keyHistoryFlushesMax];
-    this.databaseChanges = all.slice(0, limits.keyHistoryFlushesMax);
+    const dropped = all[inspectionLimits.keyHistoryFlushesMax];
+    this.databaseChanges = all.slice(0, inspectionLimits.keyHistoryFlushesMax);
     if (dropped === undefined) return;
     this.rings.deleted.missedUntil(dropped.timeMs);
   }

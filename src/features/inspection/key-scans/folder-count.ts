@@ -4,9 +4,10 @@
  * when the limit is reached, those with the fewest keys are discarded. The counts of large folders
  * then remain nearly correct, and a second scan counts the folders that are shown exactly.
  */
-import { limits } from '../../../limits.js';
+
 import { hashBytes, rehash } from '../../../statemachine/keyspace/key-hash.js';
 import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import { inspectionLimits } from '../limits.js';
 
 interface Folder {
   readonly name: Uint8Array;
@@ -85,7 +86,7 @@ export class FolderCount {
   }
 
   private insert(place: number, hash: number, name: Uint8Array): Folder {
-    if (this.folders.size >= limits.foldersCountedMax) this.forgetSmall();
+    if (this.folders.size >= inspectionLimits.foldersCountedMax) this.forgetSmall();
     const folder = { name: new Uint8Array(name), keys: 0, bytes: 0 };
     this.folders.set(place, folder);
     this.names.add(hash);
@@ -95,7 +96,7 @@ export class FolderCount {
   /** Discards the smaller half of the folders. */
   private forgetSmall(): void {
     this.isRough = true;
-    const most = limits.foldersCountedMax / 2;
+    const most = inspectionLimits.foldersCountedMax / 2;
     const least = this.keysOfLargest(most);
     for (const [place, { keys }] of this.folders) {
       if (this.folders.size <= most) return;
@@ -113,7 +114,7 @@ export class FolderCount {
 
   /** The folders with the most keys. */
   private get shown(): readonly Folder[] {
-    const most = limits.foldersShownMax;
+    const most = inspectionLimits.foldersShownMax;
     const least = this.keysOfLargest(most);
     const larger: Folder[] = [];
     const equal: Folder[] = [];

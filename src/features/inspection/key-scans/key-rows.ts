@@ -1,5 +1,5 @@
 /** Describes keys in lists. */
-import { limits } from '../../../limits.js';
+
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
 import { typeOfValue } from '../../../statemachine/commands/value-types.js';
@@ -7,6 +7,7 @@ import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.
 import type { Exchange } from '../../http/exchange.js';
 import type { NamedRow } from '../../http/long-json.js';
 import type { KeyRow } from '../../http/shapes/keys.js';
+import { inspectionLimits } from '../limits.js';
 import { keyOf } from './key-stats.js';
 
 /** Describes keys as far as the user may see them. */
@@ -25,7 +26,7 @@ export class KeyRows {
 
   /** Whether the names are so long that the list must end here. */
   get isFull(): boolean {
-    return this.nameBytes >= limits.httpPageNameBytesMax;
+    return this.nameBytes >= inspectionLimits.httpPageNameBytesMax;
   }
 
   add(keyspace: StreamedView, slot: number): void {

@@ -14,6 +14,7 @@ import type { CommandTable } from '../../../server/command-table.js';
 import { globMatchesRange } from '../../../statemachine/bytes/glob.js';
 import { typeNamed } from '../../../statemachine/commands/value-types.js';
 import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import { inspectionLimits } from '../limits.js';
 
 /** Selects the keys to visit. */
 export interface KeyScanFilter {
@@ -110,7 +111,7 @@ export class KeyScanScheduler {
 
   /** Whether the maximum number of scans is reached. */
   get isFull(): boolean {
-    return this.waiting.length >= limits.keyScansMax;
+    return this.waiting.length >= inspectionLimits.keyScansMax;
   }
 
   /**

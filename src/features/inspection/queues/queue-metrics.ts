@@ -3,7 +3,7 @@
  * have series of their own. One series without labels has the sum of all others, and of those whose
  * names the user may not read.
  */
-import { limits } from '../../../limits.js';
+
 import type { Exchange } from '../../http/exchange.js';
 import {
   counter,
@@ -13,6 +13,7 @@ import {
   ofState,
   type Sample,
 } from '../../http/metric.js';
+import { inspectionLimits } from '../limits.js';
 import type { GroupRow, QueueRow, QueueState } from '../shapes/queues.js';
 import { labelOf } from './queue-names.js';
 import {
@@ -136,7 +137,7 @@ export async function queueMetrics(exchange: Exchange<QueueParts>): Promise<Metr
   const { server } = exchange;
   const { queueWatch } = exchange.parts;
   const report = queueWatch.mayHaveQueues
-    ? await reportQueues(exchange, limits.queueSeriesMax)
+    ? await reportQueues(exchange, inspectionLimits.queueSeriesMax)
     : noQueues;
   // The sum of the other queues would fall when one is forgotten, so there is no such series.
   const returned = ofQueues(report, (row) => row.returned);

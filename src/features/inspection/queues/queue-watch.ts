@@ -4,6 +4,7 @@
  * trends too. Each periodic check does a bounded part of the work, and none is done without queues.
  */
 
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Group } from '../../../group/group.js';
 import { limits } from '../../../limits.js';
 import type { Clock } from '../../../ports.js';
@@ -15,6 +16,7 @@ import type { EventClass, KeyListener } from '../../../statemachine/keyspace/key
 import { ABSENT, Kept, type StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
 import { isKeptIn, isTree } from '../../../statemachine/keyspace/trees/collection.js';
 import { startsWith } from '../../../statemachine/links/homes.js';
+import { inspectionLimits } from '../limits.js';
 import { Backlog } from './backlog.js';
 
 export interface WatchedGroup {
@@ -93,7 +95,7 @@ export class QueueWatch implements KeyListener {
 
   /** True if there may be more queues or groups than are measured. */
   get isFull(): boolean {
-    const { watchedQueuesMax, watchedGroupsMax } = limits;
+    const { watchedQueuesMax, watchedGroupsMax } = inspectionLimits;
     return this.queues.size >= watchedQueuesMax || this.groupCount >= watchedGroupsMax;
   }
 
@@ -116,7 +118,8 @@ export class QueueWatch implements KeyListener {
     let queue = this.queues.get(`${db} ${key}`);
     if (queue === undefined) {
       const isRefused =
-        this.queues.size >= limits.watchedQueuesMax || key.length > limits.waitedNameBytesMax;
+        this.queues.size >= inspectionLimits.watchedQueuesMax ||
+        key.length > agreedLimits.waitedNameBytesMax;
       if (isRefused) return undefined;
       queue = {
         ...{ db, key, type: null, backlog: new Backlog(nowMs), hasTtl: false, isCopy: false },
@@ -136,7 +139,7 @@ export class QueueWatch implements KeyListener {
       this.round = this.measureAll();
       this.nextRoundMs = nowMs + roundMs;
     }
-    for (let left: number = limits.queueMeasureItems; left > 0 && this.round !== null; ) {
+    for (let left: number = inspectionLimits.queueMeasureItems; left > 0 && this.round !== null; ) {
       const cost = this.round.next().value;
       if (cost === undefined) this.round = null;
       else left -= cost;
@@ -148,8 +151,8 @@ export class QueueWatch implements KeyListener {
     const keyspace = this.parts.group.keyspace();
     if (keyspace.keptKeys === 0) return;
     if (this.slot >= keyspace.slotLimit) this.slot = 0;
-    const end = Math.min(keyspace.slotLimit, this.slot + limits.queueSearchSlots);
-    for (let left: number = limits.queueMeasureItems; left > 0 && this.slot < end; ) {
+    const end = Math.min(keyspace.slotLimit, this.slot + inspectionLimits.queueSearchSlots);
+    for (let left: number = inspectionLimits.queueMeasureItems; left > 0 && this.slot < end; ) {
       const slot = this.slot++;
       if (!isQueue(keyspace, slot)) continue;
       const start = keyspace.keyStart(slot);
@@ -171,7 +174,7 @@ export class QueueWatch implements KeyListener {
         yield 1;
       }
       // Keys for single replies come and go, and must leave space for others.
-      const isCrowded = 2 * this.queues.size > limits.watchedQueuesMax;
+      const isCrowded = 2 * this.queues.size > inspectionLimits.watchedQueuesMax;
       const isOver = isCrowded || this.parts.clock.monotonicMs() >= queue.keepUntilMs;
       if (!exists && isOver && queue.groups === null) this.queues.delete(name);
     }
@@ -214,7 +217,7 @@ export class QueueWatch implements KeyListener {
     const { groups } = queue;
     const missing = new Set(groups.keys());
     // At the limit, only as many are read as are known, however many the stream has.
-    let left = groups.size + limits.watchedGroupsMax - this.groupCount;
+    let left = groups.size + inspectionLimits.watchedGroupsMax - this.groupCount;
     for (let after: string | null = null; left > 0; ) {
       const found = this.find(queue);
       const progress = found?.type.progress?.(this.parts.group.keyspace(), found.slot);
@@ -240,7 +243,7 @@ export class QueueWatch implements KeyListener {
     const { name, lag, pending, lastId, hasUndelivered } = progress;
     let group = groups.get(name);
     if (group === undefined) {
-      if (this.groupCount >= limits.watchedGroupsMax) return;
+      if (this.groupCount >= inspectionLimits.watchedGroupsMax) return;
       this.groupCount++;
       group = { progress, backlog: new Backlog(nowMs) };
       groups.set(name, group);
@@ -254,7 +257,7 @@ export class QueueWatch implements KeyListener {
   // KeyListener
 
   event(kind: EventClass, name: string, bytes: Uint8Array, start: number, end: number, db: number) {
-    if ((kind !== 'l' && kind !== 'z') || end - start > limits.waitedNameBytesMax) return;
+    if ((kind !== 'l' && kind !== 'z') || end - start > agreedLimits.waitedNameBytesMax) return;
     if (this.queues.size === 0 && !this.isHandingOut) return;
     const isRemoval = removal.test(name);
     if (!isRemoval && !this.isHandingOut) return;
@@ -291,7 +294,7 @@ export class QueueWatch implements KeyListener {
 function isQueue(keyspace: StreamedView, slot: number): boolean {
   const kept = keyspace.kept(slot);
   if (kept === Kept.no || !keyspace.isLive(slot) || !isTree(keyspace.typeOf(slot))) return false;
-  if (keyspace.keyLength(slot) > limits.waitedNameBytesMax) return false;
+  if (keyspace.keyLength(slot) > agreedLimits.waitedNameBytesMax) return false;
   if (kept === Kept.waitedFor) return typeOfValue(keyspace, slot).isQueue === true;
   return isKeptIn(keyspace.valueBuffer(slot), keyspace.valueStart(slot));
 }

@@ -1,5 +1,5 @@
 /** Lists the keys that clients use most, with the estimates of all nodes added. */
-import { limits } from '../../../limits.js';
+
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { collect } from '../../http/all-nodes.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
@@ -7,6 +7,7 @@ import { encodePart } from '../../http/percent.js';
 import { countParameter, type Route } from '../../http/route.js';
 import { conditionFailed, databaseParameter, select } from '../../http/routes/keys.js';
 import { type BusiestKeys, busiestKeys, type UseRates } from '../key-uses.js';
+import { inspectionLimits } from '../limits.js';
 import type { BusiestKeyPage } from '../shapes/busiest-keys.js';
 
 const countDefault = 100;
@@ -84,7 +85,7 @@ export const busiestKeyRoutes: readonly Route[] = [
     access: 'user',
     rights: ['type'],
     parameters: [
-      countParameter('keys', limits.keyUsesReportedMax, countDefault),
+      countParameter('keys', inspectionLimits.keyUsesReportedMax, countDefault),
       databaseParameter,
     ],
     answers: {

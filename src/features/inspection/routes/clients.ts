@@ -8,6 +8,7 @@ import { type Exchange, sendJson, sendNoContent } from '../../http/exchange.js';
 import { HttpError } from '../../http/http-error.js';
 import { countParameter, type Route } from '../../http/route.js';
 import { type BusiestClients, ClientGroups } from '../busiest-clients.js';
+import { inspectionLimits } from '../limits.js';
 import { encodeName, QueueRights } from '../queues/queue-names.js';
 import type { ClientPage, ClientRow } from '../shapes/clients.js';
 
@@ -99,7 +100,7 @@ export const clientRoutes: readonly Route[] = [
     access: 'user',
     rights: ['client|list'],
     parameters: [
-      countParameter('clients', limits.clientsShownMax, countDefault),
+      countParameter('clients', inspectionLimits.clientsShownMax, countDefault),
       {
         name: 'match',
         type: 'string',

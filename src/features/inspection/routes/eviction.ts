@@ -1,6 +1,5 @@
 /** Shows which keys would be evicted next, and why. */
 
-import { limits } from '../../../limits.js';
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
 import type { Server } from '../../../server/server.js';
@@ -11,6 +10,7 @@ import type { Route } from '../../http/route.js';
 import type { ChangeTimes } from '../change-times.js';
 import type { KeyScanScheduler } from '../key-scans/key-scans.js';
 import { keyOf } from '../key-scans/key-stats.js';
+import { inspectionLimits } from '../limits.js';
 import type { MetricHistory as History } from '../metric-history.js';
 import { type MetricColumn, rowMs } from '../metric-history.js';
 import type { EvictedJobs } from '../queues/evicted-jobs.js';
@@ -89,7 +89,7 @@ function rowsOf(
     const end = start + keyspace.keyLength(slot);
     if (database !== null && db !== database) continue;
     if (!readable.has(keyspace.keyBuffer(slot), start, end)) continue;
-    if (nameBytes >= limits.httpPageNameBytesMax) break;
+    if (nameBytes >= inspectionLimits.httpPageNameBytesMax) break;
     nameBytes += end - start;
     const fields = {
       db,
@@ -153,7 +153,7 @@ export const evictionRoutes: readonly Route<Parts>[] = [
       {
         name: 'count',
         type: 'integer',
-        most: limits.previewKeysMax,
+        most: inspectionLimits.previewKeysMax,
         about: 'The number of keys to inspect, up to 100. The default is 20.',
       },
     ],

@@ -17,6 +17,7 @@ import { type Exchange, sendJson } from '../../http/exchange.js';
 import { busy, HttpError } from '../../http/http-error.js';
 import { checkRight } from '../../http/request-checks.js';
 import { countParameter, type Route } from '../../http/route.js';
+import { inspectionLimits } from '../limits.js';
 import {
   CommandSearch,
   isTime,
@@ -59,8 +60,8 @@ function patternIn({ query }: Exchange, kind: Kind | null): Buffer | null {
   if (kind !== null && kind !== 'commands') {
     throw new HttpError(400, `match searches for keys, and ${kind} have none`);
   }
-  if (pattern.length <= limits.logPatternBytesMax) return pattern;
-  throw new HttpError(400, `match can have at most ${limits.logPatternBytesMax} bytes`);
+  if (pattern.length <= inspectionLimits.logPatternBytesMax) return pattern;
+  throw new HttpError(400, `match can have at most ${inspectionLimits.logPatternBytesMax} bytes`);
 }
 
 function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {

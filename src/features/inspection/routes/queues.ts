@@ -1,8 +1,8 @@
 /** Lists the queues with their consumer groups, those that need attention first. */
 
-import { limits } from '../../../limits.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
 import { countParameter, type Route } from '../../http/route.js';
+import { inspectionLimits } from '../limits.js';
 import { pointMs } from '../queues/backlog.js';
 import type { QueueParts } from '../queues/queue-report.js';
 import { countInState, reportQueues } from '../queues/queue-report.js';
@@ -37,7 +37,9 @@ export const queueRoutes: readonly Route<QueueParts>[] = [
       'and its trend, their workers, and whether they are stuck.',
     access: 'user',
     rights: ['type'],
-    parameters: [countParameter('queues, and of groups', limits.queuesShownMax, countDefault)],
+    parameters: [
+      countParameter('queues, and of groups', inspectionLimits.queuesShownMax, countDefault),
+    ],
     answers: {
       200:
         'The queues, those in the worst state first. `hidden` counts those that the user may ' +

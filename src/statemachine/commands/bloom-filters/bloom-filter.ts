@@ -4,7 +4,7 @@
  * layer. Blocks of zeros are never stored, so a new layer takes no time. They count towards
  * maxmemory all the same, so a filter has its whole charge from the start, as in Redis.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import { Collection } from '../../keyspace/trees/collection.js';
 import { chargeOf } from '../../keyspace/trees/item-tree.js';
@@ -172,8 +172,8 @@ export class BloomFilter extends Collection implements Shape {
 
   /** Returns true if a command with this many items has looked at so many bits that it must end. */
   isExhausted(items: number): boolean {
-    const allowed = limits.bloomProbesBase + items * limits.bloomProbesPerItem;
-    return this.probes > Math.min(allowed, limits.bloomProbesMax);
+    const allowed = agreedLimits.bloomProbesBase + items * agreedLimits.bloomProbesPerItem;
+    return this.probes > Math.min(allowed, agreedLimits.bloomProbesMax);
   }
 
   /** The work since the filter was opened, in the steps that scripts count. */

@@ -1,5 +1,5 @@
 /** Filters in payloads of DUMP and RESTORE, with the fields that RedisBloom saves. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { Crc64 } from '../../bytes/crc64.js';
 import type { MutableTrees, StreamedView } from '../../keyspace/keyspace-view.js';
@@ -65,8 +65,8 @@ function readShape(payload: DumpReader, readBits: (fields: ModuleReader) => numb
   const options = version >= Version.options ? fields.unsigned() : 0;
   const expansion = version >= Version.expansion ? fields.unsigned() : formerExpansion;
   const layers: Layer[] = [];
-  let bytesLeft: number = limits.bloomBytesMax;
-  while (layers.length < Math.min(count, limits.bloomLayersMax)) {
+  let bytesLeft: number = agreedLimits.bloomBytesMax;
+  while (layers.length < Math.min(count, agreedLimits.bloomLayersMax)) {
     const [capacity, errorRate] = [fields.unsigned(), fields.double()];
     const [hashes, bitsPerMember] = [fields.unsigned(), fields.double()];
     const [bytes, power] = [fields.unsigned() / 8, fields.unsigned()];

@@ -1,5 +1,5 @@
 /** What the commands for filters share: how they are described, and how they change a filter. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { fullText, largerThanMemory } from '../../apply-write.js';
@@ -12,7 +12,7 @@ export const notFound = 'ERR not found';
 export const tooManyProbes =
   'ERR the command looks at too many bits of this filter: send fewer items at once';
 const tooLarge =
-  `ERR a Bloom filter has at most ${limits.bloomBytesMax / 2 ** 20} MB: ` +
+  `ERR a Bloom filter has at most ${agreedLimits.bloomBytesMax / 2 ** 20} MB: ` +
   'choose a smaller capacity or a higher error rate, or divide the items among several keys';
 
 export const wrongCount = (name: string) => `ERR wrong number of arguments for '${name}' command`;
@@ -23,7 +23,7 @@ export const describedWrite = {
   flags: ['denyoom'],
   // Each bit of a member may be the first one of its block.
   unpackedGrowth: (_context: ReadContext, args: Args) =>
-    Math.min(limits.bloomBytesMax, args.count * limits.bloomHashesMax * blockBytes) /
+    Math.min(agreedLimits.bloomBytesMax, args.count * agreedLimits.bloomHashesMax * blockBytes) /
       args.byteLength +
     1,
 } as const;
@@ -71,7 +71,7 @@ export function growthRefusal(
   layers: readonly Layer[],
 ): string | null {
   const bytes = layers.reduce((sum, layer) => sum + layer.bytes, sumOf(filter, 'bytes'));
-  if (bytes > limits.bloomBytesMax) return tooLarge;
+  if (bytes > agreedLimits.bloomBytesMax) return tooLarge;
   const { maxmemory, keptBytes, policy } = keyspace;
   const more = layers.reduce((sum, layer) => sum + chargeOfLayer(layer), 0);
   if (maxmemory === 0 || more === 0) return null;

@@ -1,12 +1,12 @@
 /** Replies with the bits of a filter, in pieces, as they were at the time of the command. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import { bulkHeader, lineEnd, sendStreamed } from '../streamed-replies.js';
 import { type BloomFilter, blockBytes, numberAt, numberBytes } from './bloom-filter.js';
 
-const blocksAtOnce = Math.floor(limits.streamedPieceBytes / blockBytes);
+const blocksAtOnce = Math.floor(agreedLimits.streamedPieceBytes / blockBytes);
 
 export class HeldBits {
   readonly held: HeldTree;
@@ -57,5 +57,5 @@ export function replyPieces(
     },
     close: () => held.close(),
   };
-  sendStreamed(streamed, length > limits.streamedPieceBytes, reply);
+  sendStreamed(streamed, length > agreedLimits.streamedPieceBytes, reply);
 }

@@ -3,7 +3,7 @@
  * a larger one with half its error rate follows. The sizes are those of Redis, and only exact
  * operations compute them, so that they are equal on all nodes.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { log } from '../../lua/elementary.js';
 
 /** The options of a filter, with the numbers that they have in payloads. */
@@ -78,7 +78,8 @@ export function newShape(
 /** Returns the layer that follows the last one, or null if there can be none. */
 export function nextLayer({ options, expansion, layers }: Shape): Layer | null {
   const { capacity, errorRate } = layers.at(-1)!;
-  if (expansion === 0 || errorRate / 2 === 0 || layers.length >= limits.bloomLayersMax) return null;
+  if (expansion === 0 || errorRate / 2 === 0 || layers.length >= agreedLimits.bloomLayersMax)
+    return null;
   return newLayer(capacity * expansion, errorRate / 2, options);
 }
 
@@ -95,7 +96,7 @@ export function isSound(shape: Shape, members: number): boolean {
   return (
     isKnown &&
     isWithin(expansion, 0, 2 ** 32 - 1) &&
-    isWithin(layers.length, 1, limits.bloomLayersMax) &&
+    isWithin(layers.length, 1, agreedLimits.bloomLayersMax) &&
     layers.every(isSoundLayer) &&
     Number.isSafeInteger(sumOf(shape, 'capacity')) &&
     Number.isSafeInteger(members) &&
@@ -110,7 +111,7 @@ function isSoundLayer(layer: Layer): boolean {
     members >= 0 &&
     errorRate > 0 &&
     errorRate < 1 &&
-    isWithin(hashes, 1, limits.bloomHashesMax) &&
+    isWithin(hashes, 1, agreedLimits.bloomHashesMax) &&
     hashes === hashesFor(bitsPerMember) &&
     bytes >= 1 &&
     isWithin(power, 0, 63) &&
@@ -177,7 +178,7 @@ export function shapeIn({ buffer, byteOffset, length }: Uint8Array): Shape | nul
   if (length < headBytes) return null;
   const view = new DataView(buffer, byteOffset, length);
   const count = view.getUint32(8, true);
-  if (count > limits.bloomLayersMax || length < headerBytes(count)) return null;
+  if (count > agreedLimits.bloomLayersMax || length < headerBytes(count)) return null;
   const layers = Array.from({ length: count }, (_, nth) => layerAt(view, headerBytes(nth)));
   const shape = { options: view.getUint32(12, true), expansion: view.getUint32(16, true), layers };
   return isSound(shape, wideAt(view, 0)) ? shape : null;

@@ -1,5 +1,5 @@
 /** Finds the members of a sorted set within an area, in steps, and replies with them. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import { CapacityError, capacityText, collectStep } from '../../capacity-error.js';
@@ -94,7 +94,7 @@ export class GeoSearch {
   }
 
   private add(bytes: Uint8Array, { start, end, score }: MemberItem, distance: number): void {
-    const most = limits.foundPositionsMax;
+    const most = agreedLimits.foundPositionsMax;
     if (this.members.count === most) {
       throw new CapacityError(capacityText(`a search finds at most ${most} positions`));
     }
@@ -141,7 +141,11 @@ export class FoundMembers implements StreamedReply {
       reply.array(this.search.order.length);
       return this.search.order.length === 0;
     }
-    for (let left: number = limits.streamedPieceBytes; this.sent < order.length; this.sent++) {
+    for (
+      let left: number = agreedLimits.streamedPieceBytes;
+      this.sent < order.length;
+      this.sent++
+    ) {
       if (left <= 0) return false;
       const index = order[this.sent]!;
       this.replyMember(index, reply);

@@ -1,5 +1,5 @@
 /** The area of GEOSEARCH with BYPOLYGON. As in Valkey, its edges are straight lines on a map. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import { atan2 } from '../../lua/elementary.js';
 import { integerAt } from '../spec-helpers.js';
@@ -15,7 +15,7 @@ export function verticesAt(args: Args, index: number): readonly Position[] | str
   if (count < 3 || index + 2 * count >= args.count) {
     return 'ERR GEOSEARCH BYPOLYGON must have at least 3 vertices';
   }
-  const most = limits.polygonVerticesMax;
+  const most = agreedLimits.polygonVerticesMax;
   if (count > most) return `ERR a polygon has at most ${most} vertices`;
   const vertices: Position[] = [];
   for (let nth = 0; nth < count; nth++) {

@@ -1,6 +1,5 @@
 /** The arguments that the commands for the expiry of fields have in common. */
 
-import { limits } from '../../../limits.js';
 import { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -8,6 +7,7 @@ import type { ApplyContext, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { HashItems } from '../../keyspace/trees/hash-items.js';
 import { DEADLINE_MAX_MS } from '../../keyspace/trees/member-deadlines.js';
+import { machineLimits } from '../../limits.js';
 import { type ExpireUnit, inSeconds, isAbsolute } from '../expire-time.js';
 import { ofType } from '../key-access.js';
 import { levelIf, newerLevel } from '../newer-options.js';
@@ -112,7 +112,7 @@ export function longestValue(context: ReadContext, args: Args, first: number): n
   const slot = context.peek(args, 1);
   if (slot === ABSENT || keyspace.typeOf(slot) !== hashCode) return 0;
   // Shorter values need no preparation (preparation.ts).
-  if (keyspace.valueSize(slot) < limits.preparedBytesMin) return 0;
+  if (keyspace.valueSize(slot) < machineLimits.preparedBytesMin) return 0;
   const hash = keyspace.collection(HashItems);
   keyspace.openTree(slot, hash);
   let longest = 0;

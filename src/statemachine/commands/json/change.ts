@@ -2,7 +2,7 @@
  * The change of one document by one command. If the command may still be refused after it has
  * begun, it changes a draft: a copy that shares its nodes with the document, and is dropped then.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { largerThanMemory } from '../../apply-write.js';
 import type { ApplyContext } from '../../command-spec.js';
 import { chargeFor } from '../../keyspace/keyspace-state.js';
@@ -75,7 +75,7 @@ export class Change {
 
   private refusalFor(charge: number): string | null {
     if (charge <= this.chargeBefore) return null;
-    if (charge > limits.jsonBytesMax) return tooLarge;
+    if (charge > agreedLimits.jsonBytesMax) return tooLarge;
     const { context, args } = this.call;
     const { maxmemory } = context.keyspace;
     const fits = maxmemory === 0 || chargeFor(args.length(this.options.key), charge) <= maxmemory;

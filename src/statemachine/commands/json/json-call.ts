@@ -2,7 +2,7 @@
  * What all commands for documents share. A command finds its whole answer before it writes any of
  * it, so a Refusal from any depth becomes its only reply.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -67,7 +67,7 @@ export function answering<Context extends ReadContext>(
   command: (call: Call<Context>) => Answer,
 ) {
   return (context: Context, args: Args, reply: ReplySink): void => {
-    const call = new Call(context, args, limits[limit]);
+    const call = new Call(context, args, agreedLimits[limit]);
     let answer: Answer;
     try {
       answer = command(call);
@@ -99,8 +99,8 @@ export class Call<Context extends ReadContext = ReadContext> {
   path(index: number): Path {
     const { args } = this;
     if (index >= args.count) return legacyRoot;
-    if (args.length(index) > limits.jsonPathBytesMax) {
-      throw new Refusal(`ERR a path has at most ${limits.jsonPathBytesMax} bytes`);
+    if (args.length(index) > agreedLimits.jsonPathBytesMax) {
+      throw new Refusal(`ERR a path has at most ${agreedLimits.jsonPathBytesMax} bytes`);
     }
     this.work.add(args.length(index));
     return new Path(args.text(index));

@@ -1,6 +1,6 @@
 /** The commands that change numbers, booleans, strings and arrays in documents. */
 
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Int64 } from '../../bytes/numbers.js';
 import { pow } from '../../lua/elementary.js';
 import { ByteBuffer } from './byte-buffer.js';
@@ -216,7 +216,7 @@ function inserting(
   let depth = 0;
   for (let at = first; at < call.args.count; at++) {
     const value = call.value(at);
-    if (values.length + value.length > limits.jsonBytesMax) throw new Refusal(tooLarge);
+    if (values.length + value.length > agreedLimits.jsonBytesMax) throw new Refusal(tooLarge);
     values.add(value);
     depth = Math.max(depth, depthOf(value, 0));
   }

@@ -1,5 +1,5 @@
 /** The commands that set and delete values of any kind: JSON.SET, MSET, MERGE and DEL. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { largerThanMemory } from '../../apply-write.js';
 import { syntaxError } from '../spec-helpers.js';
 import { Change, type WriteCall } from './change.js';
@@ -19,7 +19,7 @@ const SIMPLE_PATCH_BYTES = 4096;
 const PATCH_BYTES_PER_STEP = 8;
 
 export function checkDepth(levels: number): void {
-  if (levels > limits.jsonDepthMax) throw new Refusal(tooDeep);
+  if (levels > agreedLimits.jsonDepthMax) throw new Refusal(tooDeep);
 }
 
 const deepest = (places: readonly Place[]) =>

@@ -1,5 +1,5 @@
 /** Writes the values of a document as JSON, with the numbers and escapes that Redis writes. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { stringBytesMax } from '../spec-helpers.js';
 import type { ByteBuffer } from './byte-buffer.js';
 import { contentOf, endOf, isStub, kindOf, numberAt, Tag } from './packed.js';
@@ -99,7 +99,7 @@ export class TextWriter {
         if (isStub(tag)) yield* this.write(place);
         else this.packed(bytes, place.at);
       }
-      if (place !== null && this.out.length < limits.streamedPieceBytes) continue;
+      if (place !== null && this.out.length < agreedLimits.streamedPieceBytes) continue;
       this.checkLength();
       yield;
     }

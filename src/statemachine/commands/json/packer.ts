@@ -1,5 +1,5 @@
 /** Builds a packed value (packed.ts) from its parts, in the order in which they are in JSON. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { copyBytes } from '../../bytes/byte-ranges.js';
 import { hashBytes } from '../../keyspace/key-hash.js';
 import { textOfBytes } from '../../scripts/lua-reply.js';
@@ -15,7 +15,7 @@ import {
 } from './packed.js';
 import { Refusal } from './work.js';
 
-const [levels, megabytes] = [limits.jsonDepthMax, limits.jsonBytesMax / 2 ** 20];
+const [levels, megabytes] = [agreedLimits.jsonDepthMax, agreedLimits.jsonBytesMax / 2 ** 20];
 export const tooDeep = `ERR recursion limit exceeded: a document has at most ${levels} levels`;
 export const tooLarge = `ERR a document takes at most ${megabytes} MB: split it into several keys`;
 
@@ -32,14 +32,16 @@ export class Packer {
    * several times that length as garbage.
    */
   begin(sourceBytes: number): this {
-    this.out.clear().reserve(Math.min(sourceBytes + (sourceBytes >>> 4), limits.jsonBytesMax));
+    this.out
+      .clear()
+      .reserve(Math.min(sourceBytes + (sourceBytes >>> 4), agreedLimits.jsonBytesMax));
     this.depth = 0;
     return this;
   }
 
   /** Begins an array or object. Returns the position to pass to close(). */
   open(): number {
-    if (++this.depth > limits.jsonDepthMax) throw new Refusal(tooDeep);
+    if (++this.depth > agreedLimits.jsonDepthMax) throw new Refusal(tooDeep);
     const { out } = this;
     out.reserve(HEAD_BYTES_MAX);
     out.length += HEAD_BYTES_MAX;
@@ -49,7 +51,7 @@ export class Packer {
   /** Call after each entry of an array or object. */
   checkSize(more = 0): void {
     const heads = HEAD_BYTES_MAX * this.depth;
-    if (this.out.length + more - heads > limits.jsonBytesMax) throw new Refusal(tooLarge);
+    if (this.out.length + more - heads > agreedLimits.jsonBytesMax) throw new Refusal(tooLarge);
   }
 
   close(at: number, tag: number, entries: number): void {

@@ -2,7 +2,7 @@
  * Parses the JSONPath of Redis, which is older than RFC 9535 and differs from it. A path that does
  * not begin with `$` is a legacy path: its commands reply with one value instead of all.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { latin1Bytes } from '../../batch-format.js';
 import { ByteBuffer } from './byte-buffer.js';
 import { addDouble, addInteger, addStringHead, Tag } from './packed.js';
@@ -179,8 +179,8 @@ class PathParser {
   }
 
   private filter(): Filter {
-    if (++this.depth > limits.jsonFilterDepthMax) {
-      throw new Refusal(`ERR a filter has at most ${limits.jsonFilterDepthMax} levels`);
+    if (++this.depth > agreedLimits.jsonFilterDepthMax) {
+      throw new Refusal(`ERR a filter has at most ${agreedLimits.jsonFilterDepthMax} levels`);
     }
     const alternatives: Filter[] = [];
     do {

@@ -2,7 +2,7 @@
  * Parses the regular expressions of filters, whose syntax is that of Rust. Classes and cases are
  * fixed here, because the tables of Unicode differ between the versions of Node.js.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { pointAt, pointBytes } from './utf8.js';
 import { Refusal } from './work.js';
 
@@ -115,8 +115,8 @@ class RegexParser {
   }
 
   private deeper(): void {
-    if (++this.depth <= limits.jsonFilterDepthMax) return;
-    throw unsupported(`more than ${limits.jsonFilterDepthMax} levels`);
+    if (++this.depth <= agreedLimits.jsonFilterDepthMax) return;
+    throw unsupported(`more than ${agreedLimits.jsonFilterDepthMax} levels`);
   }
 
   private choice(): Pattern {

@@ -2,7 +2,7 @@
  * Searches a string for a regular expression. All ways through the expression are followed side by
  * side (Thompson's construction), so each character takes at most one step for each instruction.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import {
   type Boundary,
   type CharacterClass,
@@ -66,7 +66,7 @@ export class Regex {
 
   /** Returns null if the syntax is wrong. @throws Refusal if it is too long or not supported. */
   static compile(source: Uint8Array, work: Work): Regex | null {
-    if (source.length > limits.jsonRegexSizeMax) throw tooLong();
+    if (source.length > agreedLimits.jsonRegexSizeMax) throw tooLong();
     work.add(200 + 16 * source.length);
     const pattern = parseRegex(source);
     const regex = pattern === null ? null : new Regex(pattern);
@@ -85,7 +85,7 @@ export class Regex {
 
   /** Adds the instructions of a pattern that continues at `next`, and returns the first one. */
   private add(pattern: Pattern, next: number): number {
-    if (++this.size > limits.jsonRegexSizeMax) throw tooLong();
+    if (++this.size > agreedLimits.jsonRegexSizeMax) throw tooLong();
     if (pattern.is === 'class') return this.instruction(pattern, next);
     if (pattern.is === 'boundary') return this.instruction(pattern.boundary, next);
     if (pattern.is !== 'repeat') {
@@ -140,6 +140,6 @@ export class Regex {
 }
 
 function tooLong(): Refusal {
-  const most = limits.jsonRegexSizeMax;
+  const most = agreedLimits.jsonRegexSizeMax;
   return new Refusal(`ERR a regular expression has at most ${most} parts, with its repetitions`);
 }

@@ -2,7 +2,7 @@
  * Replies with values of a document as JSON. A long text is made in pieces, from a copy of their
  * pages as they were at the time of the command.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
@@ -94,8 +94,8 @@ function* send(parts: Uint8Array[], frame: Frame = plain, sink: () => ReplySink)
   sink().raw(bulkHeader(framed.length));
   sink().raw(framed.head);
   for (let part = parts.shift(); part !== undefined; part = parts.shift()) {
-    for (let at = 0; at < part.length; at += limits.streamedPieceBytes) {
-      sink().raw(framed.add(part.subarray(at, at + limits.streamedPieceBytes)));
+    for (let at = 0; at < part.length; at += agreedLimits.streamedPieceBytes) {
+      sink().raw(framed.add(part.subarray(at, at + agreedLimits.streamedPieceBytes)));
       yield;
     }
   }
@@ -172,7 +172,7 @@ class TextReply implements StreamedReply {
     while (held.exists()) {
       const piece = new ByteBuffer();
       const ends: number[] = [];
-      for (; piece.length < limits.streamedPieceBytes && held.exists(); held.next()) {
+      for (; piece.length < agreedLimits.streamedPieceBytes && held.exists(); held.next()) {
         held.read();
         piece.add(held.bytes, held.start, held.end);
         ends.push(piece.length);

@@ -2,7 +2,7 @@
  * LPOS, which searches an element in a list from one of its ends. A long search is done in pieces,
  * while others are served.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -68,7 +68,7 @@ export function lpos(context: ReadContext, args: Args, reply: ReplySink): void {
   const held = context.keyspace.holdTree(tree, compared, isReversed);
   const element = new Uint8Array(args.view(2));
   const search = new ElementSearch(held, element, wanted, isReversed ? count - 1 : 0);
-  sendStreamed(search, tree.charge > limits.streamedPieceBytes, reply);
+  sendStreamed(search, tree.charge > agreedLimits.streamedPieceBytes, reply);
 }
 
 /** Approximate memory of a waiting reply in addition to the data that it holds. */
@@ -109,7 +109,7 @@ class ElementSearch implements StreamedReply {
       if (wanted.count !== null) reply.array(found.length);
       else if (found.length === 0) reply.nil();
     }
-    const end = Math.min(found.length, this.sent + limits.streamedPieceBytes / stepBytes);
+    const end = Math.min(found.length, this.sent + agreedLimits.streamedPieceBytes / stepBytes);
     while (this.sent < end) reply.integer(found[this.sent++]!);
     return end === found.length;
   }
@@ -118,7 +118,7 @@ class ElementSearch implements StreamedReply {
   private search(): boolean {
     const { held, found } = this;
     const step = this.wanted.rank < 0 ? -1 : 1;
-    for (let left: number = limits.streamedPieceBytes; left > 0; ) {
+    for (let left: number = agreedLimits.streamedPieceBytes; left > 0; ) {
       if (found.length === this.most || !held.exists()) return true;
       held.read();
       left -= stepBytes;

@@ -1,5 +1,5 @@
 /** Replies of SINTER, SUNION, SDIFF and SINTERCARD for large sets, which are created in steps. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
@@ -39,7 +39,7 @@ export class MergedMembers implements StreamedReply {
       this.merge.close();
       reply.set(members.count);
     }
-    this.sent = members.reply(this.sent, limits.streamedPieceBytes, reply);
+    this.sent = members.reply(this.sent, agreedLimits.streamedPieceBytes, reply);
     return this.sent === members.count;
   }
 

@@ -2,7 +2,7 @@
  * The members of a result with their scores. They arrive in the order of their hashes, are sorted,
  * and then returned or stored.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import { collectStep } from '../../capacity-error.js';
@@ -119,7 +119,11 @@ export class MergedScores implements StreamedReply {
       if (hasScores) reply.pairs(result.count);
       else reply.array(result.count);
     }
-    for (let left: number = limits.streamedPieceBytes; this.sent < result.count; this.sent++) {
+    for (
+      let left: number = agreedLimits.streamedPieceBytes;
+      this.sent < result.count;
+      this.sent++
+    ) {
       if (left <= 0) return false;
       result.visit(this.sent, (bytes, start, end, score) => {
         left -= memberBytes + end - start;

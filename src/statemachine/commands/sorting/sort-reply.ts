@@ -1,5 +1,5 @@
 /** The result of SORT, which is created in steps and sent in pieces. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
@@ -105,7 +105,7 @@ export class Sorting {
         values.push(found && new ByteRange(found.bytes, found.start, found.end));
         bytes += elementBytes + (found === null ? 0 : found.end - found.start);
       });
-      if (bytes > limits.sortedBytesMax) return tooLarge;
+      if (bytes > agreedLimits.sortedBytesMax) return tooLarge;
     }
     this.found = values;
     return null;
@@ -150,7 +150,11 @@ export class SortReply implements StreamedReply {
       this.isSorted = true;
       reply.array(sorting.length);
     }
-    for (let left: number = limits.streamedPieceBytes; this.sent < sorting.length; this.sent++) {
+    for (
+      let left: number = agreedLimits.streamedPieceBytes;
+      this.sent < sorting.length;
+      this.sent++
+    ) {
       if (left <= 0) return false;
       sorting.visit(this.sent, (found) => {
         if (found === null) return reply.nil();

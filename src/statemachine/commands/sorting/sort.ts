@@ -1,5 +1,5 @@
 /** SORT and SORT_RO, for lists, sets and other values with members. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type {
@@ -47,7 +47,7 @@ function openMembers(
   }
   const { count, tree } = members.collection;
   const copied = options.isSorted ? count : limited(options, count).count;
-  if ((tree.charge / count) * copied <= limits.sortedBytesMax) return members;
+  if ((tree.charge / count) * copied <= agreedLimits.sortedBytesMax) return members;
   reply.error(tooLarge);
   return undefined;
 }
@@ -83,7 +83,7 @@ function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortO
         `${lookUpsMax}: use SORT, or fewer elements with LIMIT`,
     );
   }
-  const isLong = members.collection.tree.charge > limits.streamedPieceBytes;
+  const isLong = members.collection.tree.charge > agreedLimits.streamedPieceBytes;
   const isFixed = context.scripts.isRunning && levelOfRead(context) >= redis8Level;
   const used = isFixed ? withFixedOrder(options, members) : options;
   sendStreamed(new SortReply(new Sorting(context, args, used, members)), isLong, reply);
@@ -109,7 +109,7 @@ function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void
         const bytes = found?.bytes.slice(found.start, found.end) ?? noBytes;
         result.insert(nth, bytes, 0, bytes.length);
       });
-      if (result.tree.charge <= limits.sortedBytesMax) continue;
+      if (result.tree.charge <= agreedLimits.sortedBytesMax) continue;
       context.keyspace.dropTree(handleOf(result));
       return reply.error(tooLarge);
     }

@@ -2,7 +2,7 @@
  * Reads the members of a value and sorts them for SORT, in steps: each yield is a point at which
  * others can be served.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
@@ -17,8 +17,8 @@ import { type Compare, sortInSteps } from './stepwise-sort.js';
 const notNumbers = "ERR One or more scores can't be converted into double";
 export const tooLarge =
   `ERR the elements to sort, or the values that GET names, take more than ` +
-  `${limits.sortedBytesMax / 2 ** 20} MB: use LIMIT, with BY and a pattern without * for the ` +
-  'elements as they are';
+  `${agreedLimits.sortedBytesMax / 2 ** 20} MB: use LIMIT, with BY and a pattern without * ` +
+  'for the elements as they are';
 /** Memory for the order of an element, while two runs are merged. */
 const orderBytes = 8;
 /** Bytes that take as long to read as finding the next element does. */
@@ -63,15 +63,15 @@ export class SortedElements {
   /** Returns an error text if an element cannot be weighed, or if the weights take too much. */
   private *read(): Generator<void, string | null> {
     const { held, strings, elements } = this;
-    for (let left: number = limits.streamedPieceBytes; held.exists(); held.next()) {
+    for (let left: number = agreedLimits.streamedPieceBytes; held.exists(); held.next()) {
       held.read();
       strings.locate(0, held.bytes, held.start, held.end);
       elements.add(held.bytes, strings.start, strings.end);
       if (!this.weigh(elements.count - 1)) return notNumbers;
-      if (this.byteLength > limits.sortedBytesMax) return tooLarge;
+      if (this.byteLength > agreedLimits.sortedBytesMax) return tooLarge;
       left -= stepBytes + strings.end - strings.start;
       if (left > 0) continue;
-      left = limits.streamedPieceBytes;
+      left = agreedLimits.streamedPieceBytes;
       yield;
     }
     return null;

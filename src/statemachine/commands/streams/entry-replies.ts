@@ -2,7 +2,7 @@
  * Replies with entries of a stream. Long replies are sent in pieces and show the entries as they
  * were at the time of the command.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
@@ -39,7 +39,7 @@ export function replyEntries(
   const entries = new RangeReply(hold(), counted, range, stream.count);
   const { tree } = stream;
   const bytes = (tree.charge / tree.size) * Math.min(blocks.count, range.most ?? blocks.count);
-  sendStreamed(entries, bytes > limits.streamedPieceBytes, reply);
+  sendStreamed(entries, bytes > agreedLimits.streamedPieceBytes, reply);
 }
 
 /** With CLAIM, XREADGROUP adds how long an entry was idle, and how often it was delivered. */
@@ -66,7 +66,11 @@ export function replyPicked(
     const first = blocks[0] ?? 0;
     tree.seekAt(from + first);
     const held = keyspace.holdTree(tree, blocks.length === 0 ? 0 : blocks.at(-1)! - first + 1);
-    sendStreamed(new PickedReply(held, entries, first), bytes > limits.streamedPieceBytes, reply);
+    sendStreamed(
+      new PickedReply(held, entries, first),
+      bytes > agreedLimits.streamedPieceBytes,
+      reply,
+    );
   }
 }
 
@@ -95,12 +99,12 @@ abstract class EntriesReply extends SteppedReply {
     reply!.text(textOfId(entry.id));
     reply!.array(strings.length / 2);
     const length = entry.end - entry.start;
-    if (length > limits.streamedPieceBytes) return yield* this.writeLong(strings);
+    if (length > agreedLimits.streamedPieceBytes) return yield* this.writeLong(strings);
     for (let each = 0; each < strings.length; each += 2) {
       reply!.bulk(held.bytes, held.start + strings[each]!, held.start + strings[each + 1]!);
     }
     this.written += entryOverheadBytes + length;
-    if (this.written < limits.streamedPieceBytes) return;
+    if (this.written < agreedLimits.streamedPieceBytes) return;
     this.written = 0;
     yield;
     held.read();
@@ -109,7 +113,7 @@ abstract class EntriesReply extends SteppedReply {
   /** Writes strings of which at least one may be long, in pieces. */
   private *writeLong(strings: readonly number[]): Generator<undefined> {
     const { held } = this;
-    let left: number = limits.streamedPieceBytes;
+    let left: number = agreedLimits.streamedPieceBytes;
     for (let each = 0; each < strings.length; each += 2) {
       const [from, end] = [strings[each]!, strings[each + 1]!];
       this.reply!.raw(bulkHeader(end - from));
@@ -119,7 +123,7 @@ abstract class EntriesReply extends SteppedReply {
         left -= to - at;
         at = to;
         if (left > 0) continue;
-        left = limits.streamedPieceBytes;
+        left = agreedLimits.streamedPieceBytes;
         yield;
         // The keyspace may have changed since, and the block is then in another place.
         held.read();
@@ -168,7 +172,7 @@ class RangeReply extends EntriesReply {
         ? entriesIn(bytes, start)
         : this.wanted(new StreamBlock(bytes, start)).length;
       counted.next();
-      if (nth % limits.streamedPieceKeys === 0) yield;
+      if (nth % agreedLimits.streamedPieceKeys === 0) yield;
     }
     return found;
   }

@@ -1,4 +1,5 @@
 /** How far the consumer groups of a stream are, for nodes that watch their queues. */
+import { agreedLimits } from '../../../agreed-limits.js';
 import { limits } from '../../../limits.js';
 import { latin1Bytes, latin1Text } from '../../batch-format.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
@@ -18,19 +19,21 @@ export function progressOf(keyspace: StreamedView, stream: StreamItems): StreamP
     groupCount: groups.count,
     groupsAfter(name, most) {
       const after = name === null ? null : latin1Bytes(name);
-      return groups.after(after, most, limits.waitedNameBytesMax).map((group): GroupProgress => {
-        const lag = lagOf(stream, firstId, group);
-        return {
-          name: latin1Text(group.name),
-          lastId: group.lastId,
-          // A client may have set a wrong number of read entries.
-          lag: lag === null || lag < 0n ? null : Math.min(Number(lag), stream.count),
-          hasUndelivered: newestId > group.lastId,
-          pending: group.pending,
-          consumers: group.consumers,
-          seenMs: group.consumers > limits.watchedConsumersMax ? null : groups.lastSeenMs(group),
-        };
-      });
+      return groups
+        .after(after, most, agreedLimits.waitedNameBytesMax)
+        .map((group): GroupProgress => {
+          const lag = lagOf(stream, firstId, group);
+          return {
+            name: latin1Text(group.name),
+            lastId: group.lastId,
+            // A client may have set a wrong number of read entries.
+            lag: lag === null || lag < 0n ? null : Math.min(Number(lag), stream.count),
+            hasUndelivered: newestId > group.lastId,
+            pending: group.pending,
+            consumers: group.consumers,
+            seenMs: group.consumers > limits.watchedConsumersMax ? null : groups.lastSeenMs(group),
+          };
+        });
     },
   };
 }

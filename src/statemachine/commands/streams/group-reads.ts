@@ -1,6 +1,6 @@
 /** XPENDING and XINFO, which describe streams and their consumer groups. */
 
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { KeySpec, ReadContext, ReadSpec } from '../../command-spec.js';
@@ -135,7 +135,7 @@ function replyPending(
  * Returns the number of entries after which the reply is streamed. It must be the same in all
  * releases, because sessions store no streamed replies.
  */
-const checkedAtOnce = () => Math.ceil(limits.streamedPieceKeys / pieceEntries) * pieceEntries;
+const checkedAtOnce = () => Math.ceil(agreedLimits.streamedPieceKeys / pieceEntries) * pieceEntries;
 
 /** The names of consumers by their numbers. */
 type Names = ReadonlyMap<number, Uint8Array>;
@@ -195,7 +195,7 @@ class PendingReply extends SteppedReply {
       work += (left - held.left) / skippedPerWritten + (isFound ? 1 : 0);
       if (isFound && !run()) return;
       if (isFound) held.next();
-      if (work < limits.streamedPieceKeys) continue;
+      if (work < agreedLimits.streamedPieceKeys) continue;
       work = 0;
       yield;
     }

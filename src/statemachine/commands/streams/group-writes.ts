@@ -1,5 +1,5 @@
 /** XGROUP, XACK and XACKDEL. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { capacityText } from '../../capacity-error.js';
@@ -74,7 +74,7 @@ function create(context: ApplyContext, args: Args, reply: ReplySink): void {
       reply.error('BUSYGROUP Consumer Group name already exists');
       return null;
     }
-    const most = limits.streamNumberMax;
+    const most = agreedLimits.streamNumberMax;
     if (context.level >= capacityLevel && stream.groups.next > most) {
       reply.error(capacityText(`at most ${most} groups are ever created in one stream`));
       return null;

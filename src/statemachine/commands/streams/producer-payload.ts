@@ -1,5 +1,5 @@
 /** What a stream remembers of its producers, at the end of a payload of Redis 8.6 and later. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { latin1Text } from '../../batch-format.js';
 import { HALF_BITS, HALF_MAX } from '../../keyspace/trees/stream-ids.js';
 import {
@@ -46,7 +46,7 @@ export function readProducers(payload: DumpReader, producers: StreamProducers): 
       const [time, sequence] = [payload.wide(), payload.wide()];
       repeatedBytes += producer.length;
       if (name === null || time === null || sequence === null) return false;
-      if (repeatedBytes > limits.producerRepeatsMax * payload.byteLength) return false;
+      if (repeatedBytes > agreedLimits.producerRepeatsMax * payload.byteLength) return false;
       producers.add({ producer, name, id: (time << HALF_BITS) | sequence }, messagesMax);
     }
   }

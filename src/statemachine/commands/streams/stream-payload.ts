@@ -4,7 +4,7 @@
  * The facts about the stream follow, and then the consumer groups.
  */
 
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { latin1Bytes, latin1Text } from '../../batch-format.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -339,7 +339,7 @@ function readGroup(
     Math.min(Math.max(0, Math.floor((timeMs ?? 0) - wallAheadMs)), 2 ** 48 - 1);
   const pending: PendingByName = new Map();
   const pendingCount = payload.length();
-  if (pendingCount > limits.restoredPendingMax) return false;
+  if (pendingCount > agreedLimits.restoredPendingMax) return false;
   for (let left = pendingCount; left !== 0; left--) {
     const id = left < 0 ? null : payload.take(idBytes);
     const deliveredMs = storedMs(payload.time());

@@ -1,6 +1,6 @@
 /** The commands SETBIT, GETBIT, BITCOUNT, BITPOS and BITOP. */
 
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -140,7 +140,7 @@ function replyLookedUp(
     return look(part, Math.max(0, bits.first - before), last, before);
   };
   const late = new LookedUp(context.keyspace.holdValue(slot), from, end, readPart, otherwise);
-  sendStreamed(late, end - from > limits.streamedPieceBytes, reply);
+  sendStreamed(late, end - from > agreedLimits.streamedPieceBytes, reply);
 }
 
 /** Parses start, end and unit from argument 3 on, each of which may be missing. */

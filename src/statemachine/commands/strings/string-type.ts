@@ -1,6 +1,7 @@
 /** The type of strings, with its encodings in Redis and its format in DUMP and RESTORE. */
+
+import { agreedLimits } from '../../../agreed-limits.js';
 import { firstLevel } from '../../../levels.js';
-import { limits } from '../../../limits.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { KeyspaceView, StreamedView } from '../../keyspace/keyspace-view.js';
@@ -38,7 +39,7 @@ function encodingOf(keyspace: KeyspaceView, slot: number): 'int' | 'embstr' | 'r
 }
 
 function dump(keyspace: StreamedView, slot: number, reply: ReplySink): void {
-  if (keyspace.valueLength(slot) > limits.streamedPieceBytes) {
+  if (keyspace.valueLength(slot) > agreedLimits.streamedPieceBytes) {
     return sendStreamed(new DumpReply(keyspace.holdValue(slot)), true, reply);
   }
   const payload = dumpString(copyValue(keyspace, slot));
@@ -69,7 +70,7 @@ class DumpReply extends ReplyOfValue {
       reply.raw(bulkHeader(payload.length));
       reply.raw(payload.head);
     }
-    const end = Math.min(value.length, this.at + limits.streamedPieceBytes);
+    const end = Math.min(value.length, this.at + agreedLimits.streamedPieceBytes);
     reply.raw(payload.add(value.view(this.at, end)));
     this.at = end;
     if (end < value.length) return false;

@@ -3,7 +3,7 @@
  * pages as evacuated, visits all keys and their trees to move what it finds there, and then
  * releases the pages that are empty.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../header.js';
 import type { KeyspaceState } from '../keyspace-state.js';
 import { Field } from '../record-table.js';
@@ -40,7 +40,7 @@ export class BlockCompaction {
   }
 
   private get worthwhileBytes(): number {
-    return Math.max(limits.compactionBytesMin, this.state.blocks.liveBytes * holeShare);
+    return Math.max(agreedLimits.compactionBytesMin, this.state.blocks.liveBytes * holeShare);
   }
 
   get isOwed(): boolean {

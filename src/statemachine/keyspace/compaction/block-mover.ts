@@ -1,5 +1,5 @@
 /** Moves blocks out of evacuated pages: those of keys, and the nodes and long items of trees. */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { SIZE_CLASSES } from '../header.js';
 import { type BlockStore, PAGE_SHIFT, PageMeta } from '../slab.js';
 import { LONG_HEAD_BYTES, type Nodes } from '../trees/nodes.js';
@@ -33,7 +33,9 @@ export class BlockMover {
 
   /** Half of the reserve stays for what cannot be refused, such as the list of deleted values. */
   private get pagesLeft(): number {
-    return limits.slabPagesMax - Math.ceil(limits.reservedPages / 2) - this.blocks.openPages;
+    return (
+      agreedLimits.slabPagesMax - Math.ceil(agreedLimits.reservedPages / 2) - this.blocks.openPages
+    );
   }
 
   /** Moves a block of which `length` bytes are used, and returns its new address. */

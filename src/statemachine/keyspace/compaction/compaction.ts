@@ -2,7 +2,7 @@
  * Lets the memory of the keyspace follow its contents (README.md). Each entry does a bounded part
  * of the work, which depends only on the state and the entry, so all replicas do the same.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { Num } from '../header.js';
 import type { KeyspaceState } from '../keyspace-state.js';
 import { BlockCompaction } from './block-compaction.js';
@@ -41,10 +41,10 @@ export class Compaction {
     if (!this.isOwed) return 0;
     const { nums } = this.state.header;
     const earned =
-      limits.compactionStepsPerEntry +
-      passedMs * limits.compactionStepsPerMs +
-      (entryBytes / 1024) * limits.compactionStepsPerKiB;
-    const steps = Math.min(nums[Num.compactionSteps]! + earned, limits.compactionStepsMax);
+      agreedLimits.compactionStepsPerEntry +
+      passedMs * agreedLimits.compactionStepsPerMs +
+      (entryBytes / 1024) * agreedLimits.compactionStepsPerKiB;
+    const steps = Math.min(nums[Num.compactionSteps]! + earned, agreedLimits.compactionStepsMax);
     this.budget.left = steps;
     this.work();
     // Debts are kept, but no savings: the next entry is not to take longer for them.

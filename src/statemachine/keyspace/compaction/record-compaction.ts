@@ -2,7 +2,7 @@
  * Shrinks the table of records. A pass empties the list of free slots and then visits each page: a
  * sparse one is packed, and the free slots of the others are listed again.
  */
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { Int, Num } from '../header.js';
 import type { KeyspaceState } from '../keyspace-state.js';
 import { RECORD_BYTES } from '../record-pages.js';
@@ -34,7 +34,7 @@ export class RecordCompaction {
     const { nums } = this;
     if (nums[Num.packingPage] !== 0) return true;
     const least = Math.max(
-      limits.compactionBytesMin / RECORD_BYTES,
+      agreedLimits.compactionBytesMin / RECORD_BYTES,
       this.ints[Int.size]! * freeShare,
     );
     return this.keyless - nums[Num.settledRecords]! > least;

@@ -18,7 +18,7 @@
  * place of a time its number in the order of the releases.
  */
 
-import { limits } from '../../../limits.js';
+import { agreedLimits } from '../../../agreed-limits.js';
 import { latin1Bytes } from '../../batch-format.js';
 import { viewOf } from '../../bytes/byte-ranges.js';
 import type { DropNodes, ItemTree } from './item-tree.js';
@@ -301,7 +301,7 @@ export class StreamGroups {
   private numberForConsumer(group: Group): number {
     for (;;) {
       const number = group.nextConsumer;
-      group.nextConsumer = number >= limits.streamNumberMax ? 1 : number + 1;
+      group.nextConsumer = number >= agreedLimits.streamNumberMax ? 1 : number + 1;
       if (!this.seek(writeLength(this.item, this.beginPart(group, Part.name), number)))
         return number;
     }

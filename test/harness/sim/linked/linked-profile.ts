@@ -1,4 +1,5 @@
 /** Derives from a seed what is decided before the run: clusters, links, limits and faults. */
+import { linkLimits } from '../../../../src/features/links/limits.js';
 import { limits } from '../../../../src/limits.js';
 import { consistencies, stream } from '../profile.js';
 
@@ -78,14 +79,14 @@ export function linkedProfileOf(seed: number, reads = consistencies): LinkedProf
       // Each start of a node would allocate memory for a long history.
       keyHistoryChangesMax: 16,
       linkSegmentBytes: pick(200, 2000, 20_000),
-      linkSegmentsInMemory: pick(1, 4, limits.linkSegmentsInMemory),
+      linkSegmentsInMemory: pick(1, 4, linkLimits.linkSegmentsInMemory),
       linkLogBytesMax: pick(4000, 1_000_000),
       linkMembersMax: pick(2, limits.linkMembersMax),
-      linkBatchKeysMax: pick(1, 10, limits.linkBatchKeysMax),
+      linkBatchKeysMax: pick(1, 10, linkLimits.linkBatchKeysMax),
       linkBatchBytesMax: pick(500, limits.linkBatchBytesMax),
       linkSmallValueBytes: pick(50, 300),
       linkBatchesInFlight: pick(1, 4),
-      linkWholeBytesPerMs: pick(1, limits.linkWholeBytesPerMs),
+      linkWholeBytesPerMs: pick(1, linkLimits.linkWholeBytesPerMs),
       keyScanSlotsBetweenChecks: pick(1, limits.keyScanSlotsBetweenChecks),
       logTailBytes: pick(0, 2000),
       logWindowBytesMax: pick(2000, 200_000),

@@ -3,7 +3,7 @@
  * read while faults strike, and finally everything is healed. Then all clusters must have the same
  * keys, with everything that a home has acknowledged.
  */
-import { limits } from '../../../../src/limits.js';
+import { linkLimits } from '../../../../src/features/links/limits.js';
 import { SimFailure } from '../failure.js';
 import { forbidRealTime } from '../guard.js';
 import { stream, useLimits } from '../profile.js';
@@ -159,7 +159,7 @@ class LinkedSimulation {
   /** With tiny bounds a link sends only one change in each round trip. */
   private msToSend(changes: number): number {
     const roundTripMs = 2 * Math.max(...this.profile.delaysMs.flat());
-    return (changes * roundTripMs) / (limits.linkBatchKeysMax * limits.linkBatchesInFlight);
+    return (changes * roundTripMs) / (linkLimits.linkBatchKeysMax * linkLimits.linkBatchesInFlight);
   }
 
   /** All clusters must come to the same keys. */

@@ -3,6 +3,8 @@
  * crash, stop, pause and are cut off. JobQueues has the clients, and says what must hold.
  */
 import type { Disturbance } from '../../../../jepsen-lite/job-history.js';
+import { agreedLimits } from '../../../../src/agreed-limits.js';
+import { waitingLimits } from '../../../../src/features/waiting/limits.js';
 import { limits } from '../../../../src/limits.js';
 import { SimFailure } from '../failure.js';
 import { forbidRealTime } from '../guard.js';
@@ -68,9 +70,9 @@ export function queueProfileOf(seed: number, reads = consistencies): QueueProfil
       limits: {
         ...{ keyHistoryChangesMax: 16, logTailBytes: pick(0, 2000) },
         waitMsMax: pick(150, limits.waitMsMax),
-        endedWaitMsMax: pick(100, limits.endedWaitMsMax),
-        onceBytesMax: pick(1, 500, limits.onceBytesMax),
-        onceHeldBytesMax: pick(200, 1000, limits.onceHeldBytesMax),
+        endedWaitMsMax: pick(100, waitingLimits.endedWaitMsMax),
+        onceBytesMax: pick(1, 500, agreedLimits.onceBytesMax),
+        onceHeldBytesMax: pick(200, 1000, agreedLimits.onceHeldBytesMax),
       },
       ...{ delaysMs: [[2]], writers: 0, thinkMs: 0, faultsMs, faults: [] },
     },

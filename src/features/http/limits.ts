@@ -1,0 +1,26 @@
+/** The limits of the HTTP listener. */
+import { KiB, MiB } from '../../limits.js';
+
+export const httpLimits = {
+  /** Maximum number of concurrent HTTP requests, and total size of their bodies. */
+  httpRequestsMax: 10_000,
+  /** Maximum number of unanswered requests on one HTTP connection. */
+  httpPipelinedMax: 1000,
+  httpBodyBytesMax: 768 * MiB,
+  /** Limits of one HTTP request: its headers, and commands in one pipeline. */
+  httpHeadersBytesMax: 32 * KiB,
+  httpCommandsMax: 4096,
+  /** Maximum size of the replies that one request collects before they are sent as JSON. */
+  httpRepliesBytesMax: 128 * MiB,
+  /**
+   * Maximum time until the headers of a request have arrived, and until all of it has. A body that
+   * a known user sends may take longer while its bytes keep arriving. Checked at this interval.
+   */
+  httpHeadersMsMax: 10_000,
+  httpRequestMsMax: 300_000,
+  httpSlowCheckMs: 10_000,
+  /** Maximum pause between two parts of a body, and time that an idle connection is kept. */
+  httpIdleMsMax: 65_000,
+  /** Maximum size of a reply of /v1/command. */
+  commandReplyBytesMax: 2 * MiB,
+} as const;

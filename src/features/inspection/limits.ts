@@ -1,0 +1,77 @@
+/** The limits of the reports and the jobs of the console. */
+import { KiB, MiB } from '../../limits.js';
+
+export const inspectionLimits = {
+  /**
+   * Limits of the report on applications with near caches: tracked keys that are sampled, keys that
+   * one step passes, applications that one node reports, and folders of each application.
+   */
+  nearKeysMax: 50_000,
+  nearKeysPassedMax: 20_000,
+  nearCachesMax: 500,
+  nearFoldersMax: 200,
+  /** Total length of the names on one page of keys. The last name may exceed it. */
+  httpPageNameBytesMax: 1 * MiB,
+  /**
+   * Number of metric rows: an hour of five seconds each, and one more because nodes start their
+   * rows at different times.
+   */
+  metricRowsMax: 721,
+  /**
+   * History of keys: changes that are kept of each of the three kinds, which take 40 bytes each;
+   * the age that a change reaches before another one replaces it; flushed databases; and changes of
+   * each kind whose clients a node learns from the leader at once.
+   */
+  keyHistoryChangesMax: 2 ** 18,
+  keyHistorySpanMs: 10_000,
+  keyHistoryFlushesMax: 100,
+  keyHistorySendersMax: 1000,
+  /**
+   * Busiest keys: commands that each node samples in a second, keys that are counted of one command
+   * and remembered in all, length of their names, and keys that a node reports.
+   */
+  keyUsesSampledPerSecond: 500,
+  keyUsesPerCommandMax: 64,
+  keyUsesKeysMax: 1000,
+  keyUsesNameBytesMax: 1 * KiB,
+  keyUsesReportedMax: 500,
+  /** Limits of a command in the log view: its arguments, and the length of its key. */
+  logArgumentsMax: 1000,
+  logKeyBytesMax: 256,
+  /** Maximum length of the pattern of a search in the log. */
+  logPatternBytesMax: 1 * KiB,
+  /** Maximum number of clients that are shown. */
+  clientsShownMax: 500,
+  /** Maximum number of concurrent key scans. They share one step in each event loop iteration. */
+  keyScansMax: 32,
+  /** Maximum number of folders that are counted separately, and that are shown. */
+  foldersCountedMax: 32_768,
+  foldersShownMax: 200,
+  /** Maximum number of jobs on many keys at one node, and of ended jobs that are still shown. */
+  jobsMax: 4,
+  jobsEndedMax: 20,
+  /**
+   * Maximum number of keys whose change has an unknown outcome. Above it, a job checks them first.
+   */
+  jobKeysOpenMax: 10_000,
+  /** Maximum numbers of queues and of consumer groups that a node measures. */
+  watchedQueuesMax: 10_000,
+  watchedGroupsMax: 10_000,
+  /**
+   * The work for queues in one periodic check: the slots that are searched for new ones, and the
+   * queues, groups and consumers that are measured.
+   */
+  queueSearchSlots: 16_384,
+  queueMeasureItems: 500,
+  /** Maximum numbers of queues, and of their groups, in an answer of /v1/queues. */
+  queuesShownMax: 500,
+  /** Maximum numbers of queues, and of their groups, that have series of their own in /metrics. */
+  queueSeriesMax: 50,
+  /**
+   * Maximum number of records of the change counter. They cover a day, with larger gaps for older
+   * times.
+   */
+  changeNotesMax: 2048,
+  /** Maximum number of keys that the eviction preview shows. */
+  previewKeysMax: 100,
+} as const;

@@ -1,0 +1,26 @@
+/** The limits of clients that wait for elements. */
+import { MiB } from '../../limits.js';
+
+export const waitingLimits = {
+  /**
+   * Maximum time after the time-out of a waiting command in which a leader must confirm that it has
+   * found nothing. It covers several elections. After it, the client gets an error.
+   */
+  endedWaitMsMax: 5000,
+  /**
+   * Maximum number of keys for which clients wait in the whole cluster, counted once for each
+   * client. Above it, clients get TRYAGAIN.
+   */
+  waitedKeysMax: 1_000_000,
+  /** Number of keys with waiting clients that a node reports. */
+  waitedKeysShownMax: 500,
+  /** Number of consumer groups with waiting clients that a node reports. */
+  waitedGroupsShownMax: 2000,
+  /** Number of keys that the list of clients names for a client that waits. */
+  clientWaitKeysMax: 5,
+  /**
+   * Total size of the elements that a node keeps until their clients send another command. They
+   * return to their keys if a client turns out to be dead.
+   */
+  unreadElementsBytesMax: 64 * MiB,
+} as const;

@@ -1,0 +1,6 @@
+/** The limits of what a node knows about other nodes. */
+
+export const groupLimits = {
+  /** Maximum number of channels, patterns or shard channels that are kept for each other node. */
+  subscribedChannelsMax: 1_000_000,
+} as const;

@@ -1,0 +1,34 @@
+/** The limits of TLS handshakes and I/O processes. */
+import { KiB, MiB } from '../limits.js';
+
+export const netLimits = {
+  /**
+   * Number of TLS handshakes that an event loop iteration begins. Each takes about 2 ms, and a
+   * thousand clients may connect at once after a restart.
+   */
+  tlsHandshakesPerIteration: 2,
+  /** Maximum number of connections at one port that have not completed the TLS handshake. */
+  tlsHandshakesMax: 10_000,
+  /** Maximum time from the first byte of a TLS connection to the end of the handshake. */
+  tlsHandshakeMsMax: 10_000,
+  /** Maximum number of reasons for refused connections that are remembered for the log. */
+  refusalReasonsMax: 100,
+  /** Maximum number of addresses that are logged per minute for the same reason. */
+  refusalAddressesMax: 5,
+  /**
+   * Limits between a node and each of its I/O processes (net/io/). Size of the buffers for what
+   * they send each other. While more than `ioWaitingBytesMax` waits for the other side, the process
+   * reads nothing from clients, and the node nothing from the process. Messages that clients get
+   * without a request do not depend on that: when `ioOutputBytesMax` waits, the process is
+   * replaced.
+   */
+  ioFramesBytes: 256 * KiB,
+  ioWaitingBytesMax: 1 * MiB,
+  ioOutputBytesMax: 1024 * MiB,
+  /** Maximum size of the replies that count as sent before an I/O process reports it. */
+  ioUnreportedBytes: 32 * KiB,
+  /** Maximum time without a sign of life from an I/O process. After it, the process is replaced. */
+  ioSilenceMsMax: 10_000,
+  /** Number of ends in a minute after which an I/O process is not replaced. */
+  ioProcessEndsMax: 10,
+} as const;

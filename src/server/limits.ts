@@ -1,0 +1,70 @@
+/** The limits of clients, their commands and their users. */
+import { assert } from '../errors.js';
+import { KiB, MiB } from '../limits.js';
+
+export const serverLimits = {
+  /** Maximum number and size of one client's unanswered commands. Above it, its input is paused. */
+  connectionPendingMax: 4096,
+  connectionPendingBytesMax: 16 * MiB,
+  /**
+   * Maximum number of tracked keys, whatever the setting says. A Map in V8 can hold 2^24 keys, and
+   * recently deleted ones count.
+   */
+  trackedKeysMax: 8_000_000,
+  /** Share of the heap that client tracking may use if `tracking-table-max-bytes` is not set. */
+  trackingHeapShare: 0.25,
+  /** Number of tracked keys that one step checks for disconnected clients. */
+  trackingSweepKeys: 10_000,
+  /**
+   * Maximum number of entries in the tracking table for which clients that must empty their caches
+   * are told each key. With more, that would delay other clients, and one message stands for all.
+   */
+  namedInvalidationsMax: 100_000,
+  /** Maximum number of hosts and libraries from which a node expects Sentinel clients. */
+  replicaReadersMax: 10_000,
+  /**
+   * Maximum size of the names of fields in the keyspace notifications of one command, each counted
+   * with its key and an overhead. Events beyond it are published without their fields.
+   */
+  eventFieldBytesMax: 64 * MiB,
+  /**
+   * Limits of a client's unread replies. Above the soft limit its reads wait, with at most
+   * `connectionUnreadInputMax` of its input. At the hard limit it is disconnected, whatever the
+   * settings say.
+   */
+  connectionOutputSoftMax: 1 * MiB,
+  connectionUnreadInputMax: 64 * MiB,
+  connectionOutputHardMax: 2048 * MiB,
+  /**
+   * Maximum input that is held while a client waits for something other than its own reading of
+   * replies. Above it, its socket is paused.
+   */
+  connectionHeldBytesMax: 64 * KiB,
+  /** Maximum number of clients that are remembered for the history of keys. */
+  sendersMax: 20_000,
+  /** Length of the names that clients give themselves, and of a key or channel in ACL LOG. */
+  clientNameBytesMax: 4 * KiB,
+  aclLogNameBytesMax: 1 * KiB,
+  /** Total length of the arguments of a command that MONITOR shows. */
+  monitoredBytesMax: 2 * MiB,
+  /** Maximum number of slow commands that are searched. */
+  slowCommandsSeenMax: 10_000,
+  /**
+   * Limits for clients that use CLIENT MAINT_NOTIFICATIONS: the time in which they are asked to
+   * move, and the maximum time that a stopping node waits for them. Clients that connect to a fixed
+   * address reconnect after half of that time.
+   */
+  movingSeconds: 10,
+  drainMovingMsMax: 10_000,
+  /** Maximum number of API tokens in the cluster. Each of them is part of every snapshot. */
+  tokensMax: 1000,
+  /**
+   * Maximum number of remembered logouts of browsers. Above it, all browsers have to log in again.
+   */
+  logoutsMax: 1000,
+} as const;
+
+assert(
+  serverLimits.drainMovingMsMax >= serverLimits.movingSeconds * 1000,
+  'a node that stops must wait as long as it says',
+);

@@ -1,0 +1,17 @@
+/** The limits of the journal. */
+import { assert } from '../errors.js';
+import { MiB } from '../limits.js';
+
+export const storageLimits = {
+  /** Size of the ring on disk that makes entries durable. With `storage files` it can grow. */
+  journalBytes: 16 * MiB,
+  journalBytesMax: 256 * MiB,
+  /** Entries move from the ring to LevelDB in batches of this size, some ms of work each. */
+  journalMoveBytes: 1 * MiB,
+  /** With `storage leveldb`, the time after which entries move although they fill no batch. */
+  journalDelayMs: 1000,
+  /** Longer records stay in the ring while it has space, as their copy would block the node. */
+  movedRecordBytesMax: 16 * MiB,
+} as const;
+
+assert(storageLimits.journalBytesMax >= storageLimits.journalBytes, 'the ring only grows');

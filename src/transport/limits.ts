@@ -1,0 +1,34 @@
+/** The limits of the connections between nodes. */
+import { assert } from '../errors.js';
+import { KiB, MiB } from '../limits.js';
+
+export const transportLimits = {
+  /** Maximum size of a frame between nodes. Larger messages are split into several frames. */
+  peerFrameBytesMax: 4 * MiB,
+  /** Maximum size of a message between nodes: a value of `proto-max-bulk-len` and its command. */
+  peerMessageBytesMax: 1100 * MiB,
+  /**
+   * Maximum size of the data that waits in a peer's socket. Above it, messages to the peer are
+   * dropped.
+   */
+  peerOutputBytesMax: 128 * MiB,
+  /**
+   * Snapshots and long messages are sent in frames of this size. So a slow link still shows
+   * progress, and short messages wait only briefly between them.
+   */
+  bulkFrameBytes: 256 * KiB,
+  /**
+   * Maximum size of received snapshot data that is not installed yet. Above it, the sender has to
+   * wait.
+   */
+  snapshotQueueBytesMax: 4 * MiB,
+} as const;
+
+assert(
+  transportLimits.peerMessageBytesMax > 1024 * MiB,
+  'two values of 512 MiB must fit one message',
+);
+assert(
+  transportLimits.peerFrameBytesMax > transportLimits.bulkFrameBytes,
+  'a piece of a long message must fit one frame',
+);

@@ -1,0 +1,118 @@
+/**
+ * Pins the limits that decide the state. If this fails, do not change a number here: clusters work
+ * at these levels, and their logs were applied with these values. A new value needs a new limit,
+ * which applies from a new level on.
+ */
+import { expect, it } from 'vitest';
+import { agreedLimits, FAR_DUE_MAX_MS } from '../../src/agreed-limits.js';
+import { newestLevel } from '../../src/levels.js';
+
+const KiB = 1024;
+const MiB = 1024 * KiB;
+
+/** The limits that each level has brought. */
+const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
+  1: {
+    snapshotChunkBytes: 1 * MiB,
+    scanSlotsMax: 10_000,
+    expirePerEntryMax: 1000,
+    cascadePerEntryMax: 2000,
+    evictPerWriteMax: 1024,
+    evictionStepsMax: 256,
+    firstBuckets: 1024,
+    sweepPerEntryMax: 4096,
+    touchSlotsMax: 32_768,
+  },
+  2: {
+    deadlinesSeenPerEntryMax: 32_768,
+    deadlinesMovedPerEntryMax: 2000,
+    FAR_DUE_MAX_MS: 2 ** 63 - 1024,
+  },
+  3: {
+    streamedPieceBytes: 256 * KiB,
+    streamedPieceKeys: 2048,
+    scriptBytesMax: 16 * MiB,
+    scriptStepsMax: 5_000_000,
+    scriptMadeBytesMax: 1024 * MiB,
+    onceSessionsMax: 10_000,
+    onceAnswersMax: 4096,
+    onceAnswerBytesMax: 64 * KiB,
+    onceBytesMax: 64 * MiB,
+  },
+  4: {
+    randomRepeatsMax: 100_000,
+    unpackedBytesMax: 1024 * MiB,
+    sortedBytesMax: 1024 * MiB,
+    blocksFreedPerEntry: 100,
+    entryBytesPerFreedBlock: 256,
+  },
+  5: {
+    scriptUndoBytesMax: 2048 * MiB,
+    scriptCallStepsMax: 40_000_000,
+    handedOutMax: 10_000,
+    handedOutBytesMax: 64 * MiB,
+    handedAnswerBytes: 16 * MiB,
+    handedAnswerBytesMax: 512 * MiB - 1 * KiB,
+    waitedNamesMax: 10_000,
+    waitedNameBytesMax: 1 * KiB,
+    keepPrefixesMax: 100,
+    scanBytesMax: 1 * MiB,
+    bytesFreedPerEntry: 256 * KiB,
+    pacedBytesMin: 64 * KiB,
+  },
+  6: {
+    leaseMs: 400,
+    onceHeldBytesMax: 256 * MiB,
+    onceHeldAnswerBytesMax: 16 * MiB,
+    onceHeldMs: 60_000,
+    producerRepeatsMax: 100,
+    polygonVerticesMax: 10_000,
+    bloomBytesMax: 400 * MiB,
+    bloomLayersMax: 1100,
+    bloomHashesMax: 1100,
+    bloomProbesBase: 2_000_000,
+    bloomProbesPerItem: 64,
+    bloomProbesMax: 50_000_000,
+    jsonBytesMax: 64 * MiB,
+    jsonDepthMax: 127,
+    jsonPathBytesMax: 256 * KiB,
+    jsonFilterDepthMax: 32,
+    jsonRegexSizeMax: 10_000,
+    jsonReadStepsMax: 6_000_000,
+    jsonWriteStepsMax: 24_000_000,
+    jsonWriteBytesMax: 1024 * MiB,
+    collectedBytesMax: 4095 * MiB,
+    foundPositionsMax: 100_000_000,
+    restoredPendingMax: 2 ** 24,
+    slabPagesMax: 2 ** 15,
+    reservedPages: 512,
+    removalPages: 512,
+    blockBytesMax: 24 * 1024 * MiB,
+    quickWriteBytesMax: 512 * MiB,
+    keysMax: 500_000_000,
+    reservedKeys: 30_000_000,
+    chargedBytesMax: 2 ** 52,
+    treeItemsMax: 1_000_000_000,
+    treeBytesMax: 2 ** 40,
+    streamNumberMax: 2 ** 32 - 2,
+    expiryRetryMs: 1000,
+    compactionStepsPerEntry: 256,
+    compactionStepsPerMs: 10_000,
+    compactionStepsPerKiB: 512,
+    compactionStepsMax: 128 * 1024,
+    compactionBytesMin: 4 * MiB,
+    spareTableEntriesMax: 64 * 1024,
+    pageBlocksMax: 128 * 1024,
+  },
+};
+const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
+
+it.each(Object.entries(pinned))('the limits of level %s never change', (level, values) => {
+  expect(actual).toMatchObject(values);
+  expect(Number(level)).toBeLessThanOrEqual(newestLevel());
+});
+
+it('each agreed limit is pinned at one level', () => {
+  const names = Object.values(pinned).flatMap((values) => Object.keys(values));
+  expect(names.sort()).toEqual(Object.keys(actual).sort());
+});
