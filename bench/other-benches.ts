@@ -1,8 +1,11 @@
 /** The parts of `npm run bench` that are not loads: each prints its figures by itself. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { benchChangingSizes } from './changing-sizes.js';
 import { benchNear } from './client/near-reads.js';
 import { benchReplica } from './client/replicas.js';
+import { benchClientMemory, type ClientMemoryOptions } from './client-memory/client-memory.js';
+import { rows as clientRows } from './client-memory/rows.js';
+import { layouts } from './client-memory/servers.js';
 import { benchCompaction } from './compaction.js';
 import { benchCost } from './cost.js';
 import { benchFailover } from './failover.js';
@@ -133,16 +136,29 @@ function addStalls(program: Command): void {
 }
 
 function addMemory(program: Command): void {
+  const someOf = (flags: string, text: string, all: readonly string[]) =>
+    new Option(flags, text).choices(all).default(all, 'all');
+  const rowNames = clientRows.map(({ name }) => name);
   program
     .command('memory')
-    .description('resident memory per key, and with changing sizes, against redis-server')
-    .option('--only <text>', 'keys or sizes', '')
+    .description(
+      'resident memory per key, with changing sizes and for clients, against redis-server',
+    )
+    .option('--only <text>', 'keys, sizes or clients', '')
     .option('--more', 'also with 10,000,000 keys')
     .option('--megabytes <n>', 'maxmemory while sizes change', '100')
-    .action(({ only, more, megabytes }: { only: string; more?: true; megabytes: string }) => {
+    .addOption(someOf('--rows <name...>', 'what the clients do', rowNames))
+    .addOption(someOf('--layouts <name...>', 'where the clients are', layouts))
+    .option('--io-processes <n...>', 'values of this setting for the clients', ['0', '2'])
+    .option('--factors <n...>', 'multiples of the number of clients', ['1', '10'])
+    .option('--seconds <n>', 'for how long clients write, or read slowly', '3')
+    .option('--set <setting...>', 'NAME=VALUE for the nodes of the clients', [])
+    .action((given: ClientMemoryOptions & { only: string; more?: true; megabytes: string }) => {
+      const { only, more, megabytes } = given;
       const cases = {
         keys: () => benchMemory(more === true ? [1_000_000, 10_000_000] : [1_000_000]),
         sizes: () => benchChangingSizes(Number(megabytes)),
+        clients: () => benchClientMemory(given),
       };
       return runCases(cases, only);
     });

@@ -2,12 +2,11 @@
  * `npm run bench -- headline`: measures all figures of the README and of docs/benchmarks.md in one
  * run, and writes them and the chart there.
  */
-import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { isInstalled } from '../peers/redis.js';
+import { preferRedis8, versionOf } from '../peers/redis.js';
 import { failoverChart } from './chart.js';
 import { measureFailovers } from './failovers.js';
 import { partsOfPages, withParts } from './pages.js';
@@ -21,18 +20,10 @@ export interface HeadlineOptions {
 }
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
-/** The system tests keep Redis 8.8 here. */
-const redisFolder = path.join(root, 'node_modules/.cache/redis-8/bin');
-
-function versionOf(program: string): string {
-  if (!isInstalled(program)) throw new Error(`This benchmark needs ${program}: install it`);
-  const [number] = /\d+\.\d+\.\d+/.exec(String(execFileSync(program, ['--version'])))!;
-  return `${program} ${number}`;
-}
 
 export async function benchHeadline(options: HeadlineOptions): Promise<void> {
   const { rounds, seconds, failovers } = options;
-  process.env.PATH = `${redisFolder}${path.delimiter}${process.env.PATH}`;
+  preferRedis8();
   const programs = ['redis-server', 'etcd'].map(versionOf);
   const versions = [`Node.js ${process.versions.node}`, ...programs].join(', ');
   const machine = `${availableParallelism()} cores of ${cpus()[0]?.model.trim()}`;

@@ -1,5 +1,7 @@
 /** redis-server alone, and as a primary with two replicas. */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { ask, freePort, type Peer, Runner, until } from './process.js';
 
 export const appendfsyncAlways = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];
@@ -7,6 +9,20 @@ export const noPersistence = ['--save', '', '--appendonly', 'no'];
 
 export function isInstalled(command: string): boolean {
   return spawnSync(command, ['--version']).status === 0;
+}
+
+export function versionOf(program: string): string {
+  if (!isInstalled(program)) throw new Error(`This benchmark needs ${program}: install it`);
+  const [number] = /\d+\.\d+\.\d+/.exec(String(execFileSync(program, ['--version'])))!;
+  return `${program} ${number}`;
+}
+
+/** Puts the folder in which the system tests keep Redis 8.8 first in `PATH`. */
+export function preferRedis8(): void {
+  const folder = fileURLToPath(
+    new URL('../../../node_modules/.cache/redis-8/bin', import.meta.url),
+  );
+  process.env.PATH = `${folder}${path.delimiter}${process.env.PATH}`;
 }
 
 const moduleProbes = { JSON: 'JSON.TYPE none', BF: 'BF.CARD none' };
