@@ -85,6 +85,7 @@ export function createClientServer(
         { what, error: (error instanceof Error && error.stack) || String(error) },
         faultLogText,
       ),
+    onWarning: (fields, text) => logger.warn(fields, text),
     onScriptLog: (level, text) => logger[scriptLogLevels[level]!]({ by: 'script' }, text),
   });
   warnOfRequirepass(served, logger);

@@ -326,6 +326,8 @@ export interface Applied {
 /** The members, and which of them leads. */
 export interface Leadership {
   readonly isLeader: boolean;
+  /** Size of the writes that followers have forwarded to this leader, until they are applied. */
+  readonly forwardedBytes: number;
   /** The leader as this node knows it; null if none is known. */
   leader(): NodeAddress | null;
   /** All members, this node included, ordered by id. */

@@ -16,10 +16,16 @@ const largestReserve = 16 * 1024;
 /** A part is closed when it reaches about this size. */
 const partBytes = 1024 * 1024;
 const headerBytesMax = 24;
+/** Maximum number of earlier buffers that wait to be used again. Older ones become garbage. */
+const lentMax = 4;
+/** Maximum number of replies that are streamed only because memory is short. */
+const streamedWhenFullMax = 8192;
+const unlimited = () => Number.POSITIVE_INFINITY;
 const noBytes = Buffer.alloc(0);
 
 export class ReplyBuffer implements ReplySink {
   protocol: 2 | 3 = 2;
+  allowedBytes: () => number = unlimited;
   /** The free part of `whole`, after everything that was taken or is in `parts`. */
   private buffer: Buffer = noBytes;
   private used = 0;
@@ -76,6 +82,18 @@ export class ReplyBuffer implements ReplySink {
     return held;
   }
 
+  /** Size of the long buffers that recycle() will release. */
+  get allocatedBytes(): number {
+    let bytes = this.whole.length > largestReserve ? this.whole.length : 0;
+    for (let at = 0; at < this.lent.length; at++) bytes += this.lent[at]!.length;
+    return bytes;
+  }
+
+  get isFull(): boolean {
+    const mayStream = this.takesLate && this.streamedCount < streamedWhenFullMax;
+    return mayStream && this.byteLength > this.allowedBytes();
+  }
+
   defers(bytes: number): boolean {
     if (!this.takesLate) return false;
     const isLong = bytes >= limits.streamedValueBytesMin;
@@ -94,6 +112,12 @@ export class ReplyBuffer implements ReplySink {
   get nextLate(): StreamedReply | null {
     const first = this.parts[0];
     return first === undefined || Buffer.isBuffer(first) ? null : first;
+  }
+
+  /** The streamed reply after which nothing was written, or null. */
+  get lastLate(): StreamedReply | null {
+    const last = this.used === 0 ? this.parts.at(-1) : undefined;
+    return last === undefined || Buffer.isBuffer(last) ? null : last;
   }
 
   /** Removes nextLate after it was produced completely. */
@@ -332,7 +356,8 @@ export class ReplyBuffer implements ReplySink {
     this.used = at + 2;
   }
 
-  private latin1(text: string): void {
+  /** Like raw(), for a text with one character for each byte. */
+  latin1(text: string): void {
     this.room(text.length);
     const { buffer } = this;
     let at = this.used;
@@ -354,9 +379,11 @@ export class ReplyBuffer implements ReplySink {
       this.use(Math.max(partBytes, bytes));
       return;
     }
-    const { buffer } = this;
+    const { buffer, whole } = this;
     this.use(Math.max(this.reserve, needed, this.used * 2));
     buffer.copy(this.buffer, 0, 0, this.used);
+    // Nothing was taken from the old buffer, so nothing needs it.
+    if (buffer === whole && this.lent.at(-1) === whole) this.memory!.give(this.lent.pop()!);
   }
 
   /** Continues in another buffer of at least this size. */
@@ -364,6 +391,8 @@ export class ReplyBuffer implements ReplySink {
     const { memory, whole } = this;
     const isLong = memory !== null && bytes > largestReserve;
     if (memory !== null && whole.length > largestReserve) this.lent.push(whole);
+    // A client that is always a little behind never gets to recycle().
+    if (this.lent.length > lentMax) this.lent.shift();
     this.whole = isLong ? memory.take(bytes) : Buffer.allocUnsafe(bytes);
     this.buffer = this.whole;
   }

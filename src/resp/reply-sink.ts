@@ -9,7 +9,14 @@ export interface ReplySink {
    * as a StreamedReply.
    */
   defers(bytes: number): boolean;
-  /** May be called only after defers() has returned true. */
+  /**
+   * True if the client has no memory for more replies, so that shorter values should be streamed
+   * too. Only the output of a client has it, because it differs between nodes.
+   */
+  readonly isFull?: boolean;
+  /** Returns how much this sink should hold at most now. See pieceBytesOf(). */
+  allowedBytes?(): number;
+  /** May be called only after defers() has returned true, or while `isFull`. */
   late(reply: StreamedReply): void;
   /** Writes +OK. */
   ok(): void;
@@ -85,6 +92,11 @@ export interface StreamedReply {
   next(reply: ReplySink): boolean;
   /** Releases the reply if the rest is not needed. It can be called twice. */
   close(): void;
+}
+
+/** Returns the size for the next piece of a streamed reply, which is less if memory is short. */
+export function pieceBytesOf(reply: ReplySink, usual: number): number {
+  return Math.min(usual, reply.allowedBytes?.() ?? usual);
 }
 
 /** Ignores all replies. It is used for commands from clients of other nodes. */

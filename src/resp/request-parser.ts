@@ -64,6 +64,15 @@ export class RequestParser implements ArgsOwner {
     return this.end - this.from;
   }
 
+  /** The size that the incomplete command will have at least, by the headers that have arrived. */
+  get expected(): number {
+    return Math.max(this.held, this.announced);
+  }
+
+  private get announced(): number {
+    return this.bulkBytes === noBulk ? 0 : this.at - this.from + this.bulkBytes + 2;
+  }
+
   /** Whether parsing has stopped because of an error. */
   get failed(): boolean {
     return this.error !== null || this.crossProtocol || this.tooLarge;
@@ -95,13 +104,16 @@ export class RequestParser implements ArgsOwner {
     return false;
   }
 
-  /** Copies the part of the chunk that is still needed, because the chunk is about to change. */
-  keep(): void {
+  /**
+   * Copies the part of the chunk that is still needed, because the chunk is about to change.
+   * `mayGrow` is false if the rest of the command will not be read soon.
+   */
+  keep(mayGrow = true): void {
     const needed = this.end - this.from;
     if (this.owned || needed === 0) return;
     // An incomplete command gets space for the bytes that follow. Complete commands may wait for
     // long, so they get only what they need.
-    this.move(this.argumentsLeft > 0 ? this.roomFor(needed) : needed);
+    this.move(this.argumentsLeft > 0 && mayGrow ? this.roomFor(needed) : needed);
   }
 
   /** Gives the buffer to the command that next() found. The bytes after it are copied. */
@@ -156,7 +168,7 @@ export class RequestParser implements ArgsOwner {
   }
 
   private roomFor(needed: number): number {
-    const announced = this.bulkBytes === noBulk ? 0 : this.at - this.from + this.bulkBytes + 2;
+    const { announced } = this;
     // The bytes that arrive together with the end of a command must not require another copy.
     const behind = limits.clientReadBytes;
     const most = needed * growthMax;

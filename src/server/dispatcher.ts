@@ -99,8 +99,9 @@ function notFromSubscriber(name: string): string {
  * Returns whether the reply is usually shorter than the command. Delaying such a command until the
  * client has read its replies would save no memory.
  */
-function hasShortReply(spec: AnySpec): boolean {
-  return spec.kind === 'write' || spec.flags.includes('pubsub');
+function hasShortReply(client: Client, spec: AnySpec, args: Args): boolean {
+  if (spec.kind === 'write') return !client.memory.expectsLongerReply(args.byteLength);
+  return spec.flags.includes('pubsub');
 }
 
 const nothing = new Uint8Array(0);
@@ -161,7 +162,7 @@ export class Dispatcher {
     if (client.session.queued !== null && !notQueued.has(spec.name)) {
       return this.enqueue(client, spec, args);
     }
-    if (client.isBehind && !hasShortReply(spec)) return 'unread';
+    if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
     return this.execute(client, spec, args);
   }
 

@@ -8,6 +8,7 @@ import { assert } from '../errors.js';
 import type { SharedSettings } from '../group/group.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
 import { hashPassword } from './acl/passwords.js';
+import { budgetLimits } from './clients/memory/limits.js';
 import { serverLimits } from './limits.js';
 
 const heapBytesMax = getHeapStatistics().heap_size_limit;
@@ -41,6 +42,8 @@ export class LiveSettings {
   keepAliveMs!: number;
   bulkBytesMax!: number;
   queryBytesMax!: number;
+  /** The budget of all clients (maxmemory-clients); 0 means none. */
+  clientsBytesMax!: number;
   /** Maximum size of unread output, by client class (Redis: client-output-buffer-limit). */
   normalOutput!: OutputLimit;
   pubsubOutput!: OutputLimit;
@@ -97,6 +100,7 @@ export class LiveSettings {
     this.keepAliveMs = this.number('tcp-keepalive') * 1000;
     this.bulkBytesMax = this.number('proto-max-bulk-len');
     this.queryBytesMax = this.number('client-query-buffer-limit');
+    this.clientsBytesMax = this.clientsBudget();
     const keysMax = this.number('tracking-table-max-keys');
     this.trackedKeysMax = Math.min(
       keysMax || serverLimits.trackedKeysMax,
@@ -123,6 +127,15 @@ export class LiveSettings {
     this.normalOutput = this.outputLimit('normal');
     this.pubsubOutput = this.outputLimit('pubsub');
     for (const run of this.followers) run();
+  }
+
+  private clientsBudget(): number {
+    const text = this.text('maxmemory-clients');
+    const number = Number.parseInt(text, 10);
+    if (!text.endsWith('%') || number === 0) return number;
+    const maxmemory = Number(this.shared.clusterSetting('maxmemory') ?? this.text('maxmemory'));
+    if (maxmemory === 0) return budgetLimits.withoutMaxmemoryBytes;
+    return Math.max(budgetLimits.percentageBytesMin, Math.floor((maxmemory * number) / 100));
   }
 
   private outputLimit(name: string): OutputLimit {

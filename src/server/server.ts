@@ -18,6 +18,7 @@ import { ClientScheduler } from './clients/client-scheduler.js';
 import { type ClientListener, Connections } from './clients/connections.js';
 import { describeClient } from './clients/describe-client.js';
 import { Maintenance } from './clients/maintenance.js';
+import { ClientsBudget } from './clients/memory/budget.js';
 import { Senders } from './clients/senders.js';
 import { StreamedReplies } from './clients/streamed-replies.js';
 import { ClusterMap } from './cluster-map.js';
@@ -78,6 +79,8 @@ export interface ServerOptions {
   readonly certificates: () => readonly CertificateFacts[];
   /** Called with an exception that has ended the work `what`, but not the node (faults.ts). */
   readonly onFault: (what: string, error: unknown) => void;
+  /** Writes a warning for the operator to the log. */
+  readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
   /** Writes a log message of a script, with the level given to redis.log(). */
   readonly onScriptLog: (level: number, text: string) => void;
 }
@@ -151,6 +154,7 @@ function ownChecks(server: Server): readonly (() => void)[] {
     }),
     faults.guarded('measuring the machine', () => machineUsage.sample(clock.monotonicMs())),
     () => clientScheduler.wakeParked(),
+    () => server.budget.check(),
     () => server.streamedReplies.memory.check(clock.monotonicMs()),
     () => void acl.confirmations.confirmWaiting(),
     () => maintenance.tick(),
@@ -171,8 +175,8 @@ function createParts(options: ServerOptions) {
   const { nodeId, group, sharedSettings, report, clock, chance } = options;
   const basics = createBasics(options);
   const { clients, live, table, extensions, faults, clientScheduler, senders, checks } = basics;
-  const metrics = createMetrics(options, live);
-  const { stats, usage } = metrics;
+  const metrics = createMetrics(options, basics);
+  const { stats, usage, budget } = metrics;
   const pushes = createPushes(options, basics);
   const { pubsub, monitors, tracking } = pushes;
   const pause = new ClientPause(clock, clientScheduler, report);
@@ -214,6 +218,7 @@ function createParts(options: ServerOptions) {
     dispatcher,
     clientScheduler,
     maintenance,
+    budget,
     stats,
     senders,
     faults,
@@ -228,7 +233,17 @@ function createParts(options: ServerOptions) {
       extensions,
     ],
   });
-  return { ...basics, ...metrics, ...pushes, pause, maintenance, acl, dispatcher, connections };
+  return {
+    ...basics,
+    ...metrics,
+    ...pushes,
+    budget,
+    pause,
+    maintenance,
+    acl,
+    dispatcher,
+    connections,
+  };
 }
 
 type Basics = ReturnType<typeof createBasics>;
@@ -266,12 +281,17 @@ function createBasics(options: ServerOptions) {
   };
 }
 
-function createMetrics({ group, clock, readDisk }: ServerOptions, live: LiveSettings) {
+/** What measures the clients and their commands. */
+function createMetrics(options: ServerOptions, { live, clients }: Basics) {
+  const { group, clock, readDisk, onWarning } = options;
   const stats = new ServerStats(clock);
   const slowLog = new SlowLog(live);
   const latency = new LatencyEvents();
+  const budget = new ClientsBudget({ clock, group, clients, live, stats, onWarning });
+  live.onRefresh(() => budget.divide());
   return {
     stats,
+    budget,
     slowLog,
     latency,
     usage: new UsageMeter({ group, clock, live, stats, slowLog, latency }),

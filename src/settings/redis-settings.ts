@@ -60,13 +60,6 @@ function saveRefusal(value: string): string | null {
   return /^(\d{1,9} \d{1,9}( \d{1,9} \d{1,9})*)?$/.test(value) ? null : 'Invalid save parameters';
 }
 
-function clientsRefusal(value: string): string | null {
-  const percent = /^(\d{1,9})%$/.exec(value)?.[1];
-  if (Number(percent) > 100) return 'percentage argument must be less or equal to 100';
-  if (/^0+%?$/.test(value)) return null;
-  return 'clients are not evicted here: client-output-buffer-limit bounds what each may hold';
-}
-
 const yes: MetSetting = { default: 'yes', refusal: yesOrNo };
 const no: MetSetting = { default: 'no', refusal: yesOrNo };
 
@@ -87,7 +80,6 @@ const metSettings = new Map<string, MetSetting>([
   ['lazyfree-lazy-user-flush', no],
   ['list-compress-depth', whole(0, 0)],
   ['list-max-listpack-size', whole(-2, -int32Max)],
-  ['maxmemory-clients', { default: '0', refusal: clientsRefusal }],
   ['maxmemory-samples', whole(5, 1)],
   ['repl-backlog-size', size(2 ** 20, 1)],
   ['save', { default: '', refusal: saveRefusal }],

@@ -119,6 +119,20 @@ function time(unit: 'us' | 'ms' | 's', min: number, max: number): Schema {
   return numbers(parse, min, max, message);
 }
 
+const bytesOrPercentage: Schema = z
+  .string()
+  .transform((text) => {
+    const percent = /^(\d{1,9})\s*%$/.exec(text.trim())?.[1];
+    if (percent === undefined) return String(parseBytes(text));
+    return Number(percent) === 0 ? '0' : `${Number(percent)}%`;
+  })
+  .refine((text) => /^\d{1,16}%?$/.test(text), {
+    message: 'must be a size such as 100mb, or a percentage of maxmemory such as 25%',
+  })
+  .refine((text) => !text.endsWith('%') || Number.parseInt(text, 10) <= 100, {
+    message: 'percentage argument must be less or equal to 100',
+  });
+
 /** Accepts origins as browsers send them: https://app.example:8443, without a path. */
 const origins = z
   .string()
@@ -539,6 +553,14 @@ const clientRows: readonly Row[] = [
     schema: outputLimits,
     merge: mergeOutputLimits,
     doc: 'Maximum unread output of a client, by class: hard limit, soft limit, seconds.',
+  },
+  {
+    name: 'maxmemory-clients',
+    default: '25%',
+    schema: bytesOrPercentage,
+    doc:
+      'Memory for the commands, replies and messages of all clients of a node; 0 means no limit. ' +
+      'A percentage of maxmemory gives at least 32 MiB, and 1 GiB if there is no maxmemory.',
   },
   {
     name: 'tracking-table-max-keys',

@@ -4,6 +4,7 @@
  * LIST apply to HTTP requests too.
  */
 
+import type { Socket } from 'node:net';
 import { type CertificateUsers, certificateUsers } from '../../net/tls/certificate-user.js';
 import type { Args } from '../../resp/args.js';
 import { type Reply, ReplyReader } from '../../resp/reply.js';
@@ -12,6 +13,7 @@ import type { Client, ClientLink, Endpoints } from '../../server/clients/client.
 import type { Server } from '../../server/server.js';
 import { failedClient } from './http-error.js';
 import { httpLimits } from './limits.js';
+import { RequestMemory } from './request-memory.js';
 
 /** Receives a streamed reply piece by piece, as its command produces it. */
 export interface PieceTaker {
@@ -34,11 +36,18 @@ const tooLong =
   `UNCERTAIN the answers are longer than ${httpLimits.httpRepliesBytesMax} bytes, so the node ` +
   'has closed the client: what changes something may or may not take effect';
 
+/** A collected reply is in memory as it was read, as JSON, and as the bytes of the answer. */
+const replyCopies = 3;
+
+/** The socket of the requests, or only its addresses if the replies are not sent there. */
+type CallerEnds = Endpoints & Partial<Pick<Socket, 'writableLength' | 'writableNeedDrain'>>;
+
 /** The parts of the server that a caller uses. */
-export type CallerParts = Pick<Server, 'connections' | 'streamedReplies' | 'live'>;
+export type CallerParts = Pick<Server, 'connections' | 'streamedReplies' | 'live' | 'budget'>;
 
 export class Caller implements ClientLink {
   readonly client: Client;
+  readonly memory: RequestMemory;
   /** Receives push messages, which do not answer a command. */
   onPush: (push: Reply) => void = () => {};
   onClose: () => void = () => {};
@@ -49,12 +58,12 @@ export class Caller implements ClientLink {
   isOfConsole = false;
   readonly hasInputRoom = false;
   readonly inputBytes = 0;
-  readonly inputBufferBytes = 0;
-  readonly unsentBytes = 0;
   private readonly commands: Args[] = [];
   private readonly asked: Asked[] = [];
   /** Bytes of the replies since the client was last idle. */
   replyBytes = 0;
+  /** The value of `replyBytes` after the current streamed reply; 0 before its first piece. */
+  private collectedMax = 0;
   /** Whether the last reply was a status such as OK, and not a string. */
   saidStatus = false;
   private readonly piece = new ReplyBuffer();
@@ -62,10 +71,12 @@ export class Caller implements ClientLink {
 
   constructor(
     private readonly server: CallerParts,
-    ends: Endpoints,
+    private readonly ends: CallerEnds,
   ) {
     this.certificateUsers = certificateUsers(ends);
+    this.memory = new RequestMemory(server.budget.input, this);
     this.client = server.connections.admit(this, ends);
+    this.piece.allowedBytes = server.budget.unreadBytesMax;
   }
 
   get certificateUser(): string | null {
@@ -103,6 +114,18 @@ export class Caller implements ClientLink {
 
   // The methods below implement ClientLink.
 
+  get inputBufferBytes(): number {
+    return this.memory.bytes;
+  }
+
+  get unsentBytes(): number {
+    return this.ends.writableLength ?? 0;
+  }
+
+  get isWaitingForMemory(): boolean {
+    return this.memory.isWaiting;
+  }
+
   next(): void {
     while (this.client.isReady) {
       const command = this.commands.shift();
@@ -137,7 +160,8 @@ export class Caller implements ClientLink {
     const { output } = client;
     const pieces = this.asked[0]?.pieces ?? null;
     const late = output.nextLate;
-    if (client.closed || late === null || pieces?.isFull === true) return false;
+    if (client.closed || late === null) return false;
+    if (pieces === null ? !this.mayRead(late.length) : pieces.isFull) return false;
     // A client that reads a long reply slowly is not idle.
     client.markActive();
     const isWhole = late.next(piece);
@@ -148,6 +172,7 @@ export class Caller implements ClientLink {
     if (!isWhole) return true;
     late.close();
     output.endLate();
+    this.collectedMax = 0;
     if (pieces !== null) this.replied(null);
     this.read(output.takeParts());
     if (output.hasLate) return true;
@@ -155,10 +180,18 @@ export class Caller implements ClientLink {
     return false;
   }
 
-  /** Continues a streamed reply when its receiver has capacity again. */
-  resume(): void {
-    if (this.client.output.hasLate) this.server.streamedReplies.add(this);
+  /** Returns whether the next piece can be collected, or passed to onPush. */
+  private mayRead(length: number): boolean {
+    if (this.isIdle) return this.ends.writableNeedDrain !== true;
+    this.collectedMax ||= this.replyBytes + length;
+    const bytes = Math.max(this.collectedMax, this.replyBytes) * replyCopies;
+    return this.memory.reserveReplies(bytes, this.replyBytes * replyCopies, this.resume);
   }
+
+  /** Continues a streamed reply when its receiver has capacity again. */
+  readonly resume = (): void => {
+    if (this.client.output.hasLate) this.server.streamedReplies.add(this);
+  };
 
   end(): void {
     this.client.close();
@@ -166,6 +199,7 @@ export class Caller implements ClientLink {
 
   close(): void {
     this.commands.length = 0;
+    this.memory.release();
     const isTooLong = this.replyBytes > httpLimits.httpRepliesBytesMax;
     const why = this.client.hadException ? failedClient : isTooLong ? tooLong : notKnown;
     for (const { resolve } of this.asked.splice(0)) resolve(new Error(why));

@@ -6,7 +6,7 @@ import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import { bytesOf, gapBytes, putAll, type Word } from '../../resp/words.js';
 import type { Caller } from './caller.js';
-import { busy, HttpError } from './http-error.js';
+import { HttpError } from './http-error.js';
 import { httpLimits } from './limits.js';
 
 /**
@@ -14,6 +14,9 @@ import { httpLimits } from './limits.js';
  * entry without a copy.
  */
 const ownerOfBody = { letGo: () => {} };
+
+/** Size of the buffer for a body before memory is reserved for it. */
+const firstBytes = 4096;
 
 /** The request whose body is read, and its client. */
 interface Sender {
@@ -31,14 +34,19 @@ function inTime<T>(part: Promise<T>, clock: Pick<Clock, 'after'>): Promise<T> {
   });
 }
 
-/** Reads request bodies and bounds the memory that they use together. */
+/** Reads request bodies when the budget of all clients has memory for them. */
 export class Bodies {
-  private bytesHeld = 0;
-
   constructor(private readonly clock: Pick<Clock, 'after'>) {}
 
-  /** Yields the parts of a body as they arrive. Throws HttpError 408 if no more arrive. */
-  async *parts({ request, caller }: Sender): AsyncGenerator<Buffer> {
+  /**
+   * Yields the parts of a body as they arrive. `needed` returns the memory that the body will take
+   * once this many bytes have arrived. Throws HttpError 408 if no more arrive.
+   */
+  async *parts(
+    { request, caller }: Sender,
+    needed: (received: number) => number,
+  ): AsyncGenerator<Buffer> {
+    let received = 0;
     // A refused client must be able to read the answer, so the connection is not destroyed.
     const parts = request.iterator({ destroyOnReturn: false }) as AsyncIterableIterator<Buffer>;
     let isWaiting = false;
@@ -48,6 +56,9 @@ export class Bodies {
         const { value, done } = await inTime(parts.next(), this.clock);
         isWaiting = false;
         if (done === true) return;
+        received += value.length;
+        const bytes = needed(received);
+        await caller.memory.reserveBody(bytes, Math.min(bytes, received));
         // A client that sends a long body slowly is not idle.
         caller.client.markActive();
         yield value;
@@ -61,8 +72,7 @@ export class Bodies {
   /**
    * Reads a body as one argument of a command, between the arguments `before` and `after`. Memory
    * grows with the bytes received, not with Content-Length. Throws HttpError 413 if the body is
-   * longer than `most` bytes, 503 if other bodies use all the memory, and 408 if the body stops
-   * arriving.
+   * longer than `most` bytes, and 408 if it stops arriving.
    */
   async command(
     sender: Sender,
@@ -75,46 +85,28 @@ export class Bodies {
     const args = new Args();
     const [first, last] = [before.map(bytesOf), after.map(bytesOf)];
     const around = [...first, ...last].reduce((sum, part) => sum + part.length + gapBytes, 0);
-    // Pages of this buffer that are not written to take no memory yet.
-    let bytes = Buffer.allocUnsafeSlow(limits.takenRoomBytes + around + (announced || 4096));
+    const front = limits.takenRoomBytes + around;
+    let bytes = Buffer.allocUnsafeSlow(front + Math.min(announced || firstBytes, firstBytes));
     args.reset(bytes);
     args.owner = ownerOfBody;
     const start = putAll(args, bytes, limits.takenRoomBytes, first);
     let end = start;
-    try {
-      for await (const piece of this.parts(sender)) {
-        if (end + piece.length - start > most) throw tooLong(most);
-        this.hold(piece.length);
-        if (end + piece.length + around > bytes.length) {
-          const wider = Buffer.allocUnsafeSlow(2 * bytes.length + piece.length);
-          bytes.copy(wider, 0, 0, end);
-          bytes = wider;
-          args.rebase(wider, 0);
-        }
-        piece.copy(bytes, end);
-        end += piece.length;
+    for await (const piece of this.parts(sender, (received) => Math.max(announced, received))) {
+      if (end + piece.length - start > most) throw tooLong(most);
+      if (front + end - start + piece.length > bytes.length) {
+        // Pages of this buffer that are not written to take no memory yet.
+        const size = announced > 0 ? front + announced : 2 * bytes.length + piece.length;
+        const wider = Buffer.allocUnsafeSlow(size);
+        bytes.copy(wider, 0, 0, end);
+        bytes = wider;
+        args.rebase(wider, 0);
       }
-    } finally {
-      this.letGo(end - start);
+      piece.copy(bytes, end);
+      end += piece.length;
     }
     args.push(start, end);
     putAll(args, bytes, end + gapBytes, last);
     return args;
-  }
-
-  /**
-   * Reserves memory for bytes that are read elsewhere. Release it with letGo(). Throws HttpError
-   * 503.
-   */
-  hold(bytes: number): void {
-    if (this.bytesHeld + bytes > httpLimits.httpBodyBytesMax) {
-      throw busy('the buffer for request bodies is full');
-    }
-    this.bytesHeld += bytes;
-  }
-
-  letGo(bytes: number): void {
-    this.bytesHeld -= bytes;
   }
 
   /** Reads the whole body. Throws the same errors as command(). */

@@ -2,11 +2,10 @@
 import { KiB, MiB } from '../../limits.js';
 
 export const httpLimits = {
-  /** Maximum number of concurrent HTTP requests, and total size of their bodies. */
+  /** Maximum number of concurrent HTTP requests. */
   httpRequestsMax: 10_000,
   /** Maximum number of unanswered requests on one HTTP connection. */
   httpPipelinedMax: 1000,
-  httpBodyBytesMax: 768 * MiB,
   /** Limits of one HTTP request: its headers, and commands in one pipeline. */
   httpHeadersBytesMax: 32 * KiB,
   httpCommandsMax: 4096,

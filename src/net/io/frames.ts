@@ -2,7 +2,7 @@
  * The format in which a node and its I/O processes exchange the data of clients. The frames of all
  * connections follow each other. A header has three numbers: the id of the connection, the length
  * of the data that follows or a signal, and how many bytes were sent to the client since the
- * previous frame.
+ * previous frame. From the node, the last is the number of further bytes that may be read.
  */
 import type { Socket } from 'node:net';
 import { netLimits } from '../limits.js';
@@ -18,9 +18,8 @@ export const signals = {
   closed: 0xffff_fff2,
   /** The connection has failed, for example because the client has reset it. */
   failed: 0xffff_fff3,
-  /** Read no more from the client for now. */
-  pause: 0xffff_fff4,
-  resume: 0xffff_fff5,
+  /** Only allows the process to read more from the client. */
+  read: 0xffff_fff4,
   /** Only reports how much was sent. From the node, it asks for such reports without delay. */
   sent: 0xffff_fff6,
 } as const;

@@ -33,7 +33,8 @@ class Connection {
   private unsent = 0;
   /** Whether the node waits for the report of these bytes. */
   private isAsked = false;
-  private isPaused = false;
+  /** Number of bytes that the node accepts. The last read may exceed it. */
+  private credit: number = limits.clientReadBytes;
 
   constructor(
     private readonly id: number,
@@ -51,8 +52,9 @@ class Connection {
 
   received(bytes: Buffer): void {
     frames.data(this.id, bytes, this.takeUnreported());
-    if (channel.writableLength <= netLimits.ioWaitingBytesMax) return;
-    waiting.add(this);
+    this.credit -= bytes.length;
+    if (channel.writableLength > netLimits.ioWaitingBytesMax) waiting.add(this);
+    else if (this.credit > 0) return;
     this.socket.pause();
   }
 
@@ -88,7 +90,7 @@ class Connection {
     if (this.unsent === 0) this.isAsked = false;
   }
 
-  signal(signal: number): void {
+  signal(signal: number, credit: number): void {
     const { socket } = this;
     if (signal === signals.end) socket.end();
     else if (signal === signals.closeWhenSent) socket.destroySoon();
@@ -97,15 +99,14 @@ class Connection {
       this.isAsked = true;
       this.sent(0);
     } else {
-      this.isPaused = signal === signals.pause;
-      if (this.isPaused) socket.pause();
-      else this.continue();
+      this.credit += credit;
+      this.continue();
     }
   }
 
   /** Reads from the client again, unless the node wants no input. */
   continue(): void {
-    if (!this.isPaused && !waiting.has(this)) this.socket.resume();
+    if (this.credit > 0 && !waiting.has(this)) this.socket.resume();
   }
 }
 
@@ -115,10 +116,10 @@ let newestId = 0;
 let current: Connection | undefined;
 
 const reader = new FrameReader({
-  begin(id, size) {
+  begin(id, size, credit) {
     current = connections.get(id);
     if (size < signals.end) return;
-    if (current !== undefined) current.signal(size);
+    if (current !== undefined) current.signal(size, credit);
     else if (starting.has(id)) starting.get(id)!.destroy();
     else if (isLater(id, newestId)) closedEarly.add(id);
   },

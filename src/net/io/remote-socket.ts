@@ -27,9 +27,12 @@ export class RemoteSocket extends EventEmitter {
   private readonly awaited: { readonly bytes: number; readonly done: OnSent }[] = [];
   private needsDrain = false;
   private isPaused = false;
+  /** Number of bytes that the process may read, and that were not delivered here yet. */
+  private credit: number = limits.clientReadBytes;
+  private creditMax: number = limits.clientReadBytes;
   /**
    * Input that was in flight when the connection was paused; null stands for its end. The process
-   * reads no more until this is empty, so `netLimits.ioWaitingBytesMax` and the buffers bound it.
+   * gets no credit until this is empty, so its credit and one read bound it.
    */
   private readonly early: (Buffer | null)[] = [];
   /** Set when the TLS handshake is complete, as in the sockets of node:tls. */
@@ -137,7 +140,6 @@ export class RemoteSocket extends EventEmitter {
 
   pause(): void {
     this.isPaused = true;
-    this.frames.signal(this.id, signals.pause);
   }
 
   resume(): void {
@@ -149,14 +151,26 @@ export class RemoteSocket extends EventEmitter {
   private deliverEarly(): void {
     while (!this.isPaused && !this.own.destroyed) {
       const input = this.early.shift();
-      if (input === undefined) return this.frames.signal(this.id, signals.resume);
+      if (input === undefined) return this.giveCredit();
       this.deliver(input);
     }
   }
 
   private deliver(input: Buffer | null): void {
-    if (input === null) this.emit('end');
-    else this.receive(input);
+    if (input === null) return void this.emit('end');
+    this.credit -= input.length;
+    this.receive(input);
+  }
+
+  /** Lets the process read further ahead, because there is memory for this many more bytes. */
+  expect(bytes: number): void {
+    this.creditMax = Math.max(limits.clientReadBytes, Math.min(bytes, netLimits.ioWaitingBytesMax));
+  }
+
+  private giveCredit(): void {
+    if (this.isPaused || 2 * this.credit > this.creditMax) return;
+    this.frames.signal(this.id, signals.read, this.creditMax - this.credit);
+    this.credit = this.creditMax;
   }
 
   end(): void {
@@ -178,7 +192,10 @@ export class RemoteSocket extends EventEmitter {
   /** Null is the end of the input. The bytes change when this returns. */
   received(input: Buffer | null): void {
     if (this.isPaused || this.early.length > 0) this.early.push(input && Buffer.from(input));
-    else this.deliver(input);
+    else {
+      this.deliver(input);
+      this.giveCredit();
+    }
   }
 
   sent(bytes: number): void {

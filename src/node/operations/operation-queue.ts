@@ -59,6 +59,8 @@ interface BatchSegment {
   readonly ops: DeferredOps;
   /** Commands of other nodes in this batch. */
   readonly received: ReceivedCommands[];
+  /** Their size. */
+  receivedBytes: number;
   /** Number of commands in the batch, also those of other nodes. */
   commands: number;
   /** True if the batch is sent to the leader, which logs it. */
@@ -168,6 +170,14 @@ export class OperationQueue {
     return commands;
   }
 
+  /** Size of the commands of other nodes that are not applied yet. */
+  get receivedBytes(): number {
+    let bytes = this.forming.receivedBytes;
+    for (const segment of this.segments)
+      if (segment.kind === 'batch') bytes += segment.receivedBytes;
+    return bytes;
+  }
+
   /** Releases the memory that long batches have needed. */
   shrink(): void {
     this.writer.shrink();
@@ -255,6 +265,7 @@ export class OperationQueue {
     assert(!this.forming.isForwarded, 'commands of another node would be forwarded again');
     this.writer.appendEncoded(bytes, count, sender, message);
     this.forming.received.push(commands);
+    this.forming.receivedBytes += bytes.length;
     this.forming.mayTakeLong ||= mayTakeLong;
     if (count === 0) return;
     this.forming.origins.push(null);
@@ -810,6 +821,7 @@ function newBatch(number: number): BatchSegment {
     marks: [],
     ops: new DeferredOps(),
     received: [],
+    receivedBytes: 0,
     commands: 0,
     isForwarded: false,
     isSent: false,

@@ -254,6 +254,10 @@ export class ReplicatedGroup implements Group {
     return this.options.consensus.isLeader;
   }
 
+  get forwardedBytes(): number {
+    return this.options.queue.receivedBytes;
+  }
+
   get level(): number {
     return this.options.state.machine.level;
   }

@@ -14,8 +14,8 @@ import { noAuth, usersChanging } from '../../group/refusals.js';
 import { withoutMapping } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
 import { Args } from '../../resp/args.js';
+import type { Push } from '../../resp/push.js';
 import type { ReplyBuffer } from '../../resp/reply-buffer.js';
-import type { ReplyMemory } from '../../resp/reply-memory.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
 import { isExec } from '../../statemachine/keyspace-commands.js';
@@ -25,7 +25,10 @@ import type { User } from '../acl/user.js';
 import type { Faults } from '../faults.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings, OutputLimit } from '../live-settings.js';
-import { ReplyQueue } from './reply-queue.js';
+import type { ClientsBudget } from './memory/budget.js';
+import { ClientMemory } from './memory/client-memory.js';
+import { budgetLimits } from './memory/limits.js';
+import { ReplyQueue, type ReplyTaker } from './reply-queue.js';
 import { Session } from './session.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 
@@ -41,11 +44,7 @@ export type Stall =
   | 'busy';
 
 /** The connection or other source through which a client sends its commands. */
-export interface ClientLink {
-  /** Whether `output` may contain streamed replies, which the link produces piece by piece. */
-  readonly takesLate: boolean;
-  /** Memory for long replies, if the link calls `output.recycle()`. */
-  readonly replyMemory?: ReplyMemory;
+export interface ClientLink extends ReplyTaker {
   /**
    * True if the client cannot follow redirects. Operations that need the leader are then forwarded
    * to it.
@@ -78,8 +77,10 @@ export interface ClientLink {
   readonly inputBytes: number;
   /** Like inputBytes, but including the command that is running. */
   readonly inputBufferBytes: number;
-  /** Size, in bytes, of the replies that the link has taken and not sent yet. */
-  readonly unsentBytes: number;
+  /** Size, in bytes, of the buffers that the link has for the pieces of streamed replies. */
+  readonly pieceBytes?: number;
+  /** True if the link waits for a reservation of its own in the budget. */
+  readonly isWaitingForMemory?: boolean;
   /** Whether more commands can be buffered until the client has read its replies. */
   readonly hasInputRoom: boolean;
 }
@@ -100,6 +101,7 @@ export interface ClientParts {
   readonly group: Pick<Group, 'write' | 'read' | 'defer' | 'leader'>;
   readonly dispatcher: { dispatch(client: Client, args: Args): Stall | null };
   readonly clientScheduler: { flushSoon(client: Client): void };
+  readonly budget: Pick<ClientsBudget, 'input' | 'output' | 'pushes' | 'unreadBytesMax'>;
   readonly live: Pick<
     LiveSettings,
     'normalOutput' | 'pubsubOutput' | 'followerWrites' | 'isStandalone'
@@ -166,13 +168,9 @@ export class Client implements Origin, Subscriber {
    */
   hasLeft = false;
   readonly replies: ReplyQueue;
+  readonly memory: ClientMemory;
   /** Arguments of the newest command. */
   private args = noArgs;
-  /**
-   * Size, in bytes, of the arguments submitted since no operation was pending. It is an upper bound
-   * for the pending ones.
-   */
-  private pendingBytes = 0;
   private ending = false;
   /** Monotonic time in milliseconds of the first MOVED; null if there was none. */
   private redirectedAtMs: number | null = null;
@@ -195,7 +193,8 @@ export class Client implements Origin, Subscriber {
       this.errors++;
       parts.stats.noteError(text);
     };
-    this.replies = new ReplyQueue(noteError, link.takesLate, link.replyMemory);
+    this.replies = new ReplyQueue(noteError, link, parts.budget);
+    this.memory = new ClientMemory(parts.budget, this);
     this.session = new Session(parts.acl.openLogin, link.endsWithLogin === true);
   }
 
@@ -263,8 +262,9 @@ export class Client implements Origin, Subscriber {
       this.stall === null &&
       !this.ending &&
       !this.closed &&
-      this.pending < serverLimits.connectionPendingMax &&
-      this.pendingBytes < serverLimits.connectionPendingBytesMax
+      (this.pending === 0
+        ? !this.memory.mustRepay
+        : this.pending < serverLimits.connectionPendingMax && this.memory.hasSpace)
     );
   }
 
@@ -309,6 +309,7 @@ export class Client implements Origin, Subscriber {
     if (session.secondCheck !== 'asked') session.secondCheck = 'none';
     if (skips === 'next' && (stall === null || stall === 'busy')) replies.skips = 'this';
     if (session.caching === 'next' && stall === null) this.endCaching();
+    if (stall === null && session.queued === null) this.memory.releaseCommand();
   }
 
   /** CLIENT CACHING applies to the next command, or to the whole next transaction. */
@@ -328,13 +329,13 @@ export class Client implements Origin, Subscriber {
     if (isCaching) session.caching = 'pending';
     const refusal =
       spec.kind === 'write' ? group.write(this, spec, args) : group.read(this, spec, args);
-    if (refusal === null) this.countPending();
+    if (refusal === null) this.countPending(args.byteLength);
     else if (isCaching) session.caching = 'next';
     return refusal;
   }
 
-  private countPending(): void {
-    if (this.pending > 0) this.pendingBytes += this.args.byteLength;
+  private countPending(bytes: number): void {
+    if (this.pending > 0) this.memory.submitted(bytes, this.pending);
   }
 
   /** Records that the client is not idle, so that `timeout` does not close it. */
@@ -346,6 +347,7 @@ export class Client implements Origin, Subscriber {
   done(): void {
     this.stall = null;
     if (this.session.caching === 'next') this.endCaching();
+    if (this.session.queued === null) this.memory.releaseCommand();
     // The time that it has waited for the reply does not count towards `timeout`.
     this.markActive();
     this.replies.end();
@@ -431,6 +433,9 @@ export class Client implements Origin, Subscriber {
   answered(): void {
     if (this.session.caching === 'pending') this.session.caching = null;
     this.replies.end();
+    this.memory.answered();
+    // The clients that are answered next in this iteration must find the memory used.
+    if (this.output.byteLength > budgetLimits.unreadBytesMin) this.measure();
     this.scheduleFlush();
   }
 
@@ -450,7 +455,7 @@ export class Client implements Origin, Subscriber {
     const bytes = this.replies.later.take();
     if (bytes !== null) {
       this.parts.group.defer(this, bytes);
-      this.countPending();
+      this.countPending(bytes.length);
     }
     // The reply to an EXEC may still have to come from the group.
     if (this.pending === 0 && this.session.execution === null) this.replies.end();
@@ -467,9 +472,9 @@ export class Client implements Origin, Subscriber {
    * Sends a push message. All push messages must use this method, so that none ends up inside a
    * reply.
    */
-  push(encoded: Uint8Array): void {
+  push(message: Push): void {
     if (this.closed) return;
-    this.replies.push(encoded);
+    this.replies.push(message);
     this.scheduleFlush();
   }
 
@@ -483,9 +488,11 @@ export class Client implements Origin, Subscriber {
 
   /** Whether the client reads so slowly that commands with more replies should wait. */
   get isBehind(): boolean {
-    const { link, output } = this;
-    const isLong = link.unsentBytes + output.length > serverLimits.connectionOutputSoftMax;
-    return (isLong || output.isUnmeasured) && link.hasInputRoom;
+    const unread = this.replies.unreadLength;
+    const isLong =
+      unread > budgetLimits.unreadBytesMin &&
+      unread > Math.min(serverLimits.connectionOutputSoftMax, this.parts.budget.unreadBytesMax());
+    return (isLong || this.output.isUnmeasured) && this.link.hasInputRoom;
   }
 
   /** Size, in bytes, of the commands that were read and have not run. */
@@ -521,6 +528,44 @@ export class Client implements Origin, Subscriber {
     else this.link.whenSent(done);
   }
 
+  // The budget of all clients
+
+  /** Size, in bytes, of all its commands, replies and messages, also of those that it shares. */
+  get totalBytes(): number {
+    const { link, session, memory } = this;
+    return link.inputBufferBytes + session.queuedBytes + memory.pendingBytes + this.outputBytes;
+  }
+
+  /** Tells the budget what the client holds now. */
+  measure(): void {
+    const { link, output } = this;
+    const bytes = this.closed ? 0 : output.byteLength + link.unsentBytes;
+    const allocated = bytes === 0 ? 0 : output.allocatedBytes + (link.pieceBytes ?? 0);
+    this.memory.measure(this.pending, Math.max(bytes, allocated));
+  }
+
+  /** Called periodically. Also measures the streamed replies, which takes longer. */
+  checkMemory(): void {
+    const { output } = this;
+    this.memory.streamedBytes = Math.ceil(output.heldBytes - output.byteLength);
+    this.measure();
+  }
+
+  get isWaitingForNode(): boolean {
+    return this.pending > 0 || this.stall === 'wait';
+  }
+
+  get isWaitingForMemory(): boolean {
+    return this.memory.isWaiting || this.link.isWaitingForMemory === true;
+  }
+
+  memoryGranted(): void {
+    if (this.closed) return;
+    this.markActive();
+    this.link.next();
+    if (this.hasLeft) this.flushSoon();
+  }
+
   // Scheduling and closing
 
   /** Called when there is output to send, or when the client may be finished. */
@@ -541,9 +586,11 @@ export class Client implements Origin, Subscriber {
    */
   flush(): void {
     this.isDirty = false;
-    if (this.closed) return;
+    if (this.closed) return this.measure();
+    const { length } = this.output;
     this.link.send();
-    if (this.pending === 0) this.pendingBytes = 0;
+    this.memory.flushed(length, this.output.length);
+    this.measure();
     if (this.stall === null) this.link.next();
     else if (this.stall === 'drain' && this.pending === 0) this.resume();
     else if (this.stall === 'unread' && !this.isBehind) this.resume();
@@ -552,7 +599,7 @@ export class Client implements Origin, Subscriber {
 
   private get isOver(): boolean {
     if (this.pending > 0 || this.stall === 'busy' || !this.output.isEmpty) return false;
-    return this.ending || (this.hasLeft && this.isReady);
+    return this.ending || (this.hasLeft && this.isReady && !this.memory.isWaiting);
   }
 
   /** Called when the client has closed its side of the connection and sends no more commands. */
@@ -578,6 +625,8 @@ export class Client implements Origin, Subscriber {
     this.replies.close();
     this.session.blocked?.end();
     this.link.close();
+    this.memory.close();
+    this.measure();
     this.parts.onClose(this);
   }
 

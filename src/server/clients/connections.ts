@@ -134,7 +134,7 @@ export class Connections {
     for (const client of [...this.parts.clients.values()]) {
       const { pending, stall, listens } = client;
       const waits = pending > 0 || (stall !== null && stall !== 'unread') || listens;
-      if (!waits && client.lastActiveMs < before) client.close();
+      if (!waits && !client.isWaitingForMemory && client.lastActiveMs < before) client.close();
     }
   }
 }

@@ -59,7 +59,7 @@ export function describeClient(client: Client, tracking: TrackingModes, nowMs: n
     ['obl', client.waitingBytes],
     ['oll', 0],
     ['omem', unreadBytes],
-    ['tot-mem', client.queryBytes + session.queuedBytes + client.outputBytes],
+    ['tot-mem', client.totalBytes],
     ['events', unreadBytes > 0 ? 'rw' : 'r'],
     ['cmd', lastSpec === null ? 'NULL' : fullName(lastSpec)],
     ['user', session.user.name],

@@ -2,9 +2,24 @@
  * The replies and push messages of one client, in their order, until its link takes them. A push
  * message that arrives while a reply is being written is held back until the reply is complete.
  */
+
+import type { Push } from '../../resp/push.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplyMemory } from '../../resp/reply-memory.js';
 import { nullSink, type ReplySink } from '../../resp/reply-sink.js';
+import type { ClientsBudget } from './memory/budget.js';
+import { budgetLimits } from './memory/limits.js';
+import { WaitingPushes } from './memory/waiting-pushes.js';
+
+/** What takes the replies. */
+export interface ReplyTaker {
+  /** Whether `output` may contain streamed replies, which the link produces piece by piece. */
+  readonly takesLate: boolean;
+  /** Memory for long replies, if the link calls `output.recycle()`. */
+  readonly replyMemory?: ReplyMemory;
+  /** Size, in bytes, of the replies that the link has taken and not sent yet. */
+  readonly unsentBytes: number;
+}
 
 export class ReplyQueue {
   /** What the link has not taken yet. */
@@ -16,20 +31,21 @@ export class ReplyQueue {
   /** True from the access to `next` until the reply is complete. */
   private isReplying = false;
   /** Push messages that arrived while a reply was being written; null if there are none. */
-  private heldPushes: ReplyBuffer | null = null;
+  private heldPushes: WaitingPushes | null = null;
+  /** Length of the messages that wait and are shared with other clients. */
+  pushBytes = 0;
   /** State of CLIENT REPLY SKIP: whether the next command gets no reply, or the current one. */
   skips: 'next' | 'this' | null = null;
   private isClosed = false;
 
-  /**
-   * `noteError` is called for each error. `takesLate` and `memory` are those of ClientLink.
-   */
+  /** `noteError` is called for each error. */
   constructor(
     noteError: (text: string) => void,
-    takesLate: boolean,
-    memory: ReplyMemory | null = null,
+    private readonly link: ReplyTaker,
+    private readonly budget: Pick<ClientsBudget, 'pushes' | 'unreadBytesMax'>,
   ) {
-    this.output = new ReplyBuffer(noteError, takesLate, memory);
+    this.output = new ReplyBuffer(noteError, link.takesLate, link.replyMemory);
+    this.output.allowedBytes = budget.unreadBytesMax;
     this.later = new ReplyBuffer(noteError);
     this.sink = this.output;
   }
@@ -57,14 +73,29 @@ export class ReplyQueue {
   /** Ends the reply and appends the push messages that arrived while it was written. */
   end(): void {
     this.isReplying = false;
-    if (this.heldPushes === null) return;
-    for (const part of this.heldPushes.takeParts()) this.output.raw(part);
+    const held = this.heldPushes;
+    if (held === null) return;
+    const isCopied = this.mayCopy(held.bytes);
     this.heldPushes = null;
+    if (!isCopied) return this.output.late(held);
+    while (!held.next(this.output));
+    held.close();
   }
 
-  push(encoded: Uint8Array): void {
-    if (this.isReplying) this.heldPushes ??= new ReplyBuffer();
-    (this.heldPushes ?? this.output).raw(encoded);
+  push(push: Push): void {
+    const { output } = this;
+    if (this.isReplying) this.heldPushes ??= new WaitingPushes(this.budget.pushes, this);
+    const last = this.heldPushes ?? output.lastLate;
+    if (last instanceof WaitingPushes) return last.add(push);
+    if (this.mayCopy(push.length)) return push.write(output);
+    const waiting = new WaitingPushes(this.budget.pushes, this);
+    waiting.add(push);
+    output.late(waiting);
+  }
+
+  /** A client with little unread output gets its own copy of messages, which is faster. */
+  private mayCopy(bytes: number): boolean {
+    return this.unreadLength + bytes <= budgetLimits.unreadBytesMin || !this.link.takesLate;
   }
 
   /** Runs `write` and returns the bytes that it wrote, encoded for the protocol of this client. */
@@ -94,18 +125,24 @@ export class ReplyQueue {
 
   /** Size in bytes, with the expected length of streamed replies. */
   get length(): number {
-    return this.output.length + (this.heldPushes?.byteLength ?? 0);
+    return this.output.length + this.pushBytes;
+  }
+
+  /** Length of all that the client could read now, and has not. */
+  get unreadLength(): number {
+    return this.link.unsentBytes + this.length - (this.heldPushes?.bytes ?? 0);
   }
 
   /** Memory that the replies and messages use, in bytes. */
   get heldBytes(): number {
-    return this.output.heldBytes + (this.heldPushes?.byteLength ?? 0);
+    return this.output.heldBytes + this.pushBytes;
   }
 
   /** Discards everything, and later replies too. */
   close(): void {
     this.isClosed = true;
     this.sink = nullSink;
+    this.heldPushes?.close();
     this.heldPushes = null;
     this.output.clear();
   }

@@ -1,5 +1,6 @@
 /** The subscriptions of one client. */
 import type { SubscriptionKind } from '../../group/cluster-subscribers.js';
+import type { Push } from '../../resp/push.js';
 import type { User } from '../acl/user.js';
 
 export interface Subscriber {
@@ -7,8 +8,8 @@ export interface Subscriber {
   readonly isEncrypted: boolean;
   readonly user: User;
   readonly subscriptions: Subscriptions;
-  /** Sends a message that is not the reply to a command. `encoded` is copied at once. */
-  push(encoded: Uint8Array): void;
+  /** Sends a message that is not the reply to a command. */
+  push(message: Push): void;
 }
 
 /**

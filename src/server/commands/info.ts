@@ -11,6 +11,8 @@ import { bytesOfSetting, type SettingsAccess } from '../../settings/settings-acc
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
+import type { ClientsBudget } from '../clients/memory/budget.js';
+import { budgetLimits } from '../clients/memory/limits.js';
 import type { InfoFields as Fields, InfoAddition } from '../extension.js';
 import type { Extensions } from '../extensions.js';
 import type { LiveSettings } from '../live-settings.js';
@@ -36,6 +38,7 @@ export interface InfoCommandParts {
   readonly settings: SettingsAccess;
   readonly clock: Clock;
   readonly clients: ReadonlyMap<number, Client>;
+  readonly budget: ClientsBudget;
   readonly shownRole: ShownRole;
   readonly live: LiveSettings;
   readonly acl: Acl;
@@ -291,6 +294,7 @@ function memory(parts: InfoCommandParts): Fields {
     ['mem_total_replication_buffers', 0],
     ['mem_clients_slaves', 0],
     ['mem_clients_normal', measured.clients],
+    ...clientsBudget(parts),
     ['mem_cluster_links', 0],
     ['mem_aof_buffer', 0],
     ['mem_allocator', 'v8'],
@@ -299,6 +303,26 @@ function memory(parts: InfoCommandParts): Fields {
     ['lazyfreed_objects', 0],
     ['heap_and_external_memory', measured.used],
     ['heap_and_external_memory_peak', measured.peak],
+  ];
+}
+
+/** Number of clients that INFO names as those that hold most memory. */
+const largestClientsShown = 3;
+
+function clientsBudget({ budget, clients }: InfoCommandParts): [string, string | number][] {
+  const largest = [...clients.values()]
+    .map(({ id, totalBytes }) => ({ id, bytes: Math.ceil(totalBytes) }))
+    .filter(({ bytes }) => bytes > budgetLimits.allowanceBytes)
+    .sort((a, b) => b.bytes - a.bytes)
+    .slice(0, largestClientsShown);
+  return [
+    ...sized('maxmemory_clients', budget.bytesMax),
+    ['mem_clients_budget_used', budget.usedBytes],
+    ['mem_clients_waiting', budget.waitingCount],
+    ...largest.map(({ id, bytes }, at): [string, string] => [
+      `mem_clients_largest${at}`,
+      `id=${id},bytes=${bytes}`,
+    ]),
   ];
 }
 
@@ -439,7 +463,7 @@ function stats(parts: InfoCommandParts): Fields {
     ...expiryStats(ofKeys),
     ['evicted_keys', evicted],
     ['evicted_keys_without_ttl', evictedWithoutTtl],
-    ['evicted_clients', 0],
+    ['evicted_clients', counted.evictedClients],
     ['total_eviction_exceeded_time', 0],
     ['current_eviction_exceeded_time', 0],
     ['keyspace_hits', hits],

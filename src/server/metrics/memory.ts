@@ -6,11 +6,13 @@
 import { getHeapStatistics } from 'node:v8';
 import type { GroupReport } from '../../group/group.js';
 import type { Client } from '../clients/client.js';
+import type { ClientsBudget } from '../clients/memory/budget.js';
 
 /** The parts of the server that the statistics come from. */
 export interface MemoryParts {
   readonly report: GroupReport;
   readonly clients: ReadonlyMap<number, Client>;
+  readonly budget: ClientsBudget;
   readonly stats: {
     readonly peakBytes: number;
     readonly startupBytes: number;
@@ -34,14 +36,14 @@ export interface MemoryStats {
   readonly clients: number;
 }
 
-export function memoryStats({ report, stats, clients }: MemoryParts): MemoryStats {
+export function memoryStats({ report, stats, clients, budget }: MemoryParts): MemoryStats {
   const { usedBytes: dataset, untouchedBytes } = report.keyspaceInfo();
   const used = usedBytes() - untouchedBytes;
   stats.notePeak(used);
-  let bytesOfClients = 0;
-  for (const client of clients.values()) {
-    bytesOfClients += client.queryBytes + client.session.queuedBytes + client.outputBytes;
-  }
+  // Clients share their waiting messages.
+  let bytesOfClients = budget.pushes.bytes;
+  for (const client of clients.values())
+    bytesOfClients += client.totalBytes - client.replies.pushBytes;
   return {
     used,
     reserved: reservedBytes() - untouchedBytes,
@@ -50,7 +52,7 @@ export function memoryStats({ report, stats, clients }: MemoryParts): MemoryStat
     startup: stats.startupBytes,
     dataset,
     overhead: Math.max(0, used - dataset),
-    clients: bytesOfClients,
+    clients: Math.ceil(bytesOfClients),
   };
 }
 

@@ -28,6 +28,8 @@ export class ServerStats {
   /** Numbers of clients that were closed at the limits for their output and their input. */
   outputDisconnections = 0;
   inputDisconnections = 0;
+  /** Number of clients that were closed at `maxmemory-clients`. */
+  evictedClients = 0;
   /** Number of errors by code, for INFO errorstats. */
   readonly errorsByCode = new Map<string, number>();
   readonly loopDelay: LoopDelay;
@@ -101,6 +103,7 @@ export class ServerStats {
     this.caughtErrors = 0;
     this.outputDisconnections = 0;
     this.inputDisconnections = 0;
+    this.evictedClients = 0;
     this.errorsByCode.clear();
     this.samples.length = 0;
     this.loopDelay.reset();

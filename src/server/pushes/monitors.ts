@@ -2,8 +2,10 @@
  * Implements MONITOR: clients receive every command that this node accepts from its own clients,
  * and the commands of scripts that it runs.
  */
+
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
+import { Push } from '../../resp/push.js';
 import { Escapes } from '../../statemachine/bytes/escapes.js';
 import { fullName, type SpecBase } from '../../statemachine/command-spec.js';
 import { isExec } from '../../statemachine/keyspace-commands.js';
@@ -68,7 +70,8 @@ export class Monitors {
     const head = `+${seconds}.${micros} [${source}]`;
     const words = args.flatMap((arg) => [begin, escapes.escape(Buffer.from(arg, 'latin1')), end]);
     const bytes = Buffer.concat([Buffer.from(head, 'latin1'), ...words, lineEnd]);
-    for (const client of to) client.push(bytes);
+    const line = new Push(bytes);
+    for (const client of to) client.push(line);
   }
 }
 

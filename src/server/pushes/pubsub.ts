@@ -11,7 +11,7 @@ import {
   subscriptionKinds,
 } from '../../group/cluster-subscribers.js';
 import { matchesGlob } from '../../group/glob-names.js';
-import { encodePush } from '../../resp/push.js';
+import { encodeLastElement, encodePush, longPushBytesMin, type Push } from '../../resp/push.js';
 import type { Subscriber } from '../clients/subscriptions.js';
 
 export class PubSub {
@@ -69,7 +69,9 @@ export class PubSub {
    * Sends a message to the clients of this node: to all of them, or only to those with or without
    * TLS.
    */
-  deliver({ kind, channel, payload }: PublishedMessage, encrypted: boolean | null = null): number {
+  deliver(message: PublishedMessage, encrypted: boolean | null = null): number {
+    const { kind, channel } = message;
+    const payload: Payload = { bytes: message.payload, encoded: null };
     if (kind === 'shard') {
       const listeners = this.tables.shards.get(channel);
       return give(listeners, ['smessage', channel], payload, encrypted);
@@ -107,15 +109,23 @@ export class PubSub {
   }
 }
 
+interface Payload {
+  readonly bytes: Uint8Array;
+  /** A long payload is encoded once for all protocols and patterns. */
+  encoded: Push | null;
+}
+
 /** Sends the message to all subscribers. It is encoded only once for each protocol. */
 function give(
   listeners: ReadonlySet<Subscriber> | undefined,
   words: readonly string[],
-  payload: Uint8Array,
+  payload: Payload,
   encrypted: boolean | null,
 ): number {
   if (listeners === undefined) return 0;
-  const encoded: (Uint8Array | undefined)[] = [];
+  const { bytes } = payload;
+  if (bytes.length >= longPushBytesMin) payload.encoded ??= encodeLastElement(bytes);
+  const encoded: (Push | undefined)[] = [];
   let reached = 0;
   for (const subscriber of listeners) {
     const { protocol, isEncrypted } = subscriber;
@@ -123,9 +133,10 @@ function give(
     reached++;
     encoded[protocol] ??= encodePush(protocol, words.length + 1, (message) => {
       for (const word of words) message.text(word);
-      message.bulk(payload, 0, payload.length);
+      if (payload.encoded === null) message.bulk(bytes, 0, bytes.length);
     });
     subscriber.push(encoded[protocol]);
+    if (payload.encoded !== null) subscriber.push(payload.encoded);
   }
   return reached;
 }

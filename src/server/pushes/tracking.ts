@@ -13,7 +13,7 @@ import type { Group, ReadTracker } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import { encodePush } from '../../resp/push.js';
+import { encodePush, type Push } from '../../resp/push.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { SpecBase } from '../../statemachine/command-spec.js';
 import { keyTexts } from '../../statemachine/key-arguments.js';
@@ -456,7 +456,7 @@ function writeKeys(message: ReplySink, keys: readonly string[] | null): void {
   for (const key of keys) message.text(key);
 }
 
-function brokenRedirection(redirect: number): Uint8Array {
+function brokenRedirection(redirect: number): Push {
   return encodePush(3, 2, (message) => {
     message.text('tracking-redir-broken');
     message.integer(redirect);

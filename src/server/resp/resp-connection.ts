@@ -6,7 +6,8 @@
  * the client does not read its replies, no further replies are made, but its input is still read,
  * because many clients write a whole pipeline before they read. The commands are buffered, because
  * they need less memory than their replies. If the buffer is full, they are executed anyway, until
- * the unread replies reach their own limit.
+ * the unread replies reach their own limit. These commands, and long ones, are read only when the
+ * budget of all clients has memory for them (clients/memory/).
  */
 
 import type { Socket } from 'node:net';
@@ -18,9 +19,11 @@ import { partsAfter, writeFirstNow, writeNow } from '../../net/write-now.js';
 import type { Clock } from '../../ports.js';
 import type { ReplyMemory } from '../../resp/reply-memory.js';
 import { ReplyPiece } from '../../resp/reply-piece.js';
+import { pieceBytesOf } from '../../resp/reply-sink.js';
 import { RequestParser } from '../../resp/request-parser.js';
 import type { Client, ClientLink } from '../clients/client.js';
 import type { Connections } from '../clients/connections.js';
+import { WaitingPushes } from '../clients/memory/waiting-pushes.js';
 import type { StreamedReplies } from '../clients/streamed-replies.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
@@ -38,6 +41,8 @@ const lingerSilenceMsMax = 1000;
  * of one read from its socket always run together.
  */
 const connectionCommandsPerIterationMax = 4096;
+/** Maximum size of the messages that a socket gets at once if it reports later what it has sent. */
+const pushBurstBytesMax = 4 * 1024 * 1024;
 
 /** The parts of the server that a connection uses. */
 export interface RespConnectionParts {
@@ -65,6 +70,8 @@ export class RespConnection implements ClientLink {
   /** Input that was read and not parsed yet. */
   private readonly held = new HeldInput();
   private inputPaused = false;
+  /** True if the parser has no further complete command. */
+  private needsInput = true;
   /** The value of `client.commands` when other connections could last run. */
   private commandsAtRest = 0;
   /**
@@ -120,13 +127,14 @@ export class RespConnection implements ClientLink {
     client.markActive();
     if (client.isEnding) return;
     if (client.stall === null) client.parkedUntilMs = 0;
-    if (this.held.byteLength > 0 || !client.isReady) return this.hold(bytes);
+    const isNext = this.needsInput && !this.inputPaused && this.held.byteLength === 0;
+    if (!isNext || !client.isReady) return this.hold(bytes);
     const { answerTimes } = this.server;
     if (client.pending === 0 && this.parser.buffered === 0) answerTimes.asked(client);
     this.feed(bytes);
     this.next();
     if (this.parser.buffered > 0) answerTimes.forget(client);
-    this.parser.keep();
+    this.parser.keep(!this.inputPaused);
     if (client.commands - this.commandsAtRest >= connectionCommandsPerIterationMax) this.rest();
   }
 
@@ -152,19 +160,31 @@ export class RespConnection implements ClientLink {
   next(): void {
     for (;;) {
       this.runCommands();
-      if (!this.client.isReady || this.parser.failed) break;
+      if (!this.client.isReady || this.parser.failed || !this.reserve()) break;
       const bytes = this.held.shift();
       if (bytes === null) break;
       this.feed(bytes);
     }
-    if (this.inputPaused && !this.parser.failed) this.adjustInput();
+    if (!this.parser.failed && !this.client.closed) this.adjustInput();
+  }
+
+  /** Returns whether there is memory for the rest of an incomplete command or transaction. */
+  private reserve(): boolean {
+    const { memory, session } = this.client;
+    const { expected, held } = this.parser;
+    if (!memory.reserveCommand(session.queuedBytes + expected, session.queuedBytes + held)) {
+      return false;
+    }
+    this.remote?.expect(memory.hasReserved ? expected - held : 0);
+    return true;
   }
 
   private runCommands(): void {
     const { client, parser } = this;
     while (client.isReady) {
       parser.authenticated = client.isAuthenticated;
-      if (!parser.next()) {
+      this.needsInput = !parser.next();
+      if (this.needsInput) {
         if (parser.failed) this.endBroken();
         return;
       }
@@ -184,11 +204,14 @@ export class RespConnection implements ClientLink {
    * because it may send everything before it reads.
    */
   private adjustInput(): void {
-    const isUnread = this.client.stall === 'unread';
-    const most = isUnread
-      ? serverLimits.connectionUnreadInputMax
-      : serverLimits.connectionHeldBytesMax;
-    const isFull = this.held.byteLength >= most;
+    const { memory, stall } = this.client;
+    const bytes = this.held.byteLength;
+    let isFull: boolean;
+    if (stall === 'unread') isFull = !this.hasInputRoom || !memory.reserveBacklog(bytes);
+    else {
+      memory.shrinkBacklog(bytes);
+      isFull = memory.isWaiting || bytes >= serverLimits.connectionHeldBytesMax;
+    }
     if (isFull === this.inputPaused) return;
     this.inputPaused = isFull;
     if (isFull) this.socket.pause();
@@ -217,7 +240,29 @@ export class RespConnection implements ClientLink {
     if (this.remote === null) output.offer(this.writeFirst);
     if (output.isEmpty) return this.recycle();
     this.write(output.takeParts());
-    if (output.hasLate) this.server.streamedReplies.add(this);
+    if (!output.hasLate) return;
+    this.writePushes();
+    this.server.streamedReplies.add(this);
+  }
+
+  /**
+   * Writes waiting messages at once, as far as the client takes them. In the time that streamed
+   * replies get, subscribers could not keep up with a publisher.
+   */
+  private writePushes(): void {
+    const { client, socket } = this;
+    const { output } = client;
+    if (this.isFull) return;
+    const reportsLater = this.remote !== null || client.isEncrypted;
+    const most = reportsLater ? pieceBytesOf(output, pushBurstBytesMax) : 1;
+    while (output.nextLate instanceof WaitingPushes && socket.writableLength < most) {
+      this.makePiece();
+    }
+  }
+
+  /** Only in this state a 'drain' event follows. Short replies that are read late cause none. */
+  private get isFull(): boolean {
+    return this.socket.writableLength > 0 && this.socket.writableNeedDrain;
   }
 
   private readonly writeFirst = (bytes: Buffer, length: number): number => {
@@ -234,19 +279,26 @@ export class RespConnection implements ClientLink {
    * must first receive the previous one.
    */
   writePiece(): boolean {
-    const { client, socket } = this;
+    const { client } = this;
+    if (client.closed || this.isFull) return false;
+    this.makePiece();
+    if (client.output.nextLate !== null) return true;
+    if (!client.closed) client.scheduleFlush();
+    return false;
+  }
+
+  private makePiece(): void {
+    const { client } = this;
     const { output } = client;
-    // Only in this state a 'drain' event follows. Short replies that the client reads late cause
-    // none.
-    const isFull = socket.writableLength > 0 && socket.writableNeedDrain;
-    if (client.closed || isFull) return false;
     this.recycle();
     this.piece ??= new ReplyPiece(undefined, false, this.replyMemory);
     const { piece } = this;
     piece.protocol = client.protocol;
+    piece.allowedBytes = output.allowedBytes;
+    const most = pieceBytesOf(piece, agreedLimits.streamedPieceBytes);
     const made: Buffer[] = [];
     let bytes = 0;
-    while (bytes < agreedLimits.streamedPieceBytes) {
+    while (bytes < most) {
       const late = output.nextLate;
       if (late === null) break;
       const isWhole = late.next(piece);
@@ -258,9 +310,11 @@ export class RespConnection implements ClientLink {
       made.push(...output.takeParts());
     }
     this.write(this.writeLent(made, piece));
-    if (output.nextLate !== null) return true;
-    if (!client.closed) client.scheduleFlush();
-    return false;
+    client.measure();
+  }
+
+  get pieceBytes(): number {
+    return this.piece?.allocatedBytes ?? 0;
   }
 
   /**
@@ -323,7 +377,7 @@ export class RespConnection implements ClientLink {
   private checkOutput(nowMs: number): void {
     const { client } = this;
     const { softBytes, softMs } = client.outputLimit;
-    const unread = client.output.length + this.socket.writableLength;
+    const unread = client.replies.unreadLength;
     if (client.outputBytes > serverLimits.connectionOutputHardMax) client.closeAtOutputLimit();
     else if (softBytes === 0 || unread <= softBytes) this.overSoftSinceMs = 0;
     else if (this.overSoftSinceMs === 0) this.overSoftSinceMs = nowMs;

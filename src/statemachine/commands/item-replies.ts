@@ -4,7 +4,7 @@
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
-import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
+import { pieceBytesOf, type ReplySink, type StreamedReply } from '../../resp/reply-sink.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
 import type { HeldTree } from '../keyspace/trees/held-tree.js';
 import type { ItemTree } from '../keyspace/trees/item-tree.js';
@@ -151,7 +151,8 @@ class ItemsReply implements StreamedReply {
 
   next(reply: ReplySink): boolean {
     const { held, strings } = this;
-    for (let left: number = agreedLimits.streamedPieceBytes; left > 0; ) {
+    const pieceBytes = pieceBytesOf(reply, agreedLimits.streamedPieceBytes);
+    for (let left = pieceBytes; left > 0; ) {
       if (!held.exists()) return true;
       if (!this.isWanted) {
         left -= lineEnd.length * this.seekWanted(left);
@@ -167,7 +168,7 @@ class ItemsReply implements StreamedReply {
         continue;
       }
       const length = strings.end - strings.start;
-      const to = Math.min(length, this.sent + agreedLimits.streamedPieceBytes);
+      const to = Math.min(length, this.sent + pieceBytes);
       this.send(reply, to, length);
       left -= to - this.sent + lineEnd.length;
       this.sent = to;

@@ -5,7 +5,7 @@
 
 import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
-import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
+import { pieceBytesOf, type ReplySink, type StreamedReply } from '../../resp/reply-sink.js';
 import { latin1Bytes } from '../batch-format.js';
 import { copyBytes } from '../bytes/byte-ranges.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
@@ -40,7 +40,8 @@ export function replyRange(
   reply: ReplySink,
 ): void {
   const length = to - from;
-  if (length >= limits.streamedValueBytesMin && reply.defers(length)) {
+  const isLong = length >= limits.streamedValueBytesMin;
+  if (isLong ? reply.defers(length) : length > 2 * overheadBytes && reply.isFull === true) {
     return reply.late(new ValueReply(keyspace.holdValue(slot), from, to));
   }
   const start = keyspace.valueStart(slot);
@@ -82,7 +83,10 @@ class ValueReply extends ReplyOfValue {
   }
 
   next(reply: ReplySink): boolean {
-    const end = Math.min(this.end, this.at + machineLimits.streamedValuePieceBytes);
+    const end = Math.min(
+      this.end,
+      this.at + pieceBytesOf(reply, machineLimits.streamedValuePieceBytes),
+    );
     const bytes = this.value.view(this.at, end);
     if (!this.begun) reply.raw(bulkHeader(this.length));
     this.begun = true;

@@ -150,7 +150,7 @@ describe('CONFIG', () => {
       ['appendonly', 'maybe', "must be 'yes' or 'no'"],
       ['save', '10', 'Invalid save parameters'],
       ['maxmemory-clients', '200%', 'percentage argument must be less or equal to 100'],
-      ['maxmemory-clients', '1gb', 'clients are not evicted here'],
+      ['maxmemory-clients', 'half', 'or a percentage of maxmemory'],
       ['maxmemory-samples', '0', 'must be between 1'],
       ['hash-max-listpack-value', 'x', 'must be a memory value'],
       ['list-max-listpack-size', '1.5', 'must be between -2147483647'],

@@ -30,7 +30,6 @@ async function importKeys(exchange: Exchange): Promise<void> {
   const { database } = caller.client;
   let held = 0;
   const onGrow = (bytes: number) => {
-    bodies.hold(bytes);
     held += bytes;
   };
   const sender = new KeySender((command) => caller.ask(commandOf(...command)), {
@@ -38,7 +37,8 @@ async function importKeys(exchange: Exchange): Promise<void> {
     keysAtOnce,
   });
   try {
-    await importFile(bodies.parts(exchange), sender, {
+    const parts = bodies.parts(exchange, (received) => Math.min(held, received));
+    await importFile(parts, sender, {
       valueBytesMax: server.live.bulkBytesMax,
       onGrow,
       databaseOf: (found) => found || database,
@@ -50,8 +50,6 @@ async function importKeys(exchange: Exchange): Promise<void> {
   } catch (error) {
     const isOfFile = error instanceof HttpError || error instanceof FileError;
     throw isOfFile ? await cutShort(error, sender) : error;
-  } finally {
-    bodies.letGo(held);
   }
 }
 

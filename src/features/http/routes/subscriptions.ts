@@ -47,15 +47,12 @@ function isUpstashSdk({ headers }: IncomingMessage): boolean {
 
 async function subscribe(exchange: Exchange, command: string): Promise<void> {
   const { caller, request, response, named } = exchange;
-  const { client } = caller;
   // A HEAD request would wait forever, because it gets no events.
   if (request.method === 'HEAD') return sendNoContent(response);
   const encode = isUpstashSdk(request) ? oneLineEventOf : eventOf;
-  const send = (push: Reply) => {
-    response.write(encode(push));
-    // Like any subscriber, a client that reads too slowly is disconnected.
-    if (response.writableLength > client.outputLimit.hardBytes) client.closeAtOutputLimit();
-  };
+  const send = (push: Reply) => void response.write(encode(push));
+  // While the client does not read, its messages wait like those of any subscriber.
+  response.on('drain', caller.resume);
   // Messages may arrive together with the reply to the command.
   const early: Reply[] = [];
   caller.onPush = (push) => early.push(push);

@@ -1,0 +1,31 @@
+/** The limits of the memory of clients, in bytes. The README of this folder explains them. */
+import { assert } from '../../../errors.js';
+import { KiB, MiB } from '../../../limits.js';
+
+export const budgetLimits = {
+  /** The smallest budget that a percentage gives, and its budget if there is no `maxmemory`. */
+  percentageBytesMin: 32 * MiB,
+  withoutMaxmemoryBytes: 1024 * MiB,
+  /** What each client may hold of each pool, even if the pool is used up. */
+  allowanceBytes: 64 * KiB,
+  /** Unread output up to this size never makes a client wait. */
+  unreadBytesMin: 64 * KiB,
+  /** The assumed length of a reply if the client has never had as many commands pending. */
+  unknownReplyBytes: 64 * KiB,
+  /** The longest reply that is assumed. Longer ones are streamed. */
+  expectedReplyBytesMax: 256 * KiB,
+  /**
+   * A client keeps a reservation while it fills this much of it within a number of periodic checks:
+   * one second for a command, and less for commands that wait behind unread replies.
+   */
+  progressBytesMin: 64 * KiB,
+  commandIdleChecksMax: 10,
+  backlogIdleChecksMax: 3,
+  /** Time without traffic after which a client can be closed for the old values that it holds. */
+  oldValuesIdleMs: 5000,
+} as const;
+
+assert(
+  budgetLimits.unreadBytesMin >= 64 * KiB,
+  'a socket reports that it has drained only if it was above its high-water mark',
+);

@@ -1,0 +1,180 @@
+/**
+ * A part of the budget, and the accounts of clients in it. Memory is either charged when it is used,
+ * or reserved before. A reservation that does not fit waits, but one account at a time may overdraw
+ * the pool. So every account that waits gets its turn, whatever the others hold.
+ */
+import { budgetLimits } from './limits.js';
+
+export interface AccountOwner {
+  /** True while the node, and not the client, is the reason why the client makes no progress. */
+  readonly isWaitingForNode: boolean;
+  /** Called when a reservation that had to wait is granted. */
+  memoryGranted(): void;
+}
+
+export class Account {
+  /** Memory in use apart from the reservation. */
+  charged = 0;
+  reserved = 0;
+  /** The part of the reservation that is in use. */
+  filled = 0;
+  /** The size of the reservation that waits; 0 if none does. */
+  wanted = 0;
+  /** The value of `filled` at the last progress, and the number of checks since then. */
+  filledBefore = 0;
+  idleChecks = 0;
+
+  constructor(readonly owner: AccountOwner) {}
+
+  get bytes(): number {
+    return this.charged + this.reserved;
+  }
+}
+
+export class Pool {
+  /** The sum of all accounts. */
+  used = 0;
+  private size = Number.POSITIVE_INFINITY;
+  private readonly reserving = new Set<Account>();
+  /** In the order of their arrival. Each client is here at most once. */
+  private readonly waiting = new Set<Account>();
+  /** The account that may exceed the pool, and by how much. Other accounts do not pay for that. */
+  private overdrawn: Account | null = null;
+  private overdraftBytes = 0;
+  private isGrantDue = false;
+
+  /** `soon` runs a function after its caller has returned. */
+  constructor(
+    private readonly idleChecksMax: number,
+    private readonly soon: (run: () => void) => void,
+  ) {}
+
+  get free(): number {
+    const outside = Math.min(this.overdraftBytes, this.overdrawn?.bytes ?? 0);
+    return Math.max(0, this.size - this.used + outside);
+  }
+
+  get waitingCount(): number {
+    return this.waiting.size;
+  }
+
+  resize(bytes: number): void {
+    if (bytes > this.size) this.grantSoon();
+    this.size = bytes;
+  }
+
+  /**
+   * Returns whether an account with this many bytes may grow. It may hold as much as is still free,
+   * so those that hold most stop first, and none takes more than half of the pool.
+   */
+  allows(bytes: number): boolean {
+    const beyond = bytes - budgetLimits.allowanceBytes;
+    return beyond < 0 || beyond < this.free;
+  }
+
+  /** Sets the memory that the account uses apart from its reservation. */
+  charge(account: Account, bytes: number): void {
+    const growth = bytes - account.charged;
+    account.charged = bytes;
+    this.used += growth;
+    if (growth < 0) this.shrunk(account);
+  }
+
+  /**
+   * Sets the size of the reservation, of which `filled` bytes are in use already. Returns false if
+   * the account has to wait for memoryGranted().
+   */
+  reserve(account: Account, bytes: number, filled: number): boolean {
+    account.filled = filled;
+    if (bytes - account.reserved > this.free && account !== this.overdrawn) {
+      if (this.overdrawn !== null || this.waiting.size > 0) {
+        account.wanted = bytes;
+        this.waiting.add(account);
+        return false;
+      }
+      this.overdrawn = account;
+    }
+    this.grant(account, bytes);
+    return true;
+  }
+
+  /**
+   * Ends the reservation, or the wait for it. With `becomesCharge` its memory has been charged, and
+   * an overdraft lasts until the account is empty.
+   */
+  release(account: Account, becomesCharge = false): void {
+    if (account.reserved === 0 && account.wanted === 0) return;
+    this.used -= account.reserved;
+    account.reserved = 0;
+    account.wanted = 0;
+    this.reserving.delete(account);
+    this.waiting.delete(account);
+    if (account === this.overdrawn && !becomesCharge) this.overdrawn = null;
+    this.shrunk(account);
+  }
+
+  /** Returns whether the account has used its overdraft, and must become empty before it grows. */
+  mustRepay(account: Account): boolean {
+    return account === this.overdrawn && account.reserved === 0;
+  }
+
+  /**
+   * Call periodically. A client that has stopped sending keeps only what it has filled, and leaves
+   * the overdraft to the next one.
+   */
+  check(): void {
+    for (const account of this.reserving) {
+      if (account.filled - account.filledBefore >= budgetLimits.progressBytesMin) restart(account);
+      if (account.wanted > 0 || account.owner.isWaitingForNode) continue;
+      if (++account.idleChecks <= this.idleChecksMax) continue;
+      // One byte stays, as 0 would mean that the reservation has been released.
+      this.grant(account, Math.max(1, Math.min(account.reserved, account.filled)));
+      if (account === this.overdrawn && this.waiting.size > 0) this.overdrawn = null;
+    }
+    this.grantSoon();
+  }
+
+  private grant(account: Account, bytes: number): void {
+    if (account.reserved === 0 || account.wanted > 0) {
+      restart(account);
+      account.wanted = 0;
+      this.waiting.delete(account);
+      this.reserving.add(account);
+    }
+    if (bytes < account.reserved) this.grantSoon();
+    this.used += bytes - account.reserved;
+    account.reserved = bytes;
+    if (account === this.overdrawn) this.overdraftBytes = bytes;
+  }
+
+  private shrunk(account: Account): void {
+    if (account === this.overdrawn && account.bytes === 0) this.overdrawn = null;
+    this.grantSoon();
+  }
+
+  private grantSoon(): void {
+    if (this.isGrantDue || this.waiting.size === 0) return;
+    this.isGrantDue = true;
+    this.soon(() => this.grantWaiting());
+  }
+
+  /** Grants all reservations that fit, and the overdraft to the oldest one that does not. */
+  private grantWaiting(): void {
+    this.isGrantDue = false;
+    const granted: Account[] = [];
+    for (const account of this.waiting) {
+      if (account.wanted - account.reserved > this.free) {
+        if (this.overdrawn !== null) continue;
+        this.overdrawn = account;
+      }
+      this.grant(account, account.wanted);
+      granted.push(account);
+    }
+    for (const { owner } of granted) owner.memoryGranted();
+  }
+}
+
+function restart(account: Account): void {
+  account.filledBefore = account.filled;
+  account.idleChecks = 0;
+}

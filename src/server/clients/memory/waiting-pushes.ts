@@ -1,0 +1,106 @@
+/**
+ * Push messages that clients have not got yet. Each message is stored once, and each client has a
+ * list of references. A message is copied only when its client can receive it.
+ */
+import { agreedLimits } from '../../../agreed-limits.js';
+import type { Push } from '../../../resp/push.js';
+import type { ReplyBuffer } from '../../../resp/reply-buffer.js';
+import { pieceBytesOf, type StreamedReply } from '../../../resp/reply-sink.js';
+
+/** Approximate memory of a message in addition to its bytes, of a reference, and of a list. */
+const messageOverheadBytes = 64;
+const referenceBytes = 12;
+const listBytes = 400;
+
+/** Counts the memory of the waiting messages of all clients. */
+export class PushMemory {
+  bytes = 0;
+  /** The longest message since there was none, while any client waits for it. */
+  private longest: Push | null = null;
+
+  constructor(private readonly onGrowth: () => void) {}
+
+  /** Like `bytes`, but without one long message, which is always admitted. */
+  get limitedBytes(): number {
+    return this.bytes - (this.longest?.length ?? 0);
+  }
+
+  hold(push: Push): void {
+    this.bytes += referenceBytes;
+    if (push.holders++ > 0) return;
+    this.bytes += push.length + messageOverheadBytes;
+    if (push.length >= (this.longest?.length ?? 0)) this.longest = push;
+    push.compact();
+    this.onGrowth();
+  }
+
+  release(push: Push): void {
+    this.bytes -= referenceBytes;
+    if (--push.holders > 0) return;
+    this.bytes -= push.length + messageOverheadBytes;
+    if (push === this.longest) this.longest = null;
+  }
+}
+
+/** Consecutive messages for one client. More can be added until it is closed. */
+export class WaitingPushes implements StreamedReply {
+  /** A streamed reply has a fixed length that is not 0, so `total` counts the messages instead. */
+  readonly length = 1;
+  readonly heldBytes = 0;
+  /** Length of the messages that are left. */
+  bytes = 0;
+  private readonly pushes: (Push | null)[] = [];
+  /** The next message, and how much of it was sent. */
+  private at = 0;
+  private sent = 0;
+  private isClosed = false;
+
+  /** `total` has the length of the messages in all lists of the client. */
+  constructor(
+    private readonly memory: PushMemory,
+    private readonly total: { pushBytes: number },
+  ) {
+    memory.bytes += listBytes;
+  }
+
+  add(push: Push): void {
+    this.pushes.push(push);
+    this.count(push.length);
+    this.memory.hold(push);
+  }
+
+  next(reply: ReplyBuffer): boolean {
+    const { pushes } = this;
+    let left = pieceBytesOf(reply, agreedLimits.streamedPieceBytes);
+    while (left > 0 && this.at < pushes.length) {
+      const push = pushes[this.at]!;
+      const length = Math.min(push.length - this.sent, left);
+      push.write(reply, this.sent, this.sent + length);
+      this.count(-length);
+      left -= length;
+      this.sent += length;
+      if (this.sent < push.length) break;
+      this.memory.release(push);
+      pushes[this.at++] = null;
+      this.sent = 0;
+    }
+    if (2 * this.at >= pushes.length) {
+      pushes.splice(0, this.at);
+      this.at = 0;
+    }
+    return pushes.length === 0;
+  }
+
+  close(): void {
+    if (this.isClosed) return;
+    this.isClosed = true;
+    for (const push of this.pushes.splice(0)) if (push !== null) this.memory.release(push);
+    this.count(-this.bytes);
+    this.memory.bytes -= listBytes;
+  }
+
+  private count(bytes: number): void {
+    this.bytes += bytes;
+    this.total.pushBytes += bytes;
+  }
+}
