@@ -15,6 +15,7 @@ import { moveLimits } from '../../src/move/limits.js';
 import { netLimits } from '../../src/net/limits.js';
 import { nodeLimits } from '../../src/node/limits.js';
 import { respLimits } from '../../src/resp/limits.js';
+import { budgetLimits } from '../../src/server/clients/memory/limits.js';
 import { serverLimits } from '../../src/server/limits.js';
 import { machineLimits } from '../../src/statemachine/limits.js';
 import { storageLimits } from '../../src/storage/limits.js';
@@ -36,6 +37,7 @@ export const limitTables = [
   nodeLimits,
   respLimits,
   serverLimits,
+  budgetLimits,
   limits,
   machineLimits,
   storageLimits,

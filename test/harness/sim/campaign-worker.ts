@@ -8,6 +8,7 @@ const hasOption = (name: string) => process.argv.includes(name);
 const simulator = simulatorFor({
   links: hasOption('--links'),
   queues: hasOption('--queues'),
+  budgets: hasOption('--budgets'),
   outages: hasOption('--outages'),
   leases: hasOption('--leases'),
 });

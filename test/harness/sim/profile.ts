@@ -22,6 +22,7 @@ export const workloadNames = [
   'users',
   'fragments',
   'modules',
+  'bulk',
 ] as const;
 export type WorkloadName = (typeof workloadNames)[number];
 
@@ -74,7 +75,8 @@ export function stream(seed: number, number: number): Random {
 }
 
 export function profileOf(seed: number): Profile {
-  const profile = anyProfile(seed);
+  const usual = anyProfile(seed);
+  const profile = seed % 4 === 0 ? withTinyBudget(usual) : usual;
   const random = stream(seed, rushStream);
   return random(6) === 0 && !profile.evicting ? rushed(profile, random) : profile;
 }
@@ -87,6 +89,33 @@ export function quietProfile(seed: number): Profile {
     ...{ evicting: false, wildWalls: false },
     ...{ loss: 0, duplicate: 0, delayMaxMs: 3, diskMs: 2, settings: {}, limits: {}, faults: [] },
   };
+}
+
+const budgetStream = 1_000_001;
+
+/** Gives the clients of each node so little memory that even short commands wait for it. */
+function withTinyBudget(profile: Profile): Profile {
+  const random = stream(profile.seed, budgetStream);
+  const pick = (...values: number[]) => values[random(values.length)]!;
+  return {
+    ...profile,
+    settings: { ...profile.settings, 'maxmemory-clients': String(pick(1, 500, 20_000, 300_000)) },
+    limits: {
+      ...profile.limits,
+      allowanceBytes: pick(1, 200, 4000, 64 * 1024),
+      unknownReplyBytes: pick(1, 100, 64 * 1024),
+      commandIdleChecksMax: pick(0, 2, 10),
+      connectionHeldBytesMax: pick(100, 64 * 1024),
+      connectionUnreadInputMax: pick(70_000, 1_000_000),
+    },
+  };
+}
+
+/** Returns a profile with a tiny budget, and with clients that need much more. */
+export function budgetProfileOf(seed: number): Profile {
+  const profile = withTinyBudget(profileOf(seed));
+  const waiting = profile.workloads.filter((name) => name === 'queues' || name === 'once');
+  return { ...profile, workloads: [...waiting, 'bulk'] };
 }
 
 const rushStream = 1_000_000;
@@ -151,7 +180,7 @@ function anyProfile(seed: number): Profile {
     wildWalls,
     calm,
     clients: 3 + random(3),
-    workloads: workloadNames.filter(() => one(3)),
+    workloads: workloadNames.filter((name) => name !== 'bulk' && one(3)),
     thinkMs: 10 + random(40),
     pipelineMax: 1 + random(5),
     patienceMs: [60, 250, 2500][random(3)]!,

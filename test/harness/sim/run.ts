@@ -1,6 +1,6 @@
 /**
- * `node dist/test/harness/sim/run.js --seed 7 [--without 3,5] [--links | --queues | --outages]
- * [--leases]`: runs one seed, without some of its faults; explains a failure and exits 1.
+ * `node dist/test/harness/sim/run.js --seed 7 [--without 3,5]
+ * [--links | --queues | --outages | --budgets] [--leases]`: runs one seed, without some of its faults; explains a failure and exits 1.
  * soak.ts describes the options.
  */
 import { parseArgs } from 'node:util';
@@ -22,6 +22,7 @@ const { values } = parseArgs({
     without: { type: 'string', default: '' },
     links: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
+    budgets: { type: 'boolean', default: false },
     outages: { type: 'boolean', default: false },
     leases: { type: 'boolean', default: false },
   },

@@ -48,6 +48,8 @@ export class SimSocket extends Duplex {
   peer: SimSocket | null = null;
   connecting = false;
   timeout = 0;
+  /** The smaller value of the two sides applies to both directions. */
+  windowBytes = windowBytes;
   /** The write that does not fit into the window yet. */
   private unsent: { bytes: Buffer; readonly done: () => void } | null = null;
   private unreadByPeer = 0;
@@ -99,7 +101,8 @@ export class SimSocket extends Duplex {
   private flush(): void {
     const { unsent } = this;
     if (unsent === null || this.isClosed) return;
-    const part = Buffer.from(unsent.bytes.subarray(0, windowBytes - this.unreadByPeer));
+    const window = Math.min(this.windowBytes, this.peer?.windowBytes ?? windowBytes);
+    const part = Buffer.from(unsent.bytes.subarray(0, window - this.unreadByPeer));
     if (part.length > 0) {
       unsent.bytes = unsent.bytes.subarray(part.length);
       this.unreadByPeer += part.length;

@@ -9,6 +9,7 @@ import { agreedLimits } from '../../../src/agreed-limits.js';
 import { firstLevel } from '../../../src/levels.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import type { NodeConfig } from '../../../src/settings/node-config.js';
+import { BulkClients } from './bulk-clients.js';
 import { CachingClients } from './caching-clients.js';
 import { ConnectionPool } from './connection.js';
 import { DocumentClient } from './document-client.js';
@@ -243,6 +244,8 @@ export class Simulation implements Recovered {
       case 'modules':
         if (evicting || profile.olderNodes > 0) return [];
         return [new FilterClient(options), new DocumentClient(options)];
+      case 'bulk':
+        return [new BulkClients(options)];
       case 'users':
         return [new UserClients(options)];
     }

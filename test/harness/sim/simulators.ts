@@ -1,8 +1,8 @@
-/** What run.js and soak.js can simulate: one cluster, linked ones, job queues, or outages. */
+/** What run.js and soak.js can simulate: one cluster, links, job queues, outages, or budgets. */
 import { linkedProfileOf } from './linked/linked-profile.js';
 import { simulateLinks } from './linked/linked-simulation.js';
 import { outageProfileOf, simulateOutages } from './outages.js';
-import { type Profile, profileOf } from './profile.js';
+import { budgetProfileOf, type Profile, profileOf } from './profile.js';
 import { queueProfileOf, simulateQueues } from './queues/queue-simulation.js';
 import { simulate } from './simulation.js';
 
@@ -50,6 +50,20 @@ export const restartsOfAll: Simulator = {
   run: simulateOutages,
 };
 
+export const tinyBudgets: Simulator = {
+  option: ' --budgets',
+  profileOf: budgetProfileOf,
+  run: (seed, without = new Set()) =>
+    simulate(seed, { without, change: () => budgetProfileOf(seed) }),
+};
+
+const budgetsWithLeases: Simulator = {
+  option: ' --budgets --leases',
+  profileOf: (seed) => withLeases(budgetProfileOf(seed)),
+  run: (seed, without = new Set()) =>
+    simulate(seed, { without, change: () => withLeases(budgetProfileOf(seed)) }),
+};
+
 const restartsWithLeases: Simulator = {
   option: ' --outages --leases',
   profileOf: (seed) => outageProfileOf(seed, ['lease-all']),
@@ -79,10 +93,14 @@ export function simulatorFor({
   links = false,
   queues = false,
   outages = false,
+  budgets = false,
   leases = false,
 }): Simulator {
-  if ([links, queues, outages].filter(Boolean).length > 1)
-    throw new Error('--links, --queues and --outages are different simulators: choose one');
+  if ([links, queues, outages, budgets].filter(Boolean).length > 1)
+    throw new Error(
+      '--links, --queues, --outages and --budgets are different simulators: choose one',
+    );
+  if (budgets) return leases ? budgetsWithLeases : tinyBudgets;
   if (outages) return leases ? restartsWithLeases : restartsOfAll;
   if (links) return leases ? linkedWithLeases : linkedClusters;
   if (queues) return leases ? workersWithLeases : waitingWorkers;

@@ -1,9 +1,10 @@
 /**
  * `node dist/test/harness/sim/soak.js [--minutes N | --seconds N] [--seeds N] [--first-seed S]
- * [--workers K] [--links | --queues | --outages] [--leases] [--json]`: runs seeds from S on and
+ * [--workers K] [--links | --queues | --outages | --budgets] [--leases] [--json]`:
+ * runs seeds from S on and
  * prints what was covered. Exit code 1 when a seed failed, with one line for each that repeats it.
  * With --links it runs linked clusters, with --queues workers that wait for jobs, and with
- * --outages restarts of all nodes. --leases sets `lease-all`.
+ * --outages restarts of all nodes, --budgets clients without memory. --leases sets `lease-all`.
  */
 import { parseArgs } from 'node:util';
 import { runCampaign } from './campaign.js';
@@ -26,6 +27,7 @@ async function main(): Promise<void> {
       workers: { type: 'string', default: '2' },
       links: { type: 'boolean', default: false },
       queues: { type: 'boolean', default: false },
+      budgets: { type: 'boolean', default: false },
       outages: { type: 'boolean', default: false },
       leases: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
