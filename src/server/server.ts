@@ -233,17 +233,7 @@ function createParts(options: ServerOptions) {
       extensions,
     ],
   });
-  return {
-    ...basics,
-    ...metrics,
-    ...pushes,
-    budget,
-    pause,
-    maintenance,
-    acl,
-    dispatcher,
-    connections,
-  };
+  return { ...basics, ...metrics, ...pushes, pause, maintenance, acl, dispatcher, connections };
 }
 
 type Basics = ReturnType<typeof createBasics>;

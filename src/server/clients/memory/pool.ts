@@ -1,6 +1,6 @@
 /**
- * A part of the budget, and the accounts of clients in it. Memory is either charged when it is used,
- * or reserved before. A reservation that does not fit waits, but one account at a time may overdraw
+ * A part of the budget, and the accounts of clients in it. Memory is charged when it is used, or
+ * reserved before. A reservation that does not fit waits, but one account at a time may overdraw
  * the pool. So every account that waits gets its turn, whatever the others hold.
  */
 import { budgetLimits } from './limits.js';
