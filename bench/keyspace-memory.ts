@@ -7,7 +7,7 @@ import { cpus } from 'node:os';
 import { argv, memoryUsage, stdout, version } from 'node:process';
 import { ByteRange } from '../src/statemachine/bytes/byte-ranges.js';
 import { Keyspace } from '../src/statemachine/keyspace/keyspace.js';
-import { KeyspaceRestorer } from '../src/statemachine/snapshots/keyspace-restorer.js';
+import { KeyspaceRestorer } from '../src/statemachine/keyspace/keyspace-restorer.js';
 
 const KEY_BYTES = 20;
 const VALUE_BYTES = 100;

@@ -9,7 +9,7 @@ import { Redis } from 'ioredis';
 import { Links } from '../jepsen-lite/links.js';
 import { Relay } from '../jepsen-lite/relay.js';
 import type { LinksReport } from '../src/group/node-reports.js';
-import { Prng } from '../src/statemachine/prng.js';
+import { Prng } from '../src/statemachine/api/bytes.js';
 import { closedLoop } from './closed-loop.js';
 import { fillKeys } from './fill.js';
 import { type LoadResult, median, medianResult } from './load-result.js';

@@ -2,11 +2,11 @@
 import { newestLevel } from '../src/levels.js';
 import { Args } from '../src/resp/args.js';
 import { ReplyBuffer } from '../src/resp/reply-buffer.js';
-import { BatchWriter } from '../src/statemachine/batch-format.js';
-import { RECORD_WORDS } from '../src/statemachine/keyspace/record-pages.js';
-import { classBytes } from '../src/statemachine/keyspace/size-classes.js';
-import { PAGE_META_WORDS, PageMeta } from '../src/statemachine/keyspace/slab.js';
-import { specByName } from '../src/statemachine/keyspace-commands.js';
+import { specByName } from '../src/statemachine/commands/client-commands.js';
+import { BatchWriter } from '../src/statemachine/entries/batch-format.js';
+import { classBytes } from '../src/statemachine/keyspace/memory/size-classes.js';
+import { PAGE_META_WORDS, PageMeta } from '../src/statemachine/keyspace/memory/slab.js';
+import { RECORD_WORDS } from '../src/statemachine/keyspace/records/record-pages.js';
 import { StateMachine } from '../src/statemachine/state-machine.js';
 
 export type Command = readonly string[];

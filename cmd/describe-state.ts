@@ -1,6 +1,6 @@
 /** Describes the state in a backup or a data directory for operators. */
 import { userNameOf, userPrefix } from '../src/server/acl/user-settings.js';
-import { DATABASES_MAX } from '../src/statemachine/keyspace/databases.js';
+import { DATABASES_MAX } from '../src/statemachine/api/keys.js';
 import type { StateMachine } from '../src/statemachine/state-machine.js';
 
 /** Returns pairs of a name and a value. */

@@ -1,7 +1,7 @@
 /** The interface of nemeses. They only cause faults, and `healAll` heals all of them. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { Prng } from '../src/statemachine/prng.js';
+import type { Prng } from '../src/statemachine/api/bytes.js';
 import { pause } from './client.js';
 import type { Disks } from './disks.js';
 import type { Links } from './links.js';

@@ -1,6 +1,6 @@
 /** A cluster together with all targets of faults: links, clocks and disks. */
 import { mkdirSync, rmSync } from 'node:fs';
-import type { Prng } from '../src/statemachine/prng.js';
+import type { Prng } from '../src/statemachine/api/bytes.js';
 import { freePorts } from '../src/testing/ports.js';
 import { Disks } from './disks.js';
 import { Links } from './links.js';

@@ -5,7 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { Prng } from '../src/statemachine/prng.js';
+import { Prng } from '../src/statemachine/api/bytes.js';
 import { holdMs, type Kind, kindsFor } from './catalog.js';
 import type { Report } from './check.js';
 import { powerLossControl, staleReadControl } from './control.js';

@@ -1,5 +1,5 @@
 /** The interface of workloads, and what the runner provides to them. */
-import type { Prng } from '../src/statemachine/prng.js';
+import type { Prng } from '../src/statemachine/api/bytes.js';
 import { Client } from './client.js';
 import type { NodeCluster } from './node-cluster.js';
 import type { Recorder } from './recorder.js';

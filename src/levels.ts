@@ -5,7 +5,8 @@
  * one are not logged, and every entry changes the state exactly as on the oldest member.
  *
  * A release that changes what is logged, or the result of a logged command, adds a line here. Its
- * new commands, arguments and changed behaviour name the level (statemachine/command-spec.ts).
+ * new commands, arguments and changed behaviour name the level
+ * (statemachine/specs/command-spec.ts).
  */
 
 export interface Level {

@@ -15,7 +15,7 @@ function followsSource(file: string): boolean {
 }
 
 it('each test follows its source, unless it is about a whole cluster or a harness', () => {
-  const others = /^(harness|statemachine|((system|soak)\/)?cluster)\//;
+  const others = /^(harness|((system|soak)\/)?cluster)\//;
   const tests = files.filter((name) => name.endsWith('.test.ts') && !others.test(name));
   expect(tests.filter((name) => !followsSource(name))).toEqual([]);
 });

@@ -208,7 +208,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     ...['src/assembly/', 'src/node/node-host', ...shared],
     // What it prints about certificates and backups, and the files of backups.
     ...['src/certificates/', 'src/server/acl/user-settings', 'src/storage/backup-file'],
-    ...['src/statemachine/state-machine', 'src/statemachine/keyspace/databases'],
+    ...['src/statemachine/state-machine', 'src/statemachine/api/keys'],
   ],
   // It looks at the program from outside: what it takes from src are words on the wire (a relay
   // reads who calls), names of types, and the generator of random numbers.
@@ -225,7 +225,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/codec/hello',
     'src/transport/frame',
     'src/net/host-port',
-    'src/statemachine/prng',
+    'src/statemachine/api/bytes',
     'src/testing/ports',
     // Applications with near caches.
     'src/client/index',
@@ -259,6 +259,18 @@ function isAllowed({ target, typeOnly }: Import, folder: string): boolean {
       ? target.startsWith(allowed)
       : target === allowed,
   );
+}
+
+/** The floors of src/statemachine, from the lowest one up. */
+const floors = [
+  ...['limits', 'bytes', 'lua', 'entries', 'keyspace', 'specs', 'payloads', 'values', 'scripts'],
+  ...['commands', 'parts', 'machine', 'state-machine', 'api'],
+];
+
+function ofStateMachine(file: SourceFile): string[] {
+  return importsOf(file)
+    .map(({ target }) => target)
+    .filter((target) => target.startsWith('src/statemachine/'));
 }
 
 type Arrow = readonly [from: string, to: string];
@@ -340,6 +352,7 @@ describe('imports', () => {
     ['src/features', upTo(3)],
     ['src/node', path.posix.dirname],
     ['src/raft', path.posix.dirname],
+    ['src/statemachine', path.posix.dirname],
     ['src/admin', upTo(3)],
     ['src/move', upTo(3)],
   ] as const)('the folders in %s do not import each other in a cycle', (within, folderOf) => {
@@ -349,6 +362,32 @@ describe('imports', () => {
         .map(({ target }): Arrow => [folderOf(file.name), folderOf(target)]),
     );
     expect(cyclesOf(arrows.filter(([from, to]) => from !== to))).toEqual([]);
+  });
+
+  it('each floor of the state machine imports only from those below it', () => {
+    const floorOf = (file: string) => floors.indexOf(file.split('/')[2]!.replace(/\.ts$/, ''));
+    const files = inFolder('src/statemachine');
+    expect(files.map(({ name }) => name).filter((name) => floorOf(name) < 0)).toEqual([]);
+    const wrong = files.flatMap((file) =>
+      ofStateMachine(file)
+        .filter((target) => floorOf(target) > floorOf(file.name))
+        .map((target) => `${file.name} -> ${target}`),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  it('the program uses the state machine through at most 20 entry files', () => {
+    const entries = ['src/statemachine/state-machine.ts'];
+    entries.push(...inFolder('src/statemachine/api').map(({ name }) => name));
+    expect(entries.length).toBeLessThanOrEqual(20);
+    const wrong = inFolder('src', 'cmd')
+      .filter(({ name }) => !name.startsWith('src/statemachine/'))
+      .flatMap((file) =>
+        ofStateMachine(file)
+          .filter((target) => !entries.includes(`${target}.ts`))
+          .map((target) => `${file.name} -> ${target}`),
+      );
+    expect(wrong).toEqual([]);
   });
 
   it('the types of JSON import only each other', () => {
@@ -372,12 +411,14 @@ describe('imports', () => {
     const needType = ['changes/placed-get', 'changes/xread', 'waiting/blocking-xread'].map(
       (name) => `src/features/${name}.ts`,
     );
+    // SORT stores a list.
+    needType.push(`${commands}/sort.ts`);
+    const entry = 'src/statemachine/api/typed-reads';
+    const isOfType = (file: string) => file === entry || folders.includes(path.posix.dirname(file));
     const wrong = inFolder('src')
-      .filter(({ name }) => ![list, ...needType].includes(name))
+      .filter(({ name }) => ![list, `${entry}.ts`, ...needType].includes(name))
       .filter(({ name }) => path.posix.dirname(path.posix.dirname(name)) !== commands)
-      .filter((file) =>
-        importsOf(file).some(({ target }) => folders.includes(path.posix.dirname(target))),
-      );
+      .filter((file) => importsOf(file).some(({ target }) => isOfType(target)));
     expect(wrong.map(({ name }) => name)).toEqual([]);
   });
 

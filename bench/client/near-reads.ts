@@ -8,7 +8,7 @@ import { memoryDriver } from 'bentocache/drivers/memory';
 import { Loader } from 'layered-loader';
 import { createClient } from 'redis';
 import { type NearCache, nearCache } from '../../src/client/index.js';
-import { Prng } from '../../src/statemachine/prng.js';
+import { Prng } from '../../src/statemachine/api/bytes.js';
 import { type Cluster, startCluster } from '../peers/cluster.js';
 
 interface Person {

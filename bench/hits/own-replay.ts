@@ -7,16 +7,16 @@ import { TouchWindow } from '../../src/node/operations/touches.js';
 import { tickMs } from '../../src/node/time/ticker.js';
 import { Args } from '../../src/resp/args.js';
 import { nullSink } from '../../src/resp/reply-sink.js';
+import { latin1Bytes } from '../../src/statemachine/bytes/latin1.js';
+import { keyspaceSpecs } from '../../src/statemachine/commands/client-commands.js';
 import {
   BatchWriter,
   encodeLevel,
   encodePulse,
   encodeSettings,
   encodeTouchEntry,
-  latin1Bytes,
-} from '../../src/statemachine/batch-format.js';
-import { encodeTouches, TouchCollector } from '../../src/statemachine/eviction/touches.js';
-import { keyspaceSpecs } from '../../src/statemachine/keyspace-commands.js';
+} from '../../src/statemachine/entries/batch-format.js';
+import { encodeTouches, TouchCollector } from '../../src/statemachine/entries/touches.js';
 import { StateMachine } from '../../src/statemachine/state-machine.js';
 import { keyName } from '../loads.js';
 import { type Capacity, keyBytes, noTtlMs, Op, type Trace, valueBytesOf } from './workloads.js';

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { childrenOf } from '../../jepsen-lite/child-processes.js';
 import { Links } from '../../jepsen-lite/links.js';
 import { Relay } from '../../jepsen-lite/relay.js';
-import { Prng } from '../../src/statemachine/prng.js';
+import { Prng } from '../../src/statemachine/api/bytes.js';
 import { ask, freePort, type Peer, Runner, until } from './process.js';
 
 const ownDist = fileURLToPath(new URL('../..', import.meta.url));

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Links } from '../../jepsen-lite/links.js';
 import { Relay } from '../../jepsen-lite/relay.js';
-import { Prng } from '../../src/statemachine/prng.js';
+import { Prng } from '../../src/statemachine/api/bytes.js';
 import { ask, freePort, until } from './process.js';
 import { type RedisServer, startReplicas, startServer } from './redis.js';
 

@@ -44,7 +44,7 @@ export function decodeForGroup(bytes: Uint8Array): { group: GroupId; message: Ui
   return { group: reader.u32(), message: reader.rest() };
 }
 
-/** The layout of `touches` is in src/statemachine/eviction/touches.ts. */
+/** The layout of `touches` is in src/statemachine/entries/touches.ts. */
 export function encodeTouchesMessage(touches: Uint8Array): Uint8Array {
   const message = begin('touches');
   message.bytes(touches);

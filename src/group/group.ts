@@ -8,10 +8,9 @@
 import type { HostPort } from '../net/host-port.js';
 import type { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
-import type { KeyspaceSpec, ReadContext, SpecBase } from '../statemachine/command-spec.js';
-import type { KeyListener } from '../statemachine/keyspace/key-listener.js';
-import type { StreamedView } from '../statemachine/keyspace/keyspace-view.js';
-import type { ScriptHost } from '../statemachine/scripts/host.js';
+import type { KeyListener, StreamedView } from '../statemachine/api/keys.js';
+import type { ScriptHost } from '../statemachine/api/scripts.js';
+import type { KeyspaceSpec, ReadContext, SpecBase } from '../statemachine/api/specs.js';
 import type { FeatureState } from '../statemachine/state-machine.js';
 import type { LatencyHistogram } from './latency-histogram.js';
 import type { UncertainWrites } from './leadership-history.js';

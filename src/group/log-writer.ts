@@ -7,7 +7,7 @@ import type { Clock } from '../ports.js';
 import { type Reply, ReplyReader } from '../resp/reply.js';
 import { ReplyBuffer } from '../resp/reply-buffer.js';
 import { commandOfAll, type Word } from '../resp/words.js';
-import type { KeyspaceSpec } from '../statemachine/command-spec.js';
+import type { KeyspaceSpec } from '../statemachine/api/specs.js';
 import type { Operations, Origin, Refusal } from './group.js';
 
 const retryMs = 20;

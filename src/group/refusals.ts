@@ -1,11 +1,13 @@
 /** The errors that clients receive when the node or the cluster cannot accept a command. */
 import type { Args } from '../resp/args.js';
-import { fullText, largerThanMemory } from '../statemachine/apply-write.js';
-import { neededLevel, type SpecBase } from '../statemachine/command-spec.js';
-import { noKeys } from '../statemachine/commands/spec-helpers.js';
-import { fullMemory } from '../statemachine/growth.js';
-import { capacityLevel } from '../statemachine/keyspace/capacity.js';
-import type { StreamedView } from '../statemachine/keyspace/keyspace-view.js';
+import {
+  capacityLevel,
+  fullMemory,
+  fullText,
+  largerThanMemory,
+} from '../statemachine/api/admission.js';
+import type { StreamedView } from '../statemachine/api/keys.js';
+import { neededLevel, noKeys, type SpecBase } from '../statemachine/api/specs.js';
 import { slotOf } from './crc16.js';
 import type { Refusal, SettingOutcome } from './group.js';
 import type { GroupView } from './nodes.js';

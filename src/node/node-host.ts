@@ -13,7 +13,7 @@ import type { RoleChange } from '../raft/effects.js';
 import type { RaftCore } from '../raft/raft.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import type { NodeConfig } from '../settings/node-config.js';
-import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
+import type { Keyspace } from '../statemachine/api/keys.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
 import { clockSlewMaxMs } from './consensus/wall-correction.js';
 import { releaseIdleBuffers } from './idle-buffers.js';

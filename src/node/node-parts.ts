@@ -6,7 +6,7 @@
 import type { Clock } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import type { Settings } from '../settings/settings.js';
-import { BatchWriter } from '../statemachine/batch-format.js';
+import { BatchWriter } from '../statemachine/api/entries.js';
 import { AppliedState } from './consensus/applied-state.js';
 import { ChangeSignal } from './consensus/change-signal.js';
 import { Consensus } from './consensus/consensus.js';

@@ -5,7 +5,7 @@
  */
 
 import type { Clock } from '../ports.js';
-import type { Keyspace } from '../statemachine/keyspace/keyspace.js';
+import type { Keyspace } from '../statemachine/api/keys.js';
 import { nodeLimits } from './limits.js';
 
 /** The pause after each step, which takes about a ms. */

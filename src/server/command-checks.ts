@@ -4,10 +4,8 @@
  */
 
 import type { Args } from '../resp/args.js';
-import type { SpecBase } from '../statemachine/command-spec.js';
-import { whyLacking } from '../statemachine/commands/lacking-types.js';
-import { keyPositions } from '../statemachine/key-arguments.js';
-import { KEY_BYTES_MAX } from '../statemachine/keyspace/record-table.js';
+import { KEY_BYTES_MAX } from '../statemachine/api/keys.js';
+import { keyPositions, type SpecBase, whyLacking } from '../statemachine/api/specs.js';
 import { type AnySpec, arityFits } from './command-table.js';
 
 /** Maximum length, in bytes, of unknown arguments in error messages, as in Redis. */

@@ -5,7 +5,7 @@
 import { assert } from '../errors.js';
 import type { SessionReadSpec } from '../group/group.js';
 import type { Args } from '../resp/args.js';
-import type { KeyspaceSpec } from '../statemachine/command-spec.js';
+import type { KeyspaceSpec } from '../statemachine/api/specs.js';
 import type { LocalSpec } from './local-spec.js';
 
 export type AnySpec = KeyspaceSpec | SessionReadSpec | LocalSpec;

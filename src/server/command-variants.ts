@@ -1,7 +1,7 @@
 /** Joins a command of the keyspace and its variants (extension.ts) to one local command. */
 import { firstLevel } from '../levels.js';
 import type { Args } from '../resp/args.js';
-import type { KeyspaceSpec } from '../statemachine/command-spec.js';
+import type { KeyspaceSpec } from '../statemachine/api/specs.js';
 import type { CommandVariant } from './extension.js';
 import { type LocalSpec, local } from './local-spec.js';
 

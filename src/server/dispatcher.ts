@@ -11,7 +11,7 @@ import { noAuth, refusalText } from '../group/refusals.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
-import { fullName, type KeyspaceSpec, type WriteSpec } from '../statemachine/command-spec.js';
+import { fullName, type KeyspaceSpec, type WriteSpec } from '../statemachine/api/specs.js';
 import type { Acl } from './acl/acl.js';
 import { withRights } from './acl/script-rights.js';
 import type { Client, Stall } from './clients/client.js';

@@ -4,7 +4,7 @@
  */
 import type { SessionReadSpec } from '../group/group.js';
 import type { Args } from '../resp/args.js';
-import type { KeySpec, WriteSpec } from '../statemachine/command-spec.js';
+import type { KeySpec, WriteSpec } from '../statemachine/api/specs.js';
 import type { Client } from './clients/client.js';
 import type { ClientListener } from './clients/connections.js';
 import type { LocalSpec } from './local-spec.js';

@@ -3,7 +3,7 @@
 import type { SessionReadSpec } from '../group/group.js';
 import type { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
-import type { KeySpec, KeyspaceSpec, SpecBase } from '../statemachine/command-spec.js';
+import type { KeySpec, KeyspaceSpec, SpecBase } from '../statemachine/api/specs.js';
 import type { ChannelSpec } from './acl/selector.js';
 import type { Client, Stall } from './clients/client.js';
 import type { LocalCommand } from './clients/session.js';

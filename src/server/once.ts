@@ -1,7 +1,7 @@
 /**
  * Parses TGCACHE ONCE session number command [arg ...]. The inner command is handled as if it had
  * been sent alone, together with the attempt, which is the session and the number.
- * statemachine/once/ ensures that it is applied once. Reads do not need that and are simply
+ * statemachine/parts/once/ ensures that it is applied once. Reads do not need that and are simply
  * executed.
  *
  * A session belongs to a user: its name ends in a mark that is derived from the name of the user.
@@ -12,9 +12,8 @@
 import { createHash } from 'node:crypto';
 import type { Chance } from '../ports.js';
 import type { Args } from '../resp/args.js';
-import { parseInt64 } from '../statemachine/bytes/numbers.js';
-import { holdingLevel } from '../statemachine/once/held-answers.js';
-import { numberEndIn, unknownSession } from '../statemachine/once/sessions.js';
+import { parseInt64 } from '../statemachine/api/bytes.js';
+import { holdingLevel, numberEndIn, unknownSession } from '../statemachine/api/sessions.js';
 import type { User } from './acl/user.js';
 
 /** Positions of the session and of the inner command among the arguments. */

@@ -10,7 +10,7 @@ import type { Membership, OtherNodes } from '../group/membership.js';
 import type { CertificateFacts, DiskSpace } from '../group/node-reports.js';
 import type { Chance, Clock } from '../ports.js';
 import type { SettingsAccess } from '../settings/settings-access.js';
-import { keyspaceSpecs } from '../statemachine/keyspace-commands.js';
+import { keyspaceSpecs } from '../statemachine/api/commands.js';
 import { Acl } from './acl/acl.js';
 import type { Client } from './clients/client.js';
 import { ClientPause } from './clients/client-pause.js';

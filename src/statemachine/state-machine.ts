@@ -9,44 +9,44 @@ import { assert, TgError } from '../errors.js';
 import { firstLevel, newestLevel } from '../levels.js';
 import { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
-import { applyWrite, fullText } from './apply-write.js';
+import { latin1Bytes } from './bytes/latin1.js';
+import { Prng } from './bytes/prng.js';
+import { specByName } from './commands/client-commands.js';
+import { execOpcode } from './commands/transaction.js';
 import {
   databaseOf,
   decodeSettings,
   decodeWallClock,
-  latin1Bytes,
   levelSetting,
   opcodeOf,
   PayloadKind,
   PayloadReader,
-} from './batch-format.js';
-import type { KeyspaceSpec, ReadContext, WriteSpec } from './command-spec.js';
-import { type PolicyName, policyNumbers } from './eviction/eviction.js';
-import { chunksOfNames, NamesRestorer } from './eviction/stored-names.js';
-import { decodeTouches } from './eviction/touches.js';
-import { fullMemory, mayGrow } from './growth.js';
-import { HandedOut } from './handed-out/handed-out.js';
-import { chunksOf, HandedOutRestorer } from './handed-out/stored-handed-out.js';
+} from './entries/batch-format.js';
+import { decodeTouches } from './entries/touches.js';
 import { Steps } from './keyspace/compaction/steps.js';
-import { DATABASES_MAX } from './keyspace/databases.js';
-import { AHEAD_MAX } from './keyspace/key-prefetcher.js';
 import { Keyspace } from './keyspace/keyspace.js';
-import { specByName, specByOpcode } from './keyspace-commands.js';
+import { KeyspaceRestorer } from './keyspace/keyspace-restorer.js';
+import { DATABASES_MAX } from './keyspace/records/databases.js';
+import { AHEAD_MAX } from './keyspace/records/key-prefetcher.js';
+import { type PolicyName, policyNumbers } from './keyspace/state/policy-numbers.js';
 import { machineLimits } from './limits.js';
-import type { Homes } from './links/homes.js';
-import { LinkState } from './links/link-state.js';
-import { LocalReadContext, LogApplyContext } from './machine-context.js';
-import { NamedKeys } from './named-keys.js';
-import { AnswerRecorder, replayAnswer } from './once/answers.js';
-import { isHeld, noSpaceToHold } from './once/held-answers.js';
-import { Sessions } from './once/sessions.js';
-import { SessionsRestorer, StoredSessions } from './once/stored-sessions.js';
-import { Preparation } from './preparation.js';
-import { Prng } from './prng.js';
+import { fullMemory, mayGrow } from './machine/growth.js';
+import { specByOpcode } from './machine/logged-commands.js';
+import { LocalReadContext, LogApplyContext } from './machine/machine-context.js';
+import { NamedKeys } from './machine/named-keys.js';
+import { type PartSource, Parts, PartsRestorer } from './machine/parts.js';
+import { Preparation } from './machine/preparation.js';
+import { HandedOut } from './parts/handed-out/handed-out.js';
+import type { Homes } from './parts/links/homes.js';
+import { LinkState } from './parts/links/link-state.js';
+import { AnswerRecorder, replayAnswer } from './parts/once/answers.js';
+import { isHeld, noSpaceToHold } from './parts/once/held-answers.js';
+import { Sessions } from './parts/once/sessions.js';
+import type { PartView } from './parts/part.js';
+import { SharedSettingsMap } from './parts/shared-settings.js';
 import { Scripts } from './scripts/scripts.js';
-import { SharedSettingsMap } from './shared-settings.js';
-import { KeyspaceRestorer } from './snapshots/keyspace-restorer.js';
-import { execOpcode } from './transaction.js';
+import { applyWrite, fullText } from './specs/apply-write.js';
+import type { KeyspaceSpec, ReadContext, WriteSpec } from './specs/command-spec.js';
 
 /** A snapshot as a sequence of chunks. The result of next() is valid until the next call. */
 export interface StateView {
@@ -61,20 +61,6 @@ const firstHeaderVersion = 1;
 const headerVersion = 2;
 const headerBytes = 9;
 
-/**
- * A setting in the header with the number of sessions ever opened and of those that still exist.
- */
-const sessionsSetting = 'once-sessions';
-/** A setting in the header with the number of handed-out elements, if there are any. */
-const handedOutSetting = 'handed-out';
-/** The same for the names of keys that clients have waited for. */
-const waitedForSetting = 'waited-for';
-/** The settings with the sizes of tables in a snapshot, which are no shared settings. */
-const tableSettings: ReadonlySet<string> = new Set([
-  sessionsSetting,
-  handedOutSetting,
-  waitedForSetting,
-]);
 /** Members below this level ignore the setting `keep-prefixes`. */
 const keepingLevel = 5;
 
@@ -86,6 +72,9 @@ export class StateMachine {
   appliedIndex: number;
   readonly scripts = new Scripts(specByName);
   private readonly settings: SharedSettingsMap;
+  private readonly parts: Parts;
+  readonly sessions: Sessions;
+  readonly handedOut: HandedOut;
   /** Only entries of the log may change it while a cluster uses this state. */
   readonly links: LinkState;
   private settingsEntries = 0;
@@ -105,22 +94,22 @@ export class StateMachine {
   private remaining = 0;
   /** Number of the next commands whose keys the keyspace has already prefetched. */
   private announced = 0;
-  private applyingIndex = 0;
 
   constructor(
     readonly keyspace: Keyspace = new Keyspace(),
     appliedIndex = 0,
     settings: readonly (readonly [string, string])[] = [],
-    readonly sessions = new Sessions(),
-    readonly handedOut = new HandedOut(),
+    partSource?: PartSource,
   ) {
     this.appliedIndex = appliedIndex;
     const { store } = this.scripts;
     const own = settings.filter(([name, value]) => !store.restore(name, value));
     this.settings = new SharedSettingsMap(own);
-    this.links = new LinkState(this.settings, keyspace);
-    const { prng, scripts, links } = this;
-    this.applyContext = new LogApplyContext(keyspace, prng, scripts, sessions, links, handedOut);
+    this.parts = new Parts({ keyspace, settings: this.settings }, partSource);
+    this.sessions = this.parts.get(Sessions);
+    this.handedOut = this.parts.get(HandedOut);
+    this.links = this.parts.get(LinkState);
+    this.applyContext = new LogApplyContext(keyspace, this.prng, this.scripts, this.parts);
     this.localContext = new LocalReadContext(keyspace, this.scripts);
     this.silentReadContext = new LocalReadContext(keyspace, this.scripts);
     this.preparation = new Preparation(keyspace, (database) => this.presentContext(database));
@@ -225,8 +214,7 @@ export class StateMachine {
     assert(index === this.appliedIndex + 1, `entry ${index} after ${this.appliedIndex}`);
     const { reader } = this;
     reader.open(data);
-    this.applyingIndex = index;
-    this.links.entryIndex = index;
+    this.applyContext.entryIndex = index;
     this.announced = 0;
     this.command = null;
     this.prng.seed(reader.seed ^ index);
@@ -319,7 +307,7 @@ export class StateMachine {
   endEntry(): void {
     assert(this.remaining === 0, 'commands are left in the entry');
     this.preparation.end();
-    this.appliedIndex = this.applyingIndex;
+    this.appliedIndex = this.applyContext.entryIndex;
   }
 
   /** Skips an entry without a payload, which is a no-op or a configuration change. */
@@ -361,26 +349,24 @@ export class StateMachine {
   beginLog(index: number): void {
     assert(index > this.appliedIndex, `a log from ${index} on after ${this.appliedIndex}`);
     this.appliedIndex = index;
-    this.sessions.endAll();
+    this.parts.beginLog();
     this.keyspace.skipVersions();
   }
 
   openSnapshot(): StateView {
-    let header: Uint8Array | null = this.encodeHeader();
-    const sessions = new StoredSessions(this.sessions);
-    const handedOut = chunksOf(this.handedOut.all);
-    const names = chunksOfNames(this.keyspace.names);
+    const parts = this.parts.openViews();
+    let header: Uint8Array | null = this.encodeHeader(parts);
     const view = this.keyspace.openView();
+    const views = [...parts.values(), view];
     return {
       next() {
-        const first = header;
+        let chunk = header;
         header = null;
-        const table = () => sessions.next() ?? handedOut.next().value ?? names.next().value;
-        return first ?? table() ?? view.next();
+        for (const each of views) chunk ??= each.next();
+        return chunk;
       },
-      close: () => {
-        sessions.close();
-        view.close();
+      close() {
+        for (const each of views) each.close?.();
       },
       giveBack: () => view.giveBack(),
     };
@@ -444,13 +430,9 @@ export class StateMachine {
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;
   }
 
-  private encodeHeader(): Uint8Array {
-    const { opened, count } = this.sessions;
+  private encodeHeader(parts: ReadonlyMap<string, PartView>): Uint8Array {
     const stored: (readonly [string, string])[] = [...this.settings].sort();
-    if (opened > 0) stored.push([sessionsSetting, `${opened} ${count}`]);
-    if (this.handedOut.count > 0) stored.push([handedOutSetting, String(this.handedOut.count)]);
-    const waitedFor = this.keyspace.names.allWaitedFor.length;
-    if (waitedFor > 0) stored.push([waitedForSetting, String(waitedFor)]);
+    for (const [name, { summary }] of parts) if (summary !== null) stored.push([name, summary]);
     stored.push(...this.scripts.store.stored);
     const text = stored.map(([name, value]) => `${name}=${value}\n`);
     const settings = latin1Bytes(text.join(''));
@@ -475,9 +457,7 @@ function levelIn(setting: string | null | undefined): number {
 export class StateMachineRestorer {
   private appliedIndex = 0;
   private settings: readonly (readonly [string, string])[] | null = null;
-  private readonly sessions = new SessionsRestorer();
-  private readonly handedOut = new HandedOutRestorer();
-  private readonly names = new NamesRestorer();
+  private readonly parts = new PartsRestorer();
   private readonly keyspace: KeyspaceRestorer;
 
   /** @param verifies See KeyspaceRestorer. */
@@ -487,8 +467,7 @@ export class StateMachineRestorer {
 
   chunk(bytes: Uint8Array): void {
     if (this.settings !== null) {
-      const isText = [this.sessions, this.handedOut, this.names].some((each) => each.take(bytes));
-      if (!isText) this.keyspace.chunk(bytes);
+      if (!this.parts.takeChunk(bytes)) this.keyspace.chunk(bytes);
       return;
     }
     const version = bytes[0];
@@ -505,16 +484,8 @@ export class StateMachineRestorer {
   finish(): StateMachine {
     const { settings, appliedIndex } = this;
     if (settings === null) throw new TgError('CORRUPT', 'a snapshot without a header');
-    const ofTables = new Map(settings.filter(([name]) => tableSettings.has(name)));
-    const shared = settings.filter(([name]) => !tableSettings.has(name));
-    const counts = ofTables.get(sessionsSetting) ?? '0 0';
-    const [opened, count] = counts.split(' ').map(Number) as [number, number];
-    const sessions = this.sessions.finish(opened, count);
-    const handedOut = this.handedOut.finish(Number(ofTables.get(handedOutSetting) ?? 0));
-    const keyspace = this.keyspace.finish(
-      this.names.finish(Number(ofTables.get(waitedForSetting) ?? 0)),
-    );
-    return new StateMachine(keyspace, appliedIndex, shared, sessions, handedOut);
+    const shared = settings.filter(([name, value]) => !this.parts.takeSummary(name, value));
+    return new StateMachine(this.keyspace.finish(), appliedIndex, shared, this.parts.source);
   }
 }
 

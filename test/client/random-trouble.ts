@@ -4,7 +4,7 @@
  * what was true when.
  */
 import { vi } from 'vitest';
-import { Prng } from '../../src/statemachine/prng.js';
+import { Prng } from '../../src/statemachine/bytes/prng.js';
 import { ScriptedCluster, type ScriptedNode } from './scripted-cluster.js';
 
 type Deed = () => unknown;

@@ -1,6 +1,6 @@
 /** With each capacity made tiny, a full cluster refuses writes or evicts, and goes on working. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { capacityLevel } from '../../src/statemachine/keyspace/capacity.js';
+import { capacityLevel } from '../../src/statemachine/keyspace/state/capacity.js';
 import {
   type Client,
   type Cluster,

@@ -5,7 +5,7 @@
 
 import type { Socket } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { Prng } from '../../src/statemachine/prng.js';
+import { Prng } from '../../src/statemachine/bytes/prng.js';
 import { howMany } from '../harness/full.js';
 import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 import { scenario } from '../harness/scenario/scenario.js';

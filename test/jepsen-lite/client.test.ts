@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Client } from '../../jepsen-lite/client.js';
 import type { NodeCluster } from '../../jepsen-lite/node-cluster.js';
 import { Recorder } from '../../jepsen-lite/recorder.js';
-import { Prng } from '../../src/statemachine/prng.js';
+import { Prng } from '../../src/statemachine/bytes/prng.js';
 
 let server: net.Server;
 let history: Recorder;

@@ -5,7 +5,7 @@ import { Links } from '../../jepsen-lite/links.js';
 import { waitFor } from '../../jepsen-lite/node-cluster.js';
 import { Relay } from '../../jepsen-lite/relay.js';
 import { encodeHello } from '../../src/codec/hello.js';
-import { Prng } from '../../src/statemachine/prng.js';
+import { Prng } from '../../src/statemachine/bytes/prng.js';
 import { freePorts } from '../../src/testing/ports.js';
 import { cutFrames, frameType } from '../../src/transport/frame.js';
 import { helloOf } from '../transport/peer-fixtures.js';

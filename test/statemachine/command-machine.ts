@@ -4,9 +4,9 @@
 import type { Args } from '../../src/resp/args.js';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.js';
 import type { ReplySink } from '../../src/resp/reply-sink.js';
-import { BatchWriter } from '../../src/statemachine/batch-format.js';
-import { execSpec } from '../../src/statemachine/keyspace-commands.js';
-import { openSessionSpec } from '../../src/statemachine/once/open-session.js';
+import { BatchWriter } from '../../src/statemachine/entries/batch-format.js';
+import { execSpec } from '../../src/statemachine/machine/logged-commands.js';
+import { openSessionSpec } from '../../src/statemachine/parts/once/open-session.js';
 import { StateMachine, StateMachineRestorer } from '../../src/statemachine/state-machine.js';
 import { argsOf, specOf } from './words.js';
 

@@ -2,7 +2,7 @@
  * Every write that can replace or delete a large value, with the commands that create the value
  * before. Repeated by a fast client, each leaves much to be freed.
  */
-import { latin1Bytes } from '../../src/statemachine/batch-format.js';
+import { latin1Bytes } from '../../src/statemachine/bytes/latin1.js';
 import { dumpString } from '../../src/statemachine/commands/strings/string-type.js';
 
 type Command = readonly string[];

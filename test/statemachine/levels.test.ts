@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { levels, newestLevel } from '../../src/levels.js';
-import { largerThanMemory } from '../../src/statemachine/apply-write.js';
-import { encodeLevel } from '../../src/statemachine/batch-format.js';
+import { TransactionBuilder } from '../../src/statemachine/commands/transaction.js';
+import { encodeLevel } from '../../src/statemachine/entries/batch-format.js';
+import { largerThanMemory } from '../../src/statemachine/specs/apply-write.js';
 import { StateMachineRestorer } from '../../src/statemachine/state-machine.js';
-import { TransactionBuilder } from '../../src/statemachine/transaction.js';
 import { CommandMachine } from './command-machine.js';
 import { argsOf, specOf } from './words.js';
 

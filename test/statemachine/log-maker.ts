@@ -3,16 +3,16 @@
  * touches.
  */
 import { firstLevel } from '../../src/levels.js';
+import { keyspaceSpecs } from '../../src/statemachine/commands/client-commands.js';
+import { TransactionBuilder } from '../../src/statemachine/commands/transaction.js';
 import {
   encodeLevel,
   encodePulse,
   encodeSettings,
   encodeTouchEntry,
-} from '../../src/statemachine/batch-format.js';
-import { attemptLevel, neededLevel } from '../../src/statemachine/command-spec.js';
-import { encodeTouches } from '../../src/statemachine/eviction/touches.js';
-import { keyspaceSpecs } from '../../src/statemachine/keyspace-commands.js';
-import { TransactionBuilder } from '../../src/statemachine/transaction.js';
+} from '../../src/statemachine/entries/batch-format.js';
+import { encodeTouches } from '../../src/statemachine/entries/touches.js';
+import { attemptLevel, neededLevel } from '../../src/statemachine/specs/command-spec.js';
 import { CommandMachine } from './command-machine.js';
 import { digestOf } from './replay.js';
 import { argsOf, specOf } from './words.js';

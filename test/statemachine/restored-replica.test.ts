@@ -14,9 +14,9 @@ import {
   encodePulse,
   encodeSettings,
   encodeTouchEntry,
-} from '../../src/statemachine/batch-format.js';
-import { encodeTouches } from '../../src/statemachine/eviction/touches.js';
-import { openSessionSpec } from '../../src/statemachine/once/open-session.js';
+} from '../../src/statemachine/entries/batch-format.js';
+import { encodeTouches } from '../../src/statemachine/entries/touches.js';
+import { openSessionSpec } from '../../src/statemachine/parts/once/open-session.js';
 import { StateMachine, StateMachineRestorer } from '../../src/statemachine/state-machine.js';
 import { howMany } from '../harness/full.js';
 import { generator } from '../raft/support.js';

@@ -1,10 +1,10 @@
 /** A log of generated scripts, which store what they observe. */
 import { newestLevel } from '../../src/levels.js';
-import { encodeLevel } from '../../src/statemachine/batch-format.js';
+import { encodeLevel } from '../../src/statemachine/entries/batch-format.js';
 import { bodiesIn } from '../harness/conformance/script-bodies.js';
 import { ScriptGenerator } from '../harness/conformance/script-generator.js';
 import { CommandMachine } from './command-machine.js';
-import { random } from './keyspace-helpers.js';
+import { random } from './keyspace/keyspace-helpers.js';
 import { digestOf } from './replay.js';
 
 /**

@@ -1,7 +1,7 @@
 /** Finds memory that removed values have left behind. */
 import { expect } from 'vitest';
 import type { Keyspace } from '../../src/statemachine/keyspace/keyspace.js';
-import { classBytes } from '../../src/statemachine/keyspace/size-classes.js';
+import { classBytes } from '../../src/statemachine/keyspace/memory/size-classes.js';
 import type { CommandMachine } from './command-machine.js';
 
 /** Removes the keys, which must be all, and returns the number of blocks that are still in use. */

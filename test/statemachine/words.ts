@@ -1,7 +1,7 @@
 /** Converts commands from words in latin1, with one char per byte. */
 import { Args } from '../../src/resp/args.js';
-import type { KeyspaceSpec } from '../../src/statemachine/command-spec.js';
-import { specByName } from '../../src/statemachine/keyspace-commands.js';
+import { specByName } from '../../src/statemachine/commands/client-commands.js';
+import type { KeyspaceSpec } from '../../src/statemachine/specs/command-spec.js';
 
 /** Finds a command such as "get" or "script|load". Throws if it does not exist. */
 export function specOf(name: string): KeyspaceSpec {

@@ -3,12 +3,11 @@
  * each other.
  */
 
-import { latin1Bytes } from '../../src/statemachine/batch-format.js';
+import { latin1Bytes } from '../../src/statemachine/bytes/latin1.js';
 import { sha1Hex } from '../../src/statemachine/bytes/sha1.js';
 import { dumpString } from '../../src/statemachine/commands/strings/string-type.js';
-
+import { documentWrites } from './commands/json/json-samples.js';
 import { dumpedValues } from './dumped-values.js';
-import { documentWrites } from './json-samples.js';
 
 /** Generates numbers from a seed. */
 export class Draw {

@@ -2,8 +2,7 @@
 
 import { TgError } from '../../errors.js';
 import { finishRestore } from '../../node/snapshots/recovery.js';
-import { linkPrefix } from '../../statemachine/links/homes.js';
-import { jsonIn } from '../../statemachine/links/stored-texts.js';
+import { jsonIn, linkPrefix } from '../../statemachine/api/links.js';
 import { type StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
 import { type BackupHead, BackupReader } from '../../storage/backup-format.js';
 import type { DataDirectory } from '../../storage/data-directory.js';

@@ -9,7 +9,7 @@ import type { Args } from '../../resp/args.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandTable } from '../../server/command-table.js';
 import { type LocalSpec, local, type Outcome } from '../../server/local-spec.js';
-import { noKeys } from '../../statemachine/commands/spec-helpers.js';
+import { noKeys } from '../../statemachine/api/specs.js';
 import type { Backups } from './backups.js';
 import { recordBackup } from './last-backup.js';
 

@@ -20,13 +20,13 @@ import type { User } from '../../server/acl/user.js';
 import type { CommandTable } from '../../server/command-table.js';
 import type { Faults } from '../../server/faults.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
-import type {
-  DatabaseEvent,
-  EventClass,
-  KeyListener,
-} from '../../statemachine/keyspace/key-listener.js';
-import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
-import { isTree } from '../../statemachine/keyspace/trees/collection.js';
+import {
+  ABSENT,
+  type DatabaseEvent,
+  type EventClass,
+  type KeyListener,
+} from '../../statemachine/api/keys.js';
+import { isTree } from '../../statemachine/api/values.js';
 import { type Position, positionText } from './change.js';
 import {
   type ChangeConsumer,

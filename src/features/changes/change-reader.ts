@@ -5,7 +5,7 @@
  */
 
 import type { ReadableKeys } from '../../server/acl/readable-keys.js';
-import { globMatchesRange } from '../../statemachine/bytes/glob.js';
+import { globMatchesRange } from '../../statemachine/api/bytes.js';
 import type { Change } from './change.js';
 import type { Cursor } from './change-ring.js';
 

@@ -3,7 +3,7 @@
  * next one, so the memory is limited, and millions of changes create no objects. Each reader has a
  * cursor, which shows when the changes that it would read next were discarded.
  */
-import { copyBytes, equalBytes } from '../../statemachine/bytes/byte-ranges.js';
+import { copyBytes, equalBytes } from '../../statemachine/api/bytes.js';
 import { type Change, isAfter, type Position } from './change.js';
 
 /** A change to record; its key is passed separately. One object is reused for all changes. */

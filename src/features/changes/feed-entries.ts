@@ -3,10 +3,8 @@
  */
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { replyRange, sendStreamed } from '../../statemachine/commands/streamed-replies.js';
-import { typeOfCode } from '../../statemachine/commands/value-types.js';
-import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import { isTree } from '../../statemachine/keyspace/trees/collection.js';
+import type { StreamedView } from '../../statemachine/api/keys.js';
+import { isTree, replyRange, sendStreamed, typeOfCode } from '../../statemachine/api/values.js';
 
 export class FeedEntries {
   count = 0;

@@ -5,7 +5,7 @@
  */
 
 import type { Group, SessionReadSpec } from '../../group/group.js';
-import { giveStrings } from '../../statemachine/commands/strings/strings.js';
+import { giveStrings } from '../../statemachine/api/typed-reads.js';
 import { positionText } from './change.js';
 
 /** The parts of the server that these commands use. */

@@ -8,7 +8,7 @@ import type { ServerResponse } from 'node:http';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { internalError } from '../../server/faults.js';
-import { valueTypes } from '../../statemachine/commands/value-types.js';
+import { valueTypes } from '../../statemachine/api/values.js';
 import { type Exchange, sendNoContent } from '../http/exchange.js';
 import { busy, HttpError } from '../http/http-error.js';
 import { encodePart } from '../http/percent.js';

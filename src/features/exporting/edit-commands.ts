@@ -6,11 +6,8 @@ import {
   repeatableAsSent,
 } from '../../move/repeatable-commands.js';
 import type { Args } from '../../resp/args.js';
-import type { Words } from '../../statemachine/commands/value-type.js';
-import { typeOfValue } from '../../statemachine/commands/value-types.js';
-import type { CommandName } from '../../statemachine/keyspace/key-listener.js';
-import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import { ListItems } from '../../statemachine/keyspace/trees/list-items.js';
+import type { CommandName, StreamedView } from '../../statemachine/api/keys.js';
+import { ListItems, typeOfValue, type Words } from '../../statemachine/api/values.js';
 
 /** What is known of the changes of one key by one command. */
 export interface KeyEdit {

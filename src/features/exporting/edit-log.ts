@@ -11,14 +11,14 @@ import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { encodeCommands } from '../../resp/words.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
-import type {
-  CommandName,
-  DatabaseEvent,
-  EventClass,
-  KeyListener,
-  MemberListener,
-} from '../../statemachine/keyspace/key-listener.js';
-import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
+import {
+  ABSENT,
+  type CommandName,
+  type DatabaseEvent,
+  type EventClass,
+  type KeyListener,
+  type MemberListener,
+} from '../../statemachine/api/keys.js';
 import type { Position } from '../changes/change.js';
 import { ChangeRing, type Cursor, type Mark, type RecordedChange } from '../changes/change-ring.js';
 import { changeLimits } from '../changes/limits.js';

@@ -5,8 +5,8 @@
  */
 import type { Group } from '../../group/group.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { typeOfValue } from '../../statemachine/commands/value-types.js';
-import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
+import type { KeyListener } from '../../statemachine/api/keys.js';
+import { typeOfValue } from '../../statemachine/api/values.js';
 import type { KeySpool } from './key-spool.js';
 import { exportLimits } from './limits.js';
 

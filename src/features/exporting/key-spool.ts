@@ -11,7 +11,7 @@ import {
   dumpedString,
   dumpedTime,
   footerBytes,
-} from '../../statemachine/commands/dump-format.js';
+} from '../../statemachine/api/payloads.js';
 import { exportLimits } from './limits.js';
 
 const headBytes = 14;

@@ -15,7 +15,7 @@ import type { Client } from '../../server/clients/client.js';
 import type { CommandTable } from '../../server/command-table.js';
 import { type LocalSpec, local, type Outcome } from '../../server/local-spec.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
-import { Crc64 } from '../../statemachine/bytes/crc64.js';
+import { Crc64 } from '../../statemachine/api/bytes.js';
 import { KeyCopy } from './key-copy.js';
 import { KeySpool } from './key-spool.js';
 import { exportLimits } from './limits.js';

@@ -17,7 +17,7 @@ import type { Login } from '../../server/acl/login.js';
 import { looksLikeToken } from '../../server/acl/tokens.js';
 import { isLocalAddress } from '../../server/clients/protected-mode.js';
 import type { Server } from '../../server/server.js';
-import { noKeys } from '../../statemachine/commands/spec-helpers.js';
+import { noKeys } from '../../statemachine/api/specs.js';
 import { ask } from './ask.js';
 import type { Caller } from './caller.js';
 import { allowedOrigin } from './cors.js';

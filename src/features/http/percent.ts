@@ -3,7 +3,7 @@
  * decodeURIComponent and URLSearchParams, which only support text, cannot be used.
  */
 import { decodePercent } from '../../move/json/percent-decoding.js';
-import { Escapes } from '../../statemachine/bytes/escapes.js';
+import { Escapes } from '../../statemachine/api/bytes.js';
 import { HttpError } from './http-error.js';
 
 /** Throws HttpError 400 if the encoding is invalid. */

@@ -11,8 +11,7 @@ import type { Origin } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { CommandSampler } from '../../server/metrics/usage.js';
-import type { SpecBase } from '../../statemachine/command-spec.js';
-import { keyPositions, useOfKey } from '../../statemachine/key-arguments.js';
+import { keyPositions, type SpecBase, useOfKey } from '../../statemachine/api/specs.js';
 import { inspectionLimits } from './limits.js';
 
 /** Number of uses per second. */

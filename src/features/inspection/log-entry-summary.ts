@@ -7,6 +7,8 @@ import { leadershipHistorySetting } from '../../group/leadership-history.js';
 import type { LogMilestone } from '../../group/log-report.js';
 import type { Configuration, Entry, Member } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
+import { globMatchesRange } from '../../statemachine/api/bytes.js';
+import { findSpec, forEachQueued, isExec } from '../../statemachine/api/commands.js';
 import {
   databaseOf,
   decodeSettings,
@@ -15,12 +17,8 @@ import {
   PayloadReader,
   payloadHeaderBytes,
   stampPlace,
-} from '../../statemachine/batch-format.js';
-import { globMatchesRange } from '../../statemachine/bytes/glob.js';
-import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
-import { keyCount, keyPositions } from '../../statemachine/key-arguments.js';
-import { findSpec, isExec } from '../../statemachine/keyspace-commands.js';
-import { forEachQueued } from '../../statemachine/transaction.js';
+} from '../../statemachine/api/entries.js';
+import { type KeyspaceSpec, keyCount, keyPositions } from '../../statemachine/api/specs.js';
 import { encodePart } from '../http/percent.js';
 import { inspectionLimits } from './limits.js';
 import type { LogCommand, LogEntrySummary, MemberChange } from './shapes/log.js';

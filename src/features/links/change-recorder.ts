@@ -8,12 +8,8 @@ import type { Group, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
-import type {
-  EventClass,
-  KeyListener,
-  MemberListener,
-} from '../../statemachine/keyspace/key-listener.js';
-import { decodePrefix, startsWith } from '../../statemachine/links/homes.js';
+import type { EventClass, KeyListener, MemberListener } from '../../statemachine/api/keys.js';
+import { decodePrefix, startsWith } from '../../statemachine/api/links.js';
 import { endOf, type KeyLog } from './key-log.js';
 import { type KeyChange, RecordKind } from './key-record.js';
 import { movesIn, readersIn } from './link-settings.js';

@@ -1,15 +1,13 @@
 /**
  * Checks the keys that another cluster sends, before they are written into the log. Three replies
- * describe each key (statemachine/links/copied-keys.ts).
+ * describe each key (statemachine/parts/links/copied-keys.ts).
  */
 import { firstLevel } from '../../levels.js';
 import type { Reply } from '../../resp/reply.js';
-import { typeOfDump } from '../../statemachine/commands/value-types.js';
-import { DATABASES_MAX } from '../../statemachine/keyspace/databases.js';
-import { KEY_BYTES_MAX } from '../../statemachine/keyspace/record-table.js';
-import { specByName } from '../../statemachine/keyspace-commands.js';
-import { Form, memberCommands } from '../../statemachine/links/copied-keys.js';
-import { startsWith } from '../../statemachine/links/homes.js';
+import { specByName } from '../../statemachine/api/commands.js';
+import { DATABASES_MAX, KEY_BYTES_MAX } from '../../statemachine/api/keys.js';
+import { Form, memberCommands, startsWith } from '../../statemachine/api/links.js';
+import { typeOfDump } from '../../statemachine/api/values.js';
 
 /** The form of a key, its database, and when it expires. */
 const formPattern = /^([sdxm]) (\d{1,2}) \d{1,16}(\.\d{1,20})?( |$)/;

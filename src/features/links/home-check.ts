@@ -8,8 +8,8 @@
 import type { Group, WriteGate, WriteHold } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import type { SpecBase } from '../../statemachine/command-spec.js';
-import { mayWriteCopied } from '../../statemachine/links/home-rules.js';
+import { mayWriteCopied } from '../../statemachine/api/links.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
 
 /** Maximum delay once the homes are known. */
 const withinMs = 3000;

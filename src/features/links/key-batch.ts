@@ -1,19 +1,15 @@
 /**
  * Collects keys in their present state, for one answer to another cluster. Three replies describe
- * each key, as the arguments of LINK-APPLY do (statemachine/links/copied-keys.ts), except that
- * commands for changed members are arrays of their words. Long values are not copied until they are
- * sent.
+ * each key, as the arguments of LINK-APPLY do (statemachine/parts/links/copied-keys.ts), except
+ * that commands for changed members are arrays of their words. Long values are not copied until
+ * they are sent.
  */
 import { limits } from '../../limits.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { replyRange } from '../../statemachine/commands/streamed-replies.js';
-import { typeOfValue } from '../../statemachine/commands/value-types.js';
-import { isImposed } from '../../statemachine/keyspace/deadline.js';
-import { ABSENT, type StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import { Kept } from '../../statemachine/keyspace/record-table.js';
-import { isTree } from '../../statemachine/keyspace/trees/collection.js';
-import { Form, formText, Mark } from '../../statemachine/links/copied-keys.js';
+import { ABSENT, isImposed, Kept, type StreamedView } from '../../statemachine/api/keys.js';
+import { Form, formText, Mark } from '../../statemachine/api/links.js';
+import { isTree, replyRange, typeOfValue } from '../../statemachine/api/values.js';
 import { moveReplies } from '../changes/feed-entries.js';
 import { linkLimits } from './limits.js';
 

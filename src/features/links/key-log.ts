@@ -10,7 +10,7 @@
  * it, and otherwise the log of changed keys begins again.
  */
 
-import { copyBytes, equalBytes } from '../../statemachine/bytes/byte-ranges.js';
+import { copyBytes, equalBytes } from '../../statemachine/api/bytes.js';
 import type { ChangeFiles } from '../../storage/change-files.js';
 import { isAfter, type Position } from '../changes/change.js';
 import { type KeyChange, KeyRecord, RecordKind, recordBytes, writeRecord } from './key-record.js';

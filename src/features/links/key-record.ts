@@ -6,7 +6,7 @@
  * length of the record u32, index of the entry f64, number of the change in it u32, database u8,
  * kind u8, length of the key u32, key; then for each member its length u32 and its name
  */
-import { copyBytes } from '../../statemachine/bytes/byte-ranges.js';
+import { copyBytes } from '../../statemachine/api/bytes.js';
 import type { Position } from '../changes/change.js';
 
 export const RecordKind = {

@@ -3,7 +3,7 @@
  * are pure, and nothing else changes a home, so test/features/links/explorer/ runs them through
  * every order of commands and messages.
  */
-import type { Home } from '../../statemachine/links/homes.js';
+import type { Home } from '../../statemachine/api/links.js';
 
 /** What a cluster knows about one prefix. */
 export interface Standing {

@@ -11,13 +11,13 @@ import { firstLevel } from '../../levels.js';
 import type { Chance } from '../../ports.js';
 import { Args } from '../../resp/args.js';
 import {
+  isStorable,
   linesLevel,
+  linkSetSpec,
   nextVersion,
   ownNameSetting,
   versionSetting,
-} from '../../statemachine/links/homes.js';
-import { linkSetSpec } from '../../statemachine/links/link-commands.js';
-import { isStorable } from '../../statemachine/links/stored-texts.js';
+} from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
 
 /** The name of a setting and its new value. An empty value removes it. */

@@ -14,16 +14,18 @@ import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port
 import type { Credentials } from '../../net/tls/credentials.js';
 import type { Clock } from '../../ports.js';
 import type { Reply } from '../../resp/reply.js';
-import { capacityText } from '../../statemachine/capacity-error.js';
-import { linkApplySpec } from '../../statemachine/keyspace-commands.js';
-import { Form, formText } from '../../statemachine/links/copied-keys.js';
-import { decodePrefix, type Home } from '../../statemachine/links/homes.js';
+import { capacityText } from '../../statemachine/api/admission.js';
 import {
   changedError,
+  decodePrefix,
+  Form,
+  formText,
+  type Home,
   type LinkPosition,
+  linkApplySpec,
   type NextPosition,
-} from '../../statemachine/links/link-commands.js';
-import { packWords } from '../../statemachine/links/packed-words.js';
+  packWords,
+} from '../../statemachine/api/links.js';
 import { deletionsIn, faultIn } from './copied-batch.js';
 import { LackingKeys } from './lacking-keys.js';
 import { linkLimits } from './limits.js';

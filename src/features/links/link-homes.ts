@@ -3,7 +3,7 @@
  * anything else changes them, the connection is outdated, and none of its batches may be written.
  */
 import type { Group, SharedSettings } from '../../group/group.js';
-import { type Home, linesLevel, versionSetting } from '../../statemachine/links/homes.js';
+import { type Home, linesLevel, versionSetting } from '../../statemachine/api/links.js';
 import { reasonText } from './line-texts.js';
 import {
   answered,

@@ -3,9 +3,14 @@
  * settings, so nothing is used that has another form. Later releases may add fields.
  */
 
-import { type Home, isHome, isPrefixText } from '../../statemachine/links/homes.js';
-import type { KeptAtHome } from '../../statemachine/links/kept-at-home.js';
-import { isName, jsonIn } from '../../statemachine/links/stored-texts.js';
+import {
+  type Home,
+  isHome,
+  isName,
+  isPrefixText,
+  jsonIn,
+  type KeptAtHome,
+} from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
 import { type Reason, reasons } from './lines.js';
 import type { PrefixDigest } from './prefix-digest.js';

@@ -1,5 +1,5 @@
 /** What this cluster answers to the request of a link, by the rules of homes (lines.ts). */
-import type { Home } from '../../statemachine/links/homes.js';
+import type { Home } from '../../statemachine/api/links.js';
 import { offerTo, type Reason, refusalOf } from './lines.js';
 import type { LinkRequest, Opened } from './link-messages.js';
 import type { Settings } from './link-settings.js';

@@ -12,9 +12,8 @@
 import type { Group, SharedSettings } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
-import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import { decodePrefix, type Home, startsWith } from '../../statemachine/links/homes.js';
-import { keptUnder } from '../../statemachine/links/kept-at-home.js';
+import type { StreamedView } from '../../statemachine/api/keys.js';
+import { decodePrefix, type Home, keptUnder, startsWith } from '../../statemachine/api/links.js';
 import { isAfter, type Position, positionIn, positionText } from '../changes/change.js';
 import type { ChangeRecorder } from './change-recorder.js';
 import { KeyBatch, nameOf } from './key-batch.js';

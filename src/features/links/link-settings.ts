@@ -11,12 +11,12 @@ import {
   type Home,
   homeIn,
   homePrefix,
+  jsonIn,
+  type LinkPosition,
   linkPrefix,
   ownNameSetting,
-} from '../../statemachine/links/homes.js';
-import type { LinkPosition } from '../../statemachine/links/link-commands.js';
-import { positionPrefix } from '../../statemachine/links/link-state.js';
-import { jsonIn } from '../../statemachine/links/stored-texts.js';
+  positionPrefix,
+} from '../../statemachine/api/links.js';
 
 export const readerPrefix = 'link-reader:';
 export const pastPrefix = 'link-past:';

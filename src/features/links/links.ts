@@ -8,16 +8,17 @@ import type { OtherNodes } from '../../group/membership.js';
 import type { LinkStatus, LinksReport } from '../../group/node-reports.js';
 import { readHostPort } from '../../net/host-port.js';
 import type { Clock } from '../../ports.js';
-import { keptCopiesLevel } from '../../statemachine/links/copied-keys.js';
 import {
   decodePrefix,
   encodePrefix,
   type Home,
+  isName,
+  jsonText,
+  keptCopiesLevel,
   linkPrefix,
   ownNameSetting,
-} from '../../statemachine/links/homes.js';
-import { positionPrefix } from '../../statemachine/links/link-state.js';
-import { isName, jsonText } from '../../statemachine/links/stored-texts.js';
+  positionPrefix,
+} from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
 import { added, forced, given, isPending, removed } from './lines.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';

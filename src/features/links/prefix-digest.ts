@@ -7,10 +7,8 @@ import { createHash, type Hash } from 'node:crypto';
 import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
-import type { Members } from '../../statemachine/commands/value-type.js';
-import { typeOfValue } from '../../statemachine/commands/value-types.js';
-import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import { isTree } from '../../statemachine/keyspace/trees/collection.js';
+import type { StreamedView } from '../../statemachine/api/keys.js';
+import { isTree, type Members, typeOfValue } from '../../statemachine/api/values.js';
 import { nextIteration, type PrefixScanParts, visitPrefixes } from './prefix-scan.js';
 
 export interface PrefixDigest {

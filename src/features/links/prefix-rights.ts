@@ -2,7 +2,7 @@
 import { Args } from '../../resp/args.js';
 import type { CheckedSpec } from '../../server/acl/selector.js';
 import type { User } from '../../server/acl/user.js';
-import { decodePrefix } from '../../statemachine/links/homes.js';
+import { decodePrefix } from '../../statemachine/api/links.js';
 
 /** A key under any prefix: a user with permission for this one has it for all of them. */
 const anyKey = Buffer.from('\x01any key\x02');

@@ -5,8 +5,8 @@
 import type { Group } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
-import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import { decodePrefix, startsWith } from '../../statemachine/links/homes.js';
+import type { StreamedView } from '../../statemachine/api/keys.js';
+import { decodePrefix, startsWith } from '../../statemachine/api/links.js';
 
 export interface PrefixScanParts {
   readonly group: Pick<Group, 'keyspace'>;

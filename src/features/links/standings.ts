@@ -1,6 +1,5 @@
 /** Reads what the rules of homes need (lines.ts) from the shared settings, and writes it back. */
-import { homePrefix, homeText } from '../../statemachine/links/homes.js';
-import { jsonIn, jsonText } from '../../statemachine/links/stored-texts.js';
+import { homePrefix, homeText, jsonIn, jsonText } from '../../statemachine/api/links.js';
 import { bringerOf, type Caller, isPending, type Standing, settled } from './lines.js';
 import type { SettingChange } from './link-changes.js';
 import type { LinkRequest } from './link-messages.js';

@@ -11,15 +11,15 @@ import {
 } from '../../server/clients/blocked.js';
 import type { Client } from '../../server/clients/client.js';
 import type { CommandVariant } from '../../server/extension.js';
-import { neededLevel } from '../../statemachine/command-spec.js';
+import { specByName } from '../../statemachine/api/commands.js';
+import { keyPositions, neededLevel } from '../../statemachine/api/specs.js';
 import {
   isFeed,
   type ReadOptions,
   readOptionsIn,
-} from '../../statemachine/commands/streams/read-options.js';
-import { replyNews, startOfRead } from '../../statemachine/commands/streams/stream-reads.js';
-import { keyPositions } from '../../statemachine/key-arguments.js';
-import { specByName } from '../../statemachine/keyspace-commands.js';
+  replyNews,
+  startOfRead,
+} from '../../statemachine/api/typed-reads.js';
 import type { KeyWaits } from './key-waits.js';
 import { waitingLimits } from './limits.js';
 import type { WaitedKeys } from './waited-keys.js';

@@ -6,11 +6,13 @@
 import type { Group } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
-import { typeOfCode } from '../../statemachine/commands/value-types.js';
-import type { EventClass, KeyListener } from '../../statemachine/keyspace/key-listener.js';
-import { ABSENT, type StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import type { StreamId } from '../../statemachine/keyspace/trees/stream-ids.js';
-import { StreamItems } from '../../statemachine/keyspace/trees/stream-items.js';
+import {
+  ABSENT,
+  type EventClass,
+  type KeyListener,
+  type StreamedView,
+} from '../../statemachine/api/keys.js';
+import { type StreamId, StreamItems, typeOfCode } from '../../statemachine/api/values.js';
 
 /** The parts of the server that these waits use. */
 export interface KeyWaitsParts {

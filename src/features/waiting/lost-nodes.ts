@@ -8,8 +8,7 @@ import type { Group } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import type { Clock } from '../../ports.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
-import { nodeOfProcess } from '../../statemachine/handed-out/handed-out.js';
-import { settleSpec } from '../../statemachine/keyspace-commands.js';
+import { nodeOfProcess, settleSpec } from '../../statemachine/api/waiting.js';
 import { lostOutcome } from './settlement.js';
 
 export interface LostNodesParts {

@@ -9,9 +9,8 @@ import type { Clock } from '../../ports.js';
 import type { Word } from '../../resp/words.js';
 import type { Client } from '../../server/clients/client.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
-import { type Handed, nodeOfProcess } from '../../statemachine/handed-out/handed-out.js';
-import type { DatabaseEvent, KeyListener } from '../../statemachine/keyspace/key-listener.js';
-import { settleSpec } from '../../statemachine/keyspace-commands.js';
+import type { DatabaseEvent, KeyListener } from '../../statemachine/api/keys.js';
+import { type Handed, nodeOfProcess, settleSpec } from '../../statemachine/api/waiting.js';
 import { waitingLimits } from './limits.js';
 
 export interface SettlementParts {

@@ -5,20 +5,25 @@
  * entry, or when an applied change has made elements available. A new leader gets all waits again
  * from the nodes.
  */
+
 import type { WriteFollower } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
 import type { Args } from '../../resp/args.js';
 import { commandOfAll } from '../../resp/words.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
-import type { SpecBase, WaitingRead, WriteSpec } from '../../statemachine/command-spec.js';
-import { waitedPositions, wholeCommandLevel } from '../../statemachine/commands/blocking.js';
-import { typeOfCode } from '../../statemachine/commands/value-types.js';
-import { Wait } from '../../statemachine/handed-out/hand-out-commands.js';
-import { nodeOfProcess } from '../../statemachine/handed-out/handed-out.js';
-import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
-import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
-import { handOutSpec, specByName } from '../../statemachine/keyspace-commands.js';
-import { homeRefusal } from '../../statemachine/links/home-rules.js';
+import { specByName } from '../../statemachine/api/commands.js';
+import { ABSENT } from '../../statemachine/api/keys.js';
+import { homeRefusal } from '../../statemachine/api/links.js';
+import type { SpecBase, WaitingRead, WriteSpec } from '../../statemachine/api/specs.js';
+import { typeOfCode } from '../../statemachine/api/values.js';
+import {
+  type HandOutListener,
+  handOutSpec,
+  nodeOfProcess,
+  Wait,
+  waitedPositions,
+  wholeCommandLevel,
+} from '../../statemachine/api/waiting.js';
 import { waitingLimits } from './limits.js';
 import { LostNodes, type LostNodesParts } from './lost-nodes.js';
 import type { BegunWait, WaitAnswer, WaitChanges } from './messages.js';
@@ -118,7 +123,7 @@ function countClaim({ key, count, target }: Claim, sign: 1 | -1): void {
   if (target !== undefined) target.claimed -= sign;
 }
 
-export class WaitQueue implements KeyListener, WriteFollower {
+export class WaitQueue implements HandOutListener, WriteFollower {
   private readonly waits = new Map<string, QueuedWait>();
   /** The same waits by the process of their node. */
   private readonly processes = new Map<string, Set<QueuedWait>>();
@@ -527,7 +532,7 @@ export class WaitQueue implements KeyListener, WriteFollower {
     });
   }
 
-  // KeyListener
+  // HandOutListener
 
   /** Reading and acknowledging entries changes a stream without an event, so it wakes no group. */
   event(_kind: unknown, event: string, bytes: Uint8Array, start: number, end: number): void {

@@ -1,8 +1,8 @@
 /**
  * The keys for which clients of this node wait. It reports which clients do, and has the log
- * remember the keys, so that they are never evicted (statemachine/eviction/kept-names.ts). A key is
- * logged once, when the first wait for it ends; commands that serve waiting clients name their keys
- * themselves.
+ * remember the keys, so that they are never evicted (statemachine/keyspace/eviction/kept-names.ts).
+ * A key is logged once, when the first wait for it ends; commands that serve waiting clients name
+ * their keys themselves.
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
@@ -12,10 +12,8 @@ import type { ClientWait } from '../../group/node-reports.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { Client } from '../../server/clients/client.js';
-import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
-import { waitedPositions } from '../../statemachine/commands/blocking.js';
-import { keyPositions } from '../../statemachine/key-arguments.js';
-import { keepSpec } from '../../statemachine/keyspace-commands.js';
+import { type KeyspaceSpec, keyPositions, type SpecBase } from '../../statemachine/api/specs.js';
+import { keepSpec, waitedPositions } from '../../statemachine/api/waiting.js';
 import { waitingLimits } from './limits.js';
 
 /** The request to other nodes for the keys for which their clients wait. */

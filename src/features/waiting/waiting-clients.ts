@@ -18,19 +18,21 @@ import type { LocalSpec } from '../../server/local-spec.js';
 import type { UsageMeter } from '../../server/metrics/usage.js';
 import type { KeyListeners } from '../../server/pushes/key-listeners.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
-import type { SpecBase, WriteSpec } from '../../statemachine/command-spec.js';
-import { blockingLevel, timeoutIn, waitedPositions } from '../../statemachine/commands/blocking.js';
+import { replayAnswer } from '../../statemachine/api/sessions.js';
+import type { SpecBase, WriteSpec } from '../../statemachine/api/specs.js';
 import {
   attemptName,
+  blockingLevel,
+  type HandOutListener,
+  handOutSpec,
   isError,
   nilAnswer,
   noAttempt,
+  processName,
+  timeoutIn,
   Wait,
-} from '../../statemachine/handed-out/hand-out-commands.js';
-import { processName } from '../../statemachine/handed-out/handed-out.js';
-import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
-import { handOutSpec } from '../../statemachine/keyspace-commands.js';
-import { replayAnswer } from '../../statemachine/once/answers.js';
+  waitedPositions,
+} from '../../statemachine/api/waiting.js';
 import { waitingLimits } from './limits.js';
 import { type WaitAnswer, type WaitChanges, waitingClients } from './messages.js';
 import { Settlement } from './settlement.js';
@@ -117,7 +119,7 @@ function mayHaveMoved(waiting: WaitingClient): boolean {
   return messages > 0 && !isNumbered(waiting) && spec.waiting!.undoneBy(args) === null;
 }
 
-export class WaitingClients implements KeyListener, BlockingWrites {
+export class WaitingClients implements HandOutListener, BlockingWrites {
   readonly queue: WaitQueue;
   /** The name of this process in the state. */
   private readonly owner: string;
@@ -505,7 +507,7 @@ export class WaitingClients implements KeyListener, BlockingWrites {
     });
   }
 
-  // KeyListener
+  // HandOutListener
 
   handingOut(owner: string, wait: number): void {
     if (owner !== this.owner) return;

@@ -1,5 +1,5 @@
 /** Turns changes into commands that a server can run, and knows what it had to leave out. */
-import { newerParts, releasedConsumer } from '../../statemachine/keyspace/trees/stream-groups.js';
+import { newerParts, releasedConsumer } from '../../statemachine/api/payloads.js';
 import type { Command } from '../psync/keys-and-changes.js';
 import { leftOutLine, payloadOf } from '../rdb/rdb-writer.js';
 import {

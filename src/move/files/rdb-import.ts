@@ -1,7 +1,7 @@
 /** Imports a file that Redis or Valkey saved. */
 import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
-import { dumpOf } from '../../statemachine/commands/dump-format.js';
-import { typeOfKind } from '../../statemachine/commands/value-types.js';
+import { dumpOf } from '../../statemachine/api/payloads.js';
+import { typeOfKind } from '../../statemachine/api/values.js';
 import { type RdbKey, type RdbOther, RdbReader } from '../rdb/rdb-reader.js';
 import { nameOfKind } from '../rdb/value-shapes.js';
 import type { FileImport, ImportOptions } from './file-import.js';

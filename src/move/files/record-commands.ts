@@ -1,7 +1,7 @@
 /** Turns the records of JSON and CSV files into commands. */
 
 import type { Word } from '../../resp/words.js';
-import { typeNamed, valueTypes } from '../../statemachine/commands/value-types.js';
+import { typeNamed, valueTypes } from '../../statemachine/api/values.js';
 import { dumpOfJson } from '../json/collection-json.js';
 import { decodePercent } from '../json/percent-decoding.js';
 import { bytesOfText } from '../json/utf8-text.js';

@@ -1,5 +1,5 @@
 /** Which keys an import takes, and the databases that they go to. */
-import { globMatches } from '../../statemachine/bytes/glob.js';
+import { globMatches } from '../../statemachine/api/bytes.js';
 
 /** Keys of one database of the file, and the one that they go to. */
 export type DatabaseMove = readonly [from: number, to: number];

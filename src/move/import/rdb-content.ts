@@ -1,6 +1,6 @@
 /** Reads a whole RDB file and finds out what is in it, before anything is imported. */
 
-import { typeOfKind } from '../../statemachine/commands/value-types.js';
+import { typeOfKind } from '../../statemachine/api/values.js';
 import { whyLeftOut } from '../files/rdb-import.js';
 import { type RdbKey, type RdbOther, RdbReader } from '../rdb/rdb-reader.js';
 import { shownKey } from '../rdb/shown-key.js';

@@ -3,8 +3,9 @@
  * `{"member": 1.5}` and `["element"]`. Their types convert them from and to the payloads of DUMP
  * and RESTORE, so a whole value is read at one moment and stored at once, or not at all.
  */
-import { openDump } from '../../statemachine/commands/dump-format.js';
-import { typeNamed, typeOfDump } from '../../statemachine/commands/value-types.js';
+
+import { openDump } from '../../statemachine/api/payloads.js';
+import { typeNamed, typeOfDump } from '../../statemachine/api/values.js';
 import { bytesOfText, utf8TextOf, wordJson } from './utf8-text.js';
 
 /**

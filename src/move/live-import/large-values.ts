@@ -7,7 +7,7 @@ import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { newestLevel } from '../../levels.js';
 import type { Reply } from '../../resp/reply.js';
 import type { Word } from '../../resp/words.js';
-import { kindOfDump } from '../../statemachine/commands/dump-format.js';
+import { kindOfDump } from '../../statemachine/api/payloads.js';
 import { moveLimits } from '../limits.js';
 import { expiringFieldsKind } from '../rdb/targets.js';
 import { differentInValkey, smallValueBytesMax } from '../repeatable-commands.js';

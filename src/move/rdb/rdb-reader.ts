@@ -3,15 +3,15 @@
  * end of each value but does not decode it, because RESTORE takes the value as it is in the file.
  */
 
-import { Crc64 } from '../../statemachine/bytes/crc64.js';
-import { kindOf } from '../../statemachine/commands/dump-format.js';
-import { DumpReader } from '../../statemachine/commands/dump-reader.js';
+import { Crc64 } from '../../statemachine/api/bytes.js';
+import { KEY_BYTES_MAX } from '../../statemachine/api/keys.js';
 import {
+  DumpReader,
+  kindOf,
   moduleIdBytes,
   moduleKind,
   moduleTypeIn,
-} from '../../statemachine/commands/module-values.js';
-import { KEY_BYTES_MAX } from '../../statemachine/keyspace/record-table.js';
+} from '../../statemachine/api/payloads.js';
 import { FileError } from '../file-error.js';
 import { Code } from './codes.js';
 import { shownKey } from './shown-key.js';

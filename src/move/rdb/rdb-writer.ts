@@ -1,16 +1,15 @@
 /** Writes the keys and functions of a state as a file that Redis or Valkey loads. */
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
-import { latin1Bytes } from '../../statemachine/batch-format.js';
-import { Crc64 } from '../../statemachine/bytes/crc64.js';
+import { Crc64, latin1Bytes } from '../../statemachine/api/bytes.js';
+import { DATABASES_MAX } from '../../statemachine/api/keys.js';
 import {
   dumpedLength,
   dumpedString,
   dumpedTime,
   footerBytes,
   openDump,
-} from '../../statemachine/commands/dump-format.js';
-import { typeOfDump, typeOfValue } from '../../statemachine/commands/value-types.js';
-import { DATABASES_MAX } from '../../statemachine/keyspace/databases.js';
+} from '../../statemachine/api/payloads.js';
+import { typeOfDump, typeOfValue } from '../../statemachine/api/values.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import { Code } from './codes.js';
 import { shownKey, withDatabase } from './shown-key.js';

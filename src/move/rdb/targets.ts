@@ -2,7 +2,7 @@
  * The servers for which keys can be written: a version, and the modules that it has. A name such as
  * `valkey9+json` or `redis8-bloom` adds a module to those of the version, or takes one away.
  */
-import type { ValueType } from '../../statemachine/commands/value-type.js';
+import type { ValueType } from '../../statemachine/api/values.js';
 
 type Module = NonNullable<ValueType['module']>;
 

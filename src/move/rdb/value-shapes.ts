@@ -2,7 +2,7 @@
  * Where the values in RDB files end. A file does not say how long a value is, but each kind of
  * value consists of the same parts.
  */
-import { valkeyKinds } from '../../statemachine/commands/dump-format.js';
+import { valkeyKinds } from '../../statemachine/api/payloads.js';
 
 /**
  * A part of a value: a string, a number that is encoded like a length, a double as text, the fields

@@ -4,9 +4,13 @@
  */
 import type { Args } from '../../resp/args.js';
 import type { Reply } from '../../resp/reply.js';
-import { fullName, type KeyspaceSpec } from '../../statemachine/command-spec.js';
-import { keyPositions, useOfKey } from '../../statemachine/key-arguments.js';
-import { keyspaceSpecs, keyspaceSubcommands } from '../../statemachine/keyspace-commands.js';
+import { keyspaceSpecs, keyspaceSubcommands } from '../../statemachine/api/commands.js';
+import {
+  fullName,
+  type KeyspaceSpec,
+  keyPositions,
+  useOfKey,
+} from '../../statemachine/api/specs.js';
 
 interface Rule {
   /** Positions of the first and last key. A negative last position counts from the end. */

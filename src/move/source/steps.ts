@@ -2,7 +2,7 @@
 
 import type { Args } from '../../resp/args.js';
 import type { Word } from '../../resp/words.js';
-import { nameOfFields } from '../../statemachine/keyspace/trees/stream-producers.js';
+import { nameOfFields } from '../../statemachine/api/payloads.js';
 import { differsBetweenServers, repeatableAsReplicated } from '../repeatable-commands.js';
 
 /** A value has all changes up to the first offset, and none after the second one. */

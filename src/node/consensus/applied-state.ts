@@ -4,8 +4,8 @@
  */
 import type { Clock } from '../../ports.js';
 import type { LogIndex } from '../../raft/types.js';
-import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
-import type { ScriptHost } from '../../statemachine/scripts/host.js';
+import type { KeyListener } from '../../statemachine/api/keys.js';
+import type { ScriptHost } from '../../statemachine/api/scripts.js';
 import { StateMachine } from '../../statemachine/state-machine.js';
 import type { ChangeSignal } from './change-signal.js';
 import { Loading } from './loading.js';

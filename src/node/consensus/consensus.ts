@@ -5,7 +5,7 @@
 import type { Proposal } from '../../raft/proposal.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { NodeId } from '../../raft/types.js';
-import { encodeLevel, encodePulse } from '../../statemachine/batch-format.js';
+import { encodeLevel, encodePulse } from '../../statemachine/api/entries.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { AppliedState } from './applied-state.js';
 import type { RaftDriver } from './raft-driver.js';

@@ -4,8 +4,8 @@
  * halted. Small differences are left to LogClock, which slowly approaches the wall clock.
  */
 import type { Clock } from '../../ports.js';
-import { encodeWallClock } from '../../statemachine/batch-format.js';
-import { wallDeadlineLevel } from '../../statemachine/keyspace/deadline.js';
+import { encodeWallClock } from '../../statemachine/api/entries.js';
+import { wallDeadlineLevel } from '../../statemachine/api/keys.js';
 import { clockToleranceMs } from '../time/wall-clocks.js';
 import type { AppliedState } from './applied-state.js';
 import type { Consensus } from './consensus.js';

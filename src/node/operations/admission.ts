@@ -5,13 +5,14 @@
 
 import type { Refusal } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
-import { resultFits } from '../../statemachine/apply-write.js';
-import type { SpecBase } from '../../statemachine/command-spec.js';
-import { mayGrow } from '../../statemachine/growth.js';
-import { capacityLevel } from '../../statemachine/keyspace/capacity.js';
-import { CHARGE_OVERHEAD_BYTES } from '../../statemachine/keyspace/keyspace-state.js';
-import { execSpec, specByOpcode } from '../../statemachine/keyspace-commands.js';
-import { forEachQueued } from '../../statemachine/transaction.js';
+import {
+  CHARGE_OVERHEAD_BYTES,
+  capacityLevel,
+  mayGrow,
+  resultFits,
+} from '../../statemachine/api/admission.js';
+import { execSpec, forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import { nodeLimits } from '../limits.js';

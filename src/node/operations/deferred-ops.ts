@@ -7,8 +7,8 @@
 
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import { Args } from '../../resp/args.js';
-import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
-import { AHEAD_MAX } from '../../statemachine/keyspace/key-prefetcher.js';
+import { AHEAD_MAX } from '../../statemachine/api/keys.js';
+import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 
 /** Null for a reply, whose encoded bytes are argument 0. */
 export type DeferredSpec = KeyspaceSpec | SessionReadSpec | null;

@@ -12,8 +12,8 @@ import type {
   WriteHold,
 } from '../../group/group.js';
 import type { LogIndex } from '../../raft/types.js';
-import type { KeyListener } from '../../statemachine/keyspace/key-listener.js';
-import type { ScriptHost } from '../../statemachine/scripts/host.js';
+import type { KeyListener } from '../../statemachine/api/keys.js';
+import type { ScriptHost } from '../../statemachine/api/scripts.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 

@@ -10,7 +10,7 @@ import type { Clock } from '../../ports.js';
 import type { Lease } from '../../raft/leases.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Args } from '../../resp/args.js';
-import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
+import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import { clockJumpMs } from '../time/elapsed-time.js';

@@ -21,8 +21,8 @@ import type { Origin, SessionReadSpec } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { LogIndex, Term } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
-import type { BatchWriter } from '../../statemachine/batch-format.js';
-import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
+import type { BatchWriter } from '../../statemachine/api/entries.js';
+import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import { nodeLimits } from '../limits.js';
 import { DeferredOps, type Prefetch } from './deferred-ops.js';
 

@@ -9,8 +9,8 @@
 
 import type { Origin } from '../../group/group.js';
 import { Args } from '../../resp/args.js';
-import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
-import { AHEAD_MAX } from '../../statemachine/keyspace/key-prefetcher.js';
+import { AHEAD_MAX } from '../../statemachine/api/keys.js';
+import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import { nodeLimits } from '../limits.js';
 import { DeferredOps, type Prefetch } from './deferred-ops.js';
 import type { Execute } from './operation-queue.js';

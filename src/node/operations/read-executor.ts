@@ -3,7 +3,7 @@ import { assert } from '../../errors.js';
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import { fullName, type KeyspaceSpec } from '../../statemachine/command-spec.js';
+import { fullName, type KeyspaceSpec } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { DeferredOps } from './deferred-ops.js';

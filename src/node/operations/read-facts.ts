@@ -2,7 +2,7 @@
 
 import type { Origin, Refusal, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
-import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
+import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';

@@ -15,8 +15,8 @@ import type {
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { Settings } from '../../settings/settings.js';
-import { type KeyspaceSpec, neededLevel, type SpecBase } from '../../statemachine/command-spec.js';
-import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
+import type { StreamedView } from '../../statemachine/api/keys.js';
+import { type KeyspaceSpec, neededLevel, type SpecBase } from '../../statemachine/api/specs.js';
 import type { FeatureState } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';

@@ -35,7 +35,7 @@ import {
   PayloadReader,
   payloadHeaderBytes,
   restampBatch,
-} from '../../statemachine/batch-format.js';
+} from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';

@@ -5,12 +5,12 @@
  */
 import { decodeTouchesMessage, encodeTouchesMessage } from '../../codec/application.js';
 import type { ByteReader } from '../../codec/byte-cursor.js';
-import { encodeTouchEntry } from '../../statemachine/batch-format.js';
 import {
   decodeTouches,
+  encodeTouchEntry,
   encodeTouches,
   TouchCollector,
-} from '../../statemachine/eviction/touches.js';
+} from '../../statemachine/api/entries.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 

@@ -7,15 +7,12 @@
 import type { RaftCore } from '../../raft/raft.js';
 import type { Entry } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
-import { opcodeOf, PayloadKind, PayloadReader } from '../../statemachine/batch-format.js';
-import type { SpecBase } from '../../statemachine/command-spec.js';
-import { keyPositions } from '../../statemachine/key-arguments.js';
-import { hashBytes } from '../../statemachine/keyspace/key-hash.js';
-import type { Keyspace } from '../../statemachine/keyspace/keyspace.js';
-import { ABSENT } from '../../statemachine/keyspace/keyspace-view.js';
-import { specByOpcode } from '../../statemachine/keyspace-commands.js';
+import { hashBytes } from '../../statemachine/api/bytes.js';
+import { execOpcode, forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';
+import { opcodeOf, PayloadKind, PayloadReader } from '../../statemachine/api/entries.js';
+import { ABSENT, type Keyspace } from '../../statemachine/api/keys.js';
+import { keyPositions, type SpecBase } from '../../statemachine/api/specs.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
-import { execOpcode, forEachQueued } from '../../statemachine/transaction.js';
 import { nodeLimits } from '../limits.js';
 
 const slots = 16_384;

@@ -15,7 +15,7 @@ import type { ReadReady } from '../../raft/effects.js';
 import type { LogIndex } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
 import { nullSink } from '../../resp/reply-sink.js';
-import type { KeyspaceSpec } from '../../statemachine/command-spec.js';
+import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { Consensus } from '../consensus/consensus.js';
 import { failRead } from './lost-operations.js';

@@ -1,13 +1,13 @@
 /** Checks the writes of a batch again that has waited while users were changed. */
 import type { LogIndex } from '../../raft/types.js';
 import { Args } from '../../resp/args.js';
+import { specByOpcode } from '../../statemachine/api/commands.js';
 import {
   BatchWriter,
   databaseOf,
   opcodeOf,
   PayloadReader,
-} from '../../statemachine/batch-format.js';
-import { specByOpcode } from '../../statemachine/keyspace-commands.js';
+} from '../../statemachine/api/entries.js';
 import { type Batch, commandMark } from './operation-queue.js';
 
 /**

@@ -7,7 +7,7 @@
 import type { Clock } from '../../ports.js';
 import type { Configuration, NodeId } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
-import { neededLevel, type SpecBase } from '../../statemachine/command-spec.js';
+import { neededLevel, type SpecBase } from '../../statemachine/api/specs.js';
 
 export interface ClusterLevelOptions {
   readonly self: NodeId;

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 import { userPrefix } from '../../group/group.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { LogIndex } from '../../raft/types.js';
-import { isSettings } from '../../statemachine/batch-format.js';
+import { isSettings } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 
 /**

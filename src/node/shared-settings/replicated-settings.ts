@@ -11,7 +11,7 @@ import type {
 } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
-import { encodeSettings } from '../../statemachine/batch-format.js';
+import { encodeSettings } from '../../statemachine/api/entries.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';

@@ -7,7 +7,7 @@
 import type { SnapshotInfo } from '../../group/group.js';
 import type { Clock, LogStore, SnapshotStore, Transport } from '../../ports.js';
 import type { GroupId, LogIndex, NodeId, SnapshotMeta } from '../../raft/types.js';
-import type { Keyspace } from '../../statemachine/keyspace/keyspace.js';
+import type { Keyspace } from '../../statemachine/api/keys.js';
 import type { StateView } from '../../statemachine/state-machine.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { nodeLimits } from '../limits.js';

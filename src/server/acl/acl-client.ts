@@ -1,6 +1,6 @@
 /** A client, as far as its login and its rights are concerned. */
 import type { Args } from '../../resp/args.js';
-import type { SpecBase } from '../../statemachine/command-spec.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { Login } from './login.js';
 import type { User } from './user.js';
 

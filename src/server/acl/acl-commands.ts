@@ -3,7 +3,7 @@
  * includes commands of Redis that tgcache does not have.
  */
 
-import { type AclCategory, fullName, type SpecBase } from '../../statemachine/command-spec.js';
+import { type AclCategory, fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { lackingCategories, lackingCommands, laterCommands } from './later-commands.js';
 
 /** The categories in the order in which ACL CAT returns them (Redis: ACLCommandCategories). */

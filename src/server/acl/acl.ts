@@ -10,9 +10,8 @@
 import type { Group, SettingPairs, SharedSettings } from '../../group/group.js';
 import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import { fullName } from '../../statemachine/command-spec.js';
-import { specByOpcode } from '../../statemachine/keyspace-commands.js';
-import { forEachQueued } from '../../statemachine/transaction.js';
+import { forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';
+import { fullName } from '../../statemachine/api/specs.js';
 import { serverLimits } from '../limits.js';
 import { AclChanges, type AclOutcome } from './acl-changes.js';
 import type { AclClient } from './acl-client.js';

@@ -2,7 +2,7 @@
  * The commands that a selector allows. The rules are kept in the order in which they were given, as
  * in Redis, so that the description of a user creates the same user again.
  */
-import { fullName } from '../../statemachine/command-spec.js';
+import { fullName } from '../../statemachine/api/specs.js';
 import { type AclCommands, categoryOf, type RuledCommand } from './acl-commands.js';
 import { type AclFault, hasSpaces } from './acl-fault.js';
 

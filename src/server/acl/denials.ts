@@ -1,5 +1,5 @@
 /** The errors for denied commands, with the texts of Redis (getAclErrorMessage). */
-import type { SpecBase } from '../../statemachine/command-spec.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { Denial } from './selector.js';
 
 /** Returns the error for the client that sent the command. */

@@ -3,8 +3,7 @@
  * rules may name them, so that existing rules can be loaded and apply when the command is added.
  */
 
-import type { AclCategory } from '../../statemachine/command-spec.js';
-import { lackingTypes } from '../../statemachine/commands/lacking-types.js';
+import { type AclCategory, lackingTypes } from '../../statemachine/api/specs.js';
 
 const namesByCategories: Readonly<Record<string, string>> = {
   'keyspace write slow dangerous': 'migrate restore-asking',

@@ -1,6 +1,6 @@
 /** The keys and channels that a selector allows. */
 import type { Args } from '../../resp/args.js';
-import { globMatchesRange } from '../../statemachine/bytes/glob.js';
+import { globMatchesRange } from '../../statemachine/api/bytes.js';
 import { type AclFault, hasSpaces } from './acl-fault.js';
 
 interface KeyPattern {

@@ -6,11 +6,14 @@
  */
 import { TgError } from '../../errors.js';
 import type { Args } from '../../resp/args.js';
-import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
-import { withKeysOfLevel } from '../../statemachine/key-arguments.js';
-import { isExec, scriptAsUser, specByOpcode } from '../../statemachine/keyspace-commands.js';
-import type { Rights } from '../../statemachine/scripts/host.js';
-import { forEachQueued } from '../../statemachine/transaction.js';
+import {
+  forEachQueued,
+  isExec,
+  scriptAsUser,
+  specByOpcode,
+} from '../../statemachine/api/commands.js';
+import type { Rights } from '../../statemachine/api/scripts.js';
+import { type KeyspaceSpec, type SpecBase, withKeysOfLevel } from '../../statemachine/api/specs.js';
 import type { AclCommands } from './acl-commands.js';
 import type { CheckedSpec, Denial } from './selector.js';
 import type { User } from './user.js';

@@ -1,7 +1,11 @@
 /** A set of rules for commands, keys and channels (Redis: aclSelector). A user has one or more. */
 import type { Args } from '../../resp/args.js';
-import type { KeyUse, SpecBase } from '../../statemachine/command-spec.js';
-import { keyPositions, useOfKey } from '../../statemachine/key-arguments.js';
+import {
+  type KeyUse,
+  keyPositions,
+  type SpecBase,
+  useOfKey,
+} from '../../statemachine/api/specs.js';
 import type { AclCommands } from './acl-commands.js';
 import type { AclFault } from './acl-fault.js';
 import { CommandRules } from './command-rules.js';

@@ -11,8 +11,8 @@
 import { TgError } from '../../errors.js';
 import { userPrefix } from '../../group/group.js';
 import { oldestPeer } from '../../levels.js';
-import { fullName } from '../../statemachine/command-spec.js';
-import { keyspaceSpecs } from '../../statemachine/keyspace-commands.js';
+import { keyspaceSpecs } from '../../statemachine/api/commands.js';
+import { fullName } from '../../statemachine/api/specs.js';
 import type { AclCommands } from './acl-commands.js';
 import { lackingCategories, lackingCommands, laterCommands } from './later-commands.js';
 import { User } from './user.js';

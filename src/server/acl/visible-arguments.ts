@@ -4,7 +4,7 @@
  * keys sees everything.
  */
 import type { Args } from '../../resp/args.js';
-import { keyPositions } from '../../statemachine/key-arguments.js';
+import { keyPositions } from '../../statemachine/api/specs.js';
 import type { CheckedSpec } from './selector.js';
 import type { User } from './user.js';
 

@@ -3,7 +3,7 @@
 import type { GroupReport } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import type { SpecBase } from '../../statemachine/command-spec.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { ClientScheduler } from './client-scheduler.js';
 import type { Session } from './session.js';
 

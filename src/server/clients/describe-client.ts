@@ -2,7 +2,7 @@
  * Describes a client in one line for CLIENT LIST, CLIENT INFO and ACL LOG, like catClientInfoString
  * in Redis.
  */
-import { fullName } from '../../statemachine/command-spec.js';
+import { fullName } from '../../statemachine/api/specs.js';
 import type { Client } from './client.js';
 
 /** What CLIENT TRACKING tells about a client. */

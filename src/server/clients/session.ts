@@ -3,8 +3,8 @@
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import type { KeyspaceSpec, SpecBase } from '../../statemachine/command-spec.js';
-import { TransactionBuilder } from '../../statemachine/transaction.js';
+import { TransactionBuilder } from '../../statemachine/api/commands.js';
+import type { KeyspaceSpec, SpecBase } from '../../statemachine/api/specs.js';
 import type { Login } from '../acl/login.js';
 import type { User } from '../acl/user.js';
 import type { Wait } from './blocked.js';

@@ -14,7 +14,7 @@ import {
   writeValue,
 } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { fullName } from '../../statemachine/command-spec.js';
+import { fullName } from '../../statemachine/api/specs.js';
 import type { Acl } from '../acl/acl.js';
 import type { AclOutcome } from '../acl/acl-changes.js';
 import { aclCategories, categoryOf } from '../acl/acl-commands.js';

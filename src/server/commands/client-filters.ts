@@ -1,7 +1,7 @@
 /** The filters of CLIENT LIST and CLIENT KILL: those of Redis, and those that Valkey has added. */
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import { DATABASES_MAX } from '../../statemachine/keyspace/databases.js';
+import { DATABASES_MAX } from '../../statemachine/api/keys.js';
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import { flagsOf } from '../clients/describe-client.js';

@@ -11,15 +11,18 @@ import {
   writeValue,
 } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { fullName, type KeySpec, type KeyUse } from '../../statemachine/command-spec.js';
-import { noKeys, oneKey } from '../../statemachine/commands/spec-helpers.js';
 import {
+  fullName,
   hasWrongKeyCount,
+  type KeySpec,
+  type KeyUse,
   keyPositions,
+  noKeys,
+  oneKey,
   storedUse,
   useOfKey,
   usesOf,
-} from '../../statemachine/key-arguments.js';
+} from '../../statemachine/api/specs.js';
 import { type AnySpec, arityFits, type CommandTable, subcommandsOf } from '../command-table.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { withoutAttempt } from '../once.js';

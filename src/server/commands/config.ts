@@ -14,9 +14,9 @@ import {
   type SettingsAccess,
   settingOfBytes,
 } from '../../settings/settings-access.js';
-import { noKeys } from '../../statemachine/commands/spec-helpers.js';
-import { keepSpec } from '../../statemachine/keyspace-commands.js';
-import { raiseLevelSpec } from '../../statemachine/raise-level.js';
+import { raiseLevelSpec } from '../../statemachine/api/commands.js';
+import { noKeys } from '../../statemachine/api/specs.js';
+import { keepSpec } from '../../statemachine/api/waiting.js';
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import { clusterEnabled, type LiveSettings } from '../live-settings.js';

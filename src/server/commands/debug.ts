@@ -5,8 +5,8 @@ import type { GroupReport } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
 import { encodePush } from '../../resp/push.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { keyspaceSubcommands } from '../../statemachine/keyspace-commands.js';
-import { noPush, noSuchSample, replySamples } from '../../statemachine/scripts/reply-samples.js';
+import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
+import { noPush, noSuchSample, replySamples } from '../../statemachine/api/scripts.js';
 import type { Client } from '../clients/client.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 

@@ -5,7 +5,7 @@
 import type { SettingPairs, SharedSettings } from '../../group/group.js';
 import { firstLevel } from '../../levels.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
-import { redis8Level } from '../../statemachine/commands/newer-options.js';
+import { redis8Level } from '../../statemachine/api/specs.js';
 import type { LiveSettings } from '../live-settings.js';
 
 export const keyEventsSetting = 'notify-keyspace-events';

@@ -4,7 +4,7 @@ import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { fieldsOf, mapOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { fullName } from '../../statemachine/command-spec.js';
+import { fullName } from '../../statemachine/api/specs.js';
 import { type CommandTable, subcommandsOf } from '../command-table.js';
 import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local } from '../local-spec.js';

@@ -3,7 +3,7 @@ import { getHeapStatistics } from 'node:v8';
 import type { GroupReport } from '../../group/group.js';
 import { doubleOf, writeFields } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { keyspaceSubcommands } from '../../statemachine/keyspace-commands.js';
+import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { type MemoryParts, memoryStats, residentBytes } from '../metrics/memory.js';
 

@@ -3,7 +3,7 @@
  * types are built in, as they are in Redis 8.
  */
 import { type FieldValue, fieldsOf } from '../../resp/reply-fields.js';
-import { valueTypes } from '../../statemachine/commands/value-types.js';
+import { valueTypes } from '../../statemachine/api/values.js';
 
 /** The version of Redis 8.0, in the form in which modules report it. */
 const ver = 80_000;

@@ -1,5 +1,5 @@
 /** OBJECT, whose subcommands are reads of the keyspace. */
-import { keyspaceSubcommands } from '../../statemachine/keyspace-commands.js';
+import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
 import { container, type LocalSpec } from '../local-spec.js';
 
 export function objectCommands(): LocalSpec[] {

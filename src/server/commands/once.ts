@@ -3,8 +3,8 @@
 import { assert } from '../../errors.js';
 import type { Group } from '../../group/group.js';
 import type { Chance } from '../../ports.js';
-import { attemptLevel } from '../../statemachine/command-spec.js';
-import { openSessionSpec } from '../../statemachine/once/open-session.js';
+import { openSessionSpec } from '../../statemachine/api/sessions.js';
+import { attemptLevel } from '../../statemachine/api/specs.js';
 import type { Dispatcher } from '../dispatcher.js';
 import { type LocalSpec, local } from '../local-spec.js';
 import { newSecret } from '../once.js';

@@ -7,7 +7,7 @@ import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import { refusalText } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { noKeys } from '../../statemachine/commands/spec-helpers.js';
+import { noKeys } from '../../statemachine/api/specs.js';
 import type { Client } from '../clients/client.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { ServerStats } from '../metrics/stats.js';

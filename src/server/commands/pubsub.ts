@@ -7,7 +7,7 @@ import { matchesGlob } from '../../group/glob-names.js';
 import { encodePush } from '../../resp/push.js';
 import { writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { allKeys, oneKey } from '../../statemachine/commands/spec-helpers.js';
+import { allKeys, oneKey } from '../../statemachine/api/specs.js';
 import type { Client } from '../clients/client.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import type { PubSub } from '../pushes/pubsub.js';

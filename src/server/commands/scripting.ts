@@ -2,7 +2,7 @@
  * SCRIPT and FUNCTION. Most of their subcommands are commands of the keyspace; the others need no
  * log.
  */
-import { keyspaceSubcommands } from '../../statemachine/keyspace-commands.js';
+import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 
 const shared = {

@@ -7,12 +7,8 @@
 import { slotOf } from '../../group/crc16.js';
 import type { Group, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
-import {
-  countKeys,
-  type KeyTest,
-  replyKeys,
-} from '../../statemachine/commands/streamed-replies.js';
-import type { StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
+import type { StreamedView } from '../../statemachine/api/keys.js';
+import { countKeys, type KeyTest, replyKeys } from '../../statemachine/api/values.js';
 import type { Dispatcher } from '../dispatcher.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 

@@ -1,5 +1,5 @@
 /** The containers of the commands for streams. */
-import { keyspaceSubcommands } from '../../statemachine/keyspace-commands.js';
+import { keyspaceSubcommands } from '../../statemachine/api/commands.js';
 import { container, type LocalSpec } from '../local-spec.js';
 
 const subcommandsOf = (name: string) =>

@@ -4,8 +4,8 @@
  */
 
 import type { Args } from '../../resp/args.js';
-import { fullName, type SpecBase } from '../../statemachine/command-spec.js';
-import { isExec, scriptAsUser } from '../../statemachine/keyspace-commands.js';
+import { isExec, scriptAsUser } from '../../statemachine/api/commands.js';
+import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { serverLimits } from '../limits.js';
 
 const hidden = '(redacted)';

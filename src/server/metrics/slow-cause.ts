@@ -5,9 +5,9 @@
 
 import type { Origin } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
-import { fullName, type SpecBase } from '../../statemachine/command-spec.js';
-import { ABSENT, type StreamedView } from '../../statemachine/keyspace/keyspace-view.js';
-import { isExec } from '../../statemachine/keyspace-commands.js';
+import { isExec } from '../../statemachine/api/commands.js';
+import { ABSENT, type StreamedView } from '../../statemachine/api/keys.js';
+import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { Client } from '../clients/client.js';
 import { countSent } from './redacted-arguments.js';
 

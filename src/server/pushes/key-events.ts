@@ -5,7 +5,7 @@
  */
 
 import type { Clock } from '../../ports.js';
-import type { EventClass, KeyListener } from '../../statemachine/keyspace/key-listener.js';
+import type { EventClass, KeyListener } from '../../statemachine/api/keys.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { KeyListeners } from './key-listeners.js';

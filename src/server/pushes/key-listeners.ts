@@ -4,14 +4,15 @@
  */
 
 import type { GroupHooks } from '../../group/group.js';
-import type { KeyListener, MemberListener } from '../../statemachine/keyspace/key-listener.js';
+import type { MemberListener } from '../../statemachine/api/keys.js';
+import type { HandOutListener } from '../../statemachine/api/waiting.js';
 
 export class KeyListeners {
-  private active: readonly KeyListener[] = [];
+  private active: readonly HandOutListener[] = [];
 
   constructor(private readonly group: { readonly hooks: Pick<GroupHooks, 'listen'> }) {}
 
-  use(listener: KeyListener, inUse: boolean): void {
+  use(listener: HandOutListener, inUse: boolean): void {
     if (this.active.includes(listener) === inUse) return;
     this.active = inUse
       ? [...this.active, listener]
@@ -33,8 +34,8 @@ function allMembers(listeners: readonly MemberListener[]): MemberListener {
 }
 
 /** Returns those of the costly methods that a listener has, so that the keyspace skips the rest. */
-function allDetails(listeners: readonly KeyListener[]): Partial<KeyListener> {
-  const details: Partial<KeyListener> = {};
+function allDetails(listeners: readonly HandOutListener[]): Partial<HandOutListener> {
+  const details: Partial<HandOutListener> = {};
   if (listeners.some((listener) => listener.overwritten !== undefined)) {
     details.overwritten = (key, database, isOtherType) => {
       for (const listener of listeners) listener.overwritten?.(key, database, isOtherType);
@@ -48,7 +49,7 @@ function allDetails(listeners: readonly KeyListener[]): Partial<KeyListener> {
   return details;
 }
 
-function all(listeners: readonly KeyListener[]): KeyListener {
+function all(listeners: readonly HandOutListener[]): HandOutListener {
   const members = listeners.flatMap((listener) => listener.members ?? []);
   return {
     ...(members.length === 0 ? {} : { members: allMembers(members) }),

@@ -6,9 +6,9 @@
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { Push } from '../../resp/push.js';
-import { Escapes } from '../../statemachine/bytes/escapes.js';
-import { fullName, type SpecBase } from '../../statemachine/command-spec.js';
-import { isExec } from '../../statemachine/keyspace-commands.js';
+import { Escapes } from '../../statemachine/api/bytes.js';
+import { isExec } from '../../statemachine/api/commands.js';
+import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { maySeeArguments } from '../acl/visible-arguments.js';
 import type { Client } from '../clients/client.js';
 import { monitorArguments, withoutArguments } from '../metrics/redacted-arguments.js';

@@ -7,8 +7,8 @@
 import type { Group } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import type { SpecBase } from '../../statemachine/command-spec.js';
-import type { Rights, ScriptHost, ScriptMessage } from '../../statemachine/scripts/host.js';
+import type { Rights, ScriptHost, ScriptMessage } from '../../statemachine/api/scripts.js';
+import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { Acl } from '../acl/acl.js';
 import { rightsOf, senderIn } from '../acl/script-rights.js';
 import type { CommandTable } from '../command-table.js';

@@ -3,7 +3,7 @@
  * half to even), reads them with strtold and prints them with "%.17Lf". This is done here with
  * integers, so that every replica gets the same digits as Redis on any machine.
  */
-import { latin1Text } from '../batch-format.js';
+import { latin1Text } from './latin1.js';
 
 /** The number is mantissa * 2^exponent. */
 export interface LongDouble {

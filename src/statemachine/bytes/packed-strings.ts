@@ -1,8 +1,8 @@
 /** Many byte strings in one array, which takes far less memory than an object for each of them. */
 import { agreedLimits } from '../../agreed-limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { CapacityError, capacityText } from '../capacity-error.js';
 import { copyBytes } from './byte-ranges.js';
+import { CapacityError, capacityText } from './capacity-error.js';
 
 const firstCount = 64;
 const firstBytes = 1024;

@@ -1,9 +1,9 @@
 /** Parses the number of a database among the arguments of a command. */
 import type { Args } from '../../resp/args.js';
 import { parseInt64 } from '../bytes/numbers.js';
-import type { ApplyContext } from '../command-spec.js';
-import { DATABASES_MAX } from '../keyspace/databases.js';
-import { notAnInteger } from './spec-helpers.js';
+import { DATABASES_MAX } from '../keyspace/records/databases.js';
+import type { ApplyContext } from '../specs/command-spec.js';
+import { notAnInteger } from '../specs/spec-helpers.js';
 
 const beyondInt32 = 'ERR value is out of range, value must between -2147483648 and 2147483647';
 export const outOfRange = 'ERR DB index is out of range';

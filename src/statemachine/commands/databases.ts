@@ -1,10 +1,10 @@
 /** The commands MOVE and SWAPDB. */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import type { ApplyContext, WriteSpec } from '../command-spec.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
+import type { ApplyContext, WriteSpec } from '../specs/command-spec.js';
+import { noKeys, writeSpec } from '../specs/spec-helpers.js';
 import { checkDatabase, databaseAt, outOfRange, sameObject } from './database-argument.js';
-import { noKeys, writeSpec } from './spec-helpers.js';
 
 function move(context: ApplyContext, args: Args, reply: ReplySink): void {
   const { keyspace, database } = context;
@@ -33,7 +33,7 @@ function swap(context: ApplyContext, args: Args, reply: ReplySink): void {
   const other = databaseAt(context, args, 2);
   if (one < 0 || other < 0) return reply.error(outOfRange);
   context.keyspace.swapDatabases(one, other);
-  context.handedOut.swapped(one, other);
+  context.parts.swapped(one, other);
   reply.ok();
 }
 

@@ -4,15 +4,15 @@ import { agreedLimits, FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import { firstLevel, newestLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { largerThanMemory } from '../apply-write.js';
 import { growthMax } from '../bytes/lzf.js';
 import { parseInt64 } from '../bytes/numbers.js';
-import type { ApplyContext, KeyspaceSpec, ReadContext } from '../command-spec.js';
-import { deadlineAtWall } from '../keyspace/deadline.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
+import { deadlineAtWall } from '../keyspace/records/deadline.js';
 import { chargeIn, isTree } from '../keyspace/trees/collection.js';
-import { isDump, kindOfDump, openDump, revisedDumpLevel } from './dump-format.js';
-import { removeKey } from './key-access.js';
+import { isDump, kindOfDump, openDump, revisedDumpLevel } from '../payloads/dump-format.js';
+import { largerThanMemory } from '../specs/apply-write.js';
+import type { ApplyContext, KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
+import { removeKey } from '../specs/key-access.js';
 import {
   notAnInteger,
   oneKey,
@@ -21,8 +21,8 @@ import {
   syntaxError,
   withKeyUses,
   writeSpec,
-} from './spec-helpers.js';
-import type { ValueType } from './value-type.js';
+} from '../specs/spec-helpers.js';
+import type { ValueType } from '../values/value-type.js';
 import { typeOfDump, typeOfValue } from './value-types.js';
 
 const group = 'generic' as const;

@@ -2,17 +2,23 @@
 import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { ABSENT } from '../keyspace/keyspace-view.js';
 import type {
   ApplyContext,
   KeyspaceSpec,
   ReadContext,
   ReadSpec,
   WriteSpec,
-} from '../command-spec.js';
-import { ABSENT } from '../keyspace/keyspace-view.js';
-import { checkExpire, dueOf, type ExpireUnit, expireAt, persistKey } from './expire-time.js';
-import { lookUp } from './key-access.js';
-import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from './spec-helpers.js';
+} from '../specs/command-spec.js';
+import { lookUp } from '../specs/key-access.js';
+import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../specs/spec-helpers.js';
+import {
+  checkExpire,
+  dueOf,
+  type ExpireUnit,
+  expireAt,
+  persistKey,
+} from '../values/expire-time.js';
 
 const group = 'generic' as const;
 

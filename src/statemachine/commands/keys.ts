@@ -3,19 +3,12 @@
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { ByteRange, equalBytes } from '../bytes/byte-ranges.js';
-import type { ApplyContext, KeyspaceSpec, ReadContext, WriteSpec } from '../command-spec.js';
 import { ABSENT, type KeyspaceView } from '../keyspace/keyspace-view.js';
-import { Kept } from '../keyspace/record-table.js';
+import { Kept } from '../keyspace/records/record-table.js';
 import { isTree } from '../keyspace/trees/collection.js';
 import { machineLimits } from '../limits.js';
-import {
-  checkDatabase,
-  checkRange,
-  databaseAt,
-  outOfRange,
-  sameObject,
-} from './database-argument.js';
-import { copyValue, lookUp, removeKey } from './key-access.js';
+import type { ApplyContext, KeyspaceSpec, ReadContext, WriteSpec } from '../specs/command-spec.js';
+import { copyValue, lookUp, removeKey } from '../specs/key-access.js';
 import {
   allKeys,
   noCheck,
@@ -26,7 +19,14 @@ import {
   twoKeys,
   withKeyUses,
   writeSpec,
-} from './spec-helpers.js';
+} from '../specs/spec-helpers.js';
+import {
+  checkDatabase,
+  checkRange,
+  databaseAt,
+  outOfRange,
+  sameObject,
+} from './database-argument.js';
 import { typeOfValue } from './value-types.js';
 
 const group = 'generic' as const;
@@ -137,7 +137,7 @@ function entryOf(keyspace: ApplyContext['keyspace'], slot: number): Entry {
 
 /**
  * Returns a value that will be removed or left unchanged as a whole. The buffer of a very long
- * value is never reused for another one (keyspace/long-memory.ts), so it need not be copied.
+ * value is never reused for another one (keyspace/memory/long-memory.ts), so it need not be copied.
  */
 function steadyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
   const buffer = keyspace.valueBuffer(slot);
@@ -348,10 +348,10 @@ export const keyCommands: readonly KeyspaceSpec[] = [
   ),
   flush(40, 'flushdb', 'Removes all keys of the selected database.', (context) => {
     context.keyspace.flushDatabase(context.database);
-    context.handedOut.flushed(context.database);
+    context.parts.flushed(context.database);
   }),
   flush(41, 'flushall', 'Removes all keys of all databases.', (context) => {
     context.keyspace.flush();
-    context.handedOut.flushed(null);
+    context.parts.flushed(null);
   }),
 ];

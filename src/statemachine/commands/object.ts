@@ -6,9 +6,9 @@
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { parseInt64 } from '../bytes/numbers.js';
-import type { KeySpec, ReadContext, ReadSpec, SpecBase } from '../command-spec.js';
 import { ABSENT, type KeyspaceView, type StreamedView } from '../keyspace/keyspace-view.js';
-import { notAnInteger, readSpec, syntaxError } from './spec-helpers.js';
+import type { KeySpec, ReadContext, ReadSpec, SpecBase } from '../specs/command-spec.js';
+import { notAnInteger, readSpec, syntaxError } from '../specs/spec-helpers.js';
 import { typeOfValue } from './value-types.js';
 
 const secondKey: KeySpec = { first: 2, last: 2, step: 1, uses: ['RO'] };

@@ -6,11 +6,11 @@
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { globMatchesRange } from '../bytes/glob.js';
-import type { KeyspaceSpec, ReadContext } from '../command-spec.js';
 import type { KeyspaceView } from '../keyspace/keyspace-view.js';
-import { invalidCursor, parseCursor, scanBytesMax, scanOptions } from './scan-options.js';
-import { noKeys, readSpec } from './spec-helpers.js';
-import { type KeyTest, replyKeys } from './streamed-replies.js';
+import type { KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
+import { noKeys, readSpec } from '../specs/spec-helpers.js';
+import { invalidCursor, parseCursor, scanBytesMax, scanOptions } from '../values/scan-options.js';
+import { type KeyTest, replyKeys } from '../values/streamed-replies.js';
 import { typeNamed } from './value-types.js';
 
 function keyMatches(keyspace: KeyspaceView, slot: number, pattern: Uint8Array): boolean {

@@ -11,9 +11,14 @@ import {
   writeValue,
 } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { latin1Bytes } from '../batch-format.js';
 import { globMatches } from '../bytes/glob.js';
+import { latin1Bytes } from '../bytes/latin1.js';
 import { parseInt64 } from '../bytes/numbers.js';
+import { DumpWriter, dumpedLength, isDump, openDump } from '../payloads/dump-format.js';
+import { FunctionIndex, type FunctionInfo } from '../scripts/function-index.js';
+import { libraryNameIn, type ReadLibrary } from '../scripts/functions.js';
+import type { Given } from '../scripts/script-args.js';
+import { scriptsOf } from '../scripts/scripts.js';
 import type {
   ApplyContext,
   CommandFlag,
@@ -23,13 +28,8 @@ import type {
   ReadSpec,
   SpecBase,
   WriteSpec,
-} from '../command-spec.js';
-import { FunctionIndex, type FunctionInfo } from '../scripts/function-index.js';
-import { libraryNameIn, type ReadLibrary } from '../scripts/functions.js';
-import type { Given } from '../scripts/script-args.js';
-import { scriptsOf } from '../scripts/scripts.js';
-import { DumpWriter, dumpedLength, isDump, openDump } from './dump-format.js';
-import { noCheck, noKeys, notAnInteger } from './spec-helpers.js';
+} from '../specs/command-spec.js';
+import { noCheck, noKeys, notAnInteger } from '../specs/spec-helpers.js';
 
 /** Members below this level do not know scripts. */
 const level = 3;

@@ -6,17 +6,17 @@
 import { assert } from '../../errors.js';
 import { newestLevel } from '../../levels.js';
 import type { KeyspaceView } from '../keyspace/keyspace-view.js';
+import { dumpBytesMin, kindOfDump } from '../payloads/dump-format.js';
+import { moduleKind, moduleTypeIn } from '../payloads/module-values.js';
+import type { ValueType } from '../values/value-type.js';
 import { bloomType } from './bloom-filters/bloom-type.js';
-import { dumpBytesMin, kindOfDump } from './dump-format.js';
 import { hashType } from './hashes/hash-type.js';
 import { jsonType } from './json/json-type.js';
 import { listType } from './lists/list-type.js';
-import { moduleKind, moduleTypeIn } from './module-values.js';
 import { setType } from './sets/set-type.js';
 import { sortedSetType } from './sorted-sets/sorted-set-type.js';
 import { streamType } from './streams/stream-type.js';
 import { stringType } from './strings/string-type.js';
-import type { ValueType } from './value-type.js';
 
 export const valueTypes: readonly ValueType[] = [
   stringType,

@@ -4,18 +4,18 @@
  * exists. A position (buffer, start, length) is only valid until the next change.
  */
 import type { ByteRange } from '../bytes/byte-ranges.js';
-import type { PolicyName } from '../eviction/eviction.js';
-import type { EvictionPreview } from '../eviction/eviction-preview.js';
-import type { KeptNames } from '../eviction/kept-names.js';
-import type { Capacity } from './capacity.js';
-import type { KeyListener } from './key-listener.js';
-import type { HeldValue, KeyWalk, VisitKey } from './streamed-reads.js';
+import type { EvictionPreview } from './eviction/eviction-preview.js';
+import type { KeptNames } from './eviction/kept-names.js';
+import type { KeyListener } from './records/key-listener.js';
+import type { Capacity } from './state/capacity.js';
+import type { PolicyName } from './state/policy-numbers.js';
+import type { HeldValue, KeyWalk, VisitKey } from './state/streamed-reads.js';
 import type { Collection, CollectionClass } from './trees/collection.js';
 import type { HeldTree } from './trees/held-tree.js';
 import type { DropNodes, ItemTree } from './trees/item-tree.js';
 import type { Nodes } from './trees/nodes.js';
 
-export { ABSENT, Kept } from './record-table.js';
+export { ABSENT, Kept } from './records/record-table.js';
 
 export interface KeyspaceView {
   /** The level of the cluster (levels.ts). */
@@ -33,7 +33,7 @@ export interface KeyspaceView {
    * database is 0.
    */
   find(bytes: Uint8Array, start: number, end: number, database?: number): number;
-  /** The code of the value's type (commands/value-type.ts). */
+  /** The code of the value's type (values/value-type.ts). */
   typeOf(slot: number): number;
   keyBuffer(slot: number): Uint8Array;
   keyStart(slot: number): number;

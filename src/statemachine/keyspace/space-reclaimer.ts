@@ -1,5 +1,5 @@
 /**
- * Keeps the keyspace within its limits. It removes expired keys (rule 1 of ../eviction/README.md),
+ * Keeps the keyspace within its limits. It removes expired keys (rule 1 of eviction/README.md),
  * evicts keys when a write needs space (rule 4), and adopts keys after a change of policy. Each
  * call does a bounded amount of work and leaves the rest to later calls, equally on every replica.
  */
@@ -9,15 +9,15 @@ import {
   postponementsMax,
   type Shortage,
   shortageOf,
-} from '../eviction/eviction.js';
-import type { KeptNames } from '../eviction/kept-names.js';
-import { type NamedSlots, ownKeysLevel } from '../eviction/own-keys.js';
-import { capacityLevel, isLimited } from './capacity.js';
-import { byWall, imposed } from './deadline.js';
-import type { Entries } from './entries.js';
-import { Int, Num, WALL_SHIFT_AT } from './header.js';
-import { CHARGE_OVERHEAD_BYTES, type KeyspaceState, pacedLevel } from './keyspace-state.js';
-import { ABSENT } from './record-table.js';
+} from './eviction/eviction.js';
+import type { KeptNames } from './eviction/kept-names.js';
+import { Int, Num, WALL_SHIFT_AT } from './memory/header.js';
+import { type NamedSlots, ownKeysLevel } from './orders/own-keys.js';
+import { byWall, imposed } from './records/deadline.js';
+import { ABSENT } from './records/record-table.js';
+import { capacityLevel, isLimited } from './state/capacity.js';
+import type { Entries } from './state/entries.js';
+import { CHARGE_OVERHEAD_BYTES, type KeyspaceState, pacedLevel } from './state/keyspace-state.js';
 
 /** Maximum number of keys moved in the wheel to find an expired key instead of a victim. */
 const CASCADE_PER_VICTIM = 64;
@@ -247,7 +247,7 @@ export class SpaceReclaimer {
     if (this.names.hasWaitedFor && (!records.hasDue(slot) || records.isDueImposed(slot))) {
       nums[Num.evictedWithoutTtl] = nums[Num.evictedWithoutTtl]! + 1;
     }
-    if (!this.entries.isLinked(slot)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
+    if (!this.entries.isShared(slot)) nums[Num.evictedUnlinked] = nums[Num.evictedUnlinked]! + 1;
   }
 
   /** Removes at most `most` expired keys and members. */

@@ -5,10 +5,10 @@
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
-import { isQuickCommand, type KeyspaceSpec } from '../command-spec.js';
-import { exactOptionsLevel } from '../key-arguments.js';
 import type { Machine } from '../lua/machine.js';
 import { ScriptEnd } from '../lua/value.js';
+import { isQuickCommand, type KeyspaceSpec } from '../specs/command-spec.js';
+import { exactOptionsLevel } from '../specs/key-arguments.js';
 import type { LuaSink } from './lua-reply.js';
 
 const readSteps = 20;

@@ -3,16 +3,16 @@
 import { firstLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { applyWrite, fullText } from '../apply-write.js';
+import { applyWrite, fullText } from '../specs/apply-write.js';
+import { blockingLevel } from '../specs/blocking.js';
 import {
   type ApplyContext,
   fullName,
   type KeyspaceSpec,
   type ReadContext,
-} from '../command-spec.js';
-import { blockingLevel } from '../commands/blocking.js';
-import { whyLacking } from '../commands/lacking-types.js';
-import { newerLevel } from '../commands/newer-options.js';
+} from '../specs/command-spec.js';
+import { whyLacking } from '../specs/lacking-types.js';
+import { newerLevel } from '../specs/newer-options.js';
 import type { Rights, ScriptHost, ScriptMessage } from './host.js';
 import { noPush, noSuchSample, replySamples } from './reply-samples.js';
 import type { ScriptArgs } from './script-args.js';
@@ -282,7 +282,7 @@ function execute(
   if (run.host.isWatched) show(run, fullName(spec), args);
   if (!effects.hasWritten && writes.level >= undoLevel) {
     writes.keyspace.beginUndoable();
-    writes.handedOut.beginUndoable();
+    writes.parts.beginUndoable();
   }
   effects.hasWritten = true;
   applyWrite(writes, spec, args, reply);

@@ -5,9 +5,8 @@
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { CapacityError } from '../capacity-error.js';
-import { redis8Level } from '../commands/newer-options.js';
-import { type Environment, environmentOf } from '../lua/environment.js';
+import { CapacityError } from '../bytes/capacity-error.js';
+import { type Environment, environmentOf } from '../lua/library/environment.js';
 import { define } from '../lua/library/library.js';
 import { Machine } from '../lua/machine.js';
 import { listOf, Table } from '../lua/table.js';
@@ -19,6 +18,7 @@ import {
   textOfError,
   type Value,
 } from '../lua/value.js';
+import { redis8Level } from '../specs/newer-options.js';
 import {
   type FindCommand,
   revisedLevel,
@@ -176,7 +176,7 @@ export class Engine {
     const { writes, effects, host } = running;
     if (effects.hasWritten && this.level >= undoLevel) {
       writes!.keyspace.keepChanges();
-      writes!.handedOut.keepChanges();
+      writes!.parts.keepChanges();
     }
     for (const message of effects.messages) host.published(message);
   }
@@ -184,7 +184,7 @@ export class Engine {
   private undo(running: ScriptRun | null): void {
     if (!running?.effects.hasWritten) return;
     running.writes!.keyspace.undoChanges();
-    running.writes!.handedOut.undoChanges();
+    running.writes!.parts.undoChanges();
   }
 
   private placeIn(name: string): string {

@@ -3,7 +3,7 @@
  * Nothing is returned to the script, so that the state stays equal on all nodes.
  */
 import type { Args } from '../../resp/args.js';
-import type { SpecBase } from '../command-spec.js';
+import type { SpecBase } from '../specs/command-spec.js';
 
 /** The ACL permissions of a script. Null is used instead of this for all permissions. */
 export interface Rights {

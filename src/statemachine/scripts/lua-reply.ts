@@ -1,21 +1,13 @@
 /** Converts replies of commands to Lua values, and the result of a script to a reply. */
-import { charsOf } from '../../resp/args.js';
+
 import { textOfDouble } from '../../resp/double-text.js';
 import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
+import { textOfBytes } from '../bytes/latin1.js';
 import { Table } from '../lua/table.js';
 import type { Value } from '../lua/value.js';
 
-const textPieceBytes = 4096;
 const bytesPerStep = 16;
 const zeroCode = 48;
-
-export function textOfBytes(bytes: Uint8Array, start: number, end: number): string {
-  let text = '';
-  for (let at = start; at < end; at += textPieceBytes) {
-    text += charsOf(bytes.subarray(at, Math.min(end, at + textPieceBytes)));
-  }
-  return text;
-}
 
 export function tableWith(name: string, value: Value): Table {
   const table = new Table();

@@ -3,8 +3,9 @@
  * locks: they contain no loop and no function, and each command that they run is named and quick.
  * Any other script may take long.
  */
-import { isQuickCommand } from '../command-spec.js';
+
 import { Lexer, type Token } from '../lua/lexer.js';
+import { isQuickCommand } from '../specs/command-spec.js';
 import type { FindCommand } from './call.js';
 
 /** Words that repeat something, or run code that the source does not show. */

@@ -2,9 +2,8 @@
 
 import { agreedLimits } from '../../agreed-limits.js';
 import { textOfFraction } from '../../resp/double-text.js';
+import { CapacityError } from '../bytes/capacity-error.js';
 import { sha1Hex } from '../bytes/sha1.js';
-import { CapacityError } from '../capacity-error.js';
-import { newerLevel, redis8Level } from '../commands/newer-options.js';
 import type { Arguments } from '../lua/library/arguments.js';
 import { define } from '../lua/library/library.js';
 import { type Machine, textOf } from '../lua/machine.js';
@@ -20,6 +19,7 @@ import {
   ScriptEnd,
   type Value,
 } from '../lua/value.js';
+import { newerLevel, redis8Level } from '../specs/newer-options.js';
 import {
   callCommand,
   revisedLevel,

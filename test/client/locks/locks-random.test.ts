@@ -6,7 +6,7 @@
 
 import { connect, locks } from 'tgcache';
 import { expect, it } from 'vitest';
-import { Prng } from '../../../src/statemachine/prng.js';
+import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { howMany } from '../../harness/full.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, startNode, until } from '../../harness/scenario/index.js';

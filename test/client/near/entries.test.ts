@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { Entries } from '../../../src/client/near/entries.js';
 import { Entry } from '../../../src/client/near/entry.js';
-import { Prng } from '../../../src/statemachine/prng.js';
+import { Prng } from '../../../src/statemachine/bytes/prng.js';
 
 const place = { index: 1, nth: 1 };
 const entryOf = (key: string, charge = 100) => new Entry(key, key, place, 0, charge, []);

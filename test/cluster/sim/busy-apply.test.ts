@@ -3,7 +3,7 @@
  * node finishes first.
  */
 import { describe, expect, it } from 'vitest';
-import type { KeyListener } from '../../../src/statemachine/keyspace/key-listener.js';
+import type { KeyListener } from '../../../src/statemachine/keyspace/records/key-listener.js';
 import { quietCluster } from '../../harness/sim/quiet-cluster.js';
 import type { SimNode } from '../../harness/sim/sim-node.js';
 

@@ -1,7 +1,7 @@
 /** Generates docs/reference/commands.md from the table of commands of a node. */
 import { lackingCommands, laterCommands } from '../../../src/server/acl/later-commands.js';
 import type { AnySpec, CommandTable } from '../../../src/server/command-table.js';
-import { lackingTypes, whyLacking } from '../../../src/statemachine/commands/lacking-types.js';
+import { lackingTypes, whyLacking } from '../../../src/statemachine/specs/lacking-types.js';
 import { alternatives, notes, sections } from './command-notes.js';
 import { code, contents, page, plain, table } from './markdown.js';
 

@@ -11,7 +11,7 @@ import { startCluster, startNode } from '../../harness/scenario/index.js';
 import type { TestNode } from '../../harness/scenario/test-node.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
 import { largeKeys, largeValues, smallChange } from '../../move/large-values.js';
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
 const members = 600;
 

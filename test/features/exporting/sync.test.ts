@@ -2,11 +2,11 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { type RdbKey, RdbReader } from '../../../src/move/rdb/rdb-reader.js';
-import { dumpOf } from '../../../src/statemachine/commands/dump-format.js';
+import { dumpOf } from '../../../src/statemachine/payloads/dump-format.js';
 import { expectSameKeys } from '../../harness/conformance/same-keys.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { largeValues } from '../../move/large-values.js';
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
 let node: RealNode;
 beforeAll(async () => {

@@ -7,9 +7,9 @@ import * as features from '../../../src/features/features.js';
 import { KeyScan } from '../../../src/features/inspection/key-scans/key-scans.js';
 import type { Jobs } from '../../../src/features/inspection/shapes/jobs.js';
 import { faultLogText, internalError } from '../../../src/server/faults.js';
-import type { ReadSpec } from '../../../src/statemachine/command-spec.js';
+import { specByName } from '../../../src/statemachine/commands/client-commands.js';
 import { valueTypes } from '../../../src/statemachine/commands/value-types.js';
-import { specByName } from '../../../src/statemachine/keyspace-commands.js';
+import type { ReadSpec } from '../../../src/statemachine/specs/command-spec.js';
 import {
   pass,
   type ScenarioNode,

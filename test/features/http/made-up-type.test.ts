@@ -1,7 +1,7 @@
 /** HTTP knows a type of values only from `valueTypes`, whatever its name. */
 import { expect, it } from 'vitest';
 import { startNode } from '../../harness/scenario/index.js';
-import { addBagType } from '../../statemachine/made-up-type.js';
+import { addBagType } from '../../statemachine/values/made-up-type.js';
 
 addBagType();
 

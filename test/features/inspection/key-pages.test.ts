@@ -6,7 +6,7 @@ import { decodePart } from '../../../src/features/http/percent.js';
 import type { Folders, OrderedKeyPage } from '../../../src/features/http/shapes/keys.js';
 import { inspectionLimits } from '../../../src/features/inspection/limits.js';
 import { ByteRange } from '../../../src/statemachine/bytes/byte-ranges.js';
-import { Prng } from '../../../src/statemachine/prng.js';
+import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
 import { epochMs } from '../../harness/sim/sim-clock.js';

@@ -4,8 +4,8 @@ import { KeyUses } from '../../../src/features/inspection/key-uses.js';
 import { inspectionLimits } from '../../../src/features/inspection/limits.js';
 import type { Args } from '../../../src/resp/args.js';
 import { commandOf } from '../../../src/resp/words.js';
-import type { SpecBase } from '../../../src/statemachine/command-spec.js';
-import { keyspaceSpecs } from '../../../src/statemachine/keyspace-commands.js';
+import { keyspaceSpecs } from '../../../src/statemachine/commands/client-commands.js';
+import type { SpecBase } from '../../../src/statemachine/specs/command-spec.js';
 
 const specs = new Map(keyspaceSpecs.map((spec) => [spec.name, spec as SpecBase]));
 const client = {};

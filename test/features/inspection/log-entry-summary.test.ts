@@ -7,13 +7,13 @@ import {
 } from '../../../src/features/inspection/log-entry-summary.js';
 import type { Configuration, Entry } from '../../../src/raft/types.js';
 import type { Args } from '../../../src/resp/args.js';
+import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
 import {
   BatchWriter,
   encodePulse,
   encodeSettings,
-} from '../../../src/statemachine/batch-format.js';
-import { execSpec } from '../../../src/statemachine/keyspace-commands.js';
-import { TransactionBuilder } from '../../../src/statemachine/transaction.js';
+} from '../../../src/statemachine/entries/batch-format.js';
+import { execSpec } from '../../../src/statemachine/machine/logged-commands.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 
 const entryOf = (data: Uint8Array, configuration: Configuration | null = null): Entry => ({

@@ -4,8 +4,9 @@ import type { Redis } from 'ioredis';
 import { beforeAll, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
-import type { WriteSpec } from '../../../src/statemachine/command-spec.js';
-import { linkApplySpec, specByName } from '../../../src/statemachine/keyspace-commands.js';
+import { specByName } from '../../../src/statemachine/commands/client-commands.js';
+import { linkApplySpec } from '../../../src/statemachine/parts/links/link-commands.js';
+import type { WriteSpec } from '../../../src/statemachine/specs/command-spec.js';
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { eventually } from '../../harness/scenario/situations.js';
 

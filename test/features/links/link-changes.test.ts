@@ -1,8 +1,8 @@
 /** Changes of links at a node that has not yet applied what another node has acknowledged. */
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { LogWriter } from '../../../src/group/log-writer.js';
-import { homeText } from '../../../src/statemachine/links/homes.js';
-import { linkSetSpec } from '../../../src/statemachine/links/link-commands.js';
+import { homeText } from '../../../src/statemachine/parts/links/homes.js';
+import { linkSetSpec } from '../../../src/statemachine/parts/links/link-commands.js';
 import {
   type Client,
   type Cluster,

@@ -6,11 +6,11 @@
 import type { Redis } from 'ioredis';
 import { beforeAll, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { Prng } from '../../../src/statemachine/prng.js';
+import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { howMany } from '../../harness/full.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { eventually } from '../../harness/scenario/situations.js';
-import { containerText, documentWrites } from '../../statemachine/json-samples.js';
+import { containerText, documentWrites } from '../../statemachine/commands/json/json-samples.js';
 
 let home: ScenarioNode;
 let copy: ScenarioNode;

@@ -1,8 +1,8 @@
 /** XREADGROUP with BLOCK: each new entry goes to one of the consumers that wait. */
 import type { Redis } from 'ioredis';
 import { beforeAll, beforeEach, expect, it, vi } from 'vitest';
-import type { WriteSpec } from '../../../src/statemachine/command-spec.js';
-import { specByName } from '../../../src/statemachine/keyspace-commands.js';
+import { specByName } from '../../../src/statemachine/commands/client-commands.js';
+import type { WriteSpec } from '../../../src/statemachine/specs/command-spec.js';
 import { pass, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { countWrites, eventually } from '../../harness/scenario/situations.js';
 

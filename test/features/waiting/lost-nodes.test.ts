@@ -4,8 +4,10 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { waitingClients } from '../../../src/features/waiting/messages.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
-import { noAttempt } from '../../../src/statemachine/handed-out/hand-out-commands.js';
-import { handOutSpec } from '../../../src/statemachine/keyspace-commands.js';
+import {
+  handOutSpec,
+  noAttempt,
+} from '../../../src/statemachine/parts/handed-out/hand-out-commands.js';
 import { howMany } from '../../harness/full.js';
 import {
   type Client,

@@ -7,7 +7,10 @@ import {
   type PastChanges,
 } from '../../../src/features/inspection/key-history/key-history.js';
 import { LogWriter } from '../../../src/group/log-writer.js';
-import { handOutSpec, settleSpec } from '../../../src/statemachine/keyspace-commands.js';
+import {
+  handOutSpec,
+  settleSpec,
+} from '../../../src/statemachine/parts/handed-out/hand-out-commands.js';
 import {
   type Client,
   encode,

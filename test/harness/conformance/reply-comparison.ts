@@ -2,8 +2,8 @@
  * Whether two servers gave the same reply: byte for byte, except for what may differ between two
  * correct servers (order of KEYS, a random key, the present) and the exceptions named here.
  */
-import { openDump } from '../../../src/statemachine/commands/dump-format.js';
-import { readListpack } from '../../../src/statemachine/commands/listpack.js';
+import { openDump } from '../../../src/statemachine/payloads/dump-format.js';
+import { readListpack } from '../../../src/statemachine/payloads/listpack.js';
 import type { Command, Reply } from './resp-pipe.js';
 import {
   dumpedEntries,

@@ -1,7 +1,7 @@
 /** Generated scripts to a redis-server and to a state machine, and where their replies differ. */
 import { newestLevel } from '../../../src/levels.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 import type { Random } from './command-generator.js';
 import { type RespPipe, readReply } from './resp-pipe.js';
 import { ScriptGenerator } from './script-generator.js';

@@ -2,7 +2,7 @@
  * Random commands for streams and consumer groups, with few IDs, so that the commands meet. IDs are
  * never made from the clock.
  */
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 import type { Random } from './command-generator.js';
 import type { Command } from './resp-pipe.js';
 import { isCoarseTrim } from './stream-replies.js';

@@ -1,6 +1,6 @@
 /** Generated commands for streams to a redis-server and to a state machine, and how they differ. */
 import { newestLevel } from '../../../src/levels.js';
-import { specByName } from '../../../src/statemachine/keyspace-commands.js';
+import { specByName } from '../../../src/statemachine/commands/client-commands.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { argsOf } from '../../statemachine/words.js';
 import { firstDifference, report } from './reply-difference.js';

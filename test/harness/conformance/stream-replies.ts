@@ -2,8 +2,9 @@
  * Compares replies about streams with those of Redis 7.0, except for times, for what later versions
  * of Redis do in another way, and for the order in which errors are found.
  */
-import { openDump } from '../../../src/statemachine/commands/dump-format.js';
+
 import { typeOfDump } from '../../../src/statemachine/commands/value-types.js';
+import { openDump } from '../../../src/statemachine/payloads/dump-format.js';
 import type { Command, Reply } from './resp-pipe.js';
 
 const isError = ({ raw }: Reply) => raw[0] === '-';

@@ -1,5 +1,5 @@
 /** Generates histories of clients that wait for elements, and of the commands that add them. */
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
 export const workerCount = 6;
 const [lists, sortedSets, streams] = [

@@ -4,10 +4,10 @@ import { Admission } from '../../../src/node/operations/admission.js';
 import type { RaftCore } from '../../../src/raft/raft.js';
 import type { Args } from '../../../src/resp/args.js';
 import { ByteRange } from '../../../src/statemachine/bytes/byte-ranges.js';
+import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
-import { execSpec } from '../../../src/statemachine/keyspace-commands.js';
+import { execSpec } from '../../../src/statemachine/machine/logged-commands.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
-import { TransactionBuilder } from '../../../src/statemachine/transaction.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 
 const leader = {

@@ -5,8 +5,8 @@ import { type Execute, OperationQueue } from '../../../src/node/operations/opera
 import type { Args } from '../../../src/resp/args.js';
 import { nullSink, type ReplySink } from '../../../src/resp/reply-sink.js';
 import { RequestParser } from '../../../src/resp/request-parser.js';
-import { BatchWriter } from '../../../src/statemachine/batch-format.js';
-import type { KeyspaceSpec } from '../../../src/statemachine/command-spec.js';
+import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
+import type { KeyspaceSpec } from '../../../src/statemachine/specs/command-spec.js';
 import { argsOf } from '../../statemachine/words.js';
 
 /** Only the members that the queue uses. */

@@ -1,6 +1,6 @@
 /** A script that names a new command raises the level of the cluster before it is logged. */
 import { expect, it } from 'vitest';
-import { PayloadKind, PayloadReader } from '../../../src/statemachine/batch-format.js';
+import { PayloadKind, PayloadReader } from '../../../src/statemachine/entries/batch-format.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 import { FakeClock } from '../fake-clock.js';
 import { leaderGroup } from '../leader-group.js';

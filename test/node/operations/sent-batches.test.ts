@@ -14,8 +14,8 @@ import { ReceivedBatches } from '../../../src/node/operations/received-batches.j
 import { SentBatches } from '../../../src/node/operations/sent-batches.js';
 import type { Entry } from '../../../src/raft/types.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';
-import { BatchWriter } from '../../../src/statemachine/batch-format.js';
-import type { KeyspaceSpec } from '../../../src/statemachine/command-spec.js';
+import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
+import type { KeyspaceSpec } from '../../../src/statemachine/specs/command-spec.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 import { FakeClock } from '../fake-clock.js';

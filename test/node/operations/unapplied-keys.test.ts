@@ -7,12 +7,15 @@ import { newestLevel } from '../../../src/levels.js';
 import { UnappliedKeys } from '../../../src/node/operations/unapplied-keys.js';
 import type { RaftCore } from '../../../src/raft/raft.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
-import { BatchWriter } from '../../../src/statemachine/batch-format.js';
-import type { ReadSpec } from '../../../src/statemachine/command-spec.js';
-import { keyTexts } from '../../../src/statemachine/key-arguments.js';
-import { execSpec } from '../../../src/statemachine/keyspace-commands.js';
+import {
+  TransactionBuilder,
+  watchVersion,
+} from '../../../src/statemachine/commands/transaction.js';
+import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
+import { execSpec } from '../../../src/statemachine/machine/logged-commands.js';
+import type { ReadSpec } from '../../../src/statemachine/specs/command-spec.js';
+import { keyTexts } from '../../../src/statemachine/specs/key-arguments.js';
 import type { StateMachine } from '../../../src/statemachine/state-machine.js';
-import { TransactionBuilder, watchVersion } from '../../../src/statemachine/transaction.js';
 import { howMany } from '../../harness/full.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { argsOf, specOf } from '../../statemachine/words.js';

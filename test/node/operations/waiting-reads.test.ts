@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type Execute, OperationQueue } from '../../../src/node/operations/operation-queue.js';
 import { WaitingReads } from '../../../src/node/operations/waiting-reads.js';
-import { BatchWriter } from '../../../src/statemachine/batch-format.js';
+import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 import { plainOrigin } from '../plain-origin.js';
 

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ClusterLevel } from '../../../src/node/shared-settings/cluster-level.js';
 import type { Configuration } from '../../../src/raft/types.js';
-import { noCheck, writeSpec } from '../../../src/statemachine/commands/spec-helpers.js';
+import { noCheck, writeSpec } from '../../../src/statemachine/specs/spec-helpers.js';
 import { configurationOf } from '../../raft/support.js';
 import { argsOf } from '../../statemachine/words.js';
 import { FakeClock } from '../fake-clock.js';

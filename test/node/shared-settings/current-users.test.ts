@@ -5,7 +5,7 @@ import {
   BatchWriter,
   encodeLevel,
   encodeSettings,
-} from '../../../src/statemachine/batch-format.js';
+} from '../../../src/statemachine/entries/batch-format.js';
 import { StateMachine } from '../../../src/statemachine/state-machine.js';
 
 const settings = encodeSettings(1, 1, [['user:bob', 'on']]);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { digestOf } from '../../../src/node/snapshots/digest.js';
-import { encodeWallClock } from '../../../src/statemachine/batch-format.js';
+import { encodeWallClock } from '../../../src/statemachine/entries/batch-format.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { FakeClock } from '../fake-clock.js';
 import { leaderGroup } from '../leader-group.js';

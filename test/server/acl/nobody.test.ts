@@ -4,7 +4,7 @@
  */
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { AnySpec } from '../../../src/server/command-table.js';
-import { fullName } from '../../../src/statemachine/command-spec.js';
+import { fullName } from '../../../src/statemachine/specs/command-spec.js';
 import type { Command } from '../../harness/conformance/resp-pipe.js';
 import { pass, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { countWrites } from '../../harness/scenario/situations.js';

@@ -11,7 +11,7 @@ import {
   userNameOf,
 } from '../../../src/server/acl/user-settings.js';
 import { container, local } from '../../../src/server/local-spec.js';
-import { keyspaceSpecs } from '../../../src/statemachine/keyspace-commands.js';
+import { keyspaceSpecs } from '../../../src/statemachine/commands/client-commands.js';
 import { argsOf } from '../../statemachine/words.js';
 
 const plain = (name: string, arity: number) => local(name, arity, { summary: '' }, () => {});

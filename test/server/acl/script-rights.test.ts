@@ -8,8 +8,8 @@ import { beforeAll, expect, it } from 'vitest';
 import { AclCommands } from '../../../src/server/acl/acl-commands.js';
 import type { CheckedSpec } from '../../../src/server/acl/selector.js';
 import type { AnySpec, CommandTable } from '../../../src/server/command-table.js';
-import { fullName, type KeyUse } from '../../../src/statemachine/command-spec.js';
-import { useOfKey, usesOf } from '../../../src/statemachine/key-arguments.js';
+import { fullName, type KeyUse } from '../../../src/statemachine/specs/command-spec.js';
+import { useOfKey, usesOf } from '../../../src/statemachine/specs/key-arguments.js';
 import { startNode } from '../../harness/scenario/index.js';
 import { argsOf } from '../../statemachine/words.js';
 

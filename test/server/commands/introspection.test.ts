@@ -4,8 +4,8 @@ import type { Redis } from 'ioredis';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LatencyHistogram } from '../../../src/group/latency-histogram.js';
 import { moduleNames } from '../../../src/server/commands/modules.js';
-import type { ReadSpec } from '../../../src/statemachine/command-spec.js';
-import { specByName } from '../../../src/statemachine/keyspace-commands.js';
+import { specByName } from '../../../src/statemachine/commands/client-commands.js';
+import type { ReadSpec } from '../../../src/statemachine/specs/command-spec.js';
 import {
   encode,
   helloEnd,

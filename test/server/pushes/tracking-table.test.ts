@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { serverLimits } from '../../../src/server/limits.js';
 import { TrackingTable } from '../../../src/server/pushes/tracking-table.js';
-import { Prng } from '../../../src/statemachine/prng.js';
+import { Prng } from '../../../src/statemachine/bytes/prng.js';
 
 describe('the table of client tracking', () => {
   it('gives the holders of a key once', () => {

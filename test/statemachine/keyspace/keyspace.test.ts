@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../../src/agreed-limits.js';
 import { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
 import { ABSENT, type MutableKeyspace } from '../../../src/statemachine/keyspace/keyspace-view.js';
+import { argsOf } from '../words.js';
 import {
   ascii,
   contents,
@@ -12,9 +13,8 @@ import {
   put,
   random,
   valueBytes,
-} from '../keyspace-helpers.js';
-import { ReferenceKeyspace } from '../reference-keyspace.js';
-import { argsOf } from '../words.js';
+} from './keyspace-helpers.js';
+import { ReferenceKeyspace } from './reference-keyspace.js';
 
 type Step =
   | { readonly op: 'put'; readonly key: number; readonly length: number; readonly ttl: number }

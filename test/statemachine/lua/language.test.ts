@@ -1,8 +1,8 @@
 /** Chunks must have the same results and errors as in Lua 5.1, which made the expected ones. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { environmentOf } from '../../../src/statemachine/lua/environment.js';
 import { SyntaxFault } from '../../../src/statemachine/lua/lexer.js';
+import { environmentOf } from '../../../src/statemachine/lua/library/environment.js';
 import { Machine } from '../../../src/statemachine/lua/machine.js';
 import { all, first, LuaError, type LuaFunction } from '../../../src/statemachine/lua/value.js';
 

@@ -16,7 +16,7 @@ import { eviction } from '../../../jepsen-lite/eviction.js';
 import { runPhase } from '../../../jepsen-lite/phase.js';
 import { type Rig, startRig } from '../../../jepsen-lite/rig.js';
 import type { MakeWorkload } from '../../../jepsen-lite/workload.js';
-import { Prng } from '../../../src/statemachine/prng.js';
+import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { howMany } from '../../harness/full.js';
 
 let rig: Rig;

@@ -13,7 +13,7 @@ import { expectSameKeys } from '../../harness/conformance/same-keys.js';
 import { howMany } from '../../harness/full.js';
 import { freePorts, program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { needs } from '../../harness/processes/tools.js';
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
 /** Commands of each writer, and the number of leaders that are killed meanwhile. */
 const commands = howMany(300, 40_000);

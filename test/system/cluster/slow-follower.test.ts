@@ -3,7 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { Links } from '../../../jepsen-lite/links.js';
 import { Relay } from '../../../jepsen-lite/relay.js';
 import { nodeLimits } from '../../../src/node/limits.js';
-import { Prng } from '../../../src/statemachine/prng.js';
+import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { transportLimits } from '../../../src/transport/limits.js';
 import { howMany } from '../../harness/full.js';
 import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';

@@ -34,7 +34,7 @@ import { freePorts, program, type TestCluster, waitFor } from '../../harness/pro
 import { startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { plain } from '../../harness/scenario/users.js';
 import { largeKeys, largeValues, smallChange } from '../../move/large-values.js';
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 import { RunningCommand } from '../move/running-command.js';
 
 const startImport = (...words: readonly string[]) => new RunningCommand(dir, ['import', ...words]);

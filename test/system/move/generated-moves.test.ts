@@ -18,7 +18,7 @@ import {
 import { call } from '../../cmd/call.js';
 import { howMany } from '../../harness/full.js';
 import { freePorts, TestCluster, waitFor } from '../../harness/processes/clusters.js';
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 import { Changes, highDatabase, type Obstacle, obstaclesOf, shortArguments } from './content.js';
 import { differences, inventoryOf } from './inventory.js';
 import { RunningCommand } from './running-command.js';

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
-import { BatchWriter } from '../../../src/statemachine/batch-format.js';
+import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { largeChanges, smallChanges } from '../../statemachine/large-changes.js';
 import { allocatedBytes } from '../../statemachine/used-blocks.js';

@@ -12,7 +12,7 @@ import {
 import type { Command } from '../../harness/conformance/resp-pipe.js';
 import { howMany } from '../../harness/full.js';
 import { TestCluster } from '../../harness/processes/clusters.js';
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
 const sequences = howMany(30, 300);
 const wrongType = /^-WRONGTYPE/;

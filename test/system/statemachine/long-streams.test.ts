@@ -5,7 +5,7 @@ import { newestLevel } from '../../../src/levels.js';
 import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { howMany } from '../../harness/full.js';
 import { CommandMachine, restored } from '../../statemachine/command-machine.js';
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 import { drain } from '../../statemachine/long-replies.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 

@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { payloadOf } from '../../../src/move/rdb/rdb-writer.js';
-import { Prng } from '../../../src/statemachine/prng.js';
+import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { BitCommandGenerator } from '../../harness/conformance/bit-command-generator.js';
 import { newerCommands } from '../../harness/conformance/newer-command-generator.js';
 import { RedisProcess } from '../../harness/conformance/redis-process.js';

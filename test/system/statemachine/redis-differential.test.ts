@@ -10,7 +10,7 @@ import type { Command, RespPipe } from '../../harness/conformance/resp-pipe.js';
 import { streamCommands } from '../../harness/conformance/stream-command-generator.js';
 import { howMany } from '../../harness/full.js';
 import { TestCluster } from '../../harness/processes/clusters.js';
-import { random } from '../../statemachine/keyspace-helpers.js';
+import { random } from '../../statemachine/keyspace/keyspace-helpers.js';
 
 const commandsWanted = Number(process.env.DIFFERENTIAL_COMMANDS ?? howMany(10_000, 30_000));
 const firstSeed = Number(process.env.DIFFERENTIAL_SEED ?? 1);

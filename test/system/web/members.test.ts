@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
-import { addBagType } from '../../statemachine/made-up-type.js';
+import { addBagType } from '../../statemachine/values/made-up-type.js';
 import { type ConsolePage, openConsole, pictures } from './console.js';
 
 const rows = (page: Page) => page.locator('.items-table tbody tr');

@@ -7,7 +7,7 @@ import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { jsonOfDump, membersOfDump } from '../../../move/json/collection-json.js';
 import type { Reply } from '../../../resp/reply.js';
 import { commandOf, type Word } from '../../../resp/words.js';
-import { typeOfDump } from '../../../statemachine/commands/value-types.js';
+import { typeOfDump } from '../../../statemachine/api/values.js';
 import { ask, askIfAllowed, nullIfDenied, throwIfError } from '../ask.js';
 import type { Caller, PieceTaker } from '../caller.js';
 import { isExcluded, isMatched, onlyVersionIn, tagOf } from '../conditions.js';

@@ -6,8 +6,8 @@
 import { commandOf } from '../../../resp/words.js';
 import type { CheckedSpec } from '../../../server/acl/selector.js';
 import { subcommandsOf } from '../../../server/command-table.js';
-import { fullName } from '../../../statemachine/command-spec.js';
-import { valueTypes } from '../../../statemachine/commands/value-types.js';
+import { fullName } from '../../../statemachine/api/specs.js';
+import { valueTypes } from '../../../statemachine/api/values.js';
 import { type Exchange, sendJson } from '../exchange.js';
 import type { Route } from '../route.js';
 import type { Me } from '../shapes/me.js';

@@ -4,7 +4,7 @@
  * after the moment. The numbers start again after 2^32 changes, which takes at least an hour, so
  * older moments are refused.
  */
-import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import type { StreamedView } from '../../../statemachine/api/keys.js';
 
 const momentMsMax = 3_600_000;
 

@@ -12,14 +12,11 @@ import type { Group } from '../../../group/group.js';
 import { limits } from '../../../limits.js';
 import type { Sender, Senders } from '../../../server/clients/senders.js';
 import type { KeyListeners } from '../../../server/pushes/key-listeners.js';
-import { fullName, type SpecBase } from '../../../statemachine/command-spec.js';
-import { hashBytes } from '../../../statemachine/keyspace/key-hash.js';
-import type {
-  DatabaseEvent,
-  EventClass,
-  KeyListener,
-} from '../../../statemachine/keyspace/key-listener.js';
-import { specByName } from '../../../statemachine/keyspace-commands.js';
+import { hashBytes } from '../../../statemachine/api/bytes.js';
+import { specByName } from '../../../statemachine/api/commands.js';
+import type { DatabaseEvent, EventClass } from '../../../statemachine/api/keys.js';
+import { fullName, type SpecBase } from '../../../statemachine/api/specs.js';
+import type { HandOutListener } from '../../../statemachine/api/waiting.js';
 import type { WaitingClients } from '../../waiting/waiting-clients.js';
 import { inspectionLimits } from '../limits.js';
 import { HistoryRing, type RecordedEvent } from './history-ring.js';
@@ -101,7 +98,7 @@ function tailOf(bytes: Uint8Array, start: number, end: number): number {
   return tail | 0;
 }
 
-export class KeyHistory implements KeyListener {
+export class KeyHistory implements HandOutListener {
   private readonly rings: Readonly<Record<ChangeKind, HistoryRing>> = {
     deleted: new HistoryRing(inspectionLimits.keyHistoryChangesMax),
     expired: new HistoryRing(inspectionLimits.keyHistoryChangesMax),
@@ -216,7 +213,7 @@ export class KeyHistory implements KeyListener {
     }
   }
 
-  // KeyListener
+  // HandOutListener
 
   event(
     kind: EventClass,

@@ -3,9 +3,8 @@
  * wanted number and then discards the worse half, so that most keys need only one comparison. Of a
  * long name it keeps only the beginning. Names with the same beginning are sorted by their hashes.
  */
-import { equalBytes } from '../../../statemachine/bytes/byte-ranges.js';
-import { hashBytes } from '../../../statemachine/keyspace/key-hash.js';
-import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import { equalBytes, hashBytes } from '../../../statemachine/api/bytes.js';
+import type { StreamedView } from '../../../statemachine/api/keys.js';
 
 export interface Ranked {
   /**

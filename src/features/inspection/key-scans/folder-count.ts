@@ -5,8 +5,8 @@
  * then remain nearly correct, and a second scan counts the folders that are shown exactly.
  */
 
-import { hashBytes, rehash } from '../../../statemachine/keyspace/key-hash.js';
-import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import { hashBytes, rehash } from '../../../statemachine/api/bytes.js';
+import type { StreamedView } from '../../../statemachine/api/keys.js';
 import { inspectionLimits } from '../limits.js';
 
 interface Folder {

@@ -2,8 +2,8 @@
 
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
-import { typeOfValue } from '../../../statemachine/commands/value-types.js';
-import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import type { StreamedView } from '../../../statemachine/api/keys.js';
+import { typeOfValue } from '../../../statemachine/api/values.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { NamedRow } from '../../http/long-json.js';
 import type { KeyRow } from '../../http/shapes/keys.js';

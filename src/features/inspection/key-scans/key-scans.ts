@@ -11,9 +11,9 @@ import type { Clock } from '../../../ports.js';
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import type { User } from '../../../server/acl/user.js';
 import type { CommandTable } from '../../../server/command-table.js';
-import { globMatchesRange } from '../../../statemachine/bytes/glob.js';
-import { typeNamed } from '../../../statemachine/commands/value-types.js';
-import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import { globMatchesRange } from '../../../statemachine/api/bytes.js';
+import type { StreamedView } from '../../../statemachine/api/keys.js';
+import { typeNamed } from '../../../statemachine/api/values.js';
 import { inspectionLimits } from '../limits.js';
 
 /** Selects the keys to visit. */

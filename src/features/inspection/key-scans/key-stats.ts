@@ -1,6 +1,6 @@
 /** Statistics of many keys, shown before a job changes all of them. */
 import type { Chance } from '../../../ports.js';
-import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
+import type { StreamedView } from '../../../statemachine/api/keys.js';
 
 const samplesMax = 5;
 /** Keys with longer names are not part of the sample. */

@@ -10,12 +10,21 @@ import { limits } from '../../../limits.js';
 import type { Clock } from '../../../ports.js';
 import type { Faults } from '../../../server/faults.js';
 import type { KeyListeners } from '../../../server/pushes/key-listeners.js';
-import type { GroupProgress, ValueType } from '../../../statemachine/commands/value-type.js';
-import { typeOfValue } from '../../../statemachine/commands/value-types.js';
-import type { EventClass, KeyListener } from '../../../statemachine/keyspace/key-listener.js';
-import { ABSENT, Kept, type StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
-import { isKeptIn, isTree } from '../../../statemachine/keyspace/trees/collection.js';
-import { startsWith } from '../../../statemachine/links/homes.js';
+import {
+  ABSENT,
+  type EventClass,
+  Kept,
+  type StreamedView,
+} from '../../../statemachine/api/keys.js';
+import { startsWith } from '../../../statemachine/api/links.js';
+import {
+  type GroupProgress,
+  isKeptIn,
+  isTree,
+  typeOfValue,
+  type ValueType,
+} from '../../../statemachine/api/values.js';
+import type { HandOutListener } from '../../../statemachine/api/waiting.js';
 import { inspectionLimits } from '../limits.js';
 import { Backlog } from './backlog.js';
 
@@ -73,7 +82,7 @@ const consumersPerItem = 10;
 const latin1 = (bytes: Uint8Array, start: number, end: number) =>
   Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
 
-export class QueueWatch implements KeyListener {
+export class QueueWatch implements HandOutListener {
   /** Number of elements that have returned to any key since the start. */
   returnedInAll = 0;
   private readonly queues = new Map<string, WatchedQueue>();
@@ -254,7 +263,7 @@ export class QueueWatch implements KeyListener {
     group.backlog.measured((lag ?? 0) + pending, nowMs);
   }
 
-  // KeyListener
+  // HandOutListener
 
   event(kind: EventClass, name: string, bytes: Uint8Array, start: number, end: number, db: number) {
     if ((kind !== 'l' && kind !== 'z') || end - start > agreedLimits.waitedNameBytesMax) return;

@@ -3,7 +3,7 @@
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
 import type { Server } from '../../../server/server.js';
-import type { NextKey } from '../../../statemachine/eviction/eviction-preview.js';
+import type { NextKey } from '../../../statemachine/api/keys.js';
 import type { Exchange } from '../../http/exchange.js';
 import { jsonOfRows, type NamedRow, sendJsonPieces } from '../../http/long-json.js';
 import type { Route } from '../../http/route.js';

@@ -12,10 +12,8 @@ import type { StreamedReply } from '../../../resp/reply-sink.js';
 import { ReadableKeys } from '../../../server/acl/readable-keys.js';
 import { remainingTtlMs } from '../../../server/remaining-ttl.js';
 import type { Server } from '../../../server/server.js';
-import { typeOfValue } from '../../../statemachine/commands/value-types.js';
-import type { StreamedView } from '../../../statemachine/keyspace/keyspace-view.js';
-import type { HeldValue } from '../../../statemachine/keyspace/streamed-reads.js';
-import { isTree } from '../../../statemachine/keyspace/trees/collection.js';
+import type { StreamedView } from '../../../statemachine/api/keys.js';
+import { type HeldValue, isTree, typeOfValue } from '../../../statemachine/api/values.js';
 import { type Exchange, sendNoContent } from '../../http/exchange.js';
 import { HttpError } from '../../http/http-error.js';
 import {

@@ -1,6 +1,6 @@
 /** Describes a key apart from its value: when it was changed and how often it is read. */
 
-import { ABSENT, Kept } from '../../../statemachine/keyspace/keyspace-view.js';
+import { ABSENT, Kept } from '../../../statemachine/api/keys.js';
 import { collect } from '../../http/all-nodes.js';
 import { ask, askIfAllowed } from '../../http/ask.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';

@@ -4,7 +4,7 @@
  */
 
 import { limits } from '../../../limits.js';
-import { invalidCursor, parseCursor } from '../../../statemachine/commands/scan-options.js';
+import { invalidCursor, parseCursor } from '../../../statemachine/api/values.js';
 import { ask } from '../../http/ask.js';
 import type { Caller } from '../../http/caller.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';

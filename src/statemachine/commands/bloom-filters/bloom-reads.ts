@@ -1,10 +1,10 @@
 /** BF.EXISTS, BF.MEXISTS, BF.CARD, BF.INFO and BF.DEBUG. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { KeyspaceSpec, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { general } from '../../lua/numbers.js';
-import { readSpec } from '../spec-helpers.js';
+import type { KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
+import { readSpec } from '../../specs/spec-helpers.js';
 import { BloomFilter, bloomCode } from './bloom-filter.js';
 import { described, notFound, openFilter, tooManyProbes, wrongCount } from './filter-access.js';
 import { Option, type Shape, sumOf } from './layers.js';

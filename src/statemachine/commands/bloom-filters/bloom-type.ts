@@ -1,8 +1,8 @@
 /** The type of Bloom filters. */
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
+import { moduleKind } from '../../payloads/module-values.js';
+import type { ValueType } from '../../values/value-type.js';
 import { elements } from '../lists/list-values.js';
-import { moduleKind } from '../module-values.js';
-import type { ValueType } from '../value-type.js';
 import { BloomFilter, bloomCode, bloomLevel } from './bloom-filter.js';
 import {
   bloomName,

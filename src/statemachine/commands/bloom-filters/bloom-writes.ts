@@ -1,9 +1,9 @@
 /** BF.RESERVE, BF.ADD, BF.MADD and BF.INSERT. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, KeyspaceSpec } from '../../command-spec.js';
+import type { ApplyContext, KeyspaceSpec } from '../../specs/command-spec.js';
+import { integerAt, noCheck, writeSpec } from '../../specs/spec-helpers.js';
 import { parseScore } from '../sorted-sets/scores.js';
-import { integerAt, noCheck, writeSpec } from '../spec-helpers.js';
 import type { BloomFilter } from './bloom-filter.js';
 import {
   changeFilter,

@@ -7,9 +7,9 @@
  */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../command-spec.js';
-import { integerAt, readSpec, writeSpec } from '../spec-helpers.js';
-import type { MemberCommands } from '../value-type.js';
+import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
+import { integerAt, readSpec, writeSpec } from '../../specs/spec-helpers.js';
+import type { MemberCommands } from '../../values/value-type.js';
 import { BloomFilter, blockBytes, numberAt, type Position, rangesIn } from './bloom-filter.js';
 import {
   changeFilter,

@@ -2,9 +2,9 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { fullText, largerThanMemory } from '../../apply-write.js';
-import type { ApplyContext, ReadContext } from '../../command-spec.js';
-import { changeTree, openTree, type TreeKind } from '../tree-access.js';
+import { fullText, largerThanMemory } from '../../specs/apply-write.js';
+import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
+import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
 import { BloomFilter, blockBytes, bloomCode, bloomLevel, chargeOfLayer } from './bloom-filter.js';
 import { type Layer, sumOf } from './layers.js';
 

@@ -3,7 +3,7 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
-import { bulkHeader, lineEnd, sendStreamed } from '../streamed-replies.js';
+import { bulkHeader, lineEnd, sendStreamed } from '../../values/streamed-replies.js';
 import { type BloomFilter, blockBytes, numberAt, numberBytes } from './bloom-filter.js';
 
 const blocksAtOnce = Math.floor(agreedLimits.streamedPieceBytes / blockBytes);

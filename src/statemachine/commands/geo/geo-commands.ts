@@ -2,11 +2,26 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, KeyspaceSpec, ReadContext, ReadSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import { ofType } from '../key-access.js';
-import { levelOfRead } from '../newer-options.js';
+import type {
+  ApplyContext,
+  KeyspaceSpec,
+  ReadContext,
+  ReadSpec,
+} from '../../specs/command-spec.js';
+import { ofType } from '../../specs/key-access.js';
+import { levelOfRead } from '../../specs/newer-options.js';
+import {
+  oneKey,
+  readSpec,
+  syntaxError,
+  twoKeys,
+  withKeyUses,
+  writeSpec,
+} from '../../specs/spec-helpers.js';
+import { sendStreamed } from '../../values/streamed-replies.js';
+import { storeTree } from '../../values/tree-access.js';
 import {
   addMember,
   growing,
@@ -15,9 +30,6 @@ import {
   sortedSetLevel,
 } from '../sorted-sets/sorted-set-values.js';
 import { type AddOptions, addMembers } from '../sorted-sets/zadd.js';
-import { oneKey, readSpec, syntaxError, twoKeys, withKeyUses, writeSpec } from '../spec-helpers.js';
-import { sendStreamed } from '../streamed-replies.js';
-import { storeTree } from '../tree-access.js';
 import { distanceBetween } from './distances.js';
 import { distanceText, positionAt, unitAt } from './geo-arguments.js';
 import { geohashText, type Position, positionOf, scoreOf } from './geo-hash.js';

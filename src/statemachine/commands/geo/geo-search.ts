@@ -1,12 +1,12 @@
 /** Finds the members of a sorted set within an area, in steps, and replies with them. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
+import { CapacityError, capacityText, collectStep } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
-import { CapacityError, capacityText, collectStep } from '../../capacity-error.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import { MemberItem, type SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import { type Compare, sortInSteps } from '../sorting/stepwise-sort.js';
+import { type Compare, sortInSteps } from '../../values/stepwise-sort.js';
 import { distanceWithin } from './distances.js';
 import { coordinateText, distanceText } from './geo-arguments.js';
 import { positionOf } from './geo-hash.js';

@@ -2,7 +2,7 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import { atan2 } from '../../lua/elementary.js';
-import { integerAt } from '../spec-helpers.js';
+import { integerAt } from '../../specs/spec-helpers.js';
 import { type Area, type Bounds, degrees, distanceBetween, radians } from './distances.js';
 import { positionAt } from './geo-arguments.js';
 import type { Position } from './geo-hash.js';

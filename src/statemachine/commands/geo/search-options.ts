@@ -2,8 +2,8 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import { levelOfParser, newerLevel } from '../newer-options.js';
-import { integerAt, notAnInteger, syntaxError } from '../spec-helpers.js';
+import { levelOfParser, newerLevel } from '../../specs/newer-options.js';
+import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 import type { Area } from './distances.js';
 import { boxAt, positionAt, radiusAt, type Size } from './geo-arguments.js';
 import { type Position, positionOf } from './geo-hash.js';

@@ -3,15 +3,15 @@
 import { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { HashItems } from '../../keyspace/trees/hash-items.js';
 import { DEADLINE_MAX_MS } from '../../keyspace/trees/member-deadlines.js';
 import { machineLimits } from '../../limits.js';
-import { type ExpireUnit, inSeconds, isAbsolute } from '../expire-time.js';
-import { ofType } from '../key-access.js';
-import { levelIf, newerLevel } from '../newer-options.js';
-import { integerAt, notAnInteger } from '../spec-helpers.js';
+import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
+import { ofType } from '../../specs/key-access.js';
+import { levelIf, newerLevel } from '../../specs/newer-options.js';
+import { integerAt, notAnInteger } from '../../specs/spec-helpers.js';
+import { type ExpireUnit, inSeconds, isAbsolute } from '../../values/expire-time.js';
 import { Encoding, finds, hashCode } from './hash-values.js';
 
 const misplaced = 'ERR Mandatory argument FIELDS is missing or not at the right position';

@@ -1,17 +1,17 @@
 /** The commands that read and change when the fields of a hash expire: HEXPIRE, HTTL and others. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import type { HashItems } from '../../keyspace/trees/hash-items.js';
 import type {
   ApplyContext,
   KeyspaceSpec,
   ReadContext,
   ReadSpec,
   WriteSpec,
-} from '../../command-spec.js';
-import type { HashItems } from '../../keyspace/trees/hash-items.js';
-import { dueOf, type ExpireUnit } from '../expire-time.js';
-import { redis8Level } from '../newer-options.js';
-import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../spec-helpers.js';
+} from '../../specs/command-spec.js';
+import { redis8Level } from '../../specs/newer-options.js';
+import { noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
+import { dueOf, type ExpireUnit } from '../../values/expire-time.js';
 import {
   expireField,
   fieldsError,

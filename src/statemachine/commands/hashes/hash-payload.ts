@@ -1,19 +1,25 @@
 /** Hashes as payloads of DUMP and RESTORE, with the deadlines of their fields. */
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { latin1Bytes } from '../../batch-format.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import { deadlineAtWall } from '../../keyspace/deadline.js';
 import type { KeyspaceView, StreamedView } from '../../keyspace/keyspace-view.js';
+import { deadlineAtWall } from '../../keyspace/records/deadline.js';
 import { deadlineIn, type HashItems } from '../../keyspace/trees/hash-items.js';
 import { DEADLINE_MAX_MS, type Moment } from '../../keyspace/trees/member-deadlines.js';
 import type { ExpiredTest } from '../../keyspace/trees/member-items.js';
-import { dumpedLength, dumpedString, dumpedTime, dumpOf, valkeyKinds } from '../dump-format.js';
-import type { DumpReader } from '../dump-reader.js';
-import { replyDumped, replyPayload } from '../dumped-items.js';
-import type { ItemStrings } from '../item-replies.js';
-import { listpackOf, readListpack } from '../listpack.js';
-import { readZiplist } from '../ziplist.js';
-import { readZipmap } from '../zipmap.js';
+import {
+  dumpedLength,
+  dumpedString,
+  dumpedTime,
+  dumpOf,
+  valkeyKinds,
+} from '../../payloads/dump-format.js';
+import type { DumpReader } from '../../payloads/dump-reader.js';
+import { listpackOf, readListpack } from '../../payloads/listpack.js';
+import { readZiplist } from '../../payloads/ziplist.js';
+import { readZipmap } from '../../payloads/zipmap.js';
+import { replyDumped, replyPayload } from '../../values/dumped-items.js';
+import type { ItemStrings } from '../../values/item-replies.js';
 import { Encoding, HashStrings, setString } from './hash-values.js';
 
 /**

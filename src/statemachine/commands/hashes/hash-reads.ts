@@ -1,13 +1,13 @@
 /** The commands that read hashes: HGET, HGETALL, HSCAN and others. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ReadContext, ReadSpec } from '../../command-spec.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
-import { replyItem, replyItems } from '../item-replies.js';
-import { LivePlaces, randomWanted, replyRandom } from '../random-members.js';
-import { scanOptions } from '../scan-options.js';
-import { oneKey, readSpec, withKeyUses } from '../spec-helpers.js';
-import { replyScan } from '../tree-scan.js';
+import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
+import { oneKey, readSpec, withKeyUses } from '../../specs/spec-helpers.js';
+import { replyItem, replyItems } from '../../values/item-replies.js';
+import { LivePlaces, randomWanted, replyRandom } from '../../values/random-members.js';
+import { scanOptions } from '../../values/scan-options.js';
+import { replyScan } from '../../values/tree-scan.js';
 import { Encoding, finds, HashStrings, hashLevel, openHash, replyValue } from './hash-values.js';
 
 const described = { group: 'hash', level: hashLevel, since: '2.0.0' } as const;

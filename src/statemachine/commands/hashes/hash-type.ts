@@ -2,11 +2,11 @@
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { HashItems } from '../../keyspace/trees/hash-items.js';
-import { dumpedString } from '../dump-format.js';
-import { dumpOfMembers, entriesIn } from '../json-members.js';
-import { changesOf } from '../member-commands.js';
-import { newTree } from '../tree-access.js';
-import type { JsonForm, MemberCommands, ValueType, Words } from '../value-type.js';
+import { dumpedString } from '../../payloads/dump-format.js';
+import { dumpOfMembers, entriesIn } from '../../values/json-members.js';
+import { changesOf } from '../../values/member-commands.js';
+import { newTree } from '../../values/tree-access.js';
+import type { JsonForm, MemberCommands, ValueType, Words } from '../../values/value-type.js';
 import { fieldExpiry } from './field-expiry.js';
 import {
   dumpHash,

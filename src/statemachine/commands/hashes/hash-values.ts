@@ -2,13 +2,13 @@
 import { limits } from '../../../limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, ReadContext } from '../../command-spec.js';
 import { HashItems, TIMED } from '../../keyspace/trees/hash-items.js';
 import { lengthBytes, readLength } from '../../keyspace/trees/lengths.js';
 import { DEADLINE_BYTES } from '../../keyspace/trees/member-deadlines.js';
 import type { ExpiredTest, MemberItems } from '../../keyspace/trees/member-items.js';
-import { type ItemStrings, replyItem } from '../item-replies.js';
-import { changeTree, openTree, type TreeKind } from '../tree-access.js';
+import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
+import { type ItemStrings, replyItem } from '../../values/item-replies.js';
+import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
 
 /** The code of the type, as stored in the keyspace. */
 export const hashCode = 8;

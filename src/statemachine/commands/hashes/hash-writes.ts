@@ -1,7 +1,7 @@
 /** The commands that change hashes: HSET, HDEL, HINCRBY and others. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { latin1Bytes } from '../../batch-format.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import {
   addLongDoubles,
   formatLongDouble,
@@ -9,9 +9,9 @@ import {
   parseLongDouble,
 } from '../../bytes/long-double.js';
 import { addInt64, type Int64, parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
-import { noCheck, notAnInteger, oneKey, withKeyUses, writeSpec } from '../spec-helpers.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
+import { noCheck, notAnInteger, oneKey, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import {
   type ChangedFields,
   changeHash,

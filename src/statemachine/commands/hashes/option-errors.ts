@@ -3,9 +3,9 @@
  * order. The first wrong argument decides the error.
  */
 import type { Args } from '../../../resp/args.js';
-import type { ReadContext } from '../../command-spec.js';
-import { unitAt } from '../expire-time.js';
-import { integerAt, syntaxError } from '../spec-helpers.js';
+import type { ReadContext } from '../../specs/command-spec.js';
+import { integerAt, syntaxError } from '../../specs/spec-helpers.js';
+import { unitAt } from '../../values/expire-time.js';
 import { type OptionForm, timeError } from './field-arguments.js';
 
 export const noFieldCount = 'ERR Parameter `numFields` should be greater than 0';

@@ -3,12 +3,12 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { HashItems } from '../../keyspace/trees/hash-items.js';
-import { dueOf, type ExpireUnit, unitAt } from '../expire-time.js';
-import { levelOfParser, newerLevel, redis8Level } from '../newer-options.js';
-import { noCheck, oneKey, syntaxError, withKeyUses, writeSpec } from '../spec-helpers.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
+import { levelOfParser, newerLevel, redis8Level } from '../../specs/newer-options.js';
+import { noCheck, oneKey, syntaxError, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
+import { dueOf, type ExpireUnit, unitAt } from '../../values/expire-time.js';
 import {
   expireField,
   fieldsError,

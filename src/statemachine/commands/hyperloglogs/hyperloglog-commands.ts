@@ -1,15 +1,22 @@
 /** PFADD, PFCOUNT, PFMERGE and PFDEBUG. Their values are strings. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import { ABSENT } from '../../keyspace/keyspace-view.js';
 import {
   type ApplyContext,
   fewArguments,
   type KeyspaceSpec,
   type ReadContext,
-} from '../../command-spec.js';
-import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { copyValue, ofType } from '../key-access.js';
-import { allKeys, noCheck, oneKey, readSpec, withKeyUses, writeSpec } from '../spec-helpers.js';
+} from '../../specs/command-spec.js';
+import { copyValue, ofType } from '../../specs/key-access.js';
+import {
+  allKeys,
+  noCheck,
+  oneKey,
+  readSpec,
+  withKeyUses,
+  writeSpec,
+} from '../../specs/spec-helpers.js';
 import { stringCode } from '../strings/string-values.js';
 import { cardinalityOf } from './cardinality.js';
 import {

@@ -8,7 +8,7 @@
  * 1vvvvvll is a value from 1 to 32 that repeats up to 4 times. The stored lengths and values are
  * one less.
  */
-import { latin1Bytes } from '../../batch-format.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import { MurmurHash } from '../../bytes/murmur-hash.js';
 
 const magic = latin1Bytes('HYLL');

@@ -3,11 +3,11 @@
  * begun, it changes a draft: a copy that shares its nodes with the document, and is dropped then.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { largerThanMemory } from '../../apply-write.js';
-import type { ApplyContext } from '../../command-spec.js';
-import { chargeFor } from '../../keyspace/keyspace-state.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { handleOf } from '../tree-access.js';
+import { chargeFor } from '../../keyspace/state/keyspace-state.js';
+import { largerThanMemory } from '../../specs/apply-write.js';
+import type { ApplyContext } from '../../specs/command-spec.js';
+import { handleOf } from '../../values/tree-access.js';
 import { Editor } from './editor.js';
 import { type Call, jsonCode, type Opened } from './json-call.js';
 import { ChangedPaths } from './json-links.js';

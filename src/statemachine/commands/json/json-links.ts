@@ -8,9 +8,9 @@
  * The commands set what is there when they are sent. If that is gone, a later change says so.
  */
 import { limits } from '../../../limits.js';
-import { latin1Bytes, latin1Text } from '../../batch-format.js';
-import type { MemberListener } from '../../keyspace/key-listener.js';
-import type { MemberCommands, Words } from '../value-type.js';
+import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
+import type { MemberListener } from '../../keyspace/records/key-listener.js';
+import type { MemberCommands, Words } from '../../values/value-type.js';
 import type { EditListener } from './editor.js';
 import { compact } from './json-text.js';
 import { Tag } from './packed.js';

@@ -1,9 +1,9 @@
 /** The commands that read documents. */
-import { latin1Bytes } from '../../batch-format.js';
-import type { KeyspaceSpec } from '../../command-spec.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { chargeOf } from '../../keyspace/trees/item-tree.js';
-import { oneKey, readSpec, withKeyUses } from '../spec-helpers.js';
+import type { KeyspaceSpec } from '../../specs/command-spec.js';
+import { oneKey, readSpec, withKeyUses } from '../../specs/spec-helpers.js';
 import {
   type Answer,
   answering,

@@ -1,7 +1,7 @@
 /** The commands that set and delete values of any kind: JSON.SET, MSET, MERGE and DEL. */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { largerThanMemory } from '../../apply-write.js';
-import { syntaxError } from '../spec-helpers.js';
+import { largerThanMemory } from '../../specs/apply-write.js';
+import { syntaxError } from '../../specs/spec-helpers.js';
 import { Change, type WriteCall } from './change.js';
 import type { Editor } from './editor.js';
 import { type Answer, type Opened, ok } from './json-call.js';

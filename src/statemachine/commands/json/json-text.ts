@@ -1,6 +1,6 @@
 /** Writes the values of a document as JSON, with the numbers and escapes that Redis writes. */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { stringBytesMax } from '../spec-helpers.js';
+import { stringBytesMax } from '../../specs/spec-helpers.js';
 import type { ByteBuffer } from './byte-buffer.js';
 import { contentOf, endOf, isStub, kindOf, numberAt, Tag } from './packed.js';
 import type { Place } from './pages.js';

@@ -4,11 +4,17 @@
  */
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { MutableTrees, StreamedView } from '../../keyspace/keyspace-view.js';
-import { DumpWriter } from '../dump-format.js';
-import type { DumpReader } from '../dump-reader.js';
-import { ModuleReader, moduleDump, moduleField, moduleHead, moduleKind } from '../module-values.js';
-import { handleOf } from '../tree-access.js';
-import type { JsonForm, ValueType } from '../value-type.js';
+import { DumpWriter } from '../../payloads/dump-format.js';
+import type { DumpReader } from '../../payloads/dump-reader.js';
+import {
+  ModuleReader,
+  moduleDump,
+  moduleField,
+  moduleHead,
+  moduleKind,
+} from '../../payloads/module-values.js';
+import { handleOf } from '../../values/tree-access.js';
+import type { JsonForm, ValueType } from '../../values/value-type.js';
 import { parseCbor } from './cbor.js';
 import { Editor } from './editor.js';
 import { jsonCode, jsonLevel } from './json-call.js';

@@ -1,7 +1,7 @@
 /** Describes the commands that change documents. */
 import type { Args } from '../../../resp/args.js';
-import type { KeyspaceSpec } from '../../command-spec.js';
-import { noCheck, writeSpec } from '../spec-helpers.js';
+import type { KeyspaceSpec } from '../../specs/command-spec.js';
+import { noCheck, writeSpec } from '../../specs/spec-helpers.js';
 import type { WriteCall } from './change.js';
 import { type Answer, answering, described } from './json-call.js';
 import {

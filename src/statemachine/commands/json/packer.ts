@@ -1,8 +1,8 @@
 /** Builds a packed value (packed.ts) from its parts, in the order in which they are in JSON. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { copyBytes } from '../../bytes/byte-ranges.js';
-import { hashBytes } from '../../keyspace/key-hash.js';
-import { textOfBytes } from '../../scripts/lua-reply.js';
+import { textOfBytes } from '../../bytes/latin1.js';
+import { hashBytes } from '../../keyspace/records/key-hash.js';
 import { ByteBuffer } from './byte-buffer.js';
 import {
   addStringHead,

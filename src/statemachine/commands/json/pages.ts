@@ -11,7 +11,7 @@
  * Each page is followed by those below it, in the order of its entries. So numbers of pages take
  * the place of addresses, and the pages of any value are one range of the tree.
  */
-import { hashBytes } from '../../keyspace/key-hash.js';
+import { hashBytes } from '../../keyspace/records/key-hash.js';
 import { Collection } from '../../keyspace/trees/collection.js';
 import type { Nodes } from '../../keyspace/trees/nodes.js';
 import { contentOf, countOf, endOf, type Kind, kindOf, Tag, weightOf } from './packed.js';

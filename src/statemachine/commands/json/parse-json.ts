@@ -2,7 +2,7 @@
  * Turns JSON into a packed value (packed.ts). JSON.parse() would round long integers, confuse 1.0
  * with 1, and move members whose names are numbers. The errors have the words of Redis.
  */
-import { textOfBytes } from '../../scripts/lua-reply.js';
+import { textOfBytes } from '../../bytes/latin1.js';
 import { ByteBuffer } from './byte-buffer.js';
 import { addDouble, addInteger, Tag } from './packed.js';
 import { Packer } from './packer.js';

@@ -3,7 +3,7 @@
  * not begin with `$` is a legacy path: its commands reply with one value instead of all.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { latin1Bytes } from '../../batch-format.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import { ByteBuffer } from './byte-buffer.js';
 import { addDouble, addInteger, addStringHead, Tag } from './packed.js';
 import { type Place, placeOf } from './pages.js';

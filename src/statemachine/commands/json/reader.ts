@@ -1,6 +1,6 @@
 /** Finds the values in the pages of a document (pages.ts), and counts that as work. */
 import { equalBytes } from '../../bytes/byte-ranges.js';
-import { hashBytes } from '../../keyspace/key-hash.js';
+import { hashBytes } from '../../keyspace/records/key-hash.js';
 import { wordAt } from '../../keyspace/trees/nodes.js';
 import { contentOf, countOf, endOf, heightOf, numberAt, Tag, weightOf } from './packed.js';
 import {

@@ -1,6 +1,7 @@
 /** Finds the values that a path selects in a document, in the order of Redis. */
+
+import { textOfBytes } from '../../bytes/latin1.js';
 import { compare } from '../../keyspace/trees/nodes.js';
-import { textOfBytes } from '../../scripts/lua-reply.js';
 import { contentOf, numberAt, Tag } from './packed.js';
 import type { Place } from './pages.js';
 import type { Filter, Operator, Segment, Term } from './path-syntax.js';

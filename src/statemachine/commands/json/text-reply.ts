@@ -6,7 +6,7 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
-import { bulkHeader, lineEnd } from '../streamed-replies.js';
+import { bulkHeader, lineEnd } from '../../values/streamed-replies.js';
 import { ByteBuffer } from './byte-buffer.js';
 import { type Layout, type Shown, TextWriter } from './json-text.js';
 import { type Document, PAGE_BYTES, Page, type Place, placeOf } from './pages.js';

@@ -1,9 +1,9 @@
 /** BLPOP, BLMOVE and the other commands that wait until a list has elements. */
 import type { Args } from '../../../resp/args.js';
-import type { Waiting, WriteSpec } from '../../command-spec.js';
-import { blockingLevel, timeoutError } from '../blocking.js';
-import { checkMultiplePop, firstKeyIn, popCount, popsFirstEnd } from '../multiple-pop.js';
-import { twoKeys, withKeyUses, writeSpec } from '../spec-helpers.js';
+import { blockingLevel, timeoutError } from '../../specs/blocking.js';
+import type { Waiting, WriteSpec } from '../../specs/command-spec.js';
+import { twoKeys, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
+import { checkMultiplePop, firstKeyIn, popCount, popsFirstEnd } from '../../values/multiple-pop.js';
 import { checkMove, ends, lmpop, move, takeElements } from './list-removals.js';
 import { changeList, listCode, shrinking } from './list-values.js';
 

@@ -1,9 +1,15 @@
 /** The commands that read lists: LRANGE, LINDEX, LLEN. LPOS is in list-search.ts. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ReadContext, ReadSpec } from '../../command-spec.js';
-import { replyItem, replyItems } from '../item-replies.js';
-import { integerAt, notAnInteger, oneKey, readSpec, withKeyUses } from '../spec-helpers.js';
+import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
+import {
+  integerAt,
+  notAnInteger,
+  oneKey,
+  readSpec,
+  withKeyUses,
+} from '../../specs/spec-helpers.js';
+import { replyItem, replyItems } from '../../values/item-replies.js';
 import { lpos } from './list-search.js';
 import { elements, listLevel, openList, rangeOf } from './list-values.js';
 

@@ -1,13 +1,11 @@
 /** The commands that remove elements of lists, or move them to another list. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { largerThanMemory } from '../../apply-write.js';
-import { type ApplyContext, fewArguments, type WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { ListItems } from '../../keyspace/trees/list-items.js';
-import { countWithin, replyItem, replyItems } from '../item-replies.js';
-import { ofType } from '../key-access.js';
-import { checkMultiplePop, type Ends, multiplePopIn } from '../multiple-pop.js';
+import { largerThanMemory } from '../../specs/apply-write.js';
+import { type ApplyContext, fewArguments, type WriteSpec } from '../../specs/command-spec.js';
+import { ofType } from '../../specs/key-access.js';
 import {
   integerAt,
   noCheck,
@@ -17,8 +15,10 @@ import {
   twoKeys,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
-import { fitsMemory } from '../tree-access.js';
+} from '../../specs/spec-helpers.js';
+import { countWithin, replyItem, replyItems } from '../../values/item-replies.js';
+import { checkMultiplePop, type Ends, multiplePopIn } from '../../values/multiple-pop.js';
+import { fitsMemory } from '../../values/tree-access.js';
 import {
   changeList,
   elements,

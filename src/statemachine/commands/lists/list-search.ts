@@ -6,10 +6,10 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ReadContext } from '../../command-spec.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
-import { integerAt, notAnInteger, syntaxError } from '../spec-helpers.js';
-import { sendStreamed } from '../streamed-replies.js';
+import type { ReadContext } from '../../specs/command-spec.js';
+import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
+import { sendStreamed } from '../../values/streamed-replies.js';
 import { isElement, openList } from './list-values.js';
 
 const longMax = 2n ** 63n - 1n;

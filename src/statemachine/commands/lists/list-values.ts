@@ -2,10 +2,10 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { equalBytes } from '../../bytes/byte-ranges.js';
-import type { ApplyContext, ReadContext } from '../../command-spec.js';
 import { ListItems } from '../../keyspace/trees/list-items.js';
-import type { ItemStrings } from '../item-replies.js';
-import { changeTree, openTree, type TreeKind } from '../tree-access.js';
+import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
+import type { ItemStrings } from '../../values/item-replies.js';
+import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
 
 /** The code of the type, as stored in the keyspace. */
 export const listCode = 11;

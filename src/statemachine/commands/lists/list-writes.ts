@@ -1,9 +1,9 @@
 /** The commands that change lists. Those that remove elements are in list-removals.ts. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ListItems } from '../../keyspace/trees/list-items.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
 import {
   integerAt,
   noCheck,
@@ -12,7 +12,7 @@ import {
   syntaxError,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
+} from '../../specs/spec-helpers.js';
 import { listRemovals } from './list-removals.js';
 import { changeList, isElement, listLevel } from './list-values.js';
 

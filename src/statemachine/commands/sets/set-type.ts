@@ -1,18 +1,18 @@
 /** The type of sets, with its encodings in Redis and its format in DUMP and RESTORE. */
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { latin1Bytes } from '../../batch-format.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { SetEncoding, SetItems } from '../../keyspace/trees/set-items.js';
-import { dumpedString, dumpOf } from '../dump-format.js';
-import { type DumpReader, packedBytesMax } from '../dump-reader.js';
-import { replyDumped } from '../dumped-items.js';
+import { dumpedString, dumpOf } from '../../payloads/dump-format.js';
+import { type DumpReader, packedBytesMax } from '../../payloads/dump-reader.js';
+import { readListpack } from '../../payloads/listpack.js';
+import { replyDumped } from '../../values/dumped-items.js';
+import { arrayJson } from '../../values/json-members.js';
+import { changesOf } from '../../values/member-commands.js';
+import { newTree } from '../../values/tree-access.js';
+import type { MemberCommands, ValueType } from '../../values/value-type.js';
 import { HashStrings } from '../hashes/hash-values.js';
-import { arrayJson } from '../json-members.js';
-import { readListpack } from '../listpack.js';
-import { changesOf } from '../member-commands.js';
-import { newTree } from '../tree-access.js';
-import type { MemberCommands, ValueType } from '../value-type.js';
 import { setReads } from './set-reads.js';
 import { addMember, setCode, setLevel } from './set-values.js';
 import { setWrites } from './set-writes.js';

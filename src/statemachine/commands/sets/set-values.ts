@@ -2,11 +2,11 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { type Int64, parseInt64 } from '../../bytes/numbers.js';
-import type { ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { SetEncoding, SetItems } from '../../keyspace/trees/set-items.js';
-import { ofType } from '../key-access.js';
-import { openTree, type TreeKind } from '../tree-access.js';
+import type { ReadContext } from '../../specs/command-spec.js';
+import { ofType } from '../../specs/key-access.js';
+import { openTree, type TreeKind } from '../../values/tree-access.js';
 
 /** The code of the type, as stored in the keyspace. */
 export const setCode = 9;

@@ -2,12 +2,10 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import { type ApplyContext, fewArguments, type WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { SetEncoding, SetItems } from '../../keyspace/trees/set-items.js';
-import { HashStrings } from '../hashes/hash-values.js';
-import { replyItems } from '../item-replies.js';
-import { ofType, removeKey } from '../key-access.js';
+import { type ApplyContext, fewArguments, type WriteSpec } from '../../specs/command-spec.js';
+import { ofType, removeKey } from '../../specs/key-access.js';
 import {
   allKeys,
   noCheck,
@@ -16,8 +14,10 @@ import {
   twoKeys,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
-import { changeTree, storeTree } from '../tree-access.js';
+} from '../../specs/spec-helpers.js';
+import { replyItems } from '../../values/item-replies.js';
+import { changeTree, storeTree } from '../../values/tree-access.js';
+import { HashStrings } from '../hashes/hash-values.js';
 import { areLarge, mainPart, type Operation, resultOf, visitResult } from './set-algebra.js';
 import { memberStart, presentMembers, SetMerge } from './set-merge.js';
 import { addMember, growing, openSets, setCode, setLevel, shrinking } from './set-values.js';

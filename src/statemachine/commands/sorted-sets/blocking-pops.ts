@@ -1,9 +1,9 @@
 /** BZPOPMIN, BZPOPMAX and BZMPOP, which wait until a sorted set has members. */
 import type { Args } from '../../../resp/args.js';
-import type { Waiting, WriteSpec } from '../../command-spec.js';
-import { blockingLevel, timeoutError } from '../blocking.js';
-import { checkMultiplePop, firstKeyIn, popCount } from '../multiple-pop.js';
-import { writeSpec } from '../spec-helpers.js';
+import { blockingLevel, timeoutError } from '../../specs/blocking.js';
+import type { Waiting, WriteSpec } from '../../specs/command-spec.js';
+import { writeSpec } from '../../specs/spec-helpers.js';
+import { checkMultiplePop, firstKeyIn, popCount } from '../../values/multiple-pop.js';
 import { ends, takeMembers, zmpop } from './removals.js';
 import { changeSortedSet, shrinking, sortedSetCode } from './sorted-set-values.js';
 

@@ -4,9 +4,9 @@
  */
 import type { Args } from '../../../resp/args.js';
 import type { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import type { ItemRange } from '../item-replies.js';
+import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
+import type { ItemRange } from '../../values/item-replies.js';
 import { type ElementRange, rangeOf } from '../lists/list-values.js';
-import { integerAt, notAnInteger, syntaxError } from '../spec-helpers.js';
 import { parseScoreLimit } from './scores.js';
 
 export type RangeKind = 'rank' | 'score' | 'lex';

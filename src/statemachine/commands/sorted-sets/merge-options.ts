@@ -1,9 +1,9 @@
 /** The arguments of ZUNION, ZINTER, ZDIFF, ZINTERCARD and the commands that store their results. */
 
 import type { Args } from '../../../resp/args.js';
-import { newerLevel } from '../newer-options.js';
+import { newerLevel } from '../../specs/newer-options.js';
+import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 import type { Operation } from '../sets/set-algebra.js';
-import { integerAt, notAnInteger, syntaxError } from '../spec-helpers.js';
 import { parseScore } from './scores.js';
 
 /** Combines two scores of a member. Infinity and its opposite add up to 0, as in Redis. */

@@ -1,11 +1,9 @@
 /** The commands that remove members of sorted sets: ZREM, ZREMRANGEBYSCORE, ZPOPMIN and others. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { type ApplyContext, fewArguments, type WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import { countWithin } from '../item-replies.js';
-import { checkMultiplePop, type Ends, multiplePopIn } from '../multiple-pop.js';
+import { type ApplyContext, fewArguments, type WriteSpec } from '../../specs/command-spec.js';
 import {
   integerAt,
   noCheck,
@@ -13,7 +11,9 @@ import {
   syntaxError,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
+} from '../../specs/spec-helpers.js';
+import { countWithin } from '../../values/item-replies.js';
+import { checkMultiplePop, type Ends, multiplePopIn } from '../../values/multiple-pop.js';
 import { type FindRange, parseLimits, type RangeKind } from './member-ranges.js';
 import {
   changeSortedSet,

@@ -4,11 +4,11 @@
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
+import { collectStep } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
-import { collectStep } from '../../capacity-error.js';
 import type { SortedSetItems, UseMember } from '../../keyspace/trees/sorted-set-items.js';
-import { sortByScore } from '../sorting/score-order.js';
 import type { ScoreMerge } from './score-merge.js';
+import { sortByScore } from './score-order.js';
 import { addMember, Encoding } from './sorted-set-values.js';
 
 const firstCount = 64;

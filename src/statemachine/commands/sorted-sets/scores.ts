@@ -1,5 +1,5 @@
 /** Parses scores as C does (strtod), equally on every machine. */
-import { latin1Text } from '../../batch-format.js';
+import { latin1Text } from '../../bytes/latin1.js';
 import { numeralBytesMax } from '../../bytes/long-double.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { numeralAt } from '../../lua/numbers.js';

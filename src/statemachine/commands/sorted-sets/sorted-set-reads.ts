@@ -3,14 +3,14 @@
 import type { Args } from '../../../resp/args.js';
 import { textOfDouble } from '../../../resp/double-text.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ReadContext, ReadSpec } from '../../command-spec.js';
 import type { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
 import { textOfNumber } from '../../lua/numbers.js';
-import { levelOfParser, levelOfRead, newerLevel } from '../newer-options.js';
-import { randomWanted, replyRandom } from '../random-members.js';
-import { scanOptions } from '../scan-options.js';
-import { oneKey, readSpec, syntaxError, withKeyUses } from '../spec-helpers.js';
-import { replyScan } from '../tree-scan.js';
+import type { ReadContext, ReadSpec } from '../../specs/command-spec.js';
+import { levelOfParser, levelOfRead, newerLevel } from '../../specs/newer-options.js';
+import { oneKey, readSpec, syntaxError, withKeyUses } from '../../specs/spec-helpers.js';
+import { randomWanted, replyRandom } from '../../values/random-members.js';
+import { scanOptions } from '../../values/scan-options.js';
+import { replyScan } from '../../values/tree-scan.js';
 import { type FixedRange, parseLimits, type RangeKind, wantedRange } from './member-ranges.js';
 import {
   Encoding,

@@ -1,19 +1,18 @@
 /** The type of sorted sets, with its encodings in Redis and its format in DUMP and RESTORE. */
 import { textOfDouble } from '../../../resp/double-text.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { latin1Bytes } from '../../batch-format.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import { dumpedDouble, dumpedString, dumpOf } from '../dump-format.js';
-import type { DumpReader } from '../dump-reader.js';
-import { replyDumped } from '../dumped-items.js';
-import { geoCommands } from '../geo/geo-commands.js';
-import { dumpOfMembers, entriesIn } from '../json-members.js';
-import { listpackOf, readListpack } from '../listpack.js';
-import { changesOf } from '../member-commands.js';
-import { newTree } from '../tree-access.js';
-import type { JsonForm, MemberCommands, ValueType } from '../value-type.js';
-import { readZiplist } from '../ziplist.js';
+import { dumpedDouble, dumpedString, dumpOf } from '../../payloads/dump-format.js';
+import type { DumpReader } from '../../payloads/dump-reader.js';
+import { listpackOf, readListpack } from '../../payloads/listpack.js';
+import { readZiplist } from '../../payloads/ziplist.js';
+import { replyDumped } from '../../values/dumped-items.js';
+import { dumpOfMembers, entriesIn } from '../../values/json-members.js';
+import { changesOf } from '../../values/member-commands.js';
+import { newTree } from '../../values/tree-access.js';
+import type { JsonForm, MemberCommands, ValueType } from '../../values/value-type.js';
 import { blockingSortedSetPops } from './blocking-pops.js';
 import { sortedSetRemovals } from './removals.js';
 import { parseScore } from './scores.js';
@@ -149,7 +148,6 @@ export const sortedSetType: ValueType = {
     ...sortedSetRemovals,
     ...blockingSortedSetPops,
     ...sortedSetResults,
-    ...geoCommands,
   ],
   isQueue: true,
   openMembers: (keyspace, slot) => ({

@@ -1,10 +1,10 @@
 /** Helpers with which the commands for sorted sets find, read and change them. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, ReadContext } from '../../command-spec.js';
 import { MemberItem, SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import { type ItemRange, type ItemStrings, replyItems } from '../item-replies.js';
-import { changeTree, openTree, type TreeKind } from '../tree-access.js';
+import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
+import { type ItemRange, type ItemStrings, replyItems } from '../../values/item-replies.js';
+import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
 
 /** The code of the type, as stored in the keyspace. */
 export const sortedSetCode = 10;

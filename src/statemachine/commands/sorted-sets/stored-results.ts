@@ -2,6 +2,8 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
 import type {
   ApplyContext,
   KeySpec,
@@ -9,17 +11,15 @@ import type {
   ReadContext,
   ReadSpec,
   WriteSpec,
-} from '../../command-spec.js';
-import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import { ofType, wrongType } from '../key-access.js';
-import { levelOfParser, levelOfRead } from '../newer-options.js';
+} from '../../specs/command-spec.js';
+import { ofType, wrongType } from '../../specs/key-access.js';
+import { levelOfParser, levelOfRead } from '../../specs/newer-options.js';
+import { readSpec, twoKeys, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
+import { sendStreamed } from '../../values/streamed-replies.js';
+import { storeTree } from '../../values/tree-access.js';
 import { mainPart, type Operation, resultOf } from '../sets/set-algebra.js';
 import { heldMembers, presentMembers } from '../sets/set-merge.js';
 import { setCode } from '../sets/set-values.js';
-import { readSpec, twoKeys, withKeyUses, writeSpec } from '../spec-helpers.js';
-import { sendStreamed } from '../streamed-replies.js';
-import { storeTree } from '../tree-access.js';
 import { type WantedRange, wantedRange } from './member-ranges.js';
 import {
   type Aggregate,

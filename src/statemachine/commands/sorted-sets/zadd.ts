@@ -1,9 +1,9 @@
 /** ZADD and ZINCRBY. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import type { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
-import { oneKey, syntaxError, withKeyUses, writeSpec } from '../spec-helpers.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
+import { oneKey, syntaxError, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { notAFloat, parseScore } from './scores.js';
 import { changeSortedSet, chooseEncoding, growing, sortedSetLevel } from './sorted-set-values.js';
 

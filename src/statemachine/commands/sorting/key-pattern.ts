@@ -4,10 +4,10 @@
  */
 import { Args } from '../../../resp/args.js';
 import { ByteRange, copyBytes } from '../../bytes/byte-ranges.js';
-import type { ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { KEY_BYTES_MAX } from '../../keyspace/record-table.js';
+import { KEY_BYTES_MAX } from '../../keyspace/records/record-table.js';
 import { HashItems } from '../../keyspace/trees/hash-items.js';
+import type { ReadContext } from '../../specs/command-spec.js';
 import { hashCode } from '../hashes/hash-values.js';
 import { stringCode } from '../strings/string-values.js';
 

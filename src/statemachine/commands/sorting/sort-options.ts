@@ -1,7 +1,7 @@
 /** The options of SORT and SORT_RO. */
 import type { Args } from '../../../resp/args.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import { notAnInteger, syntaxError } from '../spec-helpers.js';
+import { notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 import { hasWildcard } from './key-pattern.js';
 
 export interface SortOptions {

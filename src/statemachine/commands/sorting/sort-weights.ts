@@ -1,5 +1,5 @@
 /** What SORT compares: the elements themselves, or the values that the pattern of BY names. */
-import { latin1Text } from '../../batch-format.js';
+import { latin1Text } from '../../bytes/latin1.js';
 import { numeralBytesMax } from '../../bytes/long-double.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';

@@ -6,13 +6,13 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
-import type { ReadContext } from '../../command-spec.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
-import type { ItemStrings } from '../item-replies.js';
+import type { ReadContext } from '../../specs/command-spec.js';
+import type { ItemStrings } from '../../values/item-replies.js';
+import { type Compare, sortInSteps } from '../../values/stepwise-sort.js';
 import { KeyPattern } from './key-pattern.js';
 import type { SortOptions } from './sort-options.js';
 import { NumberWeights, TextWeights, type Weights } from './sort-weights.js';
-import { type Compare, sortInSteps } from './stepwise-sort.js';
 
 const notNumbers = "ERR One or more scores can't be converted into double";
 export const tooLarge =

@@ -2,11 +2,17 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import type { Consumer, Group, Pending } from '../../keyspace/trees/stream-groups.js';
 import { type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
 import type { PickedEntry, StreamItems } from '../../keyspace/trees/stream-items.js';
-import { integerAt, oneKey, syntaxError, withKeyUses, writeSpec } from '../spec-helpers.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
+import {
+  integerAt,
+  oneKey,
+  syntaxError,
+  withKeyUses,
+  writeSpec,
+} from '../../specs/spec-helpers.js';
 import { replyPicked } from './entry-replies.js';
 import {
   changeGroup,

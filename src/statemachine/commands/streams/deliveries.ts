@@ -2,20 +2,20 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { type Consumer, type Group, noConsumer } from '../../keyspace/trees/stream-groups.js';
+import { ID_MAX, type StreamId } from '../../keyspace/trees/stream-ids.js';
+import { StreamItems } from '../../keyspace/trees/stream-items.js';
 import {
   type ApplyContext,
   fewArguments,
   type KeySpec,
   type WaitingRead,
   type WriteSpec,
-} from '../../command-spec.js';
-import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { type Consumer, type Group, noConsumer } from '../../keyspace/trees/stream-groups.js';
-import { ID_MAX, type StreamId } from '../../keyspace/trees/stream-ids.js';
-import { StreamItems } from '../../keyspace/trees/stream-items.js';
-import { ofType } from '../key-access.js';
-import { levelIf } from '../newer-options.js';
-import { withKeyUses, writeSpec } from '../spec-helpers.js';
+} from '../../specs/command-spec.js';
+import { ofType } from '../../specs/key-access.js';
+import { levelIf } from '../../specs/newer-options.js';
+import { withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { type RepliedEntry, replyEntries, replyPicked } from './entry-replies.js';
 import {
   changeGroup,

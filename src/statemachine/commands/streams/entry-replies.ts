@@ -9,7 +9,7 @@ import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import { entriesIn, StreamBlock, type StreamEntry } from '../../keyspace/trees/stream-block.js';
 import { ID_MAX, type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
 import type { PickedEntry, StreamItems } from '../../keyspace/trees/stream-items.js';
-import { bulkHeader, lineEnd, sendStreamed } from '../streamed-replies.js';
+import { bulkHeader, lineEnd, sendStreamed } from '../../values/streamed-replies.js';
 import { SteppedReply } from './stepped-reply.js';
 
 export interface EntryRange {

@@ -1,11 +1,11 @@
 /** How far the consumer groups of a stream are, for nodes that watch their queues. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { limits } from '../../../limits.js';
-import { latin1Bytes, latin1Text } from '../../batch-format.js';
+import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { HALF_BITS } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
-import type { GroupProgress, StreamProgress } from '../value-type.js';
+import type { GroupProgress, StreamProgress } from '../../values/value-type.js';
 import { lagOf } from './group-values.js';
 
 /** IDs below this time, which is in 2001, were not made from a clock. */

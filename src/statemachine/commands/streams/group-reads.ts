@@ -3,7 +3,6 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { KeySpec, ReadContext, ReadSpec } from '../../command-spec.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import {
   type Group,
@@ -16,6 +15,7 @@ import {
 import { ID_MAX, type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
 import { oldestKept } from '../../keyspace/trees/stream-producers.js';
+import type { KeySpec, ReadContext, ReadSpec } from '../../specs/command-spec.js';
 import {
   integerAt,
   notAnInteger,
@@ -23,8 +23,8 @@ import {
   readSpec,
   syntaxError,
   withKeyUses,
-} from '../spec-helpers.js';
-import { sendStreamed } from '../streamed-replies.js';
+} from '../../specs/spec-helpers.js';
+import { sendStreamed } from '../../values/streamed-replies.js';
 import { replyEntries, replyPicked } from './entry-replies.js';
 import { entriesMax, lagOf, type OpenGroup, openGroup, pieceEntries } from './group-values.js';
 import { SteppedReply } from './stepped-reply.js';

@@ -2,7 +2,6 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import {
   type Consumer,
@@ -12,8 +11,9 @@ import {
 } from '../../keyspace/trees/stream-groups.js';
 import type { StreamId } from '../../keyspace/trees/stream-ids.js';
 import { StreamItems } from '../../keyspace/trees/stream-items.js';
-import { lookUp, ofType } from '../key-access.js';
-import { newerLevel } from '../newer-options.js';
+import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
+import { lookUp, ofType } from '../../specs/key-access.js';
+import { newerLevel } from '../../specs/newer-options.js';
 import { changeStream, shrinking, streamCode } from './stream-values.js';
 
 /**

@@ -2,13 +2,13 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { capacityText } from '../../capacity-error.js';
-import type { ApplyContext, KeySpec, KeyUse, WriteSpec } from '../../command-spec.js';
-import { capacityLevel } from '../../keyspace/capacity.js';
+import { capacityText } from '../../bytes/capacity-error.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { capacityLevel } from '../../keyspace/state/capacity.js';
 import type { Group } from '../../keyspace/trees/stream-groups.js';
 import { ID_MAX, type StreamId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
+import type { ApplyContext, KeySpec, KeyUse, WriteSpec } from '../../specs/command-spec.js';
 import {
   integerAt,
   noCheck,
@@ -16,7 +16,7 @@ import {
   oneKey,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
+} from '../../specs/spec-helpers.js';
 import { boundedRead, changeGroup, consumerFor } from './group-values.js';
 import { acknowledge, deleteEntry } from './references.js';
 import { idAt, idsFrom, invalidId } from './stream-id-arguments.js';

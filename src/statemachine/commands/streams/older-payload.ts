@@ -3,11 +3,11 @@
  * neither. The producers are left out, and the released entries get a consumer.
  */
 
-import { latin1Text } from '../../batch-format.js';
+import { latin1Text } from '../../bytes/latin1.js';
 import { newerParts, releasedConsumer } from '../../keyspace/trees/stream-groups.js';
 import { usualSettings } from '../../keyspace/trees/stream-producers.js';
-import { dumpedLength, dumpedString, dumpedTime, dumpOf } from '../dump-format.js';
-import type { DumpReader } from '../dump-reader.js';
+import { dumpedLength, dumpedString, dumpedTime, dumpOf } from '../../payloads/dump-format.js';
+import type { DumpReader } from '../../payloads/dump-reader.js';
 import { idBytes, joined, Kind, readHead } from './stream-payload.js';
 
 const timeBytes = 8;

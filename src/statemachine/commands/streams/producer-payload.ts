@@ -1,6 +1,6 @@
 /** What a stream remembers of its producers, at the end of a payload of Redis 8.6 and later. */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { latin1Text } from '../../batch-format.js';
+import { latin1Text } from '../../bytes/latin1.js';
 import { HALF_BITS, HALF_MAX } from '../../keyspace/trees/stream-ids.js';
 import {
   type Message,
@@ -9,8 +9,8 @@ import {
   settingsMax,
   usualSettings,
 } from '../../keyspace/trees/stream-producers.js';
-import { dumpedLength, dumpedString, dumpedWide } from '../dump-format.js';
-import type { DumpReader } from '../dump-reader.js';
+import { dumpedLength, dumpedString, dumpedWide } from '../../payloads/dump-format.js';
+import type { DumpReader } from '../../payloads/dump-reader.js';
 
 export function dumpedProducers(producers: StreamProducers, unixMs: number): Uint8Array[] {
   const settings = producers.settings ?? usualSettings;

@@ -1,7 +1,6 @@
 /** Producers whose messages are added once: IDMP of XADD, XIDMPRECORD and XCFGSET. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { StreamId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
@@ -11,7 +10,8 @@ import {
   settingsMax,
   usualSettings,
 } from '../../keyspace/trees/stream-producers.js';
-import { newerLevel } from '../newer-options.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
+import { newerLevel } from '../../specs/newer-options.js';
 import {
   integerAt,
   notAnInteger,
@@ -19,7 +19,7 @@ import {
   syntaxError,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
+} from '../../specs/spec-helpers.js';
 import { idAt, invalidId } from './stream-id-arguments.js';
 import { changeStream, growing, shrinking, wallMs } from './stream-values.js';
 

@@ -1,8 +1,8 @@
 /** The arguments of XREAD and XREADGROUP. */
 import { newestLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
-import { newerLevel } from '../newer-options.js';
-import { integerAt, notAnInteger, syntaxError } from '../spec-helpers.js';
+import { newerLevel } from '../../specs/newer-options.js';
+import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 
 /**
  * The beginnings of names that stand for the changes to keys, with and without values. The server

@@ -2,10 +2,16 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import type { StreamId } from '../../keyspace/trees/stream-ids.js';
-import { newerLevel } from '../newer-options.js';
-import { integerAt, notAnInteger, oneKey, withKeyUses, writeSpec } from '../spec-helpers.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
+import { newerLevel } from '../../specs/newer-options.js';
+import {
+  integerAt,
+  notAnInteger,
+  oneKey,
+  withKeyUses,
+  writeSpec,
+} from '../../specs/spec-helpers.js';
 import { changeGroup, deliveriesMax } from './group-values.js';
 import { idsFrom, invalidId } from './stream-id-arguments.js';
 

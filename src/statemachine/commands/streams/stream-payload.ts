@@ -6,10 +6,10 @@
 
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { latin1Bytes, latin1Text } from '../../batch-format.js';
+import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
-import { BLOCK_BYTES_MAX } from '../../keyspace/size-classes.js';
+import { BLOCK_BYTES_MAX } from '../../keyspace/memory/size-classes.js';
 import { StreamBlock } from '../../keyspace/trees/stream-block.js';
 import {
   type Consumer,
@@ -21,12 +21,12 @@ import {
 } from '../../keyspace/trees/stream-groups.js';
 import { HALF_BITS, HALF_MAX, ID_MAX, type StreamId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
-import { dumpedLength, dumpedString, dumpedTime, dumpedWide } from '../dump-format.js';
-import type { DumpReader } from '../dump-reader.js';
-import { replyPayload } from '../dumped-items.js';
-import type { ItemStrings } from '../item-replies.js';
-import { listpackOf, readListpack } from '../listpack.js';
-import { newerLevel } from '../newer-options.js';
+import { dumpedLength, dumpedString, dumpedTime, dumpedWide } from '../../payloads/dump-format.js';
+import type { DumpReader } from '../../payloads/dump-reader.js';
+import { listpackOf, readListpack } from '../../payloads/listpack.js';
+import { newerLevel } from '../../specs/newer-options.js';
+import { replyPayload } from '../../values/dumped-items.js';
+import type { ItemStrings } from '../../values/item-replies.js';
 import { dumpedProducers, readProducers } from './producer-payload.js';
 
 /**

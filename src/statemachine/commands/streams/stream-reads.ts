@@ -2,12 +2,12 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { KeySpec, ReadContext, ReadSpec } from '../../command-spec.js';
 import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
 import type { StreamId } from '../../keyspace/trees/stream-ids.js';
 import { StreamItems } from '../../keyspace/trees/stream-items.js';
-import { wrongType } from '../key-access.js';
-import { levelOfRead } from '../newer-options.js';
+import type { KeySpec, ReadContext, ReadSpec } from '../../specs/command-spec.js';
+import { wrongType } from '../../specs/key-access.js';
+import { levelOfRead } from '../../specs/newer-options.js';
 import {
   integerAt,
   notAnInteger,
@@ -15,7 +15,7 @@ import {
   readSpec,
   syntaxError,
   withKeyUses,
-} from '../spec-helpers.js';
+} from '../../specs/spec-helpers.js';
 import { after, type EntryRange, replyEntries } from './entry-replies.js';
 import { isFeed, type ReadOptions, readOptionsIn } from './read-options.js';
 import { idAt, intervalEnd, intervalStart, invalidId } from './stream-id-arguments.js';

@@ -1,14 +1,14 @@
 /** The type of streams, with its form in DUMP, RESTORE and JSON, and what links send of it. */
 
-import { latin1Bytes, latin1Text } from '../../batch-format.js';
+import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { StreamBlock } from '../../keyspace/trees/stream-block.js';
 import { noConsumer } from '../../keyspace/trees/stream-groups.js';
 import { type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
 import { Reported, StreamItems } from '../../keyspace/trees/stream-items.js';
-import { dumpedLength, dumpOf } from '../dump-format.js';
-import { newTree } from '../tree-access.js';
-import type { JsonForm, MemberCommands, ValueType, Words } from '../value-type.js';
+import { dumpedLength, dumpOf } from '../../payloads/dump-format.js';
+import { newTree } from '../../values/tree-access.js';
+import type { JsonForm, MemberCommands, ValueType, Words } from '../../values/value-type.js';
 import { claims } from './claims.js';
 import { deliveries } from './deliveries.js';
 import { progressOf } from './group-progress.js';

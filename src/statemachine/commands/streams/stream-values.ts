@@ -1,9 +1,9 @@
 /** Helpers with which the commands for streams find, read and change them. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, ReadContext } from '../../command-spec.js';
 import { StreamItems } from '../../keyspace/trees/stream-items.js';
-import { changeTree, openTree, type TreeKind } from '../tree-access.js';
+import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
+import { changeTree, openTree, type TreeKind } from '../../values/tree-access.js';
 
 /** The code of the type, as stored in the keyspace. */
 export const streamCode = 12;

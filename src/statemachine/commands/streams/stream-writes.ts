@@ -2,7 +2,6 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import {
   HALF_BITS,
@@ -13,7 +12,8 @@ import {
 } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
 import { nameOfFields } from '../../keyspace/trees/stream-producers.js';
-import { levelIf } from '../newer-options.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
+import { levelIf } from '../../specs/newer-options.js';
 import {
   integerAt,
   notAnInteger,
@@ -21,7 +21,7 @@ import {
   syntaxError,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
+} from '../../specs/spec-helpers.js';
 import { duplicateOf, remember } from './producers.js';
 import { deleteEntry, type References, referencesAt } from './references.js';
 import { idAt, idsFrom, invalidId, type NewId, newIdAt } from './stream-id-arguments.js';

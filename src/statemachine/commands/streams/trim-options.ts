@@ -1,12 +1,12 @@
 /** The options of XADD and XTRIM, most of which remove the oldest entries. */
 import { newestLevel } from '../../../levels.js';
 import type { Args } from '../../../resp/args.js';
-import type { ApplyContext } from '../../command-spec.js';
 import type { DropNodes } from '../../keyspace/trees/item-tree.js';
 import type { StreamId } from '../../keyspace/trees/stream-ids.js';
 import type { StreamItems } from '../../keyspace/trees/stream-items.js';
-import { newerLevel } from '../newer-options.js';
-import { integerAt, notAnInteger, syntaxError } from '../spec-helpers.js';
+import type { ApplyContext } from '../../specs/command-spec.js';
+import { newerLevel } from '../../specs/newer-options.js';
+import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 import { forgetBetween, type References, referencesAt, trimAcknowledged } from './references.js';
 import { idAt, invalidId, newIdAt } from './stream-id-arguments.js';
 

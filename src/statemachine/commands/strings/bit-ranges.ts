@@ -1,7 +1,7 @@
 /** Bits of a value, counted from the highest bit of its first byte, and ranges of them. */
 import type { Args } from '../../../resp/args.js';
 import { type Int64, parseInt64 } from '../../bytes/numbers.js';
-import { stringBytesMax } from '../spec-helpers.js';
+import { stringBytesMax } from '../../specs/spec-helpers.js';
 
 export const badBitOffset = 'ERR bit offset is not an integer or out of range';
 

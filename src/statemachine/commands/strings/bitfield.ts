@@ -2,8 +2,8 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, KeyspaceSpec, KeyUse, ReadContext } from '../../command-spec.js';
 import { ABSENT, type KeyspaceView } from '../../keyspace/keyspace-view.js';
+import type { ApplyContext, KeyspaceSpec, KeyUse, ReadContext } from '../../specs/command-spec.js';
 import {
   notAnInteger,
   oneKey,
@@ -11,7 +11,7 @@ import {
   syntaxError,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
+} from '../../specs/spec-helpers.js';
 import { badBitOffset, bitOffset } from './bit-ranges.js';
 import { extended, findString, peekString, stringBytes } from './string-values.js';
 

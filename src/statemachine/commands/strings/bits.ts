@@ -4,10 +4,10 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { removeKey } from '../key-access.js';
-import { levelIf, levelOfRead, newerLevel, redis8Level } from '../newer-options.js';
+import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
+import { removeKey } from '../../specs/key-access.js';
+import { levelIf, levelOfRead, newerLevel, redis8Level } from '../../specs/newer-options.js';
 import {
   notAnInteger,
   oneKey,
@@ -15,8 +15,8 @@ import {
   syntaxError,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
-import { LookedUp, sendStreamed } from '../streamed-replies.js';
+} from '../../specs/spec-helpers.js';
+import { LookedUp, sendStreamed } from '../../values/streamed-replies.js';
 import {
   type BitRange,
   badBitOffset,

@@ -2,12 +2,19 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { checkExpire, dueOf } from '../expire-time.js';
-import { removeKey, wrongType } from '../key-access.js';
-import { redis8Level } from '../newer-options.js';
-import { noCheck, oneKey, readSpec, syntaxError, withKeyUses, writeSpec } from '../spec-helpers.js';
+import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
+import { removeKey, wrongType } from '../../specs/key-access.js';
+import { redis8Level } from '../../specs/newer-options.js';
+import {
+  noCheck,
+  oneKey,
+  readSpec,
+  syntaxError,
+  withKeyUses,
+  writeSpec,
+} from '../../specs/spec-helpers.js';
+import { checkExpire, dueOf } from '../../values/expire-time.js';
 import { setExpiring } from './set.js';
 import { type StringOptions, stringOptions } from './string-options.js';
 import { findString, isString, peekString } from './string-values.js';

@@ -1,7 +1,7 @@
 /** The commands INCR, DECR, INCRBY, DECRBY and INCRBYFLOAT. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import { latin1Bytes } from '../../batch-format.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import {
   addLongDoubles,
   formatLongDouble,
@@ -9,10 +9,10 @@ import {
   parseLongDouble,
 } from '../../bytes/long-double.js';
 import { addInt64, type Int64, parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { copyValue } from '../key-access.js';
-import { noCheck, notAnInteger, writeSpec } from '../spec-helpers.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
+import { copyValue } from '../../specs/key-access.js';
+import { noCheck, notAnInteger, writeSpec } from '../../specs/spec-helpers.js';
 import { peekString } from './string-values.js';
 
 const flags = ['denyoom', 'fast'] as const;

@@ -11,8 +11,10 @@ import {
   parseLongDouble,
 } from '../../bytes/long-double.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
+import type { ApplyContext, WriteSpec } from '../../specs/command-spec.js';
+import { copyValue, removeKey } from '../../specs/key-access.js';
+import { notAnInteger, syntaxError, writeSpec } from '../../specs/spec-helpers.js';
 import {
   checkExpire,
   dueOf,
@@ -20,9 +22,7 @@ import {
   persistKey,
   expireAt as setDeadline,
   unitAt,
-} from '../expire-time.js';
-import { copyValue, removeKey } from '../key-access.js';
-import { notAnInteger, syntaxError, writeSpec } from '../spec-helpers.js';
+} from '../../values/expire-time.js';
 import { storedInteger, storeNumber } from './counters.js';
 import { peekString } from './string-values.js';
 

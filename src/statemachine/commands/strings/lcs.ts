@@ -2,11 +2,17 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { KeyspaceSpec, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { copyValue } from '../key-access.js';
-import { notAnInteger, readSpec, stringBytesMax, syntaxError, twoKeys } from '../spec-helpers.js';
-import { sendStreamed } from '../streamed-replies.js';
+import type { KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
+import { copyValue } from '../../specs/key-access.js';
+import {
+  notAnInteger,
+  readSpec,
+  stringBytesMax,
+  syntaxError,
+  twoKeys,
+} from '../../specs/spec-helpers.js';
+import { sendStreamed } from '../../values/streamed-replies.js';
 import { isString } from './string-values.js';
 
 const notStrings = 'ERR The specified keys must contain string values';

@@ -1,10 +1,17 @@
 /** SET and its variants: GETSET, SETNX, SETEX, PSETEX, MSET, MSETNX. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, KeySpec, WriteSpec } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { checkExpire, dueOf, type ExpireUnit } from '../expire-time.js';
-import { noCheck, oneKey, pairKeys, syntaxError, withKeyUses, writeSpec } from '../spec-helpers.js';
+import type { ApplyContext, KeySpec, WriteSpec } from '../../specs/command-spec.js';
+import {
+  noCheck,
+  oneKey,
+  pairKeys,
+  syntaxError,
+  withKeyUses,
+  writeSpec,
+} from '../../specs/spec-helpers.js';
+import { checkExpire, dueOf, type ExpireUnit } from '../../values/expire-time.js';
 import { type StringOptions, stringOptions } from './string-options.js';
 import { isString, peekString, replyString } from './string-values.js';
 import { conditionAt, valueConditionHolds } from './value-condition.js';

@@ -1,6 +1,6 @@
 /** The options that SET, MSETEX and GETEX share (parseExtendedStringArgumentsOrReply in Redis). */
 import type { Args } from '../../../resp/args.js';
-import { type ExpireUnit, unitAt } from '../expire-time.js';
+import { type ExpireUnit, unitAt } from '../../values/expire-time.js';
 import { conditionAt, type ValueCondition } from './value-condition.js';
 
 export interface StringOptions {

@@ -5,12 +5,11 @@ import { firstLevel } from '../../../levels.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { KeyspaceView, StreamedView } from '../../keyspace/keyspace-view.js';
-import type { HeldValue } from '../../keyspace/streamed-reads.js';
-import { DumpWriter, dumpedLength, dumpedString, dumpOf } from '../dump-format.js';
-import { hyperLogLogCommands } from '../hyperloglogs/hyperloglog-commands.js';
-import { copyValue } from '../key-access.js';
-import { bulkHeader, lineEnd, ReplyOfValue, sendStreamed } from '../streamed-replies.js';
-import type { ValueType } from '../value-type.js';
+import type { HeldValue } from '../../keyspace/state/streamed-reads.js';
+import { DumpWriter, dumpedLength, dumpedString, dumpOf } from '../../payloads/dump-format.js';
+import { copyValue } from '../../specs/key-access.js';
+import { bulkHeader, lineEnd, ReplyOfValue, sendStreamed } from '../../values/streamed-replies.js';
+import type { ValueType } from '../../values/value-type.js';
 import { bitFieldCommands } from './bitfield.js';
 import { bitCommands } from './bits.js';
 import { conditionalCommands } from './conditional.js';
@@ -93,7 +92,6 @@ export const stringType: ValueType = {
     ...bitCommands,
     ...bitFieldCommands,
     ...lcsCommands,
-    ...hyperLogLogCommands,
   ],
   encodingOf,
   dump,

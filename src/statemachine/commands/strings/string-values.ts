@@ -1,10 +1,10 @@
 /** Helpers with which the commands for strings find, read and change them. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
-import type { ApplyContext, ReadContext } from '../../command-spec.js';
 import { ABSENT, type StreamedView } from '../../keyspace/keyspace-view.js';
-import { ofType } from '../key-access.js';
-import { replyRange } from '../streamed-replies.js';
+import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
+import { ofType } from '../../specs/key-access.js';
+import { replyRange } from '../../values/streamed-replies.js';
 
 /** The code of the type, as stored in the keyspace. */
 export const stringCode = 0;

@@ -2,10 +2,9 @@
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import { parseInt64 } from '../../bytes/numbers.js';
-import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
-import { checkExpire, dueOf, expireAt, persistKey } from '../expire-time.js';
-import { removeKey } from '../key-access.js';
+import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
+import { removeKey } from '../../specs/key-access.js';
 import {
   allKeys,
   noCheck,
@@ -16,8 +15,9 @@ import {
   syntaxError,
   withKeyUses,
   writeSpec,
-} from '../spec-helpers.js';
-import { replyRange } from '../streamed-replies.js';
+} from '../../specs/spec-helpers.js';
+import { checkExpire, dueOf, expireAt, persistKey } from '../../values/expire-time.js';
+import { replyRange } from '../../values/streamed-replies.js';
 import { stringOptions } from './string-options.js';
 import {
   extended,

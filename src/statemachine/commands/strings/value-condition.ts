@@ -2,8 +2,8 @@
 import type { Args } from '../../../resp/args.js';
 import { equalBytes } from '../../bytes/byte-ranges.js';
 import { xxh3Hex } from '../../bytes/xxh3.js';
-import type { ReadContext } from '../../command-spec.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
+import type { ReadContext } from '../../specs/command-spec.js';
 
 const words = ['IFEQ', 'IFNE', 'IFDEQ', 'IFDNE'] as const;
 export type ConditionWord = (typeof words)[number];

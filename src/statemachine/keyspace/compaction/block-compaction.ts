@@ -4,9 +4,9 @@
  * releases the pages that are empty.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { Int, Num } from '../header.js';
-import type { KeyspaceState } from '../keyspace-state.js';
-import { Field } from '../record-table.js';
+import { Int, Num } from '../memory/header.js';
+import { Field } from '../records/record-table.js';
+import type { KeyspaceState } from '../state/keyspace-state.js';
 import { isTree, rootIn, setRootIn } from '../trees/collection.js';
 import { BlockMover } from './block-mover.js';
 import { sparsePages } from './sparse-pages.js';

@@ -1,7 +1,7 @@
 /** Moves blocks out of evacuated pages: those of keys, and the nodes and long items of trees. */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { SIZE_CLASSES } from '../header.js';
-import { type BlockStore, PAGE_SHIFT, PageMeta } from '../slab.js';
+import { SIZE_CLASSES } from '../memory/header.js';
+import { type BlockStore, PAGE_SHIFT, PageMeta } from '../memory/slab.js';
 import { LONG_HEAD_BYTES, type Nodes } from '../trees/nodes.js';
 import { type Budget, Steps } from './steps.js';
 

@@ -3,8 +3,8 @@
  * of the work, which depends only on the state and the entry, so all replicas do the same.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { Num } from '../header.js';
-import type { KeyspaceState } from '../keyspace-state.js';
+import { Num } from '../memory/header.js';
+import type { KeyspaceState } from '../state/keyspace-state.js';
 import { BlockCompaction } from './block-compaction.js';
 import { RecordCompaction } from './record-compaction.js';
 import { type Budget, Steps } from './steps.js';

@@ -3,9 +3,9 @@
  * sparse one is packed, and the free slots of the others are listed again.
  */
 import { agreedLimits } from '../../../agreed-limits.js';
-import { Int, Num } from '../header.js';
-import type { KeyspaceState } from '../keyspace-state.js';
-import { RECORD_BYTES } from '../record-pages.js';
+import { Int, Num } from '../memory/header.js';
+import { RECORD_BYTES } from '../records/record-pages.js';
+import type { KeyspaceState } from '../state/keyspace-state.js';
 import { type Budget, Steps } from './steps.js';
 
 /** A pass begins when records without a key have grown by this share of the keys. */

@@ -1,7 +1,7 @@
 /** Chooses the pages of the slab whose blocks are to move to other pages. */
-import { SIZE_CLASSES } from '../header.js';
-import { classBytes } from '../size-classes.js';
-import { type BlockStore, PageMeta } from '../slab.js';
+import { SIZE_CLASSES } from '../memory/header.js';
+import { classBytes } from '../memory/size-classes.js';
+import { type BlockStore, PageMeta } from '../memory/slab.js';
 
 export interface SparsePages {
   readonly pages: number[];

@@ -4,8 +4,9 @@
  * wall clock is stored as that time and not as the log's (deadline.ts). So a correction of the wall
  * clock applies to all members at once, however many there are.
  */
-import { byWall, isByWall } from '../deadline.js';
-import { type Header, Num } from '../header.js';
+
+import { type Header, Num } from '../memory/header.js';
+import { byWall, isByWall } from '../records/deadline.js';
 
 export const DEADLINE_BYTES = 6;
 /** The latest deadline of a member, the same as in Redis. */

@@ -11,7 +11,7 @@
  * they come after all members, and have other uses (hash-items.ts).
  */
 import { copyBytes } from '../../bytes/byte-ranges.js';
-import { hashBytes } from '../key-hash.js';
+import { hashBytes } from '../records/key-hash.js';
 import { Collection } from './collection.js';
 import { lengthBytes, readLength, writeLength } from './lengths.js';
 import { compare, type Nodes, WIDE } from './nodes.js';

@@ -19,8 +19,8 @@
  */
 
 import { agreedLimits } from '../../../agreed-limits.js';
-import { latin1Bytes } from '../../batch-format.js';
 import { viewOf } from '../../bytes/byte-ranges.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import type { DropNodes, ItemTree } from './item-tree.js';
 import { lengthBytes, readLength, writeLength } from './lengths.js';
 import {

@@ -4,7 +4,7 @@
  */
 import type * as lines from '../../../../src/features/links/lines.js';
 import type { Caller, Standing } from '../../../../src/features/links/lines.js';
-import type { Home } from '../../../../src/statemachine/links/homes.js';
+import type { Home } from '../../../../src/statemachine/parts/links/homes.js';
 
 export type Rules = typeof lines;
 export const names = ['a', 'b', 'c'] as const;

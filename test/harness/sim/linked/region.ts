@@ -3,11 +3,8 @@ import * as features from '../../../../src/features/features.js';
 import { isPending } from '../../../../src/features/links/lines.js';
 import { digestOf, type PrefixDigest } from '../../../../src/features/links/prefix-digest.js';
 import { standingsIn } from '../../../../src/features/links/standings.js';
-import {
-  decodePrefix,
-  type Home,
-  versionSetting,
-} from '../../../../src/statemachine/links/homes.js';
+import { decodePrefix } from '../../../../src/statemachine/bytes/prefixes.js';
+import { type Home, versionSetting } from '../../../../src/statemachine/parts/links/homes.js';
 import type { StateMachine } from '../../../../src/statemachine/state-machine.js';
 import { Nemesis } from '../faults.js';
 import { Invariants } from '../invariants.js';

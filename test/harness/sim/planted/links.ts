@@ -1,5 +1,5 @@
 /** Bugs of links between clusters, which runs of linked clusters find. */
-import { Homes } from '../../../../src/statemachine/links/homes.js';
+import { Homes } from '../../../../src/statemachine/parts/links/homes.js';
 import { type Inside, type Plant, replace } from './plant.js';
 
 const copyAcceptsWrites = replace(

@@ -6,8 +6,8 @@ import { WaitingClients } from '../../../../src/features/waiting/waiting-clients
 import { commandOfAll } from '../../../../src/resp/words.js';
 import { Wait } from '../../../../src/server/clients/blocked.js';
 import { Settings } from '../../../../src/settings/settings.js';
-import { HandedOut } from '../../../../src/statemachine/handed-out/handed-out.js';
-import { Sessions } from '../../../../src/statemachine/once/sessions.js';
+import { HandedOut } from '../../../../src/statemachine/parts/handed-out/handed-out.js';
+import { Sessions } from '../../../../src/statemachine/parts/once/sessions.js';
 import { type Inside, type Plant, replace, together } from './plant.js';
 
 export const queueBugs = {

@@ -1,15 +1,15 @@
 /** Bugs in the replicated state, which make it depend on more than the log. */
 import { Applier } from '../../../../src/node/operations/applier.js';
-import { TouchCollector } from '../../../../src/statemachine/eviction/touches.js';
+import { TouchCollector } from '../../../../src/statemachine/entries/touches.js';
 import { Compaction } from '../../../../src/statemachine/keyspace/compaction/compaction.js';
-import { Num } from '../../../../src/statemachine/keyspace/header.js';
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
-import { OpenViews } from '../../../../src/statemachine/keyspace/paged-region.js';
-import { BlockStore } from '../../../../src/statemachine/keyspace/slab.js';
-import { LocalReadContext } from '../../../../src/statemachine/machine-context.js';
-import { Sessions } from '../../../../src/statemachine/once/sessions.js';
-import { SessionsRestorer } from '../../../../src/statemachine/once/stored-sessions.js';
-import { KeyspaceRestorer } from '../../../../src/statemachine/snapshots/keyspace-restorer.js';
+import { KeyspaceRestorer } from '../../../../src/statemachine/keyspace/keyspace-restorer.js';
+import { Num } from '../../../../src/statemachine/keyspace/memory/header.js';
+import { OpenViews } from '../../../../src/statemachine/keyspace/memory/paged-region.js';
+import { BlockStore } from '../../../../src/statemachine/keyspace/memory/slab.js';
+import { LocalReadContext } from '../../../../src/statemachine/machine/machine-context.js';
+import { Sessions } from '../../../../src/statemachine/parts/once/sessions.js';
+import { SessionsRestorer } from '../../../../src/statemachine/parts/once/stored-sessions.js';
 import { StateMachine, StateMachineRestorer } from '../../../../src/statemachine/state-machine.js';
 import { MemorySnapshotStore } from '../../in-memory/memory-snapshot-store.js';
 import { type Inside, type Plant, replace, together } from './plant.js';

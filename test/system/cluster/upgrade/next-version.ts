@@ -4,9 +4,9 @@
  */
 import { ownBundle } from '../../../../cmd/bundle.js';
 import { type Level, levels, newestLevel } from '../../../../src/levels.js';
-import type { KeyspaceSpec } from '../../../../src/statemachine/command-spec.js';
-import { noCheck, writeSpec } from '../../../../src/statemachine/commands/spec-helpers.js';
 import { stringCommands } from '../../../../src/statemachine/commands/strings/strings.js';
+import type { KeyspaceSpec } from '../../../../src/statemachine/specs/command-spec.js';
+import { noCheck, writeSpec } from '../../../../src/statemachine/specs/spec-helpers.js';
 
 ownBundle.isWanted = false;
 const level = newestLevel() + 1;

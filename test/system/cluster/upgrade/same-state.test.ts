@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
 import { nullSink } from '../../../../src/resp/reply-sink.js';
-import { encodeLevel } from '../../../../src/statemachine/batch-format.js';
+import { encodeLevel } from '../../../../src/statemachine/entries/batch-format.js';
 import type { StateMachine } from '../../../../src/statemachine/state-machine.js';
 import { newerCommands } from '../../../harness/conformance/newer-command-generator.js';
 import { howMany } from '../../../harness/full.js';

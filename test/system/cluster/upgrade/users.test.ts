@@ -8,8 +8,8 @@ import type * as UserSettingsFile from '../../../../src/server/acl/user-settings
 import { storedRules, storedUser } from '../../../../src/server/acl/user-settings.js';
 import type * as LocalSpecFile from '../../../../src/server/local-spec.js';
 import { local } from '../../../../src/server/local-spec.js';
-import type * as KeyspaceCommandsFile from '../../../../src/statemachine/keyspace-commands.js';
-import { keyspaceSpecs } from '../../../../src/statemachine/keyspace-commands.js';
+import type * as KeyspaceCommandsFile from '../../../../src/statemachine/api/commands.js';
+import { keyspaceSpecs } from '../../../../src/statemachine/commands/client-commands.js';
 import { releaseFolder } from './releases.js';
 
 /** Returns how the release in this folder reads and stores a user. */

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RedisProcess } from '../../../harness/conformance/redis-process.js';
 import { type Command, type Reply, RespPipe } from '../../../harness/conformance/resp-pipe.js';
 import { type RealNode, startRealNode } from '../../../harness/scenario/real-node.js';
-import { random } from '../../../statemachine/keyspace-helpers.js';
+import { random } from '../../../statemachine/keyspace/keyspace-helpers.js';
 
 function text(reply: Reply): string {
   if (reply.elements !== null) return reply.elements.map(text).join(' ');

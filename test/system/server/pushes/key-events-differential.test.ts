@@ -10,7 +10,7 @@ import { type Command, RespPipe, readReply } from '../../../harness/conformance/
 import { howMany } from '../../../harness/full.js';
 import { TestCluster } from '../../../harness/processes/clusters.js';
 import { Client } from '../../../harness/scenario/client.js';
-import { random } from '../../../statemachine/keyspace-helpers.js';
+import { random } from '../../../statemachine/keyspace/keyspace-helpers.js';
 
 const commandsWanted = Number(process.env.DIFFERENTIAL_COMMANDS ?? howMany(3000, 10_000));
 const firstSeed = Number(process.env.DIFFERENTIAL_SEED ?? 1);

@@ -1,0 +1,9 @@
+/**
+ * For code that decides before a write is logged whether it fits, and with which error it is
+ * refused.
+ */
+export { capacityText } from '../bytes/capacity-error.js';
+export { capacityLevel } from '../keyspace/state/capacity.js';
+export { CHARGE_OVERHEAD_BYTES } from '../keyspace/state/keyspace-state.js';
+export { fullMemory, mayGrow } from '../machine/growth.js';
+export { fullText, largerThanMemory, resultFits } from '../specs/apply-write.js';

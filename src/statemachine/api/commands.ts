@@ -1,0 +1,22 @@
+/** For code that finds the commands of the log, or builds transactions of them. */
+export {
+  keyspaceSpecs,
+  keyspaceSubcommands,
+  scriptAsUser,
+  specByName,
+} from '../commands/client-commands.js';
+export { checkDatabase, outOfRange } from '../commands/database-argument.js';
+export { raiseLevelSpec } from '../commands/raise-level.js';
+export {
+  execOpcode,
+  forEachQueued,
+  TransactionBuilder,
+  watchVersion,
+} from '../commands/transaction.js';
+export {
+  execReadSpec,
+  execSpec,
+  findSpec,
+  isExec,
+  specByOpcode,
+} from '../machine/logged-commands.js';

@@ -1,0 +1,21 @@
+/** For code that builds or reads the entries of the log. */
+export {
+  type BatchMark,
+  BatchWriter,
+  batchRoomBytes,
+  databaseOf,
+  decodeSettings,
+  encodeLevel,
+  encodePulse,
+  encodeSettings,
+  encodeTouchEntry,
+  encodeWallClock,
+  isSettings,
+  opcodeOf,
+  PayloadKind,
+  PayloadReader,
+  payloadHeaderBytes,
+  restampBatch,
+  stampPlace,
+} from '../entries/batch-format.js';
+export { decodeTouches, encodeTouches, TouchCollector } from '../entries/touches.js';

@@ -1,0 +1,16 @@
+/** For code that reads keys or listens to their changes. */
+export type { NextKey } from '../keyspace/eviction/eviction-preview.js';
+export { Keyspace } from '../keyspace/keyspace.js';
+export type { StreamedView } from '../keyspace/keyspace-view.js';
+export { DATABASES_MAX } from '../keyspace/records/databases.js';
+export { isImposed, wallDeadlineLevel } from '../keyspace/records/deadline.js';
+export type {
+  CommandName,
+  DatabaseEvent,
+  EventClass,
+  KeyListener,
+  MemberListener,
+  Removal,
+} from '../keyspace/records/key-listener.js';
+export { AHEAD_MAX } from '../keyspace/records/key-prefetcher.js';
+export { ABSENT, KEY_BYTES_MAX, Kept } from '../keyspace/records/record-table.js';

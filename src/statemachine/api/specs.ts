@@ -1,0 +1,29 @@
+/** For code that describes a command, or asks for its keys and its level. */
+export {
+  type AclCategory,
+  attemptLevel,
+  fullName,
+  isAlwaysQuick,
+  type KeySpec,
+  type KeyspaceSpec,
+  type KeyUse,
+  mayTakeLong,
+  neededLevel,
+  type ReadContext,
+  type SpecBase,
+  type WaitingRead,
+  type WriteSpec,
+} from '../specs/command-spec.js';
+export {
+  hasWrongKeyCount,
+  keyCount,
+  keyPositions,
+  keyTexts,
+  storedUse,
+  useOfKey,
+  usesOf,
+  withKeysOfLevel,
+} from '../specs/key-arguments.js';
+export { lackingTypes, whyLacking } from '../specs/lacking-types.js';
+export { redis8Level } from '../specs/newer-options.js';
+export { allKeys, noKeys, oneKey, withKeyUses } from '../specs/spec-helpers.js';

@@ -1,0 +1,14 @@
+/** For code that serves clients which wait for elements. */
+export {
+  attemptName,
+  handOutSpec,
+  isError,
+  nilAnswer,
+  noAttempt,
+  settleSpec,
+  Wait,
+} from '../parts/handed-out/hand-out-commands.js';
+export type { HandOutListener } from '../parts/handed-out/hand-out-listener.js';
+export { type Handed, nodeOfProcess, processName } from '../parts/handed-out/handed-out.js';
+export { keepSpec } from '../parts/waited-names/waited-names-part.js';
+export { blockingLevel, timeoutIn, waitedPositions, wholeCommandLevel } from '../specs/blocking.js';

@@ -1,0 +1,29 @@
+/** The error for a command that needs more of a fixed capacity than is left. */
+import type { ReplySink } from '../../resp/reply-sink.js';
+
+/**
+ * Interrupts a command. Its message is the reply. The changes of a write are then undone
+ * (within-capacity.ts).
+ */
+export class CapacityError extends Error {}
+
+/** Returns the reply for a command that a capacity refuses. */
+export function capacityText(cause: string): string {
+  return `OOM command not allowed at the capacity of a node: ${cause}`;
+}
+
+export const noFreePage = capacityText('no page of memory is free; delete keys');
+
+/** Does one step of collecting the result of a read. If it becomes too large, replies with that. */
+export function collectStep(
+  steps: Iterator<void, void>,
+  reply: Pick<ReplySink, 'error'>,
+): 'more' | 'done' | 'refused' {
+  try {
+    return steps.next().done ? 'done' : 'more';
+  } catch (error) {
+    if (!(error instanceof CapacityError)) throw error;
+    reply.error(error.message);
+    return 'refused';
+  }
+}

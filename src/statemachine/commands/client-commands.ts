@@ -1,0 +1,66 @@
+/** Lists the commands on keys that clients and scripts can send, and finds them by name. */
+
+import { assert } from '../../errors.js';
+import { firstLevel } from '../../levels.js';
+import { fullName, type KeyspaceSpec, type SpecBase } from '../specs/command-spec.js';
+import type { ValueType } from '../values/value-type.js';
+import { databaseCommands } from './databases.js';
+import { dumpCommands } from './dump.js';
+import { expiryCommands } from './expiry.js';
+import { geoCommands } from './geo/geo-commands.js';
+import { hyperLogLogCommands } from './hyperloglogs/hyperloglog-commands.js';
+import { keyCommands } from './keys.js';
+import { objectCommands } from './object.js';
+import { scanCommands } from './scan.js';
+import { scriptCommands, scriptSubcommands, scriptsAsUser } from './scripting.js';
+import { sortCommands } from './sort.js';
+import { valueTypes } from './value-types.js';
+
+/** The commands that give another meaning to the values of a type, by the name of the type. */
+const builtOn: Readonly<Record<string, readonly KeyspaceSpec[]>> = {
+  string: hyperLogLogCommands,
+  zset: geoCommands,
+};
+
+/** Members that do not know a type would stop at its commands, so these need its level. */
+function commandsOf({ name, level, commands: own }: ValueType): readonly KeyspaceSpec[] {
+  const commands = [...own, ...(builtOn[name] ?? [])];
+  const known = commands.every((spec) => (spec.level ?? firstLevel) >= level);
+  assert(known, `a command of the type ${name} needs no level, or a lower one than its type`);
+  return commands;
+}
+
+const typeCommands = valueTypes.flatMap(commandsOf);
+
+/** The commands that clients can send. */
+export const keyspaceSpecs: readonly KeyspaceSpec[] = [
+  ...typeCommands.filter(({ container }) => container === undefined),
+  ...keyCommands,
+  ...databaseCommands,
+  ...dumpCommands,
+  ...expiryCommands,
+  ...scanCommands,
+  ...sortCommands,
+  ...scriptCommands,
+];
+
+/** Subcommands. The server knows the commands to which they belong. */
+export const keyspaceSubcommands: readonly KeyspaceSpec[] = [
+  ...objectCommands,
+  ...scriptSubcommands,
+  ...typeCommands.filter(({ container }) => container !== undefined),
+];
+
+/** Returns null if the command runs no script. */
+export function scriptAsUser({ container, name }: SpecBase): KeyspaceSpec | null {
+  return container === undefined ? (scriptsAsUser.get(name) ?? null) : null;
+}
+
+const byName: ReadonlyMap<string, KeyspaceSpec> = new Map(
+  [...keyspaceSpecs, ...keyspaceSubcommands].map((spec) => [fullName(spec), spec]),
+);
+
+/** Finds a command by its name in lower case, such as "get" or "object|encoding". */
+export function specByName(name: string): KeyspaceSpec | null {
+  return byName.get(name) ?? null;
+}

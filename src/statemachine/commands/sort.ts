@@ -1,0 +1,194 @@
+/** SORT and SORT_RO, for lists, sets and other values with members. */
+import { agreedLimits } from '../../agreed-limits.js';
+import type { Args } from '../../resp/args.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
+import { ListItems } from '../keyspace/trees/list-items.js';
+import type {
+  ApplyContext,
+  KeyspaceSpec,
+  ReadContext,
+  ReadSpec,
+  WriteSpec,
+} from '../specs/command-spec.js';
+import { wrongType } from '../specs/key-access.js';
+import { levelOfRead, redis8Level } from '../specs/newer-options.js';
+import { oneKey, readSpec, writeSpec } from '../specs/spec-helpers.js';
+import { sendStreamed } from '../values/streamed-replies.js';
+import { handleOf, storeTree } from '../values/tree-access.js';
+import type { Members } from '../values/value-type.js';
+import { chooseEncoding, growing, listLevel } from './lists/list-values.js';
+import { patternAt, type SortOptions, sortOptions, storedAt } from './sorting/sort-options.js';
+import { limited, Sorting, SortReply } from './sorting/sort-reply.js';
+import { tooLarge } from './sorting/sorted-elements.js';
+import { typeOfValue } from './value-types.js';
+
+function membersAt(keyspace: StreamedView, slot: number): Members | undefined {
+  const type = typeOfValue(keyspace, slot);
+  return type.isUnsortable ? undefined : type.openMembers?.(keyspace, slot);
+}
+
+/**
+ * Opens the value in argument 1. Returns null if there is no such key, or undefined if it cannot be
+ * sorted, after an error reply.
+ */
+function openMembers(
+  context: ReadContext,
+  args: Args,
+  reply: ReplySink,
+  options: SortOptions,
+): Members | null | undefined {
+  const slot = context.find(args, 1);
+  if (slot === ABSENT) return null;
+  const members = membersAt(context.keyspace, slot);
+  if (members === undefined) {
+    reply.error(wrongType);
+    return undefined;
+  }
+  const { count, tree } = members.collection;
+  const copied = options.isSorted ? count : limited(options, count).count;
+  if ((tree.charge / count) * copied <= agreedLimits.sortedBytesMax) return members;
+  reply.error(tooLarge);
+  return undefined;
+}
+
+const noBytes = new Uint8Array(0);
+
+/**
+ * Maximum number of keys that patterns may name in a read. They must be read at once, so more of
+ * them could cost a leader its place. In the log, the other nodes know why it is silent.
+ */
+const lookUpsMax = 20_000;
+
+/** Returns the number of keys that the patterns name for a value with this number of members. */
+function lookUps(options: SortOptions, count: number): number {
+  const weighed = options.isSorted && options.by > 0 ? count : 0;
+  return weighed + options.gets.length * limited(options, count).count;
+}
+
+/** As in Redis, scripts and STORE get the members of a set in an order without chance. */
+function withFixedOrder(options: SortOptions, members: Members): SortOptions {
+  const isArbitrary = !options.isSorted && !members.isOrdered;
+  return isArbitrary ? { ...options, by: 0, isSorted: true, isAlpha: true } : options;
+}
+
+function sort(context: ReadContext, args: Args, reply: ReplySink, options: SortOptions): void {
+  const members = openMembers(context, args, reply, options);
+  if (members === undefined) return;
+  if (members === null) return reply.array(0);
+  const wanted = options.patternAt === 0 ? 0 : lookUps(options, members.collection.count);
+  if (wanted > lookUpsMax && !context.isApplied) {
+    return reply.error(
+      `ERR the patterns of BY and GET name ${wanted} keys, and SORT_RO reads at most ` +
+        `${lookUpsMax}: use SORT, or fewer elements with LIMIT`,
+    );
+  }
+  const isLong = members.collection.tree.charge > agreedLimits.streamedPieceBytes;
+  const isFixed = context.scripts.isRunning && levelOfRead(context) >= redis8Level;
+  const used = isFixed ? withFixedOrder(options, members) : options;
+  sendStreamed(new SortReply(new Sorting(context, args, used, members)), isLong, reply);
+}
+
+/** SORT ... STORE writes the result to a list. */
+function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void {
+  const options = sortOptions(args, true) as SortOptions;
+  if (options.storeAt === 0) return sort(context, args, reply, options);
+  const members = openMembers(context, args, reply, options);
+  if (members === undefined) return;
+  const result = context.keyspace.collection(ListItems);
+  if (members === null) result.create();
+  else {
+    const sorting = new Sorting(context, args, withFixedOrder(options, members), members);
+    const error = sorting.finish();
+    if (error !== null) return reply.error(error);
+    // The members have been read, so their object can be used for the result.
+    result.create();
+    for (let nth = 0; nth < sorting.length; nth++) {
+      sorting.visit(nth, (found) => {
+        // The bytes may belong to the memory to which the list is written.
+        const bytes = found?.bytes.slice(found.start, found.end) ?? noBytes;
+        result.insert(nth, bytes, 0, bytes.length);
+      });
+      if (result.tree.charge <= agreedLimits.sortedBytesMax) continue;
+      context.keyspace.dropTree(handleOf(result));
+      return reply.error(tooLarge);
+    }
+    chooseEncoding(result);
+  }
+  storeTree(context, args, reply, options.storeAt, result, growing, 'sortstore');
+}
+
+const syntax =
+  'key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]';
+/** In Redis, both commands are in the group of commands for keys of any type. */
+const group = 'generic' as const;
+const shared = {
+  group: 'list',
+  level: listLevel,
+  acl: ['set', 'sortedset', 'dangerous'],
+  complexity: 'O(N+M*log(M))',
+} as const;
+
+const sortRo: ReadSpec = {
+  ...readSpec(
+    331,
+    'sort_ro',
+    -2,
+    {
+      ...shared,
+      flags: ['movablekeys'],
+      keys: { ...oneKey, patternAt },
+      since: '7.0.0',
+      summary: 'Returns the sorted elements of a list, set or sorted set.',
+      syntax,
+    },
+    (context, args, reply) => {
+      const options = sortOptions(args, false);
+      if (typeof options === 'string') reply.error(options);
+      else sort(context, args, reply, options);
+    },
+  ),
+  group,
+};
+
+const sortWrite: WriteSpec = {
+  ...writeSpec(
+    330,
+    'sort',
+    -2,
+    {
+      ...shared,
+      flags: ['denyoom', 'movablekeys'],
+      keys: { ...oneKey, uses: ['RO access'], patternAt, storedAt },
+      summary: 'Sorts the elements of a list, set or sorted set, and returns or stores them.',
+      syntax: `${syntax} [STORE destination]`,
+    },
+    (args) => {
+      const options = sortOptions(args, true);
+      return typeof options === 'string' ? options : null;
+    },
+    sortAndStore,
+  ),
+  group,
+};
+
+const { check: _check, apply: _apply, ...sortBase } = sortWrite;
+/** SORT without STORE. It has the rules of SORT, and other nodes execute it as SORT_RO. */
+const sortWithoutStore: ReadSpec = {
+  ...sortBase,
+  kind: 'read',
+  opcode: sortRo.opcode,
+  read: sortRo.read,
+};
+
+const readFor: WriteSpec['readFor'] = (args, keyspace, database) => {
+  const options = sortOptions(args, true) as SortOptions;
+  if (options.storeAt > 0) return null;
+  const slot = keyspace.find(args.bytes, args.start(1), args.end(1), database);
+  if (options.patternAt === 0 || slot === ABSENT) return sortWithoutStore;
+  const members = membersAt(keyspace, slot);
+  const count = members?.collection.count ?? 0;
+  return lookUps(options, count) > lookUpsMax ? null : sortWithoutStore;
+};
+
+export const sortCommands: readonly KeyspaceSpec[] = [{ ...sortWrite, readFor }, sortRo];

@@ -1,0 +1,118 @@
+/**
+ * Sorts members by their scores, in steps. The bits of the scores are sorted 16 at a time, which
+ * takes a fraction of the time of comparisons where there are many members. Only members with equal
+ * scores are compared.
+ */
+import { type Compare, sortInSteps } from '../../values/stepwise-sort.js';
+
+/** With fewer members, comparisons take less time. */
+const manyMembers = 10_000;
+/** Number of members that are moved in one step. */
+const stepMembers = 16_384;
+const digits = 2 ** 16;
+/** Members with equal scores, up to this number, are sorted by insertion. */
+const fewEqual = 8;
+
+/**
+ * Returns the numbers below `count` in the order of their scores. There must be no -0. `compare`
+ * orders those with equal scores and never returns 0.
+ */
+export function* sortByScore(
+  scores: Float64Array,
+  count: number,
+  compare: Compare,
+): Generator<void, Uint32Array> {
+  if (count < manyMembers) {
+    return yield* sortInSteps(count, (one, other) => {
+      const [first, second] = [scores[one]!, scores[other]!];
+      return first < second ? -1 : first > second ? 1 : compare(one, other);
+    });
+  }
+  const order = yield* sortBits(scores, count);
+  let left = stepMembers;
+  for (let from = 0, end = 0; from < count; from = end) {
+    const score = scores[order[from]!];
+    do end++;
+    while (end < count && scores[order[end]!] === score);
+    if (end - from > stepMembers) yield* sortMany(order.subarray(from, end), compare);
+    else if (end - from > fewEqual) order.subarray(from, end).sort(compare);
+    else insertionSort(order, from, end, compare);
+    left -= end - from;
+    if (left > 0) continue;
+    left = stepMembers;
+    yield;
+  }
+  return order;
+}
+
+function* sortMany(order: Uint32Array, compare: Compare): Generator<void, void> {
+  const numbers = order.slice();
+  const sorted = yield* sortInSteps(numbers.length, (one, other) =>
+    compare(numbers[one]!, numbers[other]!),
+  );
+  for (let at = 0; at < sorted.length; at++) order[at] = numbers[sorted[at]!]!;
+}
+
+function insertionSort(order: Uint32Array, from: number, end: number, compare: Compare): void {
+  for (let next = from + 1; next < end; next++) {
+    const number = order[next]!;
+    let at = next;
+    for (; at > from && compare(order[at - 1]!, number) > 0; at--) order[at] = order[at - 1]!;
+    order[at] = number;
+  }
+}
+
+/** Sorts by the bits of the scores, from the lowest ones to the highest. */
+function* sortBits(scores: Float64Array, count: number): Generator<void, Uint32Array> {
+  const words = sortableWords(scores, count);
+  let order = Uint32Array.from({ length: count }, (_, index) => index);
+  let sorted = new Uint32Array(count);
+  for (let word = 0; word < 2; word++) {
+    for (const shift of [0, 16]) {
+      const places = firstPlaces(words, count, word, shift);
+      yield;
+      // Many scores are small integers, whose lowest bits are all equal.
+      if (places === null) continue;
+      for (let from = 0; from < count; from += stepMembers) {
+        const end = Math.min(count, from + stepMembers);
+        for (let at = from; at < end; at++) {
+          const number = order[at]!;
+          sorted[places[(words[2 * number + word]! >>> shift) & (digits - 1)]!++] = number;
+        }
+        yield;
+      }
+      [order, sorted] = [sorted, order];
+    }
+  }
+  return order;
+}
+
+/** Returns two words for each score, the lower one first. Together they sort like the scores. */
+function sortableWords(scores: Float64Array, count: number): Uint32Array {
+  const words = new Uint32Array(scores.slice(0, count).buffer);
+  for (let low = 0; low < words.length; low += 2) {
+    const isNegative = words[low + 1]! >= 0x80000000;
+    if (isNegative) words[low] = ~words[low]!;
+    words[low + 1]! ^= isNegative ? 0xffffffff : 0x80000000;
+  }
+  return words;
+}
+
+/** Returns the place of the first member with each digit, or null if all have the same one. */
+function firstPlaces(
+  words: Uint32Array,
+  count: number,
+  word: number,
+  shift: number,
+): Uint32Array | null {
+  const places = new Uint32Array(digits);
+  for (let at = word; at < words.length; at += 2) places[(words[at]! >>> shift) & (digits - 1)]!++;
+  let next = 0;
+  for (let digit = 0; digit < digits; digit++) {
+    const held = places[digit]!;
+    if (held === count) return null;
+    places[digit] = next;
+    next += held;
+  }
+  return places;
+}

@@ -1,0 +1,344 @@
+/**
+ * EXEC as one command: the watched keys with their versions, then the queued commands. Versions are
+ * compared when EXEC is applied, so a change of leader in between does no harm. A transaction with
+ * a write goes through the log. One with reads only is a single read at any node. Arguments:
+ * [empty, watches, command, command ...]. A command is a kind byte, then either code u16 (see
+ * commandCode), count u32 and length-prefixed arguments, or a finished reply.
+ */
+import { assert } from '../../errors.js';
+import { firstLevel } from '../../levels.js';
+import { limits } from '../../limits.js';
+import { Args } from '../../resp/args.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { copyBytes } from '../bytes/byte-ranges.js';
+import { textOfBytes } from '../bytes/latin1.js';
+import { commandCode, databaseOf, opcodeOf, varintBytesMax } from '../entries/batch-format.js';
+import { ABSENT } from '../keyspace/keyspace-view.js';
+import { databaseOfKey, keyLengthOf, keyWord } from '../keyspace/records/record-table.js';
+import { applyWrite } from '../specs/apply-write.js';
+import {
+  type ApplyContext,
+  type KeyspaceSpec,
+  mayTakeLong,
+  neededLevel,
+  type ReadContext,
+  type ReadSpec,
+  type WriteSpec,
+} from '../specs/command-spec.js';
+import { noCheck, writeSpec } from '../specs/spec-helpers.js';
+
+const kindCommand = 1;
+const kindReply = 2;
+const commandHeaderBytes = 7;
+
+export const execOpcode = 70;
+
+interface Watch {
+  readonly key: Uint8Array;
+  readonly version: number;
+  readonly database: number;
+}
+
+/** Returns a number that changes with every change of the key, or 0 if the key does not exist. */
+export function watchVersion(context: ReadContext, args: Args, index: number): number {
+  return versionAt(context, context.peek(args, index));
+}
+
+/**
+ * As in Redis, an expired key does not exist, even if the log's time has not reached its due time.
+ */
+function versionAt({ keyspace, clockMs }: ReadContext, slot: number): number {
+  if (slot === ABSENT) return 0;
+  const dueMs = keyspace.dueMs(slot);
+  return dueMs !== 0 && dueMs <= clockMs ? 0 : keyspace.version(slot);
+}
+
+/** One argument of EXEC: a command, or a finished reply. */
+type Part =
+  | { readonly length: number; readonly code: number; readonly args: Args }
+  | { readonly length: number; readonly code: null; readonly reply: Uint8Array };
+
+/** The bytes of a new copy have no other user, so there is nothing to release. */
+const ownerOfCopy = { letGo: () => {} };
+
+function writePart(bytes: Uint8Array, view: DataView, at: number, part: Part): void {
+  if (part.code !== null) return writeCommand(bytes, view, at, part.code, part.args);
+  bytes[at] = kindReply;
+  bytes.set(part.reply, at + 1);
+}
+
+function writeCommand(
+  bytes: Uint8Array,
+  view: DataView,
+  start: number,
+  code: number,
+  args: Args,
+): void {
+  bytes[start] = kindCommand;
+  view.setUint16(start + 1, code, true);
+  view.setUint32(start + 3, args.count - 1, true);
+  let at = start + commandHeaderBytes;
+  for (let index = 1; index < args.count; index++) {
+    view.setUint32(at, args.length(index), true);
+    copyBytes(bytes, at + 4, args.bytes, args.start(index), args.end(index));
+    at += 4 + args.length(index);
+  }
+}
+
+function watchName(key: Uint8Array, database: number): string {
+  return `${database} ${textOfBytes(key, 0, key.length)}`;
+}
+
+/** Collects the transaction of a client. */
+export class TransactionBuilder {
+  /** The watched keys by database and name. There can be very many. */
+  private readonly watches = new Map<string, Watch>();
+  private commands: Part[] = [];
+  byteLength = 0;
+
+  get watchCount(): number {
+    return this.watches.size;
+  }
+
+  /** The watched keys, each with its database. */
+  get watchedNames(): Iterable<string> {
+    return this.watches.keys();
+  }
+
+  get commandCount(): number {
+    return this.commands.length;
+  }
+
+  /** Watches a key. As in Redis, the first WATCH of a key counts. `key` is kept without a copy. */
+  watch(key: Uint8Array, version: number, database = 0): void {
+    const name = watchName(key, database);
+    if (this.watches.has(name)) return;
+    this.watches.set(name, { key, version, database });
+    this.byteLength += key.length;
+  }
+
+  /** Returns 0 if the key did not exist or is not watched. */
+  watchedVersion(key: Uint8Array, database: number): number {
+    return this.watches.get(watchName(key, database))?.version ?? 0;
+  }
+
+  /** Queues a command. Its arguments must not change until build(). */
+  queue(spec: KeyspaceSpec, args: Args, database = 0): void {
+    let length = commandHeaderBytes;
+    for (let index = 1; index < args.count; index++) length += 4 + args.length(index);
+    this.add({ length, code: commandCode(spec.opcode, database), args });
+  }
+
+  /** Queues the reply of a command that does not go through the log. */
+  queueLiteral(encodedReply: Uint8Array): void {
+    this.add({ length: 1 + encodedReply.length, code: null, reply: encodedReply });
+  }
+
+  /**
+   * Builds the arguments of EXEC. A long one can become a log entry without a copy (BatchWriter).
+   */
+  build(): Args {
+    const watches = this.watchBytes();
+    let total = watches.length;
+    for (const { length } of this.commands) total += length;
+    const isLong = total >= limits.takenBytesMin;
+    const gap = isLong ? varintBytesMax : 0;
+    let at = isLong ? limits.takenRoomBytes : 0;
+    const bytes = new Uint8Array(at + total + gap * (1 + this.commands.length));
+    const args = new Args(2 + this.commands.length);
+    args.reset(bytes);
+    args.push(at, at);
+    bytes.set(watches, at);
+    args.push(at, at + watches.length);
+    at += watches.length + gap;
+    const view = new DataView(bytes.buffer);
+    for (const part of this.commands) {
+      writePart(bytes, view, at, part);
+      args.push(at, at + part.length);
+      at += part.length + gap;
+    }
+    if (isLong) args.owner = ownerOfCopy;
+    return args;
+  }
+
+  clearCommands(): void {
+    this.commands = [];
+    this.byteLength = 0;
+    for (const { key } of this.watches.values()) this.byteLength += key.length;
+  }
+
+  clear(): void {
+    this.watches.clear();
+    this.clearCommands();
+  }
+
+  private add(part: Part): void {
+    this.commands.push(part);
+    this.byteLength += part.length;
+  }
+
+  private watchBytes(): Uint8Array {
+    let total = 0;
+    for (const { key } of this.watches.values()) total += 8 + key.length;
+    const bytes = new Uint8Array(total);
+    const view = new DataView(bytes.buffer);
+    let at = 0;
+    for (const { key, version, database } of this.watches.values()) {
+      view.setUint32(at, version >>> 0, true);
+      view.setUint32(at + 4, keyWord(key.length, database) >>> 0, true);
+      bytes.set(key, at + 8);
+      at += 8 + key.length;
+    }
+    return bytes;
+  }
+}
+
+/** Creates EXEC for the log. `commandOf` finds the queued commands by opcode. */
+export function makeExecSpec(commandOf: (opcode: number) => KeyspaceSpec): WriteSpec {
+  const described = {
+    group: 'transactions',
+    flags: [],
+    summary: 'Executes a transaction.',
+    levelOf: (args: Args) => {
+      let needed = firstLevel;
+      forEachQueued(args, (opcode, queued) => {
+        needed = Math.max(needed, neededLevel(commandOf(opcode), queued));
+      });
+      return needed;
+    },
+  } as const;
+  const apply: WriteSpec['apply'] = (context, args, reply) => {
+    if (!watchesHold(context, args)) return reply.nilArray();
+    const refusal = refusalOfParts(context, args, commandOf);
+    if (refusal !== null)
+      return reply.error(`EXECABORT Transaction discarded because of: ${refusal}`);
+    const queued = new Args();
+    reply.array(args.count - 2);
+    for (let index = 2; index < args.count; index++) {
+      applyQueued(context, args, index, queued, reply, commandOf);
+    }
+  };
+  const isQuick: WriteSpec['isQuick'] = (args, scripts) => {
+    let areQuick = true;
+    forEachQueued(args, (opcode, queued) => {
+      areQuick &&= !mayTakeLong(commandOf(opcode), queued, scripts);
+    });
+    return areQuick;
+  };
+  return { ...writeSpec(execOpcode, 'exec', -2, described, noCheck, apply), isQuick };
+}
+
+/**
+ * Creates EXEC for reads only. When forwarded to another node, it has the same opcode as the logged
+ * EXEC.
+ */
+export function makeExecReadSpec(
+  { opcode, isQuick: _isQuick, ...described }: WriteSpec,
+  commandOf: (opcode: number) => KeyspaceSpec,
+): ReadSpec {
+  const { check: _check, apply: _apply, ...base } = described;
+  return {
+    ...base,
+    kind: 'read',
+    flags: ['readonly'],
+    opcode,
+    read(context, args, reply) {
+      if (!watchesHold(context, args)) return reply.nilArray();
+      const queued = new Args();
+      reply.array(args.count - 2);
+      for (let index = 2; index < args.count; index++) {
+        if (giveLiteral(args, index, reply)) continue;
+        const code = readQueued(args, index, queued);
+        const spec = commandOf(opcodeOf(code));
+        assert(spec.kind === 'read', `${spec.name} is no read`);
+        context.database = databaseOf(code);
+        spec.read(context, queued, reply);
+      }
+    },
+  };
+}
+
+/** A transaction with a write that a part of the state refuses is refused as a whole. */
+function refusalOfParts(
+  { parts, level }: ApplyContext,
+  args: Args,
+  commandOf: (opcode: number) => KeyspaceSpec,
+): string | null {
+  if (!parts.mayRefuse) return null;
+  let refusal: string | null = null;
+  forEachQueued(args, (opcode, queued) => {
+    const spec = commandOf(opcode);
+    if (spec.kind === 'write') refusal ??= parts.refusal(spec, queued, level);
+  });
+  return refusal;
+}
+
+function watchesHold(context: ReadContext, args: Args): boolean {
+  const { bytes } = args;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  for (let at = args.start(1); at < args.end(1); ) {
+    const version = view.getUint32(at, true);
+    const keyStart = at + 8;
+    const word = view.getUint32(at + 4, true);
+    const keyEnd = keyStart + keyLengthOf(word);
+    const slot = context.keyspace.find(bytes, keyStart, keyEnd, databaseOfKey(word));
+    if (versionAt(context, slot) !== version) return false;
+    at = keyEnd;
+  }
+  return true;
+}
+
+function applyQueued(
+  context: ApplyContext,
+  args: Args,
+  index: number,
+  queued: Args,
+  reply: ReplySink,
+  commandOf: (opcode: number) => KeyspaceSpec,
+): void {
+  if (giveLiteral(args, index, reply)) return;
+  const code = readQueued(args, index, queued);
+  const spec = commandOf(opcodeOf(code));
+  context.database = databaseOf(code);
+  if (spec.kind === 'read') spec.read(context, queued, reply);
+  else applyWrite(context, spec, queued, reply);
+}
+
+/** Writes the reply in argument `index` and returns true, if the argument is a finished reply. */
+function giveLiteral(args: Args, index: number, reply: ReplySink): boolean {
+  const { bytes } = args;
+  const start = args.start(index);
+  if (bytes[start] !== kindReply) return false;
+  reply.raw(bytes.subarray(start + 1, args.end(index)));
+  return true;
+}
+
+/** Points `queued` at the arguments of the command in argument `index`; returns its code. */
+function readQueued(args: Args, index: number, queued: Args): number {
+  const { bytes } = args;
+  const start = args.start(index);
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  const count = view.getUint32(start + 3, true);
+  queued.reset(bytes);
+  queued.push(0, 0);
+  let at = start + commandHeaderBytes;
+  for (let each = 0; each < count; each++) {
+    const end = at + 4 + view.getUint32(at, true);
+    queued.push(at + 4, end);
+    at = end;
+  }
+  return view.getUint16(start + 1, true);
+}
+
+/** Calls `run` for each queued command of an EXEC, in order, with its opcode and arguments. */
+export function forEachQueued(
+  args: Args,
+  run: (opcode: number, queued: Args, database: number) => void,
+): void {
+  const queued = new Args();
+  for (let index = 2; index < args.count; index++) {
+    if (args.bytes[args.start(index)] === kindReply) continue;
+    const code = readQueued(args, index, queued);
+    run(opcodeOf(code), queued, databaseOf(code));
+  }
+}

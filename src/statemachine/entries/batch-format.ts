@@ -1,0 +1,550 @@
+/**
+ * The payload of a 'command' entry, which a leader writes and every replica applies. Header:
+ * version u8, kind u8, stampMs f64, seed u32, count u32. In a batch the commands follow: code (see
+ * commandCode), number of arguments, then length and bytes of each argument, with all numbers as
+ * varints. If the code says so, the first two arguments are an attempt (resp/args.ts).
+ *
+ * After the last command there may be marks (BatchMark), which do not change the state. Releases
+ * that do not know them never read beyond the last command.
+ */
+
+import { assert, TgError } from '../../errors.js';
+import { limits } from '../../limits.js';
+import { Args } from '../../resp/args.js';
+import { latin1Bytes, latin1Text } from '../bytes/latin1.js';
+
+export const batchVersion = 1;
+export const payloadHeaderBytes = 18;
+/** Offset of the time stamp in the payload. */
+export const stampPlace = 2;
+/** Offset of the number of commands. */
+const countPlace = 14;
+
+/** A node stops at an entry of a kind that it does not know (levels.ts). */
+export const PayloadKind = {
+  batch: 1,
+  pulse: 2,
+  touches: 3,
+  settings: 4,
+  level: 5,
+  wallClock: 6,
+} as const;
+
+/** Set in the code of a command whose arguments begin with an attempt. Opcodes are smaller. */
+const attemptBit = 512;
+/** In a batch the code of a command holds the number of its database in the bits from here on. */
+const databaseShift = 10;
+
+export function commandCode(opcode: number, database: number, isAttempt = false): number {
+  const code = opcode | (database << databaseShift);
+  return isAttempt ? code | attemptBit : code;
+}
+
+export function opcodeOf(code: number): number {
+  return code & (attemptBit - 1);
+}
+
+export function isAttempt(code: number): boolean {
+  return (code & attemptBit) !== 0;
+}
+
+export function databaseOf(code: number): number {
+  return code >>> databaseShift;
+}
+
+/** Returns true if a payload changes shared settings; the level is one of them. */
+export function isSettings(payload: Uint8Array): boolean {
+  return payload[1] === PayloadKind.settings || payload[1] === PayloadKind.level;
+}
+
+/** The shared setting in which the state stores the level. */
+export const levelSetting = 'level';
+
+/**
+ * Tells the node that sent commands to the leader that they are in this entry. So it can answer its
+ * clients when it applies the entry.
+ */
+export interface BatchMark {
+  /** A random number of the process that sent the commands. */
+  readonly sender: number;
+  /** The number of its message. */
+  readonly message: number;
+  /** Number of commands of the entry before the first one of the message. */
+  readonly first: number;
+}
+
+/** The sender and the message as f64, and `first` as u32. */
+const markBytes = 20;
+
+const initialBytes = 64 * 1024;
+/** Arguments up to this length are copied byte by byte, which costs less than creating a view. */
+const loopBytesMax = 48;
+/** Free bytes before a payload, for the header of its log record. */
+export const batchRoomBytes = 32;
+/** Maximum length of an encoded number. */
+export const varintBytesMax = 5;
+const varintFactorMax = 2 ** (7 * varintBytesMax);
+/** A larger buffer, left by one huge batch, is replaced before the next batch. */
+const keptBytesMax = 4 * 1024 * 1024;
+
+/** Encodes the commands of one event loop iteration as a batch. */
+export class BatchWriter {
+  private buffer: Uint8Array = new Uint8Array(initialBytes);
+  /** Offset in the buffer at which the payload begins. */
+  private from = batchRoomBytes;
+  private used = batchRoomBytes + payloadHeaderBytes;
+  /** True if the buffer belongs to a long command. No other command can be added to this batch. */
+  isTaken = false;
+  commandCount = 0;
+  private marks: BatchMark[] = [];
+
+  get byteLength(): number {
+    return this.used - this.from;
+  }
+
+  /** True if there is nothing to log. A mark may have no commands. */
+  get isEmpty(): boolean {
+    return this.commandCount === 0 && this.marks.length === 0;
+  }
+
+  /** Releases the buffer if it has grown and holds no batch. */
+  shrink(): void {
+    if (!this.isEmpty || this.buffer.length === initialBytes) return;
+    this.buffer = new Uint8Array(initialBytes);
+  }
+
+  begin(): void {
+    if (this.isTaken || this.buffer.length > keptBytesMax) {
+      this.buffer = new Uint8Array(initialBytes);
+    }
+    this.from = batchRoomBytes;
+    this.used = batchRoomBytes + payloadHeaderBytes;
+    this.isTaken = false;
+    this.commandCount = 0;
+    if (this.marks.length > 0) this.marks = [];
+  }
+
+  /**
+   * Adds a command without its name. If the first command is long, its buffer becomes the batch.
+   */
+  append(opcode: number, args: Args, database = 0): void {
+    assert(!this.isTaken, 'a command follows one whose bytes became the batch');
+    const { attempt } = args;
+    const code = commandCode(opcode, database, attempt !== null);
+    if (this.isEmpty && this.take(code, args)) return;
+    this.reserve(10);
+    this.varint(code);
+    this.varint(args.count - 1 + (attempt?.count ?? 0));
+    if (attempt !== null) this.attempt(attempt);
+    for (let index = 1; index < args.count; index++) {
+      this.argument(args.bytes, args.start(index), args.end(index));
+    }
+    this.commandCount++;
+  }
+
+  /**
+   * Adds commands that a BatchWriter of another node encoded, and the mark that identifies them.
+   */
+  appendEncoded(commands: Uint8Array, count: number, sender: number, message: number): void {
+    assert(!this.isTaken, 'commands follow one whose bytes became the batch');
+    if (this.isEmpty && commands.length >= limits.takenBytesMin) {
+      // finish() would copy them a second time.
+      this.isTaken = true;
+      this.buffer = new Uint8Array(this.used + commands.length + markBytes);
+    } else this.reserve(commands.length);
+    this.buffer.set(commands, this.used);
+    this.used += commands.length;
+    this.marks.push({ sender, message, first: this.commandCount });
+    this.commandCount += count;
+  }
+
+  /** Returns the payload, with batchRoomBytes free before it. Its buffer is not written again. */
+  finish(stampMs: number, seed: number): Uint8Array {
+    if (this.marks.length > 0) this.writeMarks();
+    const { from, used, isTaken } = this;
+    const bytes = isTaken ? this.buffer.subarray(from, used) : this.copy();
+    writeHeader(bytes, PayloadKind.batch, stampMs, seed, this.commandCount);
+    return bytes;
+  }
+
+  private writeMarks(): void {
+    this.reserve(this.marks.length * markBytes);
+    const { buffer } = this;
+    const view = new DataView(buffer.buffer, buffer.byteOffset, buffer.byteLength);
+    for (const { sender, message, first } of this.marks) {
+      view.setFloat64(this.used, sender, true);
+      view.setFloat64(this.used + 8, message, true);
+      view.setUint32(this.used + 16, first, true);
+      this.used += markBytes;
+    }
+  }
+
+  private copy(): Uint8Array {
+    return this.buffer.slice(0, this.used).subarray(batchRoomBytes);
+  }
+
+  /**
+   * Turns the buffer of a long command into the batch. A copy would block this node for as long as
+   * it takes to get new memory. The arguments are moved together, as the protocol had more bytes
+   * between them.
+   */
+  private take(code: number, args: Args): boolean {
+    const last = args.count - 1;
+    if (args.owner === null || last < 1 || args.byteLength < limits.takenBytesMin) return false;
+    // The attempt may be in the part of the buffer that is overwritten below, so it is copied.
+    const attempt = args.attempt?.clone() ?? null;
+    const count = last + (attempt?.count ?? 0);
+    const head =
+      varintBytes(code) +
+      varintBytes(count) +
+      (attempt === null ? 0 : attemptBytes(attempt)) +
+      varintBytes(args.length(1));
+    const from = args.start(1) - head - payloadHeaderBytes;
+    if (from < batchRoomBytes || !hasGaps(args)) return false;
+    args.owner.letGo();
+    this.buffer = args.bytes;
+    this.from = from;
+    this.used = from + payloadHeaderBytes;
+    this.isTaken = true;
+    this.varint(code);
+    this.varint(count);
+    if (attempt !== null) this.attempt(attempt);
+    for (let index = 1; index <= last; index++) this.moveUp(args, index);
+    this.commandCount = 1;
+    return true;
+  }
+
+  private attempt(attempt: Args): void {
+    for (let index = 0; index < attempt.count; index++) {
+      this.argument(attempt.bytes, attempt.start(index), attempt.end(index));
+    }
+  }
+
+  private moveUp(args: Args, index: number): void {
+    const length = args.length(index);
+    this.varint(length);
+    if (this.used !== args.start(index)) {
+      this.buffer.copyWithin(this.used, args.start(index), args.end(index));
+      args.moved(index, this.used);
+    }
+    this.used += length;
+  }
+
+  private argument(source: Uint8Array, start: number, end: number): void {
+    const length = end - start;
+    this.reserve(5 + length);
+    this.varint(length);
+    const { buffer } = this;
+    let at = this.used;
+    if (length <= loopBytesMax) {
+      for (let from = start; from < end; from++) buffer[at++] = source[from]!;
+    } else buffer.set(source.subarray(start, end), at);
+    this.used += length;
+  }
+
+  private varint(value: number): void {
+    let left = value;
+    while (left > 127) {
+      this.buffer[this.used++] = (left & 127) | 128;
+      left >>>= 7;
+    }
+    this.buffer[this.used++] = left;
+  }
+
+  private reserve(bytes: number): void {
+    const needed = this.used + bytes;
+    if (needed <= this.buffer.length) return;
+    const wider = new Uint8Array(Math.max(needed, this.buffer.length * 2));
+    wider.set(this.buffer.subarray(0, this.used));
+    this.buffer = wider;
+  }
+}
+
+/**
+ * Gives a batch that BatchWriter.finish() returned another time stamp and seed, for when it is
+ * logged later.
+ */
+export function restampBatch(payload: Uint8Array, stampMs: number, seed: number): void {
+  const view = new DataView(payload.buffer, payload.byteOffset, payload.byteLength);
+  writeHeader(payload, PayloadKind.batch, stampMs, seed, view.getUint32(countPlace, true));
+}
+
+/** Returns true if there is enough space before each argument, except the first, for its length. */
+function hasGaps(args: Args): boolean {
+  for (let index = 2; index < args.count; index++) {
+    if (args.start(index) - args.end(index - 1) < varintBytesMax) return false;
+  }
+  return true;
+}
+
+function attemptBytes(attempt: Args): number {
+  let bytes = 0;
+  for (let index = 0; index < attempt.count; index++) {
+    bytes += varintBytes(attempt.length(index)) + attempt.length(index);
+  }
+  return bytes;
+}
+
+function varintBytes(value: number): number {
+  let bytes = 1;
+  for (let left = value; left > 127; left >>>= 7) bytes++;
+  return bytes;
+}
+
+function writeHeader(
+  target: Uint8Array,
+  kind: number,
+  stampMs: number,
+  seed: number,
+  count: number,
+): void {
+  const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
+  target[0] = batchVersion;
+  target[1] = kind;
+  view.setFloat64(stampPlace, stampMs, true);
+  view.setUint32(10, seed >>> 0, true);
+  view.setUint32(countPlace, count, true);
+}
+
+const peekedBytesMax = 256;
+/** The command that PayloadReader.countCommands() passes on. */
+const counted = new Args();
+
+/** Decodes a payload without copying it. */
+export class PayloadReader {
+  private bytes: Uint8Array = new Uint8Array(0);
+  private at = 0;
+  kind = 0;
+  stampMs = 0;
+  seed = 0;
+  count = 0;
+
+  open(bytes: Uint8Array): void {
+    if (bytes.length < payloadHeaderBytes || bytes[0] !== batchVersion) {
+      throw new TgError('UNKNOWN_FORMAT', `an entry's payload of version ${bytes[0]}`);
+    }
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.bytes = bytes;
+    this.kind = bytes[1]!;
+    this.stampMs = view.getFloat64(stampPlace, true);
+    this.seed = view.getUint32(10, true);
+    this.count = view.getUint32(countPlace, true);
+    this.at = payloadHeaderBytes;
+  }
+
+  /** Points `args` at the next command's arguments; argument 0 is empty. Returns its code. */
+  next(args: Args): number {
+    const code = this.varint();
+    const count = this.varint();
+    args.reset(this.bytes);
+    // Argument 0 is empty but has the right position, so first and last argument give the length.
+    args.push(this.at, this.at);
+    for (let index = 0; index < count; index++) {
+      const length = this.varint();
+      const start = this.at;
+      this.at += length;
+      if (this.at > this.bytes.length) throw tooShort();
+      args.push(start, this.at);
+    }
+    if (isAttempt(code)) takeAttempt(args);
+    return code;
+  }
+
+  /**
+   * Reads the code and the first arguments of the next command without moving on. `count` includes
+   * all arguments.
+   */
+  peekCommand(args: Args, argumentsMax: number): { readonly code: number; readonly count: number } {
+    const { at } = this;
+    const code = this.varint();
+    const count = this.varint();
+    args.reset(this.bytes);
+    args.push(this.at, this.at);
+    for (let index = 0; index < Math.min(count, argumentsMax); index++) {
+      const length = this.varint();
+      args.push(this.at, this.at + length);
+      this.at += length;
+    }
+    this.at = at;
+    if (!isAttempt(code)) return { code, count: count + 1 };
+    takeAttempt(args);
+    return { code, count: count - 1 };
+  }
+
+  skipCommand(): void {
+    this.varint();
+    this.skipArguments();
+  }
+
+  /**
+   * Reads the next command if `wants` returns true for its opcode. Otherwise skips it and returns
+   * null.
+   */
+  nextOf(wants: (opcode: number) => boolean, args: Args): number | null {
+    const { at } = this;
+    const code = this.varint();
+    if (wants(opcodeOf(code))) {
+      this.at = at;
+      return this.next(args);
+    }
+    this.skipArguments();
+    return null;
+  }
+
+  private skipArguments(count = this.varint()): void {
+    for (let left = count; left > 0; left--) {
+      const length = this.varint();
+      this.at += length;
+    }
+  }
+
+  /**
+   * Collects the first argument, usually a key, of each of the next `commands`, without moving on.
+   * Long arguments are left out, because the caller reads all bytes of them.
+   */
+  peek(commands: number, firsts: Args): void {
+    const { at } = this;
+    firsts.reset(this.bytes);
+    for (let left = commands; left > 0; left--) {
+      const first = isAttempt(this.varint()) ? 2 : 0;
+      const count = this.varint();
+      for (let index = 0; index < count; index++) {
+        const length = this.varint();
+        if (index === first && length <= peekedBytesMax) firsts.push(this.at, this.at + length);
+        this.at += length;
+      }
+    }
+    this.at = at;
+  }
+
+  /**
+   * Returns the marks of this sender. Call it after open() and read no commands afterwards.
+   */
+  marksOf(sender: number): readonly BatchMark[] {
+    for (let left = this.count; left > 0; left--) this.skipCommand();
+    const { bytes } = this;
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    const found: BatchMark[] = [];
+    for (; this.at + markBytes <= bytes.length; this.at += markBytes) {
+      if (view.getFloat64(this.at, true) !== sender) continue;
+      const message = view.getFloat64(this.at + 8, true);
+      found.push({ sender, message, first: view.getUint32(this.at + 16, true) });
+    }
+    return found;
+  }
+
+  /**
+   * Counts commands that a BatchWriter of another node encoded, without a header. `wants` gets the
+   * opcode and the number of arguments of each. If it returns true, `take` gets the command.
+   *
+   * @throws TgError CORRUPT if they are damaged, or if `wants` returns null for an unknown opcode.
+   */
+  countCommands(
+    commands: Uint8Array,
+    wants: (opcode: number, count: number) => boolean | null,
+    take: (opcode: number, args: Args, database: number) => void = () => {},
+  ): number {
+    this.bytes = commands;
+    this.at = 0;
+    let count = 0;
+    for (; this.at < commands.length; count++) {
+      const { at } = this;
+      const opcode = opcodeOf(this.varint());
+      const parts = this.varint();
+      const isWanted = wants(opcode, parts);
+      if (isWanted === null) throw tooShort();
+      if (isWanted) {
+        this.at = at;
+        const code = this.next(counted);
+        take(opcode, counted, databaseOf(code));
+      } else this.skipArguments(parts);
+    }
+    if (this.at > commands.length) throw tooShort();
+    return count;
+  }
+
+  /** The bytes after the header, for a payload that is not a batch. */
+  rest(): Uint8Array {
+    return this.bytes.subarray(this.at);
+  }
+
+  private varint(): number {
+    let value = 0;
+    for (let factor = 1; factor < varintFactorMax; factor *= 128) {
+      const byte = this.bytes[this.at++];
+      if (byte === undefined) throw tooShort();
+      if (byte < 128) return value + byte * factor;
+      value += (byte & 127) * factor;
+    }
+    throw tooShort();
+  }
+}
+
+function takeAttempt(args: Args): void {
+  if (args.count < 3) throw tooShort();
+  args.takeAttempt();
+}
+
+function tooShort(): TgError {
+  return new TgError('CORRUPT', "an entry's payload is damaged");
+}
+
+function payload(
+  kind: number,
+  stampMs: number,
+  seed: number,
+  count: number,
+  body: Uint8Array,
+): Uint8Array {
+  const bytes = new Uint8Array(payloadHeaderBytes + body.length);
+  writeHeader(bytes, kind, stampMs, seed, count);
+  bytes.set(body, payloadHeaderBytes);
+  return bytes;
+}
+
+/** Encodes an entry that only advances the log's time, for when there are no commands. */
+export function encodePulse(stampMs: number, seed: number): Uint8Array {
+  return payload(PayloadKind.pulse, stampMs, seed, 0, new Uint8Array(0));
+}
+
+/** Encodes an entry with the recent uses of keys by reads, in the format of touches.ts. */
+export function encodeTouchEntry(stampMs: number, seed: number, touches: Uint8Array): Uint8Array {
+  return payload(PayloadKind.touches, stampMs, seed, 0, touches);
+}
+
+/**
+ * Encodes settings that all replicas share, as lines of name=value in latin1. A name contains no
+ * '=' and no line break. An empty value removes the setting.
+ */
+export function encodeSettings(
+  stampMs: number,
+  seed: number,
+  pairs: readonly (readonly [string, string])[],
+): Uint8Array {
+  const text = pairs.map(([name, value]) => `${name}=${value}\n`).join('');
+  return payload(PayloadKind.settings, stampMs, seed, pairs.length, latin1Bytes(text));
+}
+
+/** Encodes an entry that raises the cluster to `level`. No other entry changes this setting. */
+export function encodeLevel(stampMs: number, seed: number, level: number): Uint8Array {
+  return payload(PayloadKind.level, stampMs, seed, 1, latin1Bytes(`${levelSetting}=${level}\n`));
+}
+
+/** Encodes an entry that sets how far the wall clock is ahead of the log's time, in ms. */
+export function encodeWallClock(stampMs: number, seed: number, aheadMs: number): Uint8Array {
+  const body = new Uint8Array(8);
+  new DataView(body.buffer).setFloat64(0, aheadMs, true);
+  return payload(PayloadKind.wallClock, stampMs, seed, 0, body);
+}
+
+export function decodeWallClock(body: Uint8Array): number {
+  if (body.length !== 8) throw tooShort();
+  return new DataView(body.buffer, body.byteOffset).getFloat64(0, true);
+}
+
+export function decodeSettings(body: Uint8Array): [string, string][] {
+  return latin1Text(body)
+    .split('\n')
+    .filter((line) => line !== '')
+    .map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]);
+}

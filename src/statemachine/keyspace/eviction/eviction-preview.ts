@@ -1,0 +1,123 @@
+/**
+ * Shows operators which keys would be evicted next and why, and how often the keys of each queue
+ * are used. It inspects a bounded number of keys and changes nothing.
+ */
+
+import { machineLimits } from '../../limits.js';
+import { Int, Num } from '../memory/header.js';
+import { Queue } from '../records/record-table.js';
+import { isLimited } from '../state/capacity.js';
+import type { KeyspaceState } from '../state/keyspace-state.js';
+import type { EvictionPolicy, Previewed } from './eviction.js';
+
+export interface NextKey extends Previewed {
+  /**
+   * Number of further keys between the previous one and this one that would stay and are not
+   * listed.
+   */
+  readonly alsoStay: number;
+}
+
+export interface QueuePreview {
+  readonly keys: number;
+  /**
+   * Sum of the charges. It is exact for probation and estimated from a sample for the other queues.
+   */
+  readonly bytes: number;
+  /** Number of keys in a sample with 0, 1, 2 and 3 uses. */
+  readonly uses: readonly number[];
+}
+
+export type QueueName = keyof typeof Queue;
+
+/** Maximum number of consecutive staying keys that are listed. Further ones are only counted. */
+const stayingMax = 3;
+/** Repeated steps by this share of the slots give an evenly distributed sample. */
+const goldenShare = 0.618_033_988_749_895;
+
+export class EvictionPreview {
+  constructor(
+    private readonly state: KeyspaceState,
+    private readonly policy: EvictionPolicy,
+  ) {}
+
+  /** Number of evicted keys that were set again while their ghost existed. A flush resets it. */
+  get returned(): number {
+    return this.state.ghosts.returned;
+  }
+
+  /**
+   * True if the duel found that keys are used in a loop larger than the memory. Then most new keys
+   * are evicted at once.
+   */
+  get seesLoop(): boolean {
+    return this.state.duel.seesLoop;
+  }
+
+  get isLimited(): boolean {
+    return isLimited(this.state.header);
+  }
+
+  /**
+   * The next key to be evicted. Null if no key may be evicted or it is not among the first keys.
+   */
+  get nextToLeave(): NextKey | null {
+    return this.next(stayingMax + 1).find(({ leaves }) => leaves) ?? null;
+  }
+
+  /**
+   * Returns up to `count` keys in the order in which they are considered, or none without a limit.
+   */
+  next(count: number): readonly NextKey[] {
+    const found: NextKey[] = [];
+    if (!this.isLimited) return found;
+    let steps = 0;
+    let staying = 0;
+    for (const key of this.policy.preview()) {
+      if (found.length >= count || ++steps > machineLimits.previewStepsMax) break;
+      staying = key.leaves ? staying : staying + 1;
+      if (staying > stayingMax && !key.leaves) continue;
+      found.push({ ...key, alsoStay: key.leaves ? Math.max(0, staying - stayingMax) : 0 });
+      if (key.leaves) staying = 0;
+    }
+    return found;
+  }
+
+  queues(): Readonly<Record<QueueName, QueuePreview>> {
+    const { header, probation, main, heap } = this.state;
+    const [size, usedBytes] = [header.ints[Int.size]!, header.nums[Num.usedBytes]!];
+    const probationBytes = header.nums[Num.probationBytes]!;
+    const seen = this.sample();
+    const others = seen.filter((_, queue) => queue !== Queue.probation);
+    const othersBytes = others.reduce((sum, { bytes }) => sum + bytes, 0);
+    const outlook = (queue: number, keys: number): QueuePreview => {
+      const { bytes, uses } = seen[queue]!;
+      const share = othersBytes === 0 ? 0 : bytes / othersBytes;
+      const about = Math.round((usedBytes - probationBytes) * share);
+      return { keys, bytes: queue === Queue.probation ? probationBytes : about, uses };
+    };
+    return {
+      probation: outlook(Queue.probation, probation.count),
+      main: outlook(Queue.main, main.count),
+      heap: outlook(Queue.heap, heap.count),
+      none: outlook(Queue.none, size - probation.count - main.count - heap.count),
+    };
+  }
+
+  /** Returns statistics by number of the queue. A small keyspace is inspected completely. */
+  private sample(): readonly { bytes: number; readonly uses: number[] }[] {
+    const { state } = this;
+    const { records } = state;
+    const seen = [0, 1, 2, 3].map(() => ({ bytes: 0, uses: [0, 0, 0, 0] }));
+    const slots = state.header.ints[Int.slotLimit]!;
+    const isWhole = slots <= machineLimits.previewSampleKeys;
+    for (let at = 0; at < Math.min(slots, machineLimits.previewSampleKeys); at++) {
+      const slot = isWhole ? at : Math.floor(((at * goldenShare) % 1) * slots);
+      if (!records.isHeld(slot)) continue;
+      const queue = seen[records.queue(slot)]!;
+      queue.bytes += state.chargeOf(slot);
+      queue.uses[records.use(slot)]! += 1;
+    }
+    return seen;
+  }
+}

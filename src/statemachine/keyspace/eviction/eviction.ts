@@ -1,0 +1,104 @@
+/**
+ * The interface of an eviction policy. The keyspace reports what happens to keys, and asks for a
+ * victim when it needs space. A policy never removes a key itself. Its whole state is in the
+ * keyspace, so the policy can be changed at any time, and it depends on the log alone.
+ */
+
+import { type Header, Num } from '../memory/header.js';
+
+/**
+ * The limit that requires an eviction: a setting, or a capacity (keyspace/state/capacity.ts). The
+ * share of probation is measured in the unit of the setting, and for a capacity in the present
+ * keys.
+ */
+export type Shortage = 'bytes' | 'keys' | 'capacity';
+
+/** Returns which setting these bytes and keys exceed, or null if none. */
+export function shortageOf({ nums }: Header, usedBytes: number, keys: number): Shortage | null {
+  const maxmemory = nums[Num.maxmemory]!;
+  if (maxmemory > 0 && usedBytes > maxmemory) return 'bytes';
+  const maxkeys = nums[Num.maxkeys]!;
+  return maxkeys > 0 && keys > maxkeys ? 'keys' : null;
+}
+
+/** Number of keys in a row that TLRU postpones within their queues. */
+export const POSTPONED_IN_PLACE = 16;
+
+/**
+ * Returns after how many postponements in a row every policy has offered each of its keys. TLRU
+ * needs one round to empty probation, and four of the main queue for a key with three uses.
+ */
+export function postponementsMax(keys: number): number {
+  return POSTPONED_IN_PLACE + 5 * keys;
+}
+
+export type EvictionCause =
+  /** The key is on probation and was not used twice. */
+  | 'unproven'
+  /** The uses of the key do not pay for another round in the main queue. */
+  | 'unpaid'
+  /** They do, but one eviction has already granted the maximum number of rounds. */
+  | 'rounds-given'
+  /**
+   * `tlru-due`: no other key expires earlier. Or no key expires, and this one was not used for the
+   * longest time.
+   */
+  | 'ends-first'
+  | 'idle-longest';
+
+export type RetentionCause =
+  /** The key was used on probation and moves to the main queue. */
+  | 'proven'
+  /** The key moves to the main queue without a use, because it is small. */
+  | 'small'
+  /** The key pays for another round in the main queue. */
+  | 'paid';
+
+/** A key that the policy would consider. */
+export interface Previewed {
+  readonly slot: number;
+  /** Number of uses at that time, or null under a policy that does not count them. */
+  readonly uses: number | null;
+  /** How many of these uses a key on probation was given at the start because it is small. */
+  readonly usesForSize: number;
+  readonly leaves: boolean;
+  readonly why: EvictionCause | RetentionCause;
+}
+
+export interface EvictionPolicy {
+  /** A new key has its record, value and due time. The policy adds it to a queue. */
+  inserted(slot: number): void;
+  /** The key was used. */
+  touched(slot: number): void;
+  /** The due time has changed. `had` tells whether there was one before. */
+  dueChanged(slot: number, had: boolean): void;
+  /** Called before a key is removed because it expired or was deleted. */
+  leaving(slot: number): void;
+  /** Moves a key that another policy queued to the queue of this one. */
+  adopt(slot: number): void;
+  /**
+   * Returns the key to evict next, never `protectedSlot`, or ABSENT if there is none. May reorder
+   * the queues.
+   */
+  victim(protectedSlot: number, shortage: Shortage): number;
+  /**
+   * The slot that victim() returned must stay for now (own-keys.ts), so other keys go before it.
+   * `inRow` counts these calls since the last eviction; see postponementsMax().
+   */
+  postpone(slot: number, inRow: number): void;
+  /**
+   * Lists the keys that victim() would consider, assuming that nothing is read and each evicted key
+   * is replaced by a new one of the same size. Changes nothing. Ends when only keys would follow
+   * that do not exist yet.
+   */
+  preview(): Iterable<Previewed>;
+  /** Called before the slot that victim() returned is evicted. */
+  evicting(slot: number): void;
+  /** Returns true if any key could be evicted. */
+  canEvict(): boolean;
+  /**
+   * Returns true if recording a use would have an effect on the key. The local filter of touches
+   * uses it.
+   */
+  wantsTouch(slot: number): boolean;
+}

@@ -1,0 +1,85 @@
+/**
+ * The names of keys that are never evicted: those under the shared setting `keep-prefixes`, and
+ * those that clients have waited for. The latter are part of the state and outlive their keys, as a
+ * queue without jobs is no key. A name counts in all databases.
+ */
+import { agreedLimits } from '../../../agreed-limits.js';
+import { latin1Text } from '../../bytes/latin1.js';
+import { decodePrefix, startsWith } from '../../bytes/prefixes.js';
+import { hashBytes } from '../records/key-hash.js';
+
+export class KeptNames {
+  /** The value of `keep-prefixes`: texts for decodePrefix(), separated by spaces. */
+  private text = '';
+  prefixes: readonly Uint8Array[] = [];
+  /** The names that clients have waited for, with their hashes. The last one is the newest. */
+  private readonly waitedFor = new Map<string, number>();
+  /** Number of these names by hash, so that other keys need no text. */
+  private readonly hashes = new Map<number, number>();
+
+  /** Number of prefixes and names. */
+  get size(): number {
+    return this.prefixes.length + this.waitedFor.size;
+  }
+
+  /** True if clients of this cluster have waited for any key. */
+  get hasWaitedFor(): boolean {
+    return this.waitedFor.size > 0;
+  }
+
+  /** Returns true if `text` differs from the previous value of `keep-prefixes`. */
+  usePrefixes(text: string): boolean {
+    if (text === this.text) return false;
+    this.text = text;
+    this.prefixes = text === '' ? [] : text.split(' ').map(decodePrefix);
+    return true;
+  }
+
+  hasPrefix(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.prefixes.some((prefix) => startsWith(bytes, start, end, prefix));
+  }
+
+  /** All names that clients have waited for, from the oldest on. */
+  get allWaitedFor(): readonly string[] {
+    return [...this.waitedFor.keys()];
+  }
+
+  /** `hash` is that of hashBytes(). */
+  isWaitedFor(
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    hash = hashBytes(bytes, start, end),
+  ): boolean {
+    if (!this.hashes.has(hash)) return false;
+    return this.waitedFor.has(latin1Text(bytes.subarray(start, end)));
+  }
+
+  /**
+   * Makes the name the newest one. When there are too many, the oldest one is forgotten, but its
+   * present keys stay as they are. So do those of a name that is too long. Returns false if the
+   * name was known.
+   */
+  addWaitedFor(name: Uint8Array): boolean {
+    if (name.length > agreedLimits.waitedNameBytesMax) return true;
+    const text = latin1Text(name);
+    const known = this.waitedFor.get(text);
+    const hash = known ?? hashBytes(name, 0, name.length);
+    this.waitedFor.delete(text);
+    this.waitedFor.set(text, hash);
+    if (known !== undefined) return false;
+    this.count(hash, 1);
+    if (this.waitedFor.size > agreedLimits.waitedNamesMax) {
+      const [oldest] = this.waitedFor;
+      this.waitedFor.delete(oldest![0]);
+      this.count(oldest![1], -1);
+    }
+    return true;
+  }
+
+  private count(hash: number, more: number): void {
+    const count = (this.hashes.get(hash) ?? 0) + more;
+    if (count > 0) this.hashes.set(hash, count);
+    else this.hashes.delete(hash);
+  }
+}

@@ -1,0 +1,20 @@
+/** Creates the eviction policy of a keyspace by its name. */
+import type { KeyspaceState } from '../state/keyspace-state.js';
+import type { PolicyName } from '../state/policy-numbers.js';
+import type { EvictionPolicy } from './eviction.js';
+import { NoEvictionPolicy } from './no-eviction.js';
+import { TlruPolicy } from './tlru.js';
+import { DuePolicy } from './tlru-due.js';
+
+export function createPolicy(name: PolicyName, state: KeyspaceState): EvictionPolicy {
+  switch (name) {
+    case 'allkeys-tlru':
+      return new TlruPolicy(state, false);
+    case 'volatile-tlru':
+      return new TlruPolicy(state, true);
+    case 'tlru-due':
+      return new DuePolicy(state);
+    case 'noeviction':
+      return new NoEvictionPolicy(new TlruPolicy(state, false));
+  }
+}

@@ -1,0 +1,151 @@
+/**
+ * Predicts what TLRU would do next. It goes through both queues from their ends by the same rules
+ * as TlruPolicy.victim, and keeps the changes that this would cause outside of the state.
+ */
+import { agreedLimits } from '../../../agreed-limits.js';
+import { Int, Num } from '../memory/header.js';
+import type { KeyspaceState } from '../state/keyspace-state.js';
+import { type EvictionCause, type Previewed, type Shortage, shortageOf } from './eviction.js';
+import { firstUses, isOverShare, isProven, roundCost } from './tlru-rules.js';
+
+interface Waiting {
+  readonly slot: number;
+  readonly uses: number;
+}
+
+export class TlruPreview {
+  private usedBytes: number;
+  private size: number;
+  private probationBytes: number;
+  private probationCount: number;
+  private readonly probation: Iterator<number, undefined>;
+  private readonly main: Iterator<number, undefined>;
+  /** The next slot of the main queue, or undefined if all have been considered. */
+  private mainSlot: number | undefined;
+  /**
+   * Keys that would have moved to the head of the main queue. They are considered after all others.
+   */
+  private readonly moved: Waiting[] = [];
+  private movedAt = 0;
+
+  constructor(
+    private readonly state: KeyspaceState,
+    private readonly volatileOnly: boolean,
+  ) {
+    const { nums, ints } = state.header;
+    this.usedBytes = nums[Num.usedBytes]!;
+    this.size = ints[Int.size]!;
+    this.probationBytes = nums[Num.probationBytes]!;
+    this.probationCount = ints[Int.probationCount]!;
+    this.probation = state.probation.oldestFirst();
+    this.main = state.main.oldestFirst();
+    this.mainSlot = this.main.next().value;
+  }
+
+  *keys(): Generator<Previewed> {
+    for (;;) {
+      const shortage = shortageOf(this.state.header, this.usedBytes, this.size);
+      const charge = yield* this.untilOneLeaves(shortage ?? this.nextShortage());
+      if (charge === null) return;
+      // Above a limit, keys are evicted until it is met. After that, each evicted key is replaced
+      // by a new one.
+      if (shortage === null) this.come(charge);
+    }
+  }
+
+  /** Returns the limit that is closer to being reached. */
+  private nextShortage(): Shortage {
+    const { nums } = this.state.header;
+    const [maxmemory, maxkeys] = [nums[Num.maxmemory]!, nums[Num.maxkeys]!];
+    if (maxkeys === 0) return 'bytes';
+    return this.usedBytes * maxkeys >= this.size * maxmemory && maxmemory > 0 ? 'bytes' : 'keys';
+  }
+
+  /**
+   * Lists keys until one would be evicted and returns its charge, or null if that cannot be
+   * predicted.
+   */
+  private *untilOneLeaves(shortage: Shortage): Generator<Previewed, number | null> {
+    const { state } = this;
+    for (let step = 0; ; step++) {
+      const fromProbation = this.isProbationNext(shortage);
+      const next = fromProbation ? this.nextOnProbation() : this.nextInMain();
+      if (next === null) return null;
+      const { slot, uses } = next;
+      const charge = state.chargeOf(slot);
+      if (fromProbation) this.leaveProbation(charge);
+      if (this.isPassedOver(slot, charge)) {
+        if (step >= agreedLimits.evictionStepsMax) return null;
+        continue;
+      }
+      const { nums } = state.header;
+      const [keys, bytes] = [
+        this.size - nums[Num.keptKeys]!,
+        this.usedBytes - nums[Num.keptBytes]!,
+      ];
+      const mean = keys === 0 ? 0 : Math.floor(bytes / keys);
+      const left = fromProbation ? firstUses(charge, mean) : uses - roundCost(charge, mean);
+      const usesForSize = fromProbation ? Math.min(uses, left) : 0;
+      const stays = fromProbation ? isProven(uses) : left >= 0;
+      if (!stays || step >= agreedLimits.evictionStepsMax) {
+        const why: EvictionCause = stays ? 'rounds-given' : fromProbation ? 'unproven' : 'unpaid';
+        yield { slot, uses, usesForSize, leaves: true, why };
+        this.go(charge);
+        return charge;
+      }
+      this.moved.push({ slot, uses: left });
+      const why = fromProbation ? (usesForSize === uses ? 'small' : 'proven') : 'paid';
+      yield { slot, uses, usesForSize, leaves: false, why };
+    }
+  }
+
+  private isProbationNext(shortage: Shortage): boolean {
+    if (this.probationCount === 0) return false;
+    const isMainEmpty = this.mainSlot === undefined && this.movedAt === this.moved.length;
+    const { header } = this.state;
+    return isMainEmpty || isOverShare(header, shortage, this.probationBytes, this.probationCount);
+  }
+
+  /** Returns null if the only other keys on probation do not exist yet. */
+  private nextOnProbation(): Waiting | null {
+    const slot = this.probation.next().value;
+    return slot === undefined ? null : { slot, uses: this.state.records.use(slot) };
+  }
+
+  private nextInMain(): Waiting | null {
+    const slot = this.mainSlot;
+    if (slot === undefined) return this.moved[this.movedAt++] ?? null;
+    this.mainSlot = this.main.next().value;
+    return { slot, uses: this.state.records.use(slot) };
+  }
+
+  private leaveProbation(charge: number): void {
+    this.probationBytes -= charge;
+    this.probationCount--;
+  }
+
+  private go(charge: number): void {
+    this.usedBytes -= charge;
+    this.size--;
+  }
+
+  private come(charge: number): void {
+    this.usedBytes += charge;
+    this.size++;
+    this.probationBytes += charge;
+    this.probationCount++;
+  }
+
+  /**
+   * Returns true for a key that victim() does not consider, because it has expired or because
+   * another policy queued it although it has no TTL.
+   */
+  private isPassedOver(slot: number, charge: number): boolean {
+    const { records, header } = this.state;
+    const dueMs = records.dueMs(slot);
+    if (dueMs === 0) return this.volatileOnly;
+    const isDue = dueMs <= header.nums[Num.nowMs]!;
+    if (isDue) this.go(charge);
+    return isDue;
+  }
+}

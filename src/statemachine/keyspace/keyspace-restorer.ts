@@ -1,0 +1,199 @@
+/**
+ * Builds a keyspace from the chunks of a snapshot, independently of the one in use. The result is
+ * exactly the state on which the view was opened: the same further calls on both give the same
+ * bytes.
+ */
+import { TgError } from '../../errors.js';
+import { Keyspace } from './keyspace.js';
+import { type Header, INT_COUNT, Int, Num, newHeader, WALL_SHIFT_AT } from './memory/header.js';
+import { OpenViews, type PagedRegion } from './memory/paged-region.js';
+import { PAGE_SLOTS, packedBytes, RECORD_BYTES } from './records/record-pages.js';
+import {
+  ALL_REGIONS,
+  CHUNK_HEADER_BYTES,
+  checksum,
+  corrupt,
+  HEADER_PREFIX_BYTES,
+  numCountOf,
+  ownBytes,
+  type Part,
+  SNAPSHOT_MAGIC,
+  snapshotParts,
+  Version,
+} from './snapshots/snapshot-format.js';
+import { KeyspaceState, Kind } from './state/keyspace-state.js';
+import { policyName } from './state/policy-numbers.js';
+
+const SLOTS_MAX = 2 ** 30;
+const SLAB_PAGES_MAX = 2 ** 15;
+
+const signedNums: readonly number[] = [
+  Num.wallAhead,
+  Num.wallShift,
+  Num.compactionSteps,
+  Num.passScore,
+];
+
+export class KeyspaceRestorer {
+  private state: KeyspaceState | null = null;
+  private parts: Iterator<Part, void, void> | null = null;
+  /** The length of each page of records that is packed, otherwise 0. */
+  private packed: Int32Array = new Int32Array(0);
+  /** The timers of the slots below this one are counted. */
+  private countedSlots = 0;
+
+  /** @param verifies False if the caller has found that the chunks are not damaged. */
+  constructor(private readonly verifies = true) {}
+
+  /**
+   * Adds the next chunk of the view, which is copied. Throws CORRUPT if it is damaged, or
+   * UNKNOWN_FORMAT.
+   */
+  chunk(bytes: Uint8Array): void {
+    const words = wordsOf(bytes);
+    if (this.verifies && words[3] !== checksum(words.subarray(CHUNK_HEADER_BYTES / 4))) {
+      throw corrupt('checksum');
+    }
+    if (this.state === null || this.parts === null) this.readHeader(words);
+    else this.readPart(this.state, this.parts, words);
+  }
+
+  /** Call after the last chunk. */
+  finish(): Keyspace {
+    if (this.state === null || this.parts === null) throw corrupt('no header');
+    if (!this.parts.next().done) throw corrupt('cut short');
+    const { regions, header } = this.state;
+    fillUp(regions[Kind.slab]!, header.ints[Int.slabPages]!);
+    fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
+    this.state.blocks.recount();
+    this.countTimers(this.state);
+    // The snapshot does not say whether timers were postponed just before it was taken.
+    this.state.postponeTimers();
+    return new Keyspace(this.state);
+  }
+
+  /** Counts the timers in the pages of records that are new. Call it when all pages are whole. */
+  private countTimers({ records, timers, header }: KeyspaceState): void {
+    const end = Math.min(records.region.pageCount * PAGE_SLOTS, header.ints[Int.slotLimit]!);
+    for (let slot = this.countedSlots; slot < end; slot++) {
+      if (timers.has(slot)) timers.count(slot, 1);
+    }
+    this.countedSlots = end;
+  }
+
+  private readHeader(words: Int32Array): void {
+    const { header, packed } = parseHeader(words);
+    this.packed = packed;
+    const state = new KeyspaceState(new OpenViews(), header);
+    this.state = state;
+    this.parts = snapshotParts(header, packed, (kind, word) => metaWord(state, kind, word));
+  }
+
+  private readPart(
+    state: KeyspaceState,
+    parts: Iterator<Part, void, void>,
+    words: Int32Array,
+  ): void {
+    const next = parts.next();
+    if (next.done) throw corrupt('more chunks than expected');
+    const { kind, page, start, end } = next.value;
+    if (words[0] !== kind || words[1] !== page || words[2] !== start) throw corrupt('order');
+    const payload = words.subarray(CHUNK_HEADER_BYTES / 4);
+    if (payload.length * 4 !== end - start) throw corrupt('length of a chunk');
+    const region = state.regions[kind]!;
+    if (start === 0) {
+      this.countTimers(state);
+      fillUp(region, page);
+      const packedLength = kind === Kind.records ? this.packed[page] : 0;
+      region.addPage(page, packedLength || pageBytes(state, region, page));
+    }
+    region.words[page]!.set(payload, start / 4);
+  }
+}
+
+/** Returns the bytes as words. Copies them if they are not aligned. */
+function wordsOf(bytes: Uint8Array): Int32Array {
+  if (bytes.length < CHUNK_HEADER_BYTES || bytes.length % 4 !== 0) throw corrupt('length');
+  // Do not use slice(), which returns a view if `bytes` is a Node Buffer.
+  const aligned = bytes.byteOffset % 4 === 0 ? bytes : new Uint8Array(bytes);
+  return new Int32Array(aligned.buffer, aligned.byteOffset, aligned.length / 4);
+}
+
+function parseHeader(words: Int32Array): { readonly header: Header; readonly packed: Int32Array } {
+  const prefix = CHUNK_HEADER_BYTES / 4;
+  if (words[0] !== Kind.header || words[1] !== 0 || words[2] !== 0) throw corrupt('no header');
+  if (words[prefix] !== SNAPSHOT_MAGIC) throw corrupt('magic');
+  const version = words[prefix + 1] ?? 0;
+  if (version < Version.first || version > Version.withOwnKeys) {
+    throw new TgError('UNKNOWN_FORMAT', `keyspace snapshot of version ${version}`);
+  }
+  const numsAt = prefix + HEADER_PREFIX_BYTES / 4;
+  const intsAt = numsAt + numCountOf(version) * 2;
+  const end = intsAt + INT_COUNT;
+  const packedAt = version === Version.first ? end : end + 1;
+  const fits = words[prefix + 2] === numCountOf(version) && words[prefix + 3] === INT_COUNT;
+  if (!fits || words.length < packedAt) throw corrupt('header');
+  if (version >= Version.withRegions) checkRegions(words[end]!);
+  const header = newHeader();
+  new Int32Array(header.nums.buffer).set(words.subarray(numsAt, intsAt));
+  header.ints.set(words.subarray(intsAt, end));
+  checkHeader(header);
+  const pages = Math.ceil(header.ints[Int.slotLimit]! / PAGE_SLOTS);
+  const packed = words.slice(packedAt);
+  if (packed.length !== (version >= Version.compacted ? pages : 0)) throw corrupt('header');
+  if (!packed.every(isPackedLength)) throw corrupt('length of a page of records');
+  return { header, packed };
+}
+
+function isPackedLength(bytes: number): boolean {
+  const isWithin = bytes >= packedBytes(0) && bytes < PAGE_SLOTS * RECORD_BYTES;
+  return bytes === 0 || (isWithin && bytes % RECORD_BYTES === 0);
+}
+
+function checkRegions(regions: number): void {
+  if ((regions & ~ALL_REGIONS) !== 0) {
+    throw new TgError('UNKNOWN_FORMAT', `keyspace snapshot with the regions ${regions}`);
+  }
+  if (regions !== ALL_REGIONS) throw corrupt('a region is missing');
+}
+
+function checkHeader({ nums, ints }: Header): void {
+  const within = (at: number, least: number, most: number): void => {
+    const value = ints[at]!;
+    if (value < least || value > most) throw corrupt(`header field ${at} is ${value}`);
+  };
+  within(Int.slotLimit, 0, SLOTS_MAX);
+  const slots = ints[Int.slotLimit]!;
+  for (const at of [Int.size, Int.freeSlot, Int.heapSize, Int.keysWithTtl]) within(at, 0, slots);
+  for (const at of [Int.probationHead, Int.probationTail, Int.mainHead, Int.mainTail]) {
+    within(at, -1, slots - 1);
+  }
+  within(Int.bucketCount, 1, SLOTS_MAX);
+  within(Int.ghostSets, 0, SLOTS_MAX);
+  within(Int.sweepAt, -1, slots);
+  within(WALL_SHIFT_AT, 0, slots + 1);
+  within(Int.slabPages, 0, SLAB_PAGES_MAX);
+  within(Int.largeLimit, 0, SLOTS_MAX);
+  if (policyName(ints[Int.policy]!) === null) throw corrupt('policy');
+  for (const at of Object.values(Num)) {
+    if (!(signedNums.includes(at) ? Number.isFinite(nums[at]) : nums[at]! >= 0)) {
+      throw corrupt('a number of the header');
+    }
+  }
+}
+
+function metaWord(state: KeyspaceState, kind: number, word: number): number {
+  const region = state.regions[kind]!;
+  const page = Math.floor((word * 4) / region.pageBytes);
+  return region.words[page]![(word * 4 - page * region.pageBytes) / 4]!;
+}
+
+function pageBytes(state: KeyspaceState, region: PagedRegion, page: number): number {
+  if (region.kind !== Kind.own) return region.pageBytes;
+  return ownBytes((kind, word) => metaWord(state, kind, word), page);
+}
+
+/** Adds page numbers without memory up to `count`. */
+function fillUp(region: PagedRegion, count: number): void {
+  while (region.pageCount < count) region.addPage(region.pageCount, 0);
+}

@@ -1,0 +1,63 @@
+/**
+ * Provides memory for pages with a length of their own, such as long values. The first ones, and
+ * very long ones, are separate buffers, which are never reused: a reader may keep them. But the
+ * allocator does not return the gaps between such buffers to the system. So further ones are pages
+ * of pools (page-memory.ts), with four sizes per doubling. This is no part of the state.
+ */
+import { machineLimits } from '../../limits.js';
+import { PageMemory } from './page-memory.js';
+
+/** Shorter pages are few, or hardly matter. */
+const POOLED_BYTES_MIN = 32 * 1024;
+
+export class LongMemory {
+  /** The pools by the size of their pages, and by their arenas. */
+  readonly pools = new Map<number, PageMemory>();
+  private readonly owners = new WeakMap<ArrayBufferLike, PageMemory>();
+  /** Total size of the separate buffers that are in use. */
+  aloneBytes = 0;
+
+  constructor(private readonly aloneBytesMax: () => number) {}
+
+  /** Returns memory filled with zeros. */
+  take(length: number): Uint8Array {
+    const fitsPool = length > POOLED_BYTES_MIN && length <= machineLimits.pooledValueBytesMax;
+    if (fitsPool && this.aloneBytes + length > this.aloneBytesMax()) {
+      const pool = this.poolFor(length);
+      return this.own(pool, pool.take(), length);
+    }
+    this.aloneBytes += length;
+    return new Uint8Array(length);
+  }
+
+  private poolFor(length: number): PageMemory {
+    const step = 1 << (29 - Math.clz32(length - 1));
+    const size = Math.ceil(length / step) * step;
+    const pool = this.pools.get(size) ?? new PageMemory(size, 0);
+    this.pools.set(size, pool);
+    return pool;
+  }
+
+  private own(pool: PageMemory, page: Uint8Array, length: number): Uint8Array {
+    this.owners.set(page.buffer, pool);
+    return page.subarray(0, length);
+  }
+
+  /** Returns true if the memory may be reused after give(), so that no reference may be kept. */
+  isPooled({ buffer }: Uint8Array): boolean {
+    return this.owners.has(buffer);
+  }
+
+  /** Releases what take() has returned, or the beginning of it. */
+  give(bytes: Uint8Array): void {
+    const pool = this.owners.get(bytes.buffer);
+    if (pool === undefined) this.aloneBytes -= bytes.buffer.byteLength;
+    else pool.give(bytes);
+  }
+
+  /** The same as PageMemory.move(), for pooled memory. */
+  move(bytes: Uint8Array): Uint8Array {
+    const pool = this.owners.get(bytes.buffer)!;
+    return this.own(pool, pool.move(bytes), bytes.length);
+  }
+}

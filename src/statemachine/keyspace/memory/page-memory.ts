@@ -1,0 +1,177 @@
+/**
+ * Provides memory for the pages of a region. The first pages are separate buffers, so that a small
+ * keyspace stays small. Later pages share large buffers (arenas), which the allocator maps
+ * separately: memory that is not used yet costs nothing, short-lived allocations leave no holes
+ * between the pages, and an arena goes back to the system when it is collected.
+ *
+ * Released pages are reused. If many stay unused, the region moves the other pages out of their
+ * arenas (PagedRegion.returnMemory). All of this is local to the node and no part of the state.
+ */
+import { machineLimits } from '../../limits.js';
+import { prefault } from './prefaulted-memory.js';
+
+/** Unused pages stay as long as they are at most this share of the used ones. */
+const spareShare = 1 / 64;
+
+export type MemorySize = 'usedBytes' | 'allocatedBytes' | 'untouchedBytes';
+
+interface Arena {
+  readonly buffer: ArrayBuffer;
+  /** Number of pages that were ever taken. The system has provided no memory for the others. */
+  reached: number;
+  /** Released pages. */
+  readonly free: Uint8Array[];
+}
+
+/**
+ * Returns the page without the zeros at its end. Many pages are hardly used, and the system
+ * provides no memory for a part that is only read.
+ */
+function writtenPart(page: Uint8Array): Uint8Array {
+  const words = new Int32Array(page.buffer, page.byteOffset, page.length >>> 2);
+  let end = words.length;
+  while (end > 0 && words[end - 1] === 0) end--;
+  return page.subarray(0, end * 4);
+}
+
+export class PageMemory {
+  private readonly pagesPerArena: number;
+  /** Number of separate buffers, and those of them that were released. */
+  private alone = 0;
+  private readonly spare: Uint8Array[] = [];
+  private readonly arenas = new Map<ArrayBufferLike, Arena>();
+  /** The arenas that have released pages for reuse. */
+  private readonly reusable = new Set<Arena>();
+  /** The arena that provides new pages. */
+  private newest: Arena | null = null;
+  /** The arena whose pages are being moved to others. None of its pages is taken again. */
+  private leaving: Arena | null = null;
+  /** Number of pages that are taken, and of all pages that have memory. */
+  private taken = 0;
+  private allocated = 0;
+  /** Pages that were allocated and prefaulted in advance. */
+  private ready: Uint8Array[] = [];
+
+  /** `aloneMax` is the maximum number of separate buffers. */
+  constructor(
+    private readonly pageBytes: number,
+    private readonly aloneMax: number,
+  ) {
+    this.pagesPerArena = Math.ceil(machineLimits.pageArenaBytes / pageBytes);
+  }
+
+  get usedBytes(): number {
+    return this.taken * this.pageBytes;
+  }
+
+  get allocatedBytes(): number {
+    return this.allocated * this.pageBytes;
+  }
+
+  /** The part of the newest arena for which the system has provided no memory yet. */
+  get untouchedBytes(): number {
+    return this.newest === null ? 0 : (this.pagesPerArena - this.newest.reached) * this.pageBytes;
+  }
+
+  /** Returns a page filled with zeros. */
+  take(): Uint8Array {
+    return this.ready.pop() ?? this.takeReleased() ?? this.takeNew();
+  }
+
+  /** Releases a page of an arena, and returns another one with the same content. */
+  move(page: Uint8Array): Uint8Array {
+    const copy = this.takeReleased() ?? this.takeNew();
+    copy.set(writtenPart(page));
+    this.give(page);
+    return copy;
+  }
+
+  /** Prepares a page in advance, so that a later take() is cheap. */
+  makeReady(): void {
+    const page = this.takeReleased() ?? this.takeNew();
+    prefault(page, 0, page.length);
+    this.ready.push(page);
+  }
+
+  /** Releases the prepared pages that were not taken. */
+  endReady(): void {
+    for (const page of this.ready.splice(0)) this.give(page);
+  }
+
+  private takeReleased(): Uint8Array | null {
+    const page = this.spare.pop() ?? this.takeFromArena();
+    if (page === null) return null;
+    this.taken++;
+    writtenPart(page).fill(0);
+    return page;
+  }
+
+  private takeFromArena(): Uint8Array | null {
+    for (const arena of this.reusable) {
+      if (arena.free.length === 1) this.reusable.delete(arena);
+      return arena.free.pop()!;
+    }
+    return null;
+  }
+
+  private takeNew(): Uint8Array {
+    const { pageBytes } = this;
+    this.taken++;
+    this.allocated++;
+    if (this.alone < this.aloneMax) {
+      this.alone++;
+      return new Uint8Array(pageBytes);
+    }
+    if (this.newest === null || this.newest.reached === this.pagesPerArena) {
+      const buffer = new ArrayBuffer(this.pagesPerArena * pageBytes);
+      this.newest = { buffer, reached: 0, free: [] };
+      this.arenas.set(buffer, this.newest);
+    }
+    return new Uint8Array(this.newest.buffer, this.newest.reached++ * pageBytes, pageBytes);
+  }
+
+  /**
+   * Releases a page that take() returned, or the beginning of one in an arena. It is reused, so no
+   * reference may be kept. Separate buffers stay for ever: a later one would be at the end of the
+   * allocator's heap, and keep all free memory before it from going back to the system.
+   */
+  give(page: Uint8Array): void {
+    this.taken--;
+    const arena = this.arenas.get(page.buffer);
+    if (arena !== undefined) {
+      arena.free.push(new Uint8Array(arena.buffer, page.byteOffset, this.pageBytes));
+      if (arena !== this.leaving) this.reusable.add(arena);
+    } else this.spare.push(page);
+  }
+
+  /** True if so many pages of arenas are unused that some should be returned. */
+  get hasSurplus(): boolean {
+    const unused = this.allocatedBytes - this.usedBytes - this.spare.length * this.pageBytes;
+    const most = Math.max(machineLimits.sparePagesBytes, this.usedBytes * spareShare);
+    return this.leaving !== null || unused > (this.taken === 0 ? 0 : most);
+  }
+
+  /**
+   * Leaves one surplus arena to the garbage collector and returns null, or returns it if its pages
+   * must be moved and released first. Call it only if there is a surplus.
+   */
+  returnArena(): ArrayBuffer | null {
+    const arena = this.leaving ?? this.chooseLeaving();
+    if (arena.free.length < arena.reached) return arena.buffer;
+    this.arenas.delete(arena.buffer);
+    this.allocated -= arena.reached;
+    this.leaving = null;
+    return null;
+  }
+
+  /** Chooses the arena with the most unused pages. */
+  private chooseLeaving(): Arena {
+    const arena = [...this.reusable].reduce((best, each) =>
+      each.free.length > best.free.length ? each : best,
+    );
+    this.reusable.delete(arena);
+    if (this.newest === arena) this.newest = null;
+    this.leaving = arena;
+    return arena;
+  }
+}

@@ -1,0 +1,476 @@
+/**
+ * Memory in pages, with the copy-on-write that keeps snapshot views consistent.
+ *
+ * All state is in regions. A page is divided into granules. Call guard() before changing bytes: if
+ * a view is open and still needs a granule, the granule is copied, once per view. So a view always
+ * reads the bytes from the time when it was opened. Without views, guard() only tests
+ * `views.active`. Pages are never copied to grow.
+ */
+import { assert } from '../../../errors.js';
+import { machineLimits } from '../../limits.js';
+import { LongMemory } from './long-memory.js';
+import { type MemorySize, PageMemory } from './page-memory.js';
+import { PrefaultedMemory } from './prefaulted-memory.js';
+import { type PageState, RegionUndo } from './undo-log.js';
+
+const NO_BYTES = new Uint8Array(0);
+const NO_WORDS = new Int32Array(0);
+const NO_SHORTS = new Uint16Array(0);
+
+/** What regions need from an open view. */
+export interface GranuleKeeper {
+  /** Number of the view. A granule saved in this epoch or later needs no copy for it. */
+  readonly epoch: number;
+  /**
+   * Returns false if the view has already read this granule, or if the region is newer than the
+   * view.
+   */
+  needs(region: PagedRegion, page: number, granule: number): boolean;
+  keep(region: PagedRegion, page: number, granule: number, bytes: Uint8Array): void;
+}
+
+/**
+ * Copies of granules, many in one buffer. Views need thousands of copies within a moment, which
+ * would strain the allocator as separate buffers. The size of the buffers doubles up to that of the
+ * arenas (page-memory.ts), so that they do not fragment the memory. Resizing a buffer returns its
+ * memory without a garbage collection, which an idle node rarely runs. As resizing overwrites the
+ * memory with zeros first, a buffer is never larger than needed.
+ */
+class Copies {
+  readonly buffers: ArrayBuffer[] = [];
+  private buffer = new ArrayBuffer(0, { maxByteLength: 0 });
+  private used = 0;
+
+  add(bytes: Uint8Array): Uint8Array {
+    const { length } = bytes;
+    if (this.used + length > this.buffer.byteLength) this.makeRoom(length);
+    const copy = new Uint8Array(this.buffer, this.used, length);
+    copy.set(bytes);
+    this.used += length;
+    return copy;
+  }
+
+  private makeRoom(bytes: number): void {
+    if (this.used + bytes > this.buffer.maxByteLength) this.nextBuffer(bytes);
+    const { maxByteLength } = this.buffer;
+    const step = Math.max(bytes, machineLimits.snapshotCopiesStepBytes);
+    this.buffer.resize(Math.min(this.used + step, maxByteLength));
+  }
+
+  private nextBuffer(least: number): void {
+    const doubled = Math.max(machineLimits.snapshotCopiesBytesMin, 2 * this.buffer.maxByteLength);
+    const maxByteLength = Math.max(least, Math.min(doubled, machineLimits.pageArenaBytes));
+    this.buffer = new ArrayBuffer(0, { maxByteLength });
+    this.buffers.push(this.buffer);
+    this.used = 0;
+  }
+}
+
+/** The open views of one keyspace. They are local to the node and no part of the state. */
+export class OpenViews {
+  /** True if regions must report changes: a view is open, or changes may be undone. */
+  active = false;
+  /** Incremented with each view. A granule marked with this number needs no further copy. */
+  epoch = 0;
+  /** Total number of bytes copied because they changed while a view was open. */
+  copiedBytes = 0;
+  /** Number of open views. */
+  count = 0;
+  private views: GranuleKeeper[] = [];
+  private canUndo = false;
+  /**
+   * The copies of each region. They are separate because a view reads one region after the other.
+   */
+  private readonly copies = new Map<PagedRegion, Copies>();
+  /** Buffers of closed views, whose memory giveBack() frees. */
+  private readonly unused: ArrayBuffer[] = [];
+
+  /** Returns the epoch for a new view. */
+  nextEpoch(): number {
+    assert(this.count < machineLimits.snapshotViewsMax, 'too many open snapshot views');
+    return ++this.epoch;
+  }
+
+  open(view: GranuleKeeper): void {
+    this.views.push(view);
+    this.count = this.views.length;
+    this.active = true;
+  }
+
+  close(view: GranuleKeeper): void {
+    this.views = this.views.filter((open) => open !== view);
+    this.count = this.views.length;
+    this.active = this.canUndo || this.count > 0;
+    if (this.count > 0) return;
+    for (const { buffers } of this.copies.values()) this.unused.push(...buffers);
+    this.copies.clear();
+  }
+
+  /** Returns true if a view or the undo log may read a state that was created in this epoch. */
+  mayRead(epoch: number): boolean {
+    return this.canUndo || this.views.some((view) => view.epoch > epoch);
+  }
+
+  /** Says whether changes may be undone (undo-log.ts). */
+  undoable(canUndo: boolean): void {
+    this.canUndo = canUndo;
+    this.active = canUndo || this.count > 0;
+  }
+
+  /**
+   * Frees some of the memory of closed views, in less than a ms. Returns false when none is left.
+   */
+  giveBack(): boolean {
+    const last = this.unused.at(-1);
+    if (last === undefined) return false;
+    last.resize(Math.max(0, last.byteLength - machineLimits.snapshotCopiesStepBytes));
+    if (last.byteLength === 0) this.unused.pop();
+    return this.unused.length > 0;
+  }
+
+  /**
+   * Passes a granule last saved in `savedEpoch` to the views that need it. Copies it at most once.
+   */
+  save(
+    region: PagedRegion,
+    page: number,
+    granule: number,
+    savedEpoch: number,
+    copy: boolean,
+  ): void {
+    let bytes: Uint8Array | null = null;
+    for (const view of this.views) {
+      if (view.epoch <= savedEpoch || !view.needs(region, page, granule)) continue;
+      bytes ??= copy ? this.copyOf(region, page, granule) : region.granule(page, granule);
+      view.keep(region, page, granule, bytes);
+    }
+  }
+
+  private copyOf(region: PagedRegion, page: number, granule: number): Uint8Array {
+    let copies = this.copies.get(region);
+    if (copies === undefined) {
+      copies = new Copies();
+      this.copies.set(region, copies);
+    }
+    const bytes = region.granule(page, granule);
+    this.copiedBytes += bytes.length;
+    return copies.add(bytes);
+  }
+}
+
+export interface RegionOptions {
+  /** Size of the unit that is copied on its first change by a script (undo-log.ts). */
+  readonly unitBytes?: number;
+  /** Maximum number of pages that have a buffer of their own (page-memory.ts). */
+  readonly pagesAlone?: number;
+  /** The same for pages with a length of their own, as their total size (long-memory.ts). */
+  readonly longAloneBytes?: () => number;
+}
+
+export class PagedRegion {
+  readonly bytes: Uint8Array[] = [];
+  readonly words: Int32Array[] = [];
+  readonly shorts: Uint16Array[] = [];
+  /** The epoch in which each granule of each page was last saved or created. */
+  private readonly epochs: Int32Array[] = [];
+  memory: PageMemory;
+  /** Memory for pages with a length of their own, and what is prepared of it. */
+  private readonly long: LongMemory;
+  readonly ready: PrefaultedMemory;
+  /** Number of pages that are longer than the normal page size. */
+  longPages = 0;
+  readonly undo: RegionUndo;
+
+  constructor(
+    private readonly views: OpenViews,
+    /** The number of this region in the keyspace, which also gives its position in the snapshot. */
+    readonly kind: number,
+    readonly pageBytes: number,
+    readonly granuleBytes: number,
+    options: RegionOptions = {},
+  ) {
+    const { unitBytes = 64, pagesAlone = machineLimits.tablePagesAloneMax } = options;
+    this.memory = new PageMemory(pageBytes, pagesAlone);
+    this.long = new LongMemory(options.longAloneBytes ?? (() => 0));
+    this.ready = new PrefaultedMemory(this.long);
+    this.undo = new RegionUndo(this, unitBytes);
+  }
+
+  get pageCount(): number {
+    return this.bytes.length;
+  }
+
+  private get pools(): readonly PageMemory[] {
+    return [this.memory, ...this.long.pools.values()];
+  }
+
+  /** Returns the sum of one of the sizes that PageMemory knows, for all memory of this region. */
+  total(size: MemorySize): number {
+    let sum = this.memory[size] + (size === 'untouchedBytes' ? 0 : this.long.aloneBytes);
+    for (const pool of this.long.pools.values()) sum += pool[size];
+    return sum;
+  }
+
+  get hasSurplus(): boolean {
+    return this.pools.some((pool) => pool.hasSurplus);
+  }
+
+  /** True while changes may be undone. */
+  get isUndoable(): boolean {
+    return this.undo.isActive;
+  }
+
+  /** Adds a page filled with zeros. Its number is the next one, or that of a dropped page. */
+  addPage(page: number, length = this.pageBytes): void {
+    assert(page <= this.bytes.length, 'pages are added in order');
+    this.mount(page, this.take(length));
+  }
+
+  /**
+   * Gives a page new memory, filled with zeros. Returns the old words, which can be read until the
+   * next page is added.
+   */
+  exchangePage(page: number, length: number): Int32Array {
+    const [before, bytes] = [this.words[page]!, this.take(length)];
+    this.dropPage(page);
+    this.mount(page, bytes);
+    return before;
+  }
+
+  private take(length: number): Uint8Array {
+    return length === this.pageBytes ? this.memory.take() : this.memoryFor(length);
+  }
+
+  private mount(page: number, bytes: Uint8Array): void {
+    const { length } = bytes;
+    this.undo.keepPage(page);
+    if (length > this.pageBytes) this.longPages++;
+    const epochs = new Int32Array(Math.ceil(length / this.granuleBytes));
+    // The views that are open now do not need this page, because it did not exist before.
+    if (this.views.epoch > 0) epochs.fill(this.views.epoch);
+    this.epochs[page] = epochs;
+    this.setBytes(page, bytes);
+  }
+
+  private setBytes(page: number, bytes: Uint8Array): void {
+    const { buffer, byteOffset, length } = bytes;
+    this.bytes[page] = bytes;
+    this.words[page] = new Int32Array(buffer, byteOffset, length >>> 2);
+    this.shorts[page] = new Uint16Array(buffer, byteOffset, length >>> 1);
+  }
+
+  private memoryFor(length: number): Uint8Array {
+    return this.ready.take(length) ?? this.long.take(length);
+  }
+
+  /** Releases the memory of a page. Views that still need it get a copy, or keep it. */
+  dropPage(page: number): void {
+    const bytes = this.bytes[page]!;
+    if (this.views.active) this.saveAll(page, !this.mayLend(page));
+    if (!this.undo.keepPage(page)) this.release(bytes);
+    if (bytes.length > this.pageBytes) this.longPages--;
+    this.bytes[page] = NO_BYTES;
+    this.words[page] = NO_WORDS;
+    this.shorts[page] = NO_SHORTS;
+    this.epochs[page] = NO_WORDS;
+  }
+
+  /** Allows that the memory of a page is reused. */
+  release(bytes: Uint8Array): void {
+    if (bytes.length === this.pageBytes) this.memory.give(bytes);
+    else this.long.give(bytes);
+  }
+
+  stateOf(page: number): PageState {
+    return { bytes: this.bytes[page]!, epochs: this.epochs[page]! };
+  }
+
+  /** Gives the page the memory that it had before. Its present memory was never read by a view. */
+  restorePage(page: number, { bytes, epochs }: PageState): void {
+    this.forgetMemory(page);
+    this.epochs[page] = epochs;
+    this.setBytes(page, bytes);
+    if (bytes.length > this.pageBytes) this.longPages++;
+    // A streamed reply may have taken over the memory of a long value.
+    if (bytes.length > 0 && this.mayLend(page)) this.replace(page);
+  }
+
+  /** Removes all pages from number `count` on, which no view needs. */
+  cutTo(count: number): void {
+    for (let page = count; page < this.pageCount; page++) this.forgetMemory(page);
+    for (const array of [this.bytes, this.words, this.shorts, this.epochs]) {
+      array.length = Math.min(array.length, count);
+    }
+  }
+
+  /** Reuses the memory of a region that nothing reads any more. This one has no pages yet. */
+  takeOver({ bytes, memory }: PagedRegion): void {
+    for (const page of bytes.splice(0)) if (page.length === this.pageBytes) memory.give(page);
+    this.memory = memory;
+  }
+
+  private forgetMemory(page: number): void {
+    const bytes = this.bytes[page]!;
+    this.release(bytes);
+    if (bytes.length > this.pageBytes) this.longPages--;
+  }
+
+  /**
+   * Moves one page out of an arena that is to be returned to the system, or lets go of that arena
+   * once it is empty. This changes nothing of the state. Returns false if there is nothing to do.
+   * Do not call it while a command runs.
+   */
+  returnMemory(): boolean {
+    for (const pool of this.pools) {
+      if (!pool.hasSurplus) continue;
+      const arena = pool.returnArena();
+      if (arena === null) return true;
+      const page = this.bytes.findIndex(({ buffer }) => buffer === arena);
+      if (page < 0) continue;
+      this.setBytes(page, (pool === this.memory ? pool : this.long).move(this.bytes[page]!));
+      return true;
+    }
+    return false;
+  }
+
+  private saveAll(page: number, copy: boolean): void {
+    const epochs = this.epochs[page]!;
+    for (let granule = 0; granule < epochs.length; granule++) {
+      this.views.save(this, page, granule, epochs[granule]!, copy);
+    }
+  }
+
+  /**
+   * Call before bytes start..end of a page change. If much of a long page changes, the views or the
+   * undo log may keep its memory, and the page gets new memory. So read `bytes` and `words` after
+   * this call. With `writesAll` the caller then writes each of these bytes.
+   */
+  guard(page: number, start: number, end: number, writesAll = false): void {
+    if (!this.views.active || end <= start) return;
+    if (this.isMostOf(page, end - start)) return this.renew(page, writesAll ? start : end, end);
+    this.undo.saveRange(page, start, end);
+    if (this.views.count === 0) return;
+    const last = Math.floor((end - 1) / this.granuleBytes);
+    for (let granule = Math.floor(start / this.granuleBytes); granule <= last; granule++) {
+      this.guardGranule(page, granule);
+    }
+  }
+
+  private isMostOf(page: number, bytes: number): boolean {
+    if (bytes > this.pageBytes) return true;
+    return this.isOfOwnLength(page) && 2 * bytes > this.bytes[page]!.length;
+  }
+
+  private renew(page: number, unusedFrom: number, unusedEnd: number): void {
+    const epochs = this.epochs[page]!;
+    const { epoch } = this.views;
+    const isKept = this.undo.keepPage(page);
+    if (!isKept && epochs.every((saved) => saved === epoch)) return;
+    const isLent = this.mayLend(page);
+    this.saveAll(page, !isLent);
+    epochs.fill(epoch);
+    if (isKept) this.copyToNew(page, unusedFrom, unusedEnd);
+    else if (isLent) this.replace(page, unusedFrom, unusedEnd);
+  }
+
+  private isOfOwnLength(page: number): boolean {
+    return this.bytes[page]!.length !== this.pageBytes;
+  }
+
+  /** Returns true if the memory of the page is never reused, so that readers may keep it. */
+  mayLend(page: number): boolean {
+    return this.isOfOwnLength(page) && !this.long.isPooled(this.bytes[page]!);
+  }
+
+  /**
+   * Copies the page to new memory, except for a part that is not used, and leaves the old memory to
+   * those to which it was lent.
+   */
+  replace(page: number, unusedFrom = 0, unusedEnd = 0): void {
+    this.long.give(this.bytes[page]!);
+    this.copyToNew(page, unusedFrom, unusedEnd);
+  }
+
+  private copyToNew(page: number, unusedFrom: number, unusedEnd: number): void {
+    const before = this.bytes[page]!;
+    const bytes = this.memoryFor(before.length);
+    bytes.set(before.subarray(0, unusedFrom));
+    bytes.set(before.subarray(unusedEnd), unusedEnd);
+    this.setBytes(page, bytes);
+  }
+
+  /** Call before one unit changes (undo-log.ts), which is in this granule. */
+  guardUnit(page: number, unit: number, granule: number): void {
+    this.undo.save(page, unit);
+    if (this.views.count > 0) this.guardGranule(page, granule);
+  }
+
+  private guardGranule(page: number, granule: number): void {
+    const epochs = this.epochs[page]!;
+    const saved = epochs[granule]!;
+    if (saved === this.views.epoch) return;
+    epochs[granule] = this.views.epoch;
+    this.views.save(this, page, granule, saved, true);
+  }
+
+  granuleCount(page: number): number {
+    return this.epochs[page]!.length;
+  }
+
+  granule(page: number, granule: number): Uint8Array {
+    const start = granule * this.granuleBytes;
+    const bytes = this.bytes[page]!;
+    return bytes.subarray(start, Math.min(start + this.granuleBytes, bytes.length));
+  }
+}
+
+/** A growing array of 32-bit integers in a region. New elements are zero. */
+export class PagedInts {
+  private readonly shift: number;
+  private readonly mask: number;
+  private readonly granuleShift: number;
+  private readonly unitShift: number;
+
+  constructor(
+    private readonly views: OpenViews,
+    readonly region: PagedRegion,
+  ) {
+    this.shift = 31 - Math.clz32(region.pageBytes >>> 2);
+    this.mask = (1 << this.shift) - 1;
+    this.granuleShift = 31 - Math.clz32(region.granuleBytes >>> 2);
+    this.unitShift = 31 - Math.clz32(region.undo.unitWords);
+    assert(1 << this.shift === region.pageBytes >>> 2, 'a page holds a power of two of integers');
+  }
+
+  /** Ensures that elements 0..count-1 exist. Call it whenever the array grows. */
+  reserve(count: number): void {
+    while (this.region.pageCount << this.shift < count) this.region.addPage(this.region.pageCount);
+  }
+
+  /**
+   * Releases the pages after element `count`, except for one, so that an array whose length varies
+   * a little keeps them. Elements after `count` have any content when the array grows again.
+   */
+  trim(count: number): void {
+    const { region } = this;
+    const last = region.pageCount - 1;
+    if (last <= (count >>> this.shift) + 1 || region.isUndoable) return;
+    for (let page = last; page > (count >>> this.shift) + 1; page--) {
+      region.dropPage(page);
+      region.cutTo(page);
+    }
+  }
+
+  get(at: number): number {
+    return this.region.words[at >>> this.shift]![at & this.mask]!;
+  }
+
+  set(at: number, value: number): void {
+    const page = at >>> this.shift;
+    const inPage = at & this.mask;
+    if (this.views.active) {
+      this.region.guardUnit(page, inPage >>> this.unitShift, inPage >>> this.granuleShift);
+    }
+    this.region.words[page]![inPage] = value;
+  }
+}

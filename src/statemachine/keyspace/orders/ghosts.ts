@@ -1,0 +1,168 @@
+/**
+ * Rule 5 of TLRU: remembers removed keys, which are called ghosts. The table has sets of four
+ * 32-bit words. Each word holds a 16-bit fingerprint, whose lowest bit means "hot", and the time of
+ * removal in ticks, which count evictions. A ghost is valid for as many evictions as 1.35 times the
+ * number of keys. The table starts empty and grows by one set at a time. A new set is a copy of the
+ * one from which it is split, because a fingerprint does not tell to which of the two a ghost
+ * belongs.
+ */
+
+import { agreedLimits } from '../../../agreed-limits.js';
+import { type Header, Int } from '../memory/header.js';
+import type { PagedInts } from '../memory/paged-region.js';
+import { linearBucket, linearParent, rehash } from '../records/key-hash.js';
+
+const WAYS = 4;
+const SETS_MIN = 64;
+/** Number of sets created per added ghost while the table is too small. */
+const GROWTH_STEPS = 8;
+const HOT = 1;
+
+export const Ghost = { none: 0, cold: 1, hot: 2 } as const;
+
+export class GhostTable {
+  private readonly ints: Int32Array;
+  /**
+   * Number of evicted keys that were set again while their ghost existed. It is not part of the
+   * state.
+   */
+  returned = 0;
+
+  constructor(
+    private readonly table: PagedInts,
+    header: Header,
+  ) {
+    this.ints = header.ints;
+  }
+
+  /** Removes the ghost of the key and returns its kind. */
+  take(hash: number): number {
+    const mixed = rehash(hash);
+    const at = this.setOf(mixed);
+    if (at < 0) return Ghost.none;
+    const wanted = fingerprint(mixed);
+    for (let way = at; way < at + WAYS; way++) {
+      const word = this.table.get(way);
+      if (((word >>> 16) & ~HOT) !== wanted || !this.isValid(word)) continue;
+      this.table.set(way, 0);
+      if (((word >>> 16) & HOT) !== 0) return Ghost.hot;
+      this.returned++;
+      return Ghost.cold;
+    }
+    return Ghost.none;
+  }
+
+  add(hash: number, hot: boolean): void {
+    this.grow();
+    this.scrub();
+    const mixed = rehash(hash);
+    const print = fingerprint(mixed);
+    const way = this.wayFor(this.setOf(mixed), print);
+    const tick = this.ints[Int.ghostTick]!;
+    this.table.set(way, ((print | (hot ? HOT : 0)) << 16) | tick);
+  }
+
+  /** Call for each evicted key. It advances the clock of the ghosts. */
+  countEviction(): void {
+    const { ints } = this;
+    const left = ints[Int.ghostTickLeft]! - 1;
+    ints[Int.ghostTickLeft] = left;
+    if (left > 0) return;
+    ints[Int.ghostTick] = (ints[Int.ghostTick]! + 1) & 0xffff;
+    ints[Int.ghostTickLeft] = this.evictionsPerTick();
+  }
+
+  /**
+   * There are 4096 ticks per as many evictions as there are keys, so 16 bits are enough for many
+   * rounds.
+   */
+  private evictionsPerTick(): number {
+    return Math.max(1, this.ints[Int.size]! >>> 12);
+  }
+
+  private age(word: number): number {
+    return (this.ints[Int.ghostTick]! - (word & 0xffff)) & 0xffff;
+  }
+
+  private isValid(word: number): boolean {
+    if (word === 0) return false;
+    const evictionsMax = Math.floor((this.ints[Int.size]! * 27) / 20);
+    return this.age(word) <= Math.floor(evictionsMax / this.evictionsPerTick());
+  }
+
+  private setOf(mixed: number): number {
+    const sets = this.ints[Int.ghostSets]!;
+    return sets === 0 ? -1 : linearBucket(mixed, sets) * WAYS;
+  }
+
+  /**
+   * Returns the word with the same fingerprint, otherwise a free or outdated one, otherwise the
+   * oldest.
+   */
+  private wayFor(set: number, print: number): number {
+    let best = set;
+    let bestAge = -1;
+    for (let way = set; way < set + WAYS; way++) {
+      const word = this.table.get(way);
+      if (word !== 0 && ((word >>> 16) & ~HOT) === print) return way;
+      const age = this.isValid(word) ? this.age(word) : 0x10000;
+      if (age > bestAge) {
+        best = way;
+        bestAge = age;
+      }
+    }
+    return best;
+  }
+
+  /** Number of sets that hold 1.6 ghosts per key. */
+  private get wantedSets(): number {
+    return SETS_MIN + Math.floor((this.ints[Int.size]! * 2) / 5);
+  }
+
+  /** True if the table is far larger than the number of keys requires. */
+  get isOversized(): boolean {
+    return (
+      this.ints[Int.ghostSets]! > 2 * this.wantedSets + agreedLimits.spareTableEntriesMax / WAYS
+    );
+  }
+
+  /** Removes the last set with its ghosts. In an oversized table most of them are outdated. */
+  removeSet(): void {
+    this.table.trim(--this.ints[Int.ghostSets]! * WAYS);
+  }
+
+  private grow(): void {
+    const { ints, table } = this;
+    const wanted = this.wantedSets;
+    if (ints[Int.ghostSets] === 0) {
+      ints[Int.ghostSets] = SETS_MIN;
+      table.reserve(SETS_MIN * WAYS);
+    }
+    for (let step = 0; step < GROWTH_STEPS && ints[Int.ghostSets]! < wanted; step++) {
+      const added = ints[Int.ghostSets]!;
+      const parent = linearParent(added) * WAYS;
+      table.reserve((added + 1) * WAYS);
+      for (let way = 0; way < WAYS; way++) table.set(added * WAYS + way, table.get(parent + way));
+      ints[Int.ghostSets] = added + 1;
+    }
+  }
+
+  /**
+   * Removes the outdated ghosts of one set. Otherwise they would seem new after the ticks have
+   * wrapped around.
+   */
+  private scrub(): void {
+    const { ints, table } = this;
+    const set = ints[Int.ghostScrub]! % ints[Int.ghostSets]!;
+    ints[Int.ghostScrub] = set + 1;
+    for (let way = set * WAYS; way < (set + 1) * WAYS; way++) {
+      const word = table.get(way);
+      if (word !== 0 && !this.isValid(word)) table.set(way, 0);
+    }
+  }
+}
+
+/** Returns 15 bits above the bit for "hot", which are never all zero. */
+function fingerprint(mixed: number): number {
+  return (mixed >>> 17) << 1 || 2;
+}

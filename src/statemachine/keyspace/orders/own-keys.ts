@@ -1,0 +1,68 @@
+/**
+ * The keys that eviction passes over because it makes space for them (rule 7 of README.md). Each
+ * change gives a key the next version, so one number in the header describes all keys that were
+ * written since the limits last held, however many they are.
+ */
+import { type Header, Int, Num } from '../memory/header.js';
+import { Field, type RecordTable } from '../records/record-table.js';
+
+/** Members below this level may evict a key for the write that stored it (levels.ts). */
+export const ownKeysLevel = 7;
+
+/** The keys in the arguments of the running write, which it may not have changed yet. */
+export interface NamedSlots {
+  has(slot: number): boolean;
+}
+
+export class OwnKeys {
+  /** Null between writes, so it is not part of the state. */
+  named: NamedSlots | null = null;
+  private readonly nums: Float64Array;
+  private readonly ints: Int32Array;
+
+  constructor(
+    private readonly records: RecordTable,
+    header: Header,
+  ) {
+    this.nums = header.nums;
+    this.ints = header.ints;
+  }
+
+  /** If evictions are still owed, the keys of earlier writes stay protected too. */
+  beginWrite(named: NamedSlots, areEvictionsOwed: boolean): void {
+    const { nums } = this;
+    const changes = this.ints[Int.changes]! >>> 0;
+    this.named = named;
+    nums[Num.lastWriteAfter] = changes;
+    if (areEvictionsOwed && nums[Num.ownReleaseStep] !== 0) return;
+    nums[Num.ownAfter] = changes;
+    nums[Num.ownReleaseStep] = 1;
+    nums[Num.postponedInRow] = 0;
+  }
+
+  has(slot: number): boolean {
+    const { nums } = this;
+    if (nums[Num.ownReleaseStep] === 0) return false;
+    // Counting back from the present is also right after the counter has wrapped at 2^32.
+    const changes = this.ints[Int.changes]!;
+    const age = (changes - this.records.get(slot, Field.version)) >>> 0;
+    return age < (changes - nums[Num.ownAfter]!) >>> 0 || this.named?.has(slot) === true;
+  }
+
+  /**
+   * Call when no other key can be evicted. Releases the oldest changes, twice as many each time,
+   * and those of the last write only if no others are left.
+   */
+  releaseOldest(): void {
+    const { nums } = this;
+    const earlier = (nums[Num.lastWriteAfter]! - nums[Num.ownAfter]!) >>> 0;
+    if (earlier === 0) return this.releaseAll();
+    const step = Math.min(earlier, nums[Num.ownReleaseStep]!);
+    nums[Num.ownAfter] = (nums[Num.ownAfter]! + step) >>> 0;
+    nums[Num.ownReleaseStep] = 2 * step;
+  }
+
+  releaseAll(): void {
+    this.nums[Num.ownReleaseStep] = 0;
+  }
+}

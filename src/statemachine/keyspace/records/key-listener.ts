@@ -1,0 +1,80 @@
+/**
+ * Receives the changes of keys while an entry is applied, equally on every node. It may read the
+ * keyspace but must not change it. Byte ranges are valid during the call only.
+ */
+import type { Args } from '../../../resp/args.js';
+
+export type Removal = 'deleted' | 'expired' | 'evicted';
+
+/**
+ * Classes of notify-keyspace-events in Redis: generic, string, list, set, hash, sorted set, stream,
+ * types of modules, expired, evicted, new key, key miss. The order is that of the letters below.
+ */
+export type EventClass = 'g' | '$' | 'l' | 's' | 'h' | 'z' | 't' | 'd' | 'x' | 'e' | 'n' | 'm';
+
+/** Receives the names of changed fields and members. */
+export interface MemberListener {
+  changed(bytes: Uint8Array, start: number, end: number): void;
+  /** The command changes too many members to name them. */
+  manyChanged(): void;
+}
+
+export interface CommandName {
+  readonly name: string;
+  /** The name of the command of which this is a subcommand. */
+  readonly container?: string;
+}
+
+export type DatabaseEvent = 'flushall' | 'flushdb' | 'swapdb';
+
+/** A listener leaves out methods that it does not need, and the keyspace skips their work. */
+export interface KeyListener {
+  /** The key was created, or its value or due time changed. */
+  changed?(bytes: Uint8Array, start: number, end: number): void;
+  /** The key in this slot was created, changed, moved or removed. */
+  slotChanged?(slot: number): void;
+  /** The key was removed. `valueBytes` is the length that its value had. */
+  removed?(bytes: Uint8Array, start: number, end: number, why: Removal, valueBytes: number): void;
+  /** A keyspace event with its name in Redis. */
+  event?(
+    kind: EventClass,
+    name: string,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    database: number,
+  ): void;
+  /** A new value replaces the whole value of a key. The event of the command follows. */
+  overwritten?(key: Uint8Array, database: number, isOtherType: boolean): void;
+  /** Names the fields of a hash that the event just reported is about. */
+  fieldEvent?(name: string, key: Uint8Array, database: number, fields: readonly Uint8Array[]): void;
+  /** A command has changed a consumer group, perhaps without an event. */
+  regrouped?(bytes: Uint8Array, start: number, end: number, database: number): void;
+  /** A command of the log looked for a key that does not exist. It may have been evicted. */
+  lacked?(bytes: Uint8Array, start: number, end: number, database: number): void;
+  /**
+   * Receives the members that a command changes in a value with many. The event of the key follows,
+   * or regrouped().
+   */
+  readonly members?: MemberListener;
+  /** A write has ended, also within a script or a transaction. No value is open now. */
+  applied?(command: CommandName, args: Args): void;
+  /**
+   * The changes since the last call belong together: those of one command with its complete reply,
+   * or those of an entry that came from expiry, eviction or an entry without commands.
+   */
+  settled(): void;
+  /** A script begins to change keys. It may be ended, and all of its changes undone. */
+  undoable?(): void;
+  /** All changes since the last call of undoable() were undone. */
+  undone?(): void;
+  /** All keys were removed or replaced. */
+  flushed?(): void;
+  /**
+   * An event of a whole database, reported after those of its keys. `other` is the second one of
+   * SWAPDB.
+   */
+  databases?(event: DatabaseEvent, database: number, other: number): void;
+  /** The whole state was replaced by a snapshot. Called after flushed(). */
+  replaced?(): void;
+}

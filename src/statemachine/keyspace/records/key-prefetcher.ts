@@ -1,0 +1,135 @@
+/**
+ * Reads for several keys what the index will read to find them, and to add those that do not exist.
+ * Each step is done for all keys before the next one, so the processor waits for memory once per
+ * step instead of once per step and key. The loops that read do nothing else, because a processor
+ * looks ahead by only a few hundred instructions.
+ */
+import type { Args } from '../../../resp/args.js';
+import { type Header, Int } from '../memory/header.js';
+import type { PagedInts } from '../memory/paged-region.js';
+import type { BlockStore } from '../memory/slab.js';
+import { hashKey, linearBucket, linearParent } from './key-hash.js';
+import { ABSENT, Field, isLargeIn, keyLengthOf, type RecordTable } from './record-table.js';
+
+/** Maximum number of keys that are prefetched together. */
+export const AHEAD_MAX = 16;
+/** Maximum number of bytes to prefetch per entry. The processor prefetches the rest by itself. */
+const AHEAD_BYTES = 160;
+
+const noBytes = new Uint8Array(0);
+
+export class KeyPrefetcher {
+  private readonly ints: Int32Array;
+  /** The keys that are still sought: their hashes, and the next slots of their chains. */
+  private readonly hashes = new Int32Array(AHEAD_MAX);
+  private readonly slots = new Int32Array(AHEAD_MAX);
+  private sought = 0;
+  /** The keys that were found: the buffers of their blocks, and the first and last byte to read. */
+  private readonly buffers = Array.from({ length: AHEAD_MAX }, (): Uint8Array => noBytes);
+  private readonly firsts = new Int32Array(AHEAD_MAX);
+  private readonly lasts = new Int32Array(AHEAD_MAX);
+  private found = 0;
+  /** Depends on the prefetched bytes, so that the compiler does not remove the reads. */
+  private read = 0;
+
+  constructor(
+    private readonly buckets: PagedInts,
+    private readonly records: RecordTable,
+    private readonly blocks: BlockStore,
+    header: Header,
+  ) {
+    this.ints = header.ints;
+  }
+
+  /** `internal` is the number of the database of the keys. */
+  prefetch(keys: Args, internal: number): void {
+    const count = Math.min(keys.count, AHEAD_MAX);
+    // A single key has no other one with which it could share a wait.
+    if (count < 2) return;
+    this.found = 0;
+    this.readBuckets(keys, count, internal);
+    while (this.sought > 0) {
+      this.readRecords();
+      this.followChains();
+    }
+    this.readBlocks();
+    this.readSplits(count - this.found);
+  }
+
+  private readBuckets(keys: Args, count: number, internal: number): void {
+    const { buckets, hashes, slots } = this;
+    const bucketCount = this.ints[Int.bucketCount]!;
+    for (let at = 0; at < count; at++) {
+      hashes[at] = hashKey(keys.bytes, keys.start(at), keys.end(at), internal);
+    }
+    for (let at = 0; at < count; at++) {
+      slots[at] = buckets.get(linearBucket(hashes[at]!, bucketCount)) - 1;
+    }
+    this.sought = 0;
+    for (let at = 0; at < count; at++) this.seek(hashes[at]!, slots[at]!);
+  }
+
+  private seek(hash: number, slot: number): void {
+    if (slot === ABSENT) return;
+    this.hashes[this.sought] = hash;
+    this.slots[this.sought++] = slot;
+  }
+
+  /** Reads both ends of each record, as half of them lie in two cache lines. */
+  private readRecords(): void {
+    const { records, slots, sought } = this;
+    let read = 0;
+    for (let at = 0; at < sought; at++) {
+      const words = records.page(slots[at]!);
+      const record = records.at(slots[at]!);
+      read ^= words[record + Field.hash]! ^ words[record + Field.version]!;
+    }
+    this.read ^= read;
+  }
+
+  private followChains(): void {
+    const { records, hashes, slots, sought } = this;
+    this.sought = 0;
+    for (let at = 0; at < sought; at++) {
+      const words = records.page(slots[at]!);
+      const record = records.at(slots[at]!);
+      if (words[record + Field.hash] === hashes[at]) this.noteBlock(words, record);
+      else this.seek(hashes[at]!, words[record + Field.next]! - 1);
+    }
+  }
+
+  private noteBlock(words: Int32Array, record: number): void {
+    const address = words[record + Field.address]!;
+    const large = isLargeIn(words[record + Field.flags]!);
+    const first = this.blocks.start(address, large);
+    const length = keyLengthOf(words[record + Field.key]!) + words[record + Field.valueLength]!;
+    const at = this.found++;
+    this.buffers[at] = this.blocks.buffer(address, large);
+    this.firsts[at] = first;
+    this.lasts[at] = first + Math.min(Math.max(length, 1), AHEAD_BYTES) - 1;
+  }
+
+  private readBlocks(): void {
+    const { buffers, firsts, lasts, found } = this;
+    let read = 0;
+    for (let at = 0; at < found; at++) {
+      const buffer = buffers[at]!;
+      const first = firsts[at]!;
+      const last = lasts[at]!;
+      read ^= buffer[first]! ^ buffer[(first + last) >>> 1]! ^ buffer[last]!;
+      // The buffer would otherwise stay in memory after its key is deleted.
+      buffers[at] = noBytes;
+    }
+    this.read ^= read;
+  }
+
+  /** Reads the first record of each bucket that is split when this number of keys is added. */
+  private readSplits(added: number): void {
+    const { ints, buckets, records } = this;
+    const end = ints[Int.size]! + added;
+    for (let bucket = ints[Int.bucketCount]!; bucket < end; bucket++) {
+      const slot = buckets.get(linearParent(bucket)) - 1;
+      if (slot !== ABSENT) this.read ^= records.get(slot, Field.hash);
+    }
+  }
+}

@@ -1,0 +1,458 @@
+/**
+ * One record of 48 bytes per key, in pages. A slot is the number of a record. Free slots are reused
+ * last in, first out, so all replicas choose the same ones. Use page() and at() to read, and
+ * forWrite() and at() to write, which copies the record for open views if necessary. Each call of
+ * get() finds the record again, so the paths of GET and SET read all their fields after one at().
+ *
+ * A key keeps its slot, because scans and their cursors depend on that. So the table shrinks by
+ * packing sparse pages (record-pages.ts). The free slots of a packed page are not in the list of
+ * free slots; the page is unpacked when that list is empty.
+ */
+import { type Header, Int, Num } from '../memory/header.js';
+import type { OpenViews, PagedRegion } from '../memory/paged-region.js';
+import {
+  PAGE_SLOTS,
+  packedBytes,
+  packedUnit,
+  RECORD_BYTES,
+  RECORD_PAGE_SHIFT,
+  RECORD_WORDS,
+  recordsIn,
+  slotsIn,
+  writeHead,
+} from './record-pages.js';
+
+/** Stands for a slot where there is none. */
+export const ABSENT = -1;
+
+/** The words of a record. They are part of the snapshot format. */
+export const Field = {
+  hash: 0,
+  /**
+   * Next slot in the chain of the index or in the list of free slots, as slot + 1; 0 at the end.
+   */
+  next: 1,
+  /** In a timer: the slot of its key. */
+  address: 2,
+  valueLength: 3,
+  /**
+   * The low 28 bits are the length of the key, the high 4 bits the internal number of its database.
+   */
+  key: 4,
+  /**
+   * Next record towards the head of the queue. In the due heap: the position. For a key that is
+   * never evicted: KEPT.
+   */
+  queuePrevious: 5,
+  /**
+   * Next record towards the tail of the queue. In the due heap: the use count at the last use. For
+   * a key that is never evicted: the reason (Kept).
+   */
+  queueNext: 6,
+  /**
+   * Previous slot in the wheel, or -1 - bucket for the first key of a bucket. For a far due time,
+   * this and wheelNext hold the time instead.
+   */
+  wheelPrevious: 7,
+  wheelNext: 8,
+  /** Low 30 bits of the due time, and IMPOSED_FLAG; -1 for a far due time. */
+  dueLow: 9,
+  /** High 20 bits of the due time, and the flags. */
+  flags: 10,
+  version: 11,
+} as const;
+
+/** The structure of the eviction policy that holds a record. */
+export const Queue = { none: 0, probation: 1, main: 2, heap: 3 } as const;
+
+/** The value of Field.queuePrevious for a key that is never evicted, which is in no queue. */
+const KEPT = -2;
+
+/** Why a key is never evicted (keyspace/eviction/keeping-policy.ts). */
+export const Kept = { no: 0, waitedFor: 1, byPrefix: 2, byValue: 3 } as const;
+
+const PAGE_SHIFT = RECORD_PAGE_SHIFT;
+const GRANULE_SHIFT = 6;
+const PAGE_MASK = PAGE_SLOTS - 1;
+const PAGE_WORDS = RECORD_WORDS * PAGE_SLOTS;
+export const RECORD_PAGE_BYTES = RECORD_BYTES * PAGE_SLOTS;
+export const RECORD_GRANULE_BYTES = RECORD_BYTES << GRANULE_SHIFT;
+
+/**
+ * While compaction builds the list of free slots, a page is searched for them instead of adding
+ * this number of slots. Most pages may be full, so not each new key can search one.
+ */
+const SLOTS_PER_SEARCH = 64;
+
+const KEY_LENGTH_BITS = 28;
+/** Maximum length of a key. */
+export const KEY_BYTES_MAX = (1 << KEY_LENGTH_BITS) - 1;
+
+const DUE_HIGH_MASK = (1 << 20) - 1;
+const DUE_LOW_RANGE = 2 ** 30;
+/** Set in Field.dueLow if the due time is imposed (deadline.ts). */
+const IMPOSED_FLAG = 1 << 30;
+/**
+ * The latest due time that the wheel can hold, in about 35,000 years. Later ones are called far.
+ */
+export const DUE_MAX_MS = 2 ** 50 - 1;
+const USE_SHIFT = 20;
+const QUEUE_SHIFT = 22;
+const LARGE_FLAG = 1 << 24;
+const HELD_FLAG = 1 << 25;
+/** Position of the four bits with the code of the value's type. */
+const TYPE_SHIFT = 26;
+const TYPE_MASK = 15 << TYPE_SHIFT;
+/** Set if the due time is by the wall clock (deadline.ts). */
+const BY_WALL_FLAG = 1 << 30;
+/** Set if the value was changed in place since it was written as a whole. */
+const EDITED_FLAG = 1 << 31;
+const WORD_RANGE = 2 ** 32;
+
+/** Returns Field.key for a key of this length in this database. */
+export function keyWord(length: number, internal: number): number {
+  return length | (internal << KEY_LENGTH_BITS);
+}
+
+/** Returns the length of the key from Field.key. */
+export function keyLengthOf(word: number): number {
+  return word & KEY_BYTES_MAX;
+}
+
+export function databaseOfKey(word: number): number {
+  return word >>> KEY_LENGTH_BITS;
+}
+
+/** Returns true if Field.flags says that the entry has a buffer of its own. */
+export function isLargeIn(flags: number): boolean {
+  return (flags & LARGE_FLAG) !== 0;
+}
+
+/** Returns Field.dueLow without its flag. */
+const lowBits = (word: number) => (word < IMPOSED_FLAG ? word : word - IMPOSED_FLAG);
+
+/** Returns the position of the slot's record in its page, counted in records. */
+function unitIn(words: Int32Array, slot: number): number {
+  return words.length === PAGE_WORDS ? slot & PAGE_MASK : packedUnit(words, slot & PAGE_MASK);
+}
+
+function copyRecords(from: Int32Array, to: Int32Array, slots: readonly number[]): void {
+  for (const slot of slots) {
+    const source = unitIn(from, slot) * RECORD_WORDS;
+    const target = unitIn(to, slot) * RECORD_WORDS;
+    for (let word = 0; word < RECORD_WORDS; word++) to[target + word] = from[source + word]!;
+  }
+}
+
+export class RecordTable {
+  private readonly words: Int32Array[];
+  private readonly ints: Int32Array;
+  private readonly nums: Float64Array;
+
+  constructor(
+    private readonly views: OpenViews,
+    readonly region: PagedRegion,
+    header: Header,
+  ) {
+    this.words = region.words;
+    this.ints = header.ints;
+    this.nums = header.nums;
+  }
+
+  at(slot: number): number {
+    return unitIn(this.words[slot >>> PAGE_SHIFT]!, slot) * RECORD_WORDS;
+  }
+
+  page(slot: number): Int32Array {
+    return this.words[slot >>> PAGE_SHIFT]!;
+  }
+
+  forWrite(slot: number): Int32Array {
+    const page = slot >>> PAGE_SHIFT;
+    if (this.views.active) {
+      const unit = unitIn(this.words[page]!, slot);
+      this.region.guardUnit(page, unit, unit >>> GRANULE_SHIFT);
+    }
+    return this.words[page]!;
+  }
+
+  get(slot: number, field: number): number {
+    const words = this.words[slot >>> PAGE_SHIFT]!;
+    return words[unitIn(words, slot) * RECORD_WORDS + field]!;
+  }
+
+  set(slot: number, field: number, value: number): void {
+    const words = this.forWrite(slot);
+    words[unitIn(words, slot) * RECORD_WORDS + field] = value;
+  }
+
+  /** Returns a slot whose record is zero except for the flag that it is in use. */
+  allocate(): number {
+    const { ints } = this;
+    if (ints[Int.freeSlot] === 0 && this.hasUnlisted) this.listMore();
+    const free = ints[Int.freeSlot]!;
+    let slot: number;
+    if (free !== 0) {
+      slot = free - 1;
+      ints[Int.freeSlot] = this.get(slot, Field.next);
+    } else {
+      slot = ints[Int.slotLimit]!;
+      ints[Int.slotLimit] = slot + 1;
+      const page = slot >>> PAGE_SHIFT;
+      if (page === this.region.pageCount) this.region.addPage(page);
+    }
+    const words = this.forWrite(slot);
+    const at = this.at(slot);
+    words[at + Field.next] = 0;
+    words[at + Field.flags] = HELD_FLAG;
+    return slot;
+  }
+
+  /** Returns a record without a key, for a timer that belongs to a key (member-timers.ts). */
+  allocateTimer(owner: number): number {
+    const timer = this.allocate();
+    this.set(timer, Field.flags, 0);
+    this.set(timer, Field.address, owner);
+    return timer;
+  }
+
+  isTimer(slot: number): boolean {
+    return !this.hasFlag(slot, HELD_FLAG) && this.hasDue(slot);
+  }
+
+  release(slot: number): void {
+    const words = this.forWrite(slot);
+    const at = this.at(slot);
+    words.fill(0, at, at + RECORD_WORDS);
+    if (words.length !== PAGE_WORDS || slot >>> PAGE_SHIFT >= this.listedPages) return;
+    words[at + Field.next] = this.ints[Int.freeSlot]!;
+    this.ints[Int.freeSlot] = slot + 1;
+  }
+
+  /**
+   * Number of pages whose free slots are in the list, unless they are packed. Compaction builds the
+   * list again, page by page.
+   */
+  private get listedPages(): number {
+    const next = this.nums[Num.packingPage]!;
+    return next === 0 ? this.words.length : next - 1;
+  }
+
+  private get hasUnlisted(): boolean {
+    return this.nums[Num.omittedRecords] !== 0 || this.nums[Num.packingPage] !== 0;
+  }
+
+  /** Lets compaction continue after this page, which is packed or listed now. */
+  passPage(page: number): void {
+    this.nums[Num.packingPage] = page + 1 === this.words.length ? 0 : page + 2;
+  }
+
+  isPacked(page: number): boolean {
+    return this.words[page]!.length !== PAGE_WORDS;
+  }
+
+  /** Returns the number of slots of a page, which is only smaller for the last one. */
+  private slotCount(page: number): number {
+    return Math.min(PAGE_SLOTS, this.ints[Int.slotLimit]! - page * PAGE_SLOTS);
+  }
+
+  /** Returns the number of records of a page, whether they are used or not. */
+  recordCount(page: number): number {
+    return this.isPacked(page) ? recordsIn(this.words[page]!) : this.slotCount(page);
+  }
+
+  /** Returns the slots of a page that have a key or a timer, in ascending order. */
+  usedSlots(page: number): number[] {
+    const used: number[] = [];
+    const end = page * PAGE_SLOTS + this.slotCount(page);
+    for (let slot = page * PAGE_SLOTS; slot < end; slot++) if (this.isUsed(slot)) used.push(slot);
+    return used;
+  }
+
+  private isUsed(slot: number): boolean {
+    return this.hasFlag(slot, HELD_FLAG) || this.hasDue(slot);
+  }
+
+  /** Leaves only the records of these slots in a page whose free slots are not in the list. */
+  pack(page: number, used: readonly number[]): void {
+    this.nums[Num.omittedRecords]! += this.recordCount(page) - used.length;
+    const before = this.region.exchangePage(page, packedBytes(used.length));
+    writeHead(this.words[page]!, used);
+    copyRecords(before, this.words[page]!, used);
+  }
+
+  /** Lists the free slots of another page, or makes sure that a slot can be added to the last. */
+  private listMore(): void {
+    const { listedPages, words } = this;
+    let page = 0;
+    while (page < listedPages && !this.isPacked(page)) page++;
+    const mayAdd = !this.isPacked(words.length - 1);
+    if (page === listedPages) {
+      if (mayAdd && this.ints[Int.slotLimit]! % SLOTS_PER_SEARCH !== 0) return;
+      this.passPage(page);
+    }
+    if (this.isPacked(page)) this.unpack(page);
+    this.listFreeSlots(page);
+    if (this.ints[Int.freeSlot] === 0 && !mayAdd) this.unpack(words.length - 1);
+  }
+
+  private unpack(page: number): void {
+    this.nums[Num.omittedRecords]! -= this.slotCount(page) - this.recordCount(page);
+    const before = this.region.exchangePage(page, RECORD_PAGE_BYTES);
+    copyRecords(before, this.words[page]!, slotsIn(before));
+  }
+
+  /** Adds the free slots of a page that is not packed to the list, so that the lowest is first. */
+  listFreeSlots(page: number): void {
+    const { ints } = this;
+    const first = page * PAGE_SLOTS;
+    for (let slot = first + this.slotCount(page) - 1; slot >= first; slot--) {
+      if (this.isUsed(slot)) continue;
+      this.set(slot, Field.next, ints[Int.freeSlot]!);
+      ints[Int.freeSlot] = slot + 1;
+    }
+  }
+
+  isHeld(slot: number): boolean {
+    return slot >= 0 && slot < this.ints[Int.slotLimit]! && this.hasFlag(slot, HELD_FLAG);
+  }
+
+  private hasFlag(slot: number, flag: number): boolean {
+    return (this.get(slot, Field.flags) & flag) !== 0;
+  }
+
+  isLarge(slot: number): boolean {
+    return isLargeIn(this.get(slot, Field.flags));
+  }
+
+  setLarge(slot: number, large: boolean): void {
+    const flags = this.get(slot, Field.flags);
+    this.set(slot, Field.flags, large ? flags | LARGE_FLAG : flags & ~LARGE_FLAG);
+  }
+
+  keyLength(slot: number): number {
+    return keyLengthOf(this.get(slot, Field.key));
+  }
+
+  /** Returns the internal number of the key's database. */
+  database(slot: number): number {
+    return databaseOfKey(this.get(slot, Field.key));
+  }
+
+  typeOf(slot: number): number {
+    return (this.get(slot, Field.flags) & TYPE_MASK) >>> TYPE_SHIFT;
+  }
+
+  /** Returns the due time in unix ms, or 0 if there is none. */
+  dueMs(slot: number): number {
+    const words = this.page(slot);
+    const at = this.at(slot);
+    return (
+      (words[at + Field.flags]! & DUE_HIGH_MASK) * DUE_LOW_RANGE +
+      lowBits(words[at + Field.dueLow]!)
+    );
+  }
+
+  hasDue(slot: number): boolean {
+    const words = this.page(slot);
+    const at = this.at(slot);
+    return ((words[at + Field.flags]! & DUE_HIGH_MASK) | words[at + Field.dueLow]!) !== 0;
+  }
+
+  dueHigh(slot: number): number {
+    return this.get(slot, Field.flags) & DUE_HIGH_MASK;
+  }
+
+  dueLow(slot: number): number {
+    return lowBits(this.get(slot, Field.dueLow));
+  }
+
+  isDueImposed(slot: number): boolean {
+    return this.get(slot, Field.dueLow) >= IMPOSED_FLAG;
+  }
+
+  isDueByWall(slot: number): boolean {
+    return this.hasFlag(slot, BY_WALL_FLAG);
+  }
+
+  setDue(slot: number, dueMs: number, byWall: boolean, isImposed = false): void {
+    const words = this.forWrite(slot);
+    const at = this.at(slot);
+    const high = Math.floor(dueMs / DUE_LOW_RANGE);
+    words[at + Field.dueLow] = (dueMs - high * DUE_LOW_RANGE) | (isImposed ? IMPOSED_FLAG : 0);
+    const others = words[at + Field.flags]! & ~(DUE_HIGH_MASK | BY_WALL_FLAG);
+    words[at + Field.flags] = others | high | (byWall ? BY_WALL_FLAG : 0);
+  }
+
+  /**
+   * Returns true if the due time is after DUE_MAX_MS. Then dueMs() is only near it, and the key is
+   * not in the wheel.
+   */
+  isDueFar(slot: number): boolean {
+    return this.get(slot, Field.dueLow) < 0;
+  }
+
+  farDueMs(slot: number): number {
+    const low = this.get(slot, Field.wheelNext) >>> 0;
+    return this.get(slot, Field.wheelPrevious) * WORD_RANGE + low;
+  }
+
+  setFarDue(slot: number, dueMs: number): void {
+    const words = this.forWrite(slot);
+    const at = this.at(slot);
+    const high = Math.floor(dueMs / WORD_RANGE);
+    words[at + Field.wheelPrevious] = high;
+    words[at + Field.wheelNext] = (dueMs - high * WORD_RANGE) | 0;
+    words[at + Field.dueLow] = -1;
+    words[at + Field.flags] = (words[at + Field.flags]! | DUE_HIGH_MASK) & ~BY_WALL_FLAG;
+  }
+
+  isEdited(slot: number): boolean {
+    return this.hasFlag(slot, EDITED_FLAG);
+  }
+
+  setEdited(slot: number): void {
+    if (!this.isEdited(slot))
+      this.set(slot, Field.flags, this.get(slot, Field.flags) | EDITED_FLAG);
+  }
+
+  /** Sets the type of a value that was written as a whole, and clears the edited flag. */
+  setWritten(slot: number, type: number): void {
+    const before = this.get(slot, Field.flags);
+    const flags = (before & ~(TYPE_MASK | EDITED_FLAG)) | (type << TYPE_SHIFT);
+    if (flags !== before) this.set(slot, Field.flags, flags);
+  }
+
+  /** Returns the number of uses, 0 to 3. */
+  use(slot: number): number {
+    return (this.get(slot, Field.flags) >>> USE_SHIFT) & 3;
+  }
+
+  setUse(slot: number, use: number): void {
+    const flags = this.get(slot, Field.flags);
+    this.set(slot, Field.flags, (flags & ~(3 << USE_SHIFT)) | (use << USE_SHIFT));
+  }
+
+  queue(slot: number): number {
+    return (this.get(slot, Field.flags) >>> QUEUE_SHIFT) & 3;
+  }
+
+  /** Returns why the key is never evicted, or Kept.no. */
+  kept(slot: number): number {
+    const isKept = this.get(slot, Field.queuePrevious) === KEPT && this.queue(slot) === Queue.none;
+    return isKept ? this.get(slot, Field.queueNext) : Kept.no;
+  }
+
+  /** The record must be in no queue. */
+  setKept(slot: number, reason: number): void {
+    const words = this.forWrite(slot);
+    const at = this.at(slot);
+    words[at + Field.queuePrevious] = reason === Kept.no ? 0 : KEPT;
+    words[at + Field.queueNext] = reason;
+  }
+
+  setQueue(slot: number, queue: number): void {
+    const flags = this.get(slot, Field.flags);
+    this.set(slot, Field.flags, (flags & ~(3 << QUEUE_SHIFT)) | (queue << QUEUE_SHIFT));
+  }
+}

@@ -1,0 +1,173 @@
+/**
+ * A hierarchical timing wheel over 50-bit milliseconds, with nine levels of 64 buckets. The buckets
+ * of the lowest level cover one millisecond each. The level of a key is that of the highest six
+ * bits in which its due time differs from the wheel's position. When the time of a bucket comes,
+ * the position moves to the start of the bucket, and its keys move to lower levels one by one. So
+ * the work of a call is bounded, whatever the number of keys that are due together.
+ *
+ * Invariant: position <= now, and each bucket, except the one that is cascading, is at or after the
+ * position.
+ */
+import {
+  type Header,
+  Int,
+  WHEEL_HEADS,
+  WHEEL_LEVELS,
+  WHEEL_MASKS,
+  WHEEL_SLOTS,
+} from '../memory/header.js';
+import { ABSENT, Field, type RecordTable } from './record-table.js';
+
+const LOW_BITS = 30;
+const LOW_RANGE = 2 ** LOW_BITS;
+const LOW_LEVELS = 5;
+const NO_BUCKET = -1;
+
+export class TimingWheel {
+  private readonly ints: Int32Array;
+
+  constructor(
+    private readonly records: RecordTable,
+    header: Header,
+  ) {
+    this.ints = header.ints;
+  }
+
+  /** Adds a record that has a due time and is in no bucket. */
+  add(slot: number): void {
+    const bucket = this.bucketFor(this.records.dueHigh(slot), this.records.dueLow(slot));
+    this.link(slot, bucket);
+  }
+
+  remove(slot: number): void {
+    const { records, ints } = this;
+    const previous = records.get(slot, Field.wheelPrevious);
+    const next = records.get(slot, Field.wheelNext);
+    if (next !== ABSENT) records.set(next, Field.wheelPrevious, previous);
+    if (previous >= 0) {
+      records.set(previous, Field.wheelNext, next);
+      return;
+    }
+    const bucket = -1 - previous;
+    ints[WHEEL_HEADS + bucket] = next + 1;
+    if (next === ABSENT) this.clearMask(bucket);
+  }
+
+  /**
+   * Returns a key that is due at or before nowMs and leaves it in the wheel, or returns ABSENT.
+   * Moves at most `stepsMax` keys to lower levels. stepsTaken has their number, and owed() tells
+   * whether work is left.
+   */
+  nextDue(nowMs: number, stepsMax: number): number {
+    this.stepsTaken = 0;
+    for (;;) {
+      const bucket = this.firstBucket();
+      if (bucket === NO_BUCKET || this.bucketStart(bucket) > nowMs) return ABSENT;
+      const slot = this.ints[WHEEL_HEADS + bucket]! - 1;
+      if (bucket < WHEEL_SLOTS) return slot;
+      // The first key of a bucket may be due already, and then it need not be moved.
+      if (this.records.dueMs(slot) <= nowMs) return slot;
+      if (this.stepsTaken >= stepsMax) return ABSENT;
+      this.stepsTaken++;
+      this.cascade(bucket);
+    }
+  }
+
+  /**
+   * Advances the position, so that keys that are due soon need no moves. Call it only if owed() is
+   * false.
+   */
+  catchUp(nowMs: number): void {
+    const high = Math.floor(nowMs / LOW_RANGE);
+    this.ints[Int.wheelHigh] = high;
+    this.ints[Int.wheelLow] = nowMs - high * LOW_RANGE;
+  }
+
+  /** Number of keys that the last call of nextDue() moved. It is not part of the state. */
+  stepsTaken = 0;
+
+  /** Returns true if a key may be due at or before nowMs. */
+  owed(nowMs: number): boolean {
+    const bucket = this.firstBucket();
+    return bucket !== NO_BUCKET && this.bucketStart(bucket) <= nowMs;
+  }
+
+  /** Returns a time before which no key is due, or 0 if no key has a due time. */
+  lowerBoundMs(): number {
+    const bucket = this.firstBucket();
+    return bucket === NO_BUCKET ? 0 : Math.max(1, this.bucketStart(bucket));
+  }
+
+  private bucketFor(high: number, low: number): number {
+    const { ints } = this;
+    const atHigh = ints[Int.wheelHigh]!;
+    const atLow = ints[Int.wheelLow]!;
+    const differsHigh = high ^ atHigh;
+    if (high < atHigh || (differsHigh === 0 && low <= atLow)) return atLow & 63;
+    if (differsHigh !== 0) {
+      const level = ((31 - Math.clz32(differsHigh)) / 6) | 0;
+      return (LOW_LEVELS + level) * WHEEL_SLOTS + ((high >>> (level * 6)) & 63);
+    }
+    const level = ((31 - Math.clz32(low ^ atLow)) / 6) | 0;
+    return level * WHEEL_SLOTS + ((low >>> (level * 6)) & 63);
+  }
+
+  private link(slot: number, bucket: number): void {
+    const { records, ints } = this;
+    const first = ints[WHEEL_HEADS + bucket]! - 1;
+    const words = records.forWrite(slot);
+    const at = records.at(slot);
+    words[at + Field.wheelPrevious] = -1 - bucket;
+    words[at + Field.wheelNext] = first;
+    if (first !== ABSENT) records.set(first, Field.wheelPrevious, slot);
+    ints[WHEEL_HEADS + bucket] = slot + 1;
+    const mask = WHEEL_MASKS + (bucket >>> 5);
+    ints[mask] = ints[mask]! | (1 << (bucket & 31));
+  }
+
+  private clearMask(bucket: number): void {
+    const mask = WHEEL_MASKS + (bucket >>> 5);
+    this.ints[mask] = this.ints[mask]! & ~(1 << (bucket & 31));
+    if (this.ints[Int.cascading] === bucket) this.ints[Int.cascading] = NO_BUCKET;
+  }
+
+  /** Returns the bucket that must be emptied next, or NO_BUCKET. */
+  private firstBucket(): number {
+    const { ints } = this;
+    if (ints[Int.cascading] !== NO_BUCKET) return ints[Int.cascading]!;
+    for (let level = 0; level < WHEEL_LEVELS; level++) {
+      const low = ints[WHEEL_MASKS + level * 2]!;
+      if (low !== 0) return level * WHEEL_SLOTS + 31 - Math.clz32(low & -low);
+      const high = ints[WHEEL_MASKS + level * 2 + 1]!;
+      if (high !== 0) return level * WHEEL_SLOTS + 63 - Math.clz32(high & -high);
+    }
+    return NO_BUCKET;
+  }
+
+  /** Returns the start of the time that the bucket covers, in unix ms. */
+  private bucketStart(bucket: number): number {
+    const level = (bucket / WHEEL_SLOTS) | 0;
+    const digit = bucket & 63;
+    const atHigh = this.ints[Int.wheelHigh]!;
+    if (level < LOW_LEVELS) {
+      const upper = (this.ints[Int.wheelLow]! >>> (level * 6 + 6)) << (level * 6 + 6);
+      return atHigh * LOW_RANGE + upper + (digit << (level * 6));
+    }
+    const shift = (level - LOW_LEVELS) * 6;
+    return (((atHigh >>> (shift + 6)) << (shift + 6)) + (digit << shift)) * LOW_RANGE;
+  }
+
+  /** Moves the position to the start of the bucket, and one of its keys to a lower level. */
+  private cascade(bucket: number): void {
+    const { ints } = this;
+    if (ints[Int.cascading] !== bucket) {
+      const startMs = this.bucketStart(bucket);
+      ints[Int.cascading] = bucket;
+      ints[Int.wheelHigh] = Math.floor(startMs / LOW_RANGE);
+      ints[Int.wheelLow] = startMs % LOW_RANGE;
+    }
+    const slot = ints[WHEEL_HEADS + bucket]! - 1;
+    this.remove(slot);
+    this.add(slot);
+  }
+}

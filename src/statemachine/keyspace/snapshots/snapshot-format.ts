@@ -1,0 +1,150 @@
+/**
+ * The bytes of a snapshot, from which the digest is computed too. A snapshot is a sequence of
+ * chunks. Each begins with 16 bytes: kind, page, start in the page, and checksum of the rest; all
+ * numbers are little endian. The first chunk contains the header. The header and the descriptions
+ * of pages determine which chunks follow, so writer and reader use the same plan.
+ */
+
+import { agreedLimits } from '../../../agreed-limits.js';
+import { TgError } from '../../../errors.js';
+import { compactionLevel } from '../compaction/compaction.js';
+import {
+  COMPACTED_NUM_COUNT,
+  EARLY_NUM_COUNT,
+  type Header,
+  Int,
+  NUM_COUNT,
+  SIZE_CLASSES,
+} from '../memory/header.js';
+import { classBytes } from '../memory/size-classes.js';
+import { LARGE_META_WORDS, PAGE_META_WORDS, PageMeta, SLAB_PAGE_BYTES } from '../memory/slab.js';
+import { ownKeysLevel } from '../orders/own-keys.js';
+import { PAGE_SLOTS, RECORD_BYTES } from '../records/record-pages.js';
+import { Kind, META_PAGE_BYTES, TABLE_PAGE_BYTES } from '../state/keyspace-state.js';
+
+/** The letters "TGKS". */
+export const SNAPSHOT_MAGIC = 0x534b4754;
+/**
+ * The versions of the format. The second one, which clusters use from `regionsLevel` on
+ * (levels.ts), ends the header with a word that has a bit for each region (Kind) of the snapshot.
+ * The third one has the numbers of compaction in the header, and after that word one for each page
+ * of records: its length if it is packed, otherwise 0. The fourth one adds the numbers that
+ * protect the keys of a write from its evictions.
+ */
+export const Version = { first: 1, withRegions: 2, compacted: 3, withOwnKeys: 4 } as const;
+const regionsLevel = 4;
+
+export function versionAt(level: number): number {
+  if (level >= ownKeysLevel) return Version.withOwnKeys;
+  if (level >= compactionLevel) return Version.compacted;
+  return level >= regionsLevel ? Version.withRegions : Version.first;
+}
+
+/** Returns how many of the header's `nums` a snapshot of this version has. */
+export function numCountOf(version: number): number {
+  if (version >= Version.withOwnKeys) return NUM_COUNT;
+  return version >= Version.compacted ? COMPACTED_NUM_COUNT : EARLY_NUM_COUNT;
+}
+
+/** The bits of the regions that every snapshot has. */
+export const ALL_REGIONS = Object.values(Kind).reduce<number>(
+  (bits, kind) => bits | (1 << kind),
+  0,
+);
+export const CHUNK_HEADER_BYTES = 16;
+/** Length of magic number, version, and the lengths of the two arrays that follow. */
+export const HEADER_PREFIX_BYTES = 16;
+/** Maximum size in units of 8 bytes: key and value of 512 MiB each, and some spare capacity. */
+const OWN_UNITS_MAX = (1024 + 2) * 1024 * 128;
+
+export interface Part {
+  readonly kind: number;
+  readonly page: number;
+  /** The part contains the bytes of the page from start to end. */
+  readonly start: number;
+  readonly end: number;
+}
+
+/** Reads a word from the descriptions of pages at the time of the snapshot. */
+export type MetaReader = (kind: number, word: number) => number;
+
+export function corrupt(what: string): TgError {
+  return new TgError('CORRUPT', `snapshot of the keyspace: ${what}`);
+}
+
+/**
+ * Returns all parts after the header, in order. `packed` has the lengths of the packed pages of
+ * records. Throws CORRUPT if the descriptions are invalid.
+ */
+export function* snapshotParts(
+  header: Header,
+  packed: Int32Array,
+  meta: MetaReader,
+): Generator<Part, void, void> {
+  const { ints } = header;
+  const slabPages = ints[Int.slabPages]!;
+  const ownLimit = ints[Int.largeLimit]!;
+  yield* tableParts(Kind.slabMeta, slabPages * PAGE_META_WORDS * 4, META_PAGE_BYTES);
+  yield* tableParts(Kind.ownMeta, ownLimit * LARGE_META_WORDS * 4, META_PAGE_BYTES);
+  yield* tableParts(Kind.buckets, ints[Int.bucketCount]! * 4, TABLE_PAGE_BYTES);
+  for (let page = 0, left = ints[Int.slotLimit]!; left > 0; page++, left -= PAGE_SLOTS) {
+    yield* pieces(Kind.records, page, packed[page] || Math.min(left, PAGE_SLOTS) * RECORD_BYTES);
+  }
+  yield* tableParts(Kind.ghosts, ints[Int.ghostSets]! * 16, TABLE_PAGE_BYTES);
+  yield* tableParts(Kind.heap, ints[Int.heapSize]! * 4, TABLE_PAGE_BYTES);
+  for (let page = 0; page < slabPages; page++) {
+    const end = slabPageEnd(meta, page);
+    if (end > 0) yield { kind: Kind.slab, page, start: 0, end };
+  }
+  for (let page = 0; page < ownLimit; page++) {
+    yield* pieces(Kind.own, page, ownBytes(meta, page));
+  }
+}
+
+function* tableParts(kind: number, bytes: number, pageBytes: number): Generator<Part, void, void> {
+  for (let page = 0; page * pageBytes < bytes; page++) {
+    yield* pieces(kind, page, Math.min(pageBytes, bytes - page * pageBytes));
+  }
+}
+
+function* pieces(kind: number, page: number, bytes: number): Generator<Part, void, void> {
+  for (let start = 0; start < bytes; start += agreedLimits.snapshotChunkBytes) {
+    yield { kind, page, start, end: Math.min(bytes, start + agreedLimits.snapshotChunkBytes) };
+  }
+}
+
+/** Returns how many bytes of a slab page have ever been used. The rest is zero. */
+export function slabPageEnd(meta: MetaReader, page: number): number {
+  const sizeClass = meta(Kind.slabMeta, page * PAGE_META_WORDS + PageMeta.sizeClass);
+  if (sizeClass === 0) return 0;
+  if (sizeClass < 0 || sizeClass > SIZE_CLASSES) throw corrupt('size class');
+  const reached = meta(Kind.slabMeta, page * PAGE_META_WORDS + PageMeta.reached);
+  const end = reached * classBytes(sizeClass - 1);
+  if (reached <= 0 || end > SLAB_PAGE_BYTES) throw corrupt('blocks of a page');
+  return end;
+}
+
+/** Returns the length of a separate buffer, or 0 if there is none with this number. */
+export function ownBytes(meta: MetaReader, page: number): number {
+  const units = meta(Kind.ownMeta, page * LARGE_META_WORDS);
+  if (units < 0 || units > OWN_UNITS_MAX) throw corrupt('length of a large value');
+  return units * 8;
+}
+
+/**
+ * Detects damaged bytes. It computes two independent sums, because each step has to wait for the
+ * previous one of its sum.
+ */
+export function checksum(words: Int32Array): number {
+  let even = 0x2545f491;
+  let odd = 0x9e3779b9;
+  const pairs = words.length & ~1;
+  for (let at = 0; at < pairs; at += 2) {
+    even = Math.imul(even ^ words[at]!, 0x01000193);
+    odd = Math.imul(odd ^ words[at + 1]!, 0x85ebca6b);
+    even ^= even >>> 13;
+    odd ^= odd >>> 15;
+  }
+  if (pairs < words.length) even = Math.imul(even ^ words[pairs]!, 0x01000193);
+  return (Math.imul(even ^ (odd >>> 11), 0xc2b2ae35) ^ odd ^ words.length) | 0;
+}

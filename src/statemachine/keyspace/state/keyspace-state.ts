@@ -1,0 +1,314 @@
+/**
+ * All state of a keyspace: the header, the regions, and the structures that work on them. The
+ * structures have no state of their own, so header and regions are the whole snapshot, and a new
+ * state is an empty keyspace. Only `late`, the streamed replies that still read, is local to the
+ * node.
+ */
+
+import { agreedLimits } from '../../../agreed-limits.js';
+import { firstLevel } from '../../../levels.js';
+import { machineLimits } from '../../limits.js';
+import { type Header, Int, Num, newHeader, WALL_SHIFT_AT } from '../memory/header.js';
+import { type OpenViews, PagedInts, PagedRegion } from '../memory/paged-region.js';
+import { BlockStore, SLAB_PAGE_BYTES } from '../memory/slab.js';
+import { UndoLog } from '../memory/undo-log.js';
+import { DueHeap } from '../orders/due-heap.js';
+import { GhostTable } from '../orders/ghosts.js';
+import { OwnKeys } from '../orders/own-keys.js';
+import { RecencyQueue } from '../orders/recency-queue.js';
+import { ThrashDuel } from '../orders/thrash-duel.js';
+import { Databases } from '../records/databases.js';
+import { HashIndex } from '../records/hash-index.js';
+import { KeyPrefetcher } from '../records/key-prefetcher.js';
+import { RECORD_BYTES } from '../records/record-pages.js';
+import {
+  ABSENT,
+  Field,
+  Kept,
+  keyLengthOf,
+  Queue,
+  RECORD_GRANULE_BYTES,
+  RECORD_PAGE_BYTES,
+  RecordTable,
+} from '../records/record-table.js';
+import { TimingWheel } from '../records/timing-wheel.js';
+import {
+  type Collection,
+  type CollectionClass,
+  chargeIn,
+  isTree,
+  rootIn,
+} from '../trees/collection.js';
+import { Graves } from '../trees/graves.js';
+import { HashItems } from '../trees/hash-items.js';
+import { Nodes } from '../trees/nodes.js';
+import { Capacity } from './capacity.js';
+import { MemberTimers, TIMER_CHARGE } from './member-timers.js';
+import { policyNumbers } from './policy-numbers.js';
+import { StreamedReads } from './streamed-reads.js';
+
+/** The regions in the order in which a snapshot holds them. */
+export const Kind = {
+  header: 0,
+  slabMeta: 1,
+  ownMeta: 2,
+  buckets: 3,
+  records: 4,
+  ghosts: 5,
+  heap: 6,
+  slab: 7,
+  own: 8,
+} as const;
+
+const KiB = 1024;
+/**
+ * Size of the unit that is copied on its first change while a view is open. Keys that are written
+ * together may be anywhere, so each may cost several copies, and memory that is new to the process
+ * is the largest cost. With 64 KiB a thousand keys took 30 ms, and 16 KiB were no better where new
+ * pages were slow.
+ */
+export const GRANULE_BYTES = 4 * KiB;
+/** The same for long values, which are written as a whole. */
+const OWN_GRANULE_BYTES = 16 * KiB;
+export const META_PAGE_BYTES = 128 * KiB;
+export const TABLE_PAGE_BYTES = 256 * KiB;
+/** Charge of an entry in addition to its key and value (docs/eviction.md). */
+export const CHARGE_OVERHEAD_BYTES = 56;
+
+/**
+ * Returns what a key counts towards maxmemory. Values that hold memory outside of their own bytes
+ * must be charged for it here.
+ */
+export function chargeFor(keyBytes: number, valueBytes: number): number {
+  return keyBytes + valueBytes + CHARGE_OVERHEAD_BYTES;
+}
+
+/** From this level on, each write frees at least as much as it allocates (levels.ts). */
+export const pacedLevel = 5;
+
+const DEFAULT_POLICY = 'allkeys-tlru';
+
+/** Creates a keyspace without keys, limits or time. */
+export function newKeyspaceState(views: OpenViews): KeyspaceState {
+  const state = new KeyspaceState(views, newHeader());
+  state.header.ints[Int.policy] = policyNumbers[DEFAULT_POLICY];
+  state.index.initialize();
+  return state;
+}
+
+export class KeyspaceState {
+  /** The level of the cluster (levels.ts), which is stored in the settings. */
+  level = firstLevel;
+  /** No timer of members was postponed beyond this time. Snapshots do not contain it. */
+  postponedToMs = 0;
+  /** The regions by Kind. The header has no region, so its element is null. */
+  readonly regions: readonly (PagedRegion | null)[];
+  readonly records: RecordTable;
+  readonly blocks: BlockStore;
+  readonly index: HashIndex;
+  readonly prefetcher: KeyPrefetcher;
+  readonly wheel: TimingWheel;
+  readonly probation: RecencyQueue;
+  readonly main: RecencyQueue;
+  readonly heap: DueHeap;
+  readonly ghosts: GhostTable;
+  readonly duel: ThrashDuel;
+  readonly ownKeys: OwnKeys;
+  readonly databases: Databases;
+  readonly nodes: Nodes;
+  readonly graves: Graves;
+  readonly capacity: Capacity;
+  /** The results of collection(). */
+  private readonly collections = new Map<CollectionClass<Collection>, Collection>();
+  /** Opens trees whose members expire, while a command may use one of the others. */
+  readonly expiring: HashItems;
+  readonly timers = new MemberTimers(this);
+  readonly late = new StreamedReads(this);
+  private undo: UndoLog | null = null;
+  /** Views up to this epoch are those of earlier states. */
+  private readonly epoch: number;
+
+  constructor(
+    readonly views: OpenViews,
+    readonly header: Header,
+  ) {
+    this.epoch = views.epoch;
+    const table = (kind: number, bytes: number): PagedRegion =>
+      new PagedRegion(views, kind, bytes, GRANULE_BYTES);
+    const slabMeta = table(Kind.slabMeta, META_PAGE_BYTES);
+    const ownMeta = table(Kind.ownMeta, META_PAGE_BYTES);
+    const buckets = table(Kind.buckets, TABLE_PAGE_BYTES);
+    const records = new PagedRegion(views, Kind.records, RECORD_PAGE_BYTES, RECORD_GRANULE_BYTES, {
+      unitBytes: RECORD_BYTES,
+    });
+    const ghosts = table(Kind.ghosts, TABLE_PAGE_BYTES);
+    const heap = table(Kind.heap, TABLE_PAGE_BYTES);
+    const slab = new PagedRegion(views, Kind.slab, SLAB_PAGE_BYTES, GRANULE_BYTES, {
+      pagesAlone: machineLimits.slabPagesAloneMax,
+    });
+    const own = new PagedRegion(views, Kind.own, SLAB_PAGE_BYTES, OWN_GRANULE_BYTES, {
+      longAloneBytes: () => machineLimits.longValuesAloneBytes,
+    });
+    this.regions = [null, slabMeta, ownMeta, buckets, records, ghosts, heap, slab, own];
+    const ints = (region: PagedRegion): PagedInts => new PagedInts(views, region);
+    this.records = new RecordTable(views, records, header);
+    this.blocks = new BlockStore(slab, ints(slabMeta), own, ints(ownMeta), header);
+    this.index = new HashIndex(ints(buckets), this.records, this.blocks, header);
+    this.prefetcher = new KeyPrefetcher(this.index.buckets, this.records, this.blocks, header);
+    this.wheel = new TimingWheel(this.records, header);
+    this.probation = new RecencyQueue(this.records, header.ints, Queue.probation);
+    this.main = new RecencyQueue(this.records, header.ints, Queue.main);
+    this.heap = new DueHeap(ints(heap), this.records, header);
+    this.ghosts = new GhostTable(ints(ghosts), header);
+    this.duel = new ThrashDuel(header);
+    this.ownKeys = new OwnKeys(this.records, header);
+    this.databases = new Databases(header);
+    this.nodes = new Nodes(this.blocks);
+    this.graves = new Graves(this.nodes, header);
+    this.capacity = new Capacity(header, this.blocks, this.graves);
+    this.expiring = new HashItems(this.nodes, header);
+  }
+
+  /** Notes that timers of members may be late, and returns the time to which they are postponed. */
+  postponeTimers(): number {
+    this.postponedToMs = Math.ceil(this.header.nums[Num.nowMs]!) + agreedLimits.expiryRetryMs;
+    return this.postponedToMs;
+  }
+
+  /** True if a view, a streamed reply or the undo log may read this state after it is replaced. */
+  get isStillRead(): boolean {
+    return this.late.active || this.views.mayRead(this.epoch);
+  }
+
+  /** Returns the object that opens values of this class, one at a time. */
+  collection<Opened extends Collection>(type: CollectionClass<Opened>): Opened {
+    let found = this.collections.get(type);
+    if (found === undefined) {
+      found = new type(this.nodes, this.header);
+      this.collections.set(type, found);
+    }
+    return found as Opened;
+  }
+
+  /** Keeps what a script changes. Only created for states that scripts change. */
+  get undoLog(): UndoLog {
+    this.undo ??= new UndoLog(
+      this.regions.flatMap((region) => region?.undo ?? []),
+      this.header,
+    );
+    return this.undo;
+  }
+
+  chargeOf(slot: number): number {
+    const words = this.records.page(slot);
+    const at = this.records.at(slot);
+    const charge = chargeFor(keyLengthOf(words[at + Field.key]!), words[at + Field.valueLength]!);
+    return charge + this.treeCharge(slot);
+  }
+
+  /**
+   * Returns the charge of the value in addition to its own bytes, which is 0 unless it is a tree.
+   */
+  treeCharge(slot: number): number {
+    if (!isTree(this.records.typeOf(slot))) return 0;
+    const { bytes, start } = this.valueAt(slot);
+    return chargeIn(bytes, start) + (this.timers.of(slot) === ABSENT ? 0 : TIMER_CHARGE);
+  }
+
+  /** Call before a value is removed or replaced. */
+  buryTree(slot: number): void {
+    if (!isTree(this.records.typeOf(slot))) return;
+    const { bytes, start } = this.valueAt(slot);
+    const timer = this.timers.of(slot);
+    if (timer !== ABSENT) this.timers.remove(timer);
+    this.dropTree(rootIn(bytes, start), chargeIn(bytes, start));
+  }
+
+  /**
+   * Frees a tree that no key has any more, which counted `charge`. If it has several nodes, they
+   * are freed later.
+   */
+  dropTree(root: number, charge: number): void {
+    const { nodes, graves } = this;
+    if (nodes.isShared(root) || nodes.level(root) === 0) nodes.dismiss(root);
+    else graves.add(root, this.level >= pacedLevel ? charge : null);
+  }
+
+  /** Returns where the value of the slot begins. */
+  valueAt(slot: number): { readonly bytes: Uint8Array; readonly start: number } {
+    const { records, blocks } = this;
+    const address = records.get(slot, Field.address);
+    const large = records.isLarge(slot);
+    const start = blocks.start(address, large) + records.keyLength(slot);
+    return { bytes: blocks.buffer(address, large), start };
+  }
+
+  /**
+   * Returns by how many ms the last correction of the wall clock still has to move the slot's
+   * deadline.
+   */
+  owedShiftMs(slot: number): number {
+    const { nums, ints } = this.header;
+    const at = ints[WALL_SHIFT_AT]!;
+    return at === 0 || slot < at - 1 ? 0 : nums[Num.wallShift]!;
+  }
+
+  /** Mean charge of the keys that may be evicted, rounded down, or 0 without such keys. */
+  meanCharge(): number {
+    const { ints, nums } = this.header;
+    const keys = ints[Int.size]! - nums[Num.keptKeys]!;
+    return keys === 0 ? 0 : Math.floor((nums[Num.usedBytes]! - nums[Num.keptBytes]!) / keys);
+  }
+
+  /** Takes the key out of its queue and never evicts it, for this reason (Kept). */
+  keep(slot: number, reason: number): void {
+    this.detach(slot);
+    this.records.setKept(slot, reason);
+    this.countKept(1, this.chargeOf(slot));
+  }
+
+  private countKept(keys: number, bytes: number): void {
+    const { nums } = this.header;
+    nums[Num.keptKeys] = nums[Num.keptKeys]! + keys;
+    nums[Num.keptBytes] = nums[Num.keptBytes]! + bytes;
+  }
+
+  pushProbation(slot: number, atHead: boolean): void {
+    const { nums } = this.header;
+    if (atHead) this.probation.pushHead(slot);
+    else this.probation.pushTail(slot);
+    nums[Num.probationBytes] = nums[Num.probationBytes]! + this.chargeOf(slot);
+  }
+
+  /** Takes the key out of its queue or heap, or from those that are never evicted. */
+  detach(slot: number): void {
+    switch (this.records.queue(slot)) {
+      case Queue.none:
+        if (this.records.kept(slot) === Kept.no) break;
+        this.countKept(-1, -this.chargeOf(slot));
+        this.records.setKept(slot, Kept.no);
+        break;
+      case Queue.probation: {
+        const { nums } = this.header;
+        this.probation.remove(slot);
+        nums[Num.probationBytes] = nums[Num.probationBytes]! - this.chargeOf(slot);
+        break;
+      }
+      case Queue.main:
+        this.main.remove(slot);
+        break;
+      case Queue.heap:
+        this.heap.remove(slot);
+        break;
+    }
+  }
+
+  /** Adds `bytes` to the charge of an existing key. */
+  addCharge(slot: number, bytes: number): void {
+    const { nums } = this.header;
+    nums[Num.usedBytes] = nums[Num.usedBytes]! + bytes;
+    if (this.records.queue(slot) === Queue.probation) {
+      nums[Num.probationBytes] = nums[Num.probationBytes]! + bytes;
+    } else if (this.records.kept(slot) !== Kept.no) this.countKept(0, bytes);
+  }
+}

@@ -1,0 +1,21 @@
+/** The eviction policies by their names, and the numbers by which the state knows them. */
+
+/** The values of maxmemory-policy, as in Redis. The numbers are part of the snapshot format. */
+export const policyNumbers = {
+  noeviction: 0,
+  'allkeys-tlru': 1,
+  'volatile-tlru': 2,
+  'tlru-due': 3,
+} as const;
+
+export type PolicyName = keyof typeof policyNumbers;
+
+const policyNames: (PolicyName | undefined)[] = [];
+for (const name of Object.keys(policyNumbers) as PolicyName[]) {
+  policyNames[policyNumbers[name]] = name;
+}
+
+/** Returns null if no policy has this number. */
+export function policyName(number: number): PolicyName | null {
+  return policyNames[number] ?? null;
+}

@@ -1,0 +1,238 @@
+/**
+ * Lets streamed replies read the keyspace after their command has finished (StreamedReply). They
+ * see the state of that moment: Entries reports each change here before it makes it, and what a
+ * reply still needs is copied. This is local to the node and no part of the replicated state. A
+ * walk keeps a flushed state in memory. Single values are copied out of it, because otherwise one
+ * slow client would hold the memory of all keys.
+ */
+import { machineLimits } from '../../limits.js';
+import { type Header, Int, Num } from '../memory/header.js';
+import type { BlockStore } from '../memory/slab.js';
+import { Field, type RecordTable } from '../records/record-table.js';
+import { HeldTree } from '../trees/held-tree.js';
+import type { ItemTree } from '../trees/item-tree.js';
+import type { NodeKeeper, Nodes } from '../trees/nodes.js';
+
+/** The parts of a keyspace that streamed replies read. */
+interface ReadState {
+  readonly header: Header;
+  readonly records: RecordTable;
+  readonly blocks: BlockStore;
+  readonly nodes: Nodes;
+}
+
+export type VisitKey = (bytes: Uint8Array, start: number, end: number) => void;
+
+export class StreamedReads {
+  /** True if there are readers. If false, changes need not be reported here. */
+  active = false;
+  private readonly values = new Map<number, HeldValue>();
+  private readonly walks = new Set<KeyWalk>();
+  private readonly trees = new Set<HeldTree>();
+  private readonly treeKeeper: NodeKeeper = {
+    keep: (address, large, length) => {
+      for (const held of this.trees) held.keep(address, large, length);
+    },
+  };
+
+  constructor(private readonly state: ReadState) {}
+
+  /** Returns the present value of the slot. Call release() on it. */
+  value(slot: number): HeldValue {
+    let held = this.values.get(slot);
+    if (held === undefined) {
+      held = new HeldValue(this.state, slot, () => this.forgetValue(slot));
+      this.values.set(slot, held);
+      this.active = true;
+    }
+    held.uses++;
+    return held;
+  }
+
+  private forgetValue(slot: number): void {
+    this.values.delete(slot);
+    this.updateActive();
+  }
+
+  /**
+   * Returns a reader of `count` present items of a tree, from the current one on, or back if
+   * `isReversed` is true. Call close() on it.
+   */
+  tree(tree: ItemTree, count: number, isReversed: boolean): HeldTree {
+    const held = new HeldTree(tree, count, isReversed, (closed) => {
+      this.trees.delete(closed);
+      if (this.trees.size === 0) this.state.nodes.keeper = null;
+    });
+    this.trees.add(held);
+    this.state.nodes.keeper = this.treeKeeper;
+    return held;
+  }
+
+  /** Iterates over the keys that a database has now. Call close() on the result. */
+  walk(internal: number, visit: VisitKey): KeyWalk {
+    const isNotified = this.walks.size < machineLimits.keyWalksMax;
+    const walk = new KeyWalk(this.state, internal, visit, isNotified, () => {
+      this.walks.delete(walk);
+      this.updateActive();
+    });
+    if (isNotified) this.walks.add(walk);
+    this.updateActive();
+    return walk;
+  }
+
+  private updateActive(): void {
+    this.active = this.values.size > 0 || this.walks.size > 0;
+  }
+
+  /** Returns true if the value of the slot is being read. */
+  holds(slot: number): boolean {
+    return this.values.has(slot);
+  }
+
+  /**
+   * Call before the value of the slot changes. Returns true if the readers keep its buffer, which
+   * must then not be written.
+   */
+  valueChanges(slot: number): boolean {
+    return this.values.get(slot)?.detach() ?? false;
+  }
+
+  /** Call when the state is replaced, so that only streamed replies still use it. */
+  abandoned(): void {
+    for (const held of [...this.values.values()]) held.detach();
+    for (const held of this.trees) held.detach();
+  }
+
+  /** Call when the slot gets a new key. */
+  keyComes(slot: number): void {
+    for (const walk of this.walks) walk.skip(slot);
+  }
+
+  /** Call before the key of the slot is removed or moved to another database. */
+  keyGoes(slot: number): void {
+    for (const walk of this.walks) walk.visitNow(slot);
+  }
+}
+
+/**
+ * A value as it was when it was requested. It is only copied if it changes before it has been read.
+ */
+export class HeldValue {
+  readonly length: number;
+  /** Number of replies that read it. */
+  uses = 0;
+  private copy: Uint8Array | null = null;
+  /** Null once the value has been copied. */
+  private source: { readonly state: ReadState; readonly forget: () => void } | null;
+
+  constructor(
+    state: ReadState,
+    private readonly slot: number,
+    forget: () => void,
+  ) {
+    this.source = { state, forget };
+    this.length = state.records.get(slot, Field.valueLength);
+  }
+
+  /** Returns a part of the value, valid until the next change of the keyspace. */
+  view(from: number, to: number): Uint8Array {
+    if (this.copy !== null) return this.copy.subarray(from, to);
+    const { records, blocks } = this.source!.state;
+    const address = records.get(this.slot, Field.address);
+    const large = records.isLarge(this.slot);
+    const start = blocks.start(address, large) + records.keyLength(this.slot);
+    return blocks.buffer(address, large).subarray(start + from, start + to);
+  }
+
+  /** The share of the copied memory for one reader. */
+  get heldBytes(): number {
+    return this.copy === null ? 0 : this.copy.length / this.uses;
+  }
+
+  /**
+   * Makes this value independent of the keyspace. Returns true if it took over the buffer instead
+   * of copying it.
+   */
+  detach(): boolean {
+    const { state, forget } = this.source!;
+    const { records, blocks } = state;
+    const isLent =
+      records.isLarge(this.slot) && blocks.own.mayLend(records.get(this.slot, Field.address));
+    const value = this.view(0, this.length);
+    this.copy = isLent ? value : new Uint8Array(value);
+    this.source = null;
+    forget();
+    return isLent;
+  }
+
+  release(): void {
+    this.uses--;
+    if (this.uses === 0) this.source?.forget();
+  }
+}
+
+/**
+ * Visits each key of one moment once: in the order of slots, or earlier if the key is about to be
+ * removed.
+ */
+export class KeyWalk {
+  private next = 0;
+  private readonly end: number;
+  private readonly nowMs: number;
+  /** Has a bit for each slot to skip: its key was visited early, or is newer than this walk. */
+  private done: Uint8Array | null = null;
+
+  constructor(
+    private readonly state: ReadState,
+    private readonly internal: number,
+    private readonly visit: VisitKey,
+    /**
+     * False if changes are not reported, because too many other walks are open. Then this one must
+     * end before the next change.
+     */
+    readonly isNotified: boolean,
+    readonly close: () => void,
+  ) {
+    this.end = state.header.ints[Int.slotLimit]!;
+    this.nowMs = state.header.nums[Num.nowMs]!;
+  }
+
+  /** Visits the next slots. Returns true when all are done. */
+  step(slots: number): boolean {
+    const last = Math.min(this.next + slots, this.end);
+    while (this.next < last) {
+      const slot = this.next++;
+      if (!this.isDone(slot)) this.visitSlot(slot);
+    }
+    return this.next === this.end;
+  }
+
+  visitNow(slot: number): void {
+    if (slot < this.next || slot >= this.end || this.isDone(slot)) return;
+    this.visitSlot(slot);
+    this.skip(slot);
+  }
+
+  skip(slot: number): void {
+    if (slot < this.next || slot >= this.end) return;
+    this.done ??= new Uint8Array(Math.ceil(this.end / 8));
+    this.done[slot >>> 3]! |= 1 << (slot & 7);
+  }
+
+  private isDone(slot: number): boolean {
+    return this.done !== null && (this.done[slot >>> 3]! & (1 << (slot & 7))) !== 0;
+  }
+
+  private visitSlot(slot: number): void {
+    const { records, blocks } = this.state;
+    if (!records.isHeld(slot) || records.database(slot) !== this.internal) return;
+    // No command gives a key a deadline in the past, so a key with one had expired before the walk
+    // began.
+    const dueMs = records.dueMs(slot);
+    if (dueMs !== 0 && dueMs <= this.nowMs) return;
+    const address = records.get(slot, Field.address);
+    const large = records.isLarge(slot);
+    const start = blocks.start(address, large);
+    this.visit(blocks.buffer(address, large), start, start + records.keyLength(slot));
+  }
+}

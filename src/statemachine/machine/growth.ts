@@ -1,0 +1,25 @@
+/** Determines which commands need memory, and which error they return if there is none. */
+import type { Args } from '../../resp/args.js';
+import { forEachQueued } from '../commands/transaction.js';
+import type { SpecBase } from '../specs/command-spec.js';
+import { execSpec, specByOpcode } from './logged-commands.js';
+
+/**
+ * Returns true if the command may need memory (Redis: denyoom). For EXEC its queued commands
+ * decide.
+ */
+export function mayGrow(spec: SpecBase, args: Args): boolean {
+  if (spec !== execSpec) {
+    return spec.flags.includes('denyoom') && (spec.needsMemory?.(args) ?? true);
+  }
+  let grows = false;
+  forEachQueued(args, (opcode) => {
+    grows ||= specByOpcode(opcode).flags.includes('denyoom');
+  });
+  return grows;
+}
+
+/** Adds what Redis adds to `text`, one of the texts in apply-write.ts, for this command. */
+export function fullMemory({ name }: Partial<Pick<SpecBase, 'name'>>, text: string): string {
+  return name === 'exec' ? `EXECABORT Transaction discarded because of: ${text}` : text;
+}

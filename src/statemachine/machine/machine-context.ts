@@ -1,0 +1,186 @@
+/**
+ * The contexts in which commands run: one that may change the keyspace, for commands from the log,
+ * and a read-only one for local reads.
+ */
+import type { Args } from '../../resp/args.js';
+import { ByteRange } from '../bytes/byte-ranges.js';
+import type { Prng } from '../bytes/prng.js';
+import type { Keyspace } from '../keyspace/keyspace.js';
+import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
+import { DATABASES_MAX } from '../keyspace/records/databases.js';
+import { imposed, imposedLevel, isImposed } from '../keyspace/records/deadline.js';
+import type { EventClass } from '../keyspace/records/key-listener.js';
+import { CHARGE_OVERHEAD_BYTES } from '../keyspace/state/keyspace-state.js';
+import type { Scripts } from '../scripts/scripts.js';
+import type { ApplyContext, KnownParts, ReadContext } from '../specs/command-spec.js';
+
+/**
+ * The context of a local read. It records the use of keys and changes nothing. One object serves
+ * all reads.
+ */
+export class LocalReadContext implements ReadContext {
+  readonly isApplied = false;
+  database = 0;
+  clockMs = 0;
+  random: () => number = () => 0;
+  onTouch: ((slot: number) => void) | null = null;
+  /** False if the current read does not count as a use of its keys (CLIENT NO-TOUCH). */
+  counts = true;
+  /** Number of lookups that found a key; `misses` counts the others (INFO keyspace_hits). */
+  hits = 0;
+  misses = 0;
+
+  constructor(
+    readonly keyspace: StreamedView,
+    readonly scripts: Scripts,
+  ) {}
+
+  get level(): number {
+    return this.keyspace.level;
+  }
+
+  get nowMs(): number {
+    return this.keyspace.nowMs;
+  }
+
+  find(args: Args, index: number): number {
+    const slot = this.peek(args, index);
+    if (slot === ABSENT) {
+      this.misses++;
+      this.missed(args, index);
+    } else {
+      this.hits++;
+      if (this.counts) this.onTouch?.(slot);
+    }
+    return slot;
+  }
+
+  missed(args: Args, index: number): void {
+    const { listener } = this.keyspace;
+    if (listener?.event === undefined) return;
+    listener.event('m', 'keymiss', args.bytes, args.start(index), args.end(index), this.database);
+  }
+
+  peek(args: Args, index: number): number {
+    return this.keyspace.find(args.bytes, args.start(index), args.end(index), this.database);
+  }
+}
+
+/**
+ * The context of commands from the log. Uses of keys are recorded at once, equally on all nodes.
+ */
+export class LogApplyContext implements ApplyContext {
+  readonly isApplied = true;
+  database = 0;
+  entryIndex = 0;
+  databaseCount = DATABASES_MAX;
+  /** Default TTL in milliseconds; 0 means none. */
+  defaultTtlMs = 0;
+  maxTtlMs = 0;
+  returnsElements = false;
+  answerBytes = Number.POSITIVE_INFINITY;
+  /** The key and the value that are being written. The same two objects serve all writes. */
+  private readonly key = new ByteRange();
+  private readonly value = new ByteRange();
+
+  constructor(
+    readonly keyspace: Keyspace,
+    private readonly prng: Prng,
+    readonly scripts: Scripts,
+    readonly parts: KnownParts,
+  ) {}
+
+  hasRoomFor(bytes: number): boolean {
+    const { maxmemory } = this.keyspace;
+    const fits = maxmemory === 0 || bytes + CHARGE_OVERHEAD_BYTES <= maxmemory;
+    return fits && this.keyspace.canMakeRoom();
+  }
+
+  get level(): number {
+    return this.keyspace.level;
+  }
+
+  get nowMs(): number {
+    return this.keyspace.nowMs;
+  }
+
+  get clockMs(): number {
+    return this.keyspace.nowMs;
+  }
+
+  random(): number {
+    return this.prng.next();
+  }
+
+  find(args: Args, index: number): number {
+    const slot = this.peek(args, index);
+    if (slot === ABSENT) this.missed(args, index);
+    else this.keyspace.touch(slot);
+    return slot;
+  }
+
+  missed(args: Args, index: number): void {
+    this.notify('m', 'keymiss', args, index);
+  }
+
+  notify(
+    kind: EventClass,
+    event: string,
+    args: Args,
+    index: number,
+    database = this.database,
+  ): void {
+    const { listener } = this.keyspace;
+    if (listener?.event === undefined) return;
+    listener.event(kind, event, args.bytes, args.start(index), args.end(index), database);
+  }
+
+  peek(args: Args, index: number): number {
+    const [start, end] = [args.start(index), args.end(index)];
+    const slot = this.keyspace.find(args.bytes, start, end, this.database);
+    if (slot === ABSENT) this.keyspace.listener?.lacked?.(args.bytes, start, end, this.database);
+    return slot;
+  }
+
+  put(args: Args, key: number, value: Uint8Array, dueMs: number, type = 0): number {
+    this.value.set(value, 0, value.length);
+    return this.putValue(args, key, dueMs, type);
+  }
+
+  putArgument(args: Args, key: number, value: number, dueMs: number): number {
+    this.value.set(args.bytes, args.start(value), args.end(value));
+    return this.putValue(args, key, dueMs, 0);
+  }
+
+  private putValue(args: Args, key: number, dueMs: number, type: number): number {
+    const due = this.limited(dueMs);
+    this.key.set(args.bytes, args.start(key), args.end(key));
+    const slot = this.keyspace.put(this.key, this.value, due, this.database, type);
+    this.key.release();
+    this.value.release();
+    // Whether a key is kept is known only when it exists. The keyspace refuses imposed deadlines.
+    const isShortened = dueMs !== 0 && due !== dueMs;
+    if (isShortened && this.keyspace.isExempt(slot)) this.keyspace.setDue(slot, dueMs);
+    return slot;
+  }
+
+  setDue(slot: number, dueMs: number): void {
+    this.keyspace.setDue(slot, this.keyspace.isExempt(slot) ? dueMs : this.capped(dueMs));
+  }
+
+  limited(dueMs: number): number {
+    if (dueMs !== 0 || this.defaultTtlMs === 0) return this.capped(dueMs);
+    return this.capped(this.imposedIn(this.defaultTtlMs));
+  }
+
+  private capped(dueMs: number): number {
+    if (this.maxTtlMs === 0) return dueMs;
+    const latest = this.nowMs + this.maxTtlMs;
+    if (dueMs !== 0 && dueMs <= latest) return dueMs;
+    return dueMs === 0 || isImposed(dueMs) ? this.imposedIn(this.maxTtlMs) : latest;
+  }
+
+  private imposedIn(ms: number): number {
+    return this.level < imposedLevel ? this.nowMs + ms : imposed(this.nowMs + ms);
+  }
+}

@@ -1,0 +1,60 @@
+/**
+ * Finds the keys that a write with several keys names, so that it does not evict one of them before
+ * it gets to it. They are looked up only if the write evicts anything.
+ */
+import type { Args } from '../../resp/args.js';
+import { specByName } from '../commands/client-commands.js';
+import { execOpcode, forEachQueued } from '../commands/transaction.js';
+import type { Keyspace } from '../keyspace/keyspace.js';
+import type { NamedSlots } from '../keyspace/orders/own-keys.js';
+import type { KeyspaceSpec } from '../specs/command-spec.js';
+import { keyPositions } from '../specs/key-arguments.js';
+import { specByOpcode } from './logged-commands.js';
+
+function hasOneKey({ keys, opcode }: KeyspaceSpec): boolean {
+  if (opcode === execOpcode) return false;
+  return keys.first > 0 && keys.last === keys.first && keys.storedAt === undefined;
+}
+
+export class NamedKeys implements NamedSlots {
+  private spec: KeyspaceSpec | null = null;
+  private database = 0;
+  private slots: Set<number> | null = null;
+
+  /** `args` always has the arguments of the command that is being applied. */
+  constructor(
+    private readonly keyspace: Pick<Keyspace, 'find'>,
+    private readonly args: Args,
+  ) {}
+
+  /** Call before each write. The result is valid until the next call. */
+  of(spec: KeyspaceSpec, database: number): NamedSlots {
+    this.spec = spec;
+    this.database = database;
+    this.slots = null;
+    return this;
+  }
+
+  has(slot: number): boolean {
+    const spec = this.spec!;
+    // The keyspace itself protects the key that it is changing.
+    if (hasOneKey(spec)) return false;
+    this.slots ??= this.find(spec);
+    return this.slots.has(slot);
+  }
+
+  private find(spec: KeyspaceSpec): Set<number> {
+    const slots = new Set<number>();
+    const add = (opcode: number, args: Args, database: number) => {
+      for (const key of keyPositions(specByOpcode(opcode), args)) {
+        slots.add(this.keyspace.find(args.bytes, args.start(key), args.end(key), database));
+      }
+    };
+    if (spec.opcode === execOpcode) forEachQueued(this.args, add);
+    else if (spec.kind === 'write' && spec.commandAt !== undefined) {
+      const command = this.args.from(spec.commandAt);
+      add(specByName(command.text(0))!.opcode, command, this.database);
+    } else add(spec.opcode, this.args, this.database);
+    return slots;
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * Finds long values in the next entry before it is applied, so that their memory can be prepared
+ * (prefaulted-memory.ts). The result is only an estimate: a command that needs more memory than was
+ * found still works, but takes longer.
+ */
+
+import { Args } from '../../resp/args.js';
+import { forEachQueued } from '../commands/transaction.js';
+import { valueTypes } from '../commands/value-types.js';
+import { databaseOf, opcodeOf, PayloadKind, PayloadReader } from '../entries/batch-format.js';
+import type { Keyspace } from '../keyspace/keyspace.js';
+import { ABSENT } from '../keyspace/keyspace-view.js';
+import { BLOCK_BYTES_MAX } from '../keyspace/memory/size-classes.js';
+import { SLAB_PAGE_BYTES } from '../keyspace/memory/slab.js';
+import { hashKey } from '../keyspace/records/key-hash.js';
+import { isTree } from '../keyspace/trees/collection.js';
+import { machineLimits } from '../limits.js';
+import type { KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
+import { heldBytes } from '../specs/key-access.js';
+import { execSpec, specByOpcode } from './logged-commands.js';
+
+const always = () => true;
+/** The commands for values that are trees. */
+const treeCommands: ReadonlySet<KeyspaceSpec> = new Set(
+  valueTypes.filter(({ code }) => isTree(code)).flatMap(({ commands }) => commands),
+);
+/** Space for the lengths and the hash in an item of a tree. */
+const itemHeadBytes = 64;
+
+/** Returns true if the command may produce a long value even with short arguments. */
+function makesLong(opcode: number): boolean {
+  const spec = specByOpcode(opcode);
+  return (
+    spec === execSpec ||
+    (spec.kind === 'write' && (spec.movesValue ?? spec.resultBytes) !== undefined)
+  );
+}
+
+export class Preparation {
+  private readonly reader = new PayloadReader();
+  private readonly args = new Args();
+  private entry: Uint8Array | null = null;
+  /** Number of pages needed for short values that are written together. */
+  private pagesWanted = 0;
+  /**
+   * The length needed for each key, by the key's hash. A thousand short commands may change one
+   * long value, and only the first of them moves it. Keys with the same hash only cost time.
+   */
+  private readonly wanted = new Map<number, number>();
+  private wantedBytes = 0;
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    /** Returns a context that records no use and changes nothing. */
+    private readonly contextOf: (database: number) => ReadContext,
+  ) {}
+
+  /** Works for a few ms. Returns true once the entry can be applied. */
+  prepare(data: Uint8Array): boolean {
+    if (this.entry !== data) {
+      if (data.length < machineLimits.preparedBytesMin && !this.keyspace.holdsLong) return true;
+      this.entry = data;
+      this.inspect(data);
+    }
+    if (this.pagesWanted === 0) return this.keyspace.ready.step();
+    this.pagesWanted--;
+    this.keyspace.pages.makeReady();
+    return false;
+  }
+
+  /** Call after the entry has been applied. */
+  end(): void {
+    if (this.entry === null) return;
+    this.entry = null;
+    this.pagesWanted = 0;
+    this.wanted.clear();
+    this.wantedBytes = 0;
+    this.keyspace.ready.clear();
+    this.keyspace.pages.endReady();
+  }
+
+  private inspect(data: Uint8Array): void {
+    const { reader, args } = this;
+    reader.open(data);
+    if (reader.kind !== PayloadKind.batch) return;
+    const wants = data.length < machineLimits.preparedBytesMin ? makesLong : always;
+    for (let left = reader.count; left > 0; left--) {
+      const code = reader.nextOf(wants, args);
+      if (code === null) continue;
+      const spec = specByOpcode(opcodeOf(code));
+      if (spec !== execSpec) this.command(spec, args, databaseOf(code));
+      else
+        forEachQueued(args, (opcode, ...queued) => this.command(specByOpcode(opcode), ...queued));
+    }
+  }
+
+  private command(spec: KeyspaceSpec, args: Args, database: number): void {
+    if (spec.kind !== 'write') return;
+    const { resultBytes, treeBytes, movesValue, keys } = spec;
+    if (movesValue) {
+      // The value needs new memory under its new name.
+      this.want(ABSENT, args, 2, database, heldBytes(this.contextOf(database), args, 1));
+    } else if (resultBytes !== undefined) {
+      const context = this.contextOf(database);
+      if (spec.check(args, context.level) !== null) return;
+      this.expect(args, keys.first, database, resultBytes(context, args));
+      this.pagesWanted += Math.floor((treeBytes?.(context, args) ?? 0) / SLAB_PAGE_BYTES);
+    } else if (args.byteLength > BLOCK_BYTES_MAX) this.longArguments(spec, args, database);
+  }
+
+  /**
+   * Finds the long arguments of a command. The value of a key is between this key and the next one.
+   */
+  private longArguments(spec: KeyspaceSpec, args: Args, database: number): void {
+    const { first, step } = spec.keys;
+    if (first === 0) return;
+    let shortBytes = 0;
+    for (let index = first + 1; index < args.count; index++) {
+      const length = args.length(index);
+      if (length <= BLOCK_BYTES_MAX) {
+        shortBytes += length;
+        continue;
+      }
+      if (treeCommands.has(spec)) {
+        // Each long member has memory of its own, which may begin with the argument before it, as
+        // the value of a hash follows its field there.
+        const before = args.length(index - 1);
+        this.wantBytes((before > BLOCK_BYTES_MAX ? 0 : before) + length + itemHeadBytes);
+        continue;
+      }
+      const key = step > 1 ? index - ((index - first) % step) : first;
+      if (key !== index) this.expect(args, key, database, length);
+    }
+    this.pagesWanted += Math.floor(shortBytes / SLAB_PAGE_BYTES);
+  }
+
+  private expect(args: Args, key: number, database: number, length: number): void {
+    if (length <= BLOCK_BYTES_MAX) return;
+    this.want(this.contextOf(database).peek(args, key), args, key, database, length);
+  }
+
+  private want(slot: number, args: Args, key: number, database: number, length: number): void {
+    if (length <= BLOCK_BYTES_MAX) return;
+    const hash = hashKey(args.bytes, args.start(key), args.end(key), database);
+    const keyLength = args.length(key);
+    if (keyLength + length <= (this.wanted.get(hash) ?? 0)) return;
+    const bytes = this.keyspace.freshBytes(slot, keyLength, length);
+    if (bytes > 0 && this.wantBytes(bytes)) this.wanted.set(hash, bytes);
+  }
+
+  /** Returns false if that would be too much. */
+  private wantBytes(bytes: number): boolean {
+    const { maxmemory, ready } = this.keyspace;
+    // The keyspace cannot hold more than this at once.
+    const most =
+      maxmemory === 0
+        ? machineLimits.readyBytesMax
+        : Math.min(machineLimits.readyBytesMax, maxmemory);
+    if (this.wantedBytes + bytes > most) return false;
+    this.wantedBytes += bytes;
+    ready.want(bytes);
+    return true;
+  }
+}

@@ -1,0 +1,279 @@
+/**
+ * The commands of the log that serve waiting clients. Clients cannot send them: the nodes
+ * create them (features/waiting/).
+ *
+ * HAND-OUT runs a command such as BLPOP for a client. Its arguments are the process of the client's
+ * node, the number of the wait, how far the client has waited (`Wait`), session and number of
+ * TGCACHE ONCE, and the command. All nodes apply it, and the one with the client replies. If it
+ * finds nothing, the client keeps waiting.
+ *
+ * Without TGCACHE ONCE, the session is empty, and the elements stay in the table of handed-out
+ * elements until their client has them. With it, the reply is stored in the session instead: a
+ * client that did not get it asks for it again, at any node.
+ *
+ * SETTLE ends entries of the table of handed-out elements. Its arguments are what to do, the
+ * process, and the numbers of the waits; without a number, the process is lost, and all of its
+ * waits are meant. `done` removes the entries, and `return` also puts their elements back.
+ * `restore` adds an entry again that was removed too early, so that it can return. Its arguments
+ * are those of the entry: process, wait, database, the command that adds the elements, the deadline
+ * of their key, and the reply.
+ */
+
+import { agreedLimits } from '../../../agreed-limits.js';
+import type { Args } from '../../../resp/args.js';
+import { nullSink, type ReplySink } from '../../../resp/reply-sink.js';
+import { specByName } from '../../commands/client-commands.js';
+import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { KEY_BYTES_MAX } from '../../keyspace/records/record-table.js';
+import { ScriptArgs } from '../../scripts/script-args.js';
+import { applyWrite } from '../../specs/apply-write.js';
+import { blockingLevel, waitedPositions, wholeCommandLevel } from '../../specs/blocking.js';
+import {
+  type ApplyContext,
+  neededLevel,
+  type Undo,
+  type WriteSpec,
+} from '../../specs/command-spec.js';
+import { keyPositions, withKeysOfLevel } from '../../specs/key-arguments.js';
+import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
+import { AnswerRecorder, isNil } from '../once/answers.js';
+import { isHeld, noSpaceToWait } from '../once/held-answers.js';
+import { Sessions } from '../once/sessions.js';
+import type { HandOutListener } from './hand-out-listener.js';
+import { type Handed, HandedOut } from './handed-out.js';
+
+/** How far the client has waited. */
+export const Wait = {
+  /** The command runs in any case, so a value of another type is an error. */
+  new: '0',
+  /** The command runs only if one of its keys has elements. */
+  waits: '1',
+  /** Its time is over. If there is no element, its session stores that as the reply. */
+  ends: '2',
+} as const;
+
+/** The positions of the session and of the command among the arguments of HAND-OUT. */
+const attemptAt = 4;
+const commandAt = 6;
+/** Session and number of a client that does not use TGCACHE ONCE. */
+export const noAttempt = ['', '0'] as const;
+/** The stored reply of a command that has found nothing. */
+export const nilAnswer = '*-1\r\n';
+const described = {
+  keys: noKeys,
+  group: 'server',
+  flags: ['noscript', 'no_multi', 'skip_slowlog'],
+  since: '7.2.4',
+  level: blockingLevel,
+} as const;
+
+export function isError(answer: string): boolean {
+  return answer.startsWith('-');
+}
+
+function listenerOf({ keyspace }: ApplyContext): HandOutListener | null {
+  return keyspace.listener;
+}
+
+function handOut(context: ApplyContext, args: Args, reply: ReplySink): void {
+  const { database } = context;
+  const handedOut = context.parts.get(HandedOut);
+  const [owner, wait] = [args.text(1), Number(args.text(2))];
+  const spec = specByName(args.text(commandAt)) as WriteSpec;
+  reply.ok();
+  if (args.length(attemptAt) > 0) {
+    const answer = answerOnce(context, args, spec);
+    const attempt = attemptName(args.text(attemptAt), args.text(attemptAt + 1));
+    return listenerOf(context)?.handedOut?.(owner, wait, answer, attempt);
+  }
+  // A new leader may not know yet that the one before it has served the client.
+  const known = handedOut.find(owner, wait);
+  const dues = known === null ? deadlinesOf(context, spec, args.from(commandAt)) : null;
+  const found = () => (handedOut.isFull ? null : answerOf(context, args, spec));
+  const answer = known === null ? found() : known.answer;
+  if (dues !== null && answer !== null && !isError(answer)) {
+    const undo = spec.waiting!.undoneBy(args.from(commandAt));
+    const key = undo === null || dues.size === 0 ? '' : scalarsIn(answer)[0]!;
+    handedOut.add({ owner, wait, database, undo, due: dues.get(key) ?? 0, answer });
+  }
+  listenerOf(context)?.handedOut?.(owner, wait, answer);
+}
+
+/** Returns the deadlines of the keys of a command that have one, by their names. */
+function deadlinesOf(context: ApplyContext, spec: WriteSpec, args: Args): Map<string, number> {
+  const { keyspace } = context;
+  const dues = new Map<string, number>();
+  for (const key of keyPositions(spec, args)) {
+    const slot = context.peek(args, key);
+    const due = slot === ABSENT ? 0 : keyspace.deadline(slot);
+    if (due !== 0) dues.set(args.text(key), due);
+  }
+  return dues;
+}
+
+/** Returns the name of an attempt: its session and number, without `:oldest`. */
+export function attemptName(session: string, number: string): string {
+  return `${session} ${Number.parseInt(number, 10)}`;
+}
+
+/** Returns the answer that the session has stored, or stores what the command has found now. */
+function answerOnce(context: ApplyContext, args: Args, spec: WriteSpec): string | null {
+  const sessions = context.parts.get(Sessions);
+  const known = sessions.find(args.from(attemptAt));
+  if (known !== null) return known;
+  const holds = isHeld(spec, context.level);
+  if (holds && !sessions.makeRoomToHold(context.nowMs)) return `-${noSpaceToWait}\r\n`;
+  const found = answerOf(context, args, spec);
+  const isNothing = found === null || (isError(found) && context.level < wholeCommandLevel);
+  const isOver = args.is(3, Wait.ends) && isNothing;
+  const answer = isOver ? nilAnswer : found;
+  if (answer !== null) sessions.keep(answer);
+  if (answer !== null && holds) sessions.hold(answer, context.nowMs);
+  return answer;
+}
+
+/** Records answers that are never sent in pieces. */
+class WholeAnswer extends AnswerRecorder {
+  override defers(): boolean {
+    return false;
+  }
+}
+
+/** Values of other types do not end a wait. Only a new command reports them as an error. */
+function wakesUp(context: ApplyContext, args: Args, spec: WriteSpec): boolean {
+  const { type, reads } = spec.waiting!;
+  const isOld = context.level < wholeCommandLevel;
+  if (args.is(3, Wait.new) || reads !== undefined || (isOld && args.is(3, Wait.ends))) return true;
+  const command = args.from(commandAt);
+  return waitedPositions(spec, command).some((key) => {
+    const slot = context.peek(command, key);
+    return slot !== ABSENT && context.keyspace.typeOf(slot) === type;
+  });
+}
+
+/** Runs the command for a client. Returns null if it has found nothing. */
+function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | null {
+  const { keyspace } = context;
+  const command = args.from(commandAt);
+  if (!wakesUp(context, args, spec)) return null;
+  listenerOf(context)?.handingOut?.(args.text(1), Number(args.text(2)), spec.name);
+  const recorder = new WholeAnswer(agreedLimits.handedAnswerBytesMax);
+  recorder.begin(nullSink);
+  context.answerBytes = agreedLimits.handedAnswerBytes;
+  applyWrite(context, spec, command, recorder);
+  context.answerBytes = Number.POSITIVE_INFINITY;
+  const keys = keyPositions(withKeysOfLevel(spec, context.level), command);
+  for (const key of keys) keyspace.keepWaitedFor(command.view(key));
+  return isNil(recorder.answer) ? null : recorder.answer;
+}
+
+/** Returns the strings and numbers in a stored reply, without the structure of its arrays. */
+function scalarsIn(answer: string): string[] {
+  const found: string[] = [];
+  for (let at = 0; at < answer.length; ) {
+    const lineEnd = answer.indexOf('\r\n', at);
+    const line = answer.slice(at + 1, lineEnd);
+    const kind = answer[at]!;
+    at = lineEnd + 2;
+    if (kind === '$') {
+      found.push(answer.slice(at, at + Number(line)));
+      at += Number(line) + 2;
+    } else if (kind === ',' || kind === ';') found.push(line);
+  }
+  return found;
+}
+
+/**
+ * Puts elements back to the end from which they were removed. If their key has another type now, or
+ * is written in another cluster, they go to a key with `returned:` before its name. A key that is
+ * created for them expires when the former one would have.
+ */
+function putBack(context: ApplyContext, handed: Handed): void {
+  const { undo, answer, database, due } = handed;
+  if (undo === null) return;
+  const spec = specByName(undo) as WriteSpec;
+  // The last one of several elements was the farthest from the end. Scores follow their members.
+  const [key, ...elements] = scalarsIn(answer);
+  elements.reverse();
+  const count = undo === 'zadd' ? elements.length / 2 : elements.length;
+  // A member that was added again meanwhile keeps its new score.
+  if (undo === 'zadd') elements.unshift('NX');
+  const argsWith = (name: string) => new ScriptArgs().of([undo, name, ...elements]);
+  const renamed = (name: string) => `returned:${name}`.slice(0, KEY_BYTES_MAX);
+  const isElsewhere = context.parts.refusal(spec, argsWith(key!), context.level) !== null;
+  const recorder = new AnswerRecorder();
+  context.database = database;
+  context.returnsElements = true;
+  for (let name = isElsewhere ? renamed(key!) : key!; ; name = renamed(name)) {
+    const args = argsWith(name);
+    const isNew = context.peek(args, 1) === ABSENT;
+    recorder.begin(nullSink);
+    applyWrite(context, spec, args, recorder);
+    if (recorder.answer.startsWith('-WRONGTYPE ')) continue;
+    const slot = context.peek(args, 1);
+    if (isNew && due !== 0 && slot !== ABSENT) context.keyspace.setDue(slot, due);
+    if (name !== key) context.keyspace.keepWaitedFor(args.view(1));
+    listenerOf(context)?.returned?.(name, database, count);
+    break;
+  }
+  context.returnsElements = false;
+}
+
+function settle(context: ApplyContext, args: Args, reply: ReplySink): void {
+  const handedOut = context.parts.get(HandedOut);
+  reply.ok();
+  const owner = args.text(2);
+  if (args.is(1, 'RESTORE')) {
+    const [wait, database] = [Number(args.text(3)), Number(args.text(4))];
+    if (handedOut.find(owner, wait) !== null) return;
+    return handedOut.add({
+      owner,
+      wait,
+      database,
+      undo: args.text(5) as Undo,
+      due: Number(args.text(6)),
+      answer: args.text(7),
+    });
+  }
+  const waits =
+    args.count === 3
+      ? handedOut.all.filter((handed) => handed.owner === owner).map(({ wait }) => wait)
+      : Array.from({ length: args.count - 3 }, (_, nth) => Number(args.text(3 + nth)));
+  if (args.count === 3) listenerOf(context)?.processLost?.(owner);
+  // The element that was removed last was the farthest from the end of its list.
+  for (const wait of waits.reverse()) {
+    const handed = handedOut.take(owner, wait);
+    if (handed !== null && args.is(1, 'RETURN')) putBack(context, handed);
+  }
+}
+
+export const handOutSpec: WriteSpec = {
+  ...writeSpec(
+    170,
+    'hand-out',
+    -8,
+    {
+      ...described,
+      summary: 'Runs a command for a client that waits for elements.',
+      levelOf: (args) => neededLevel(specByName(args.text(commandAt))!, args.from(commandAt)),
+    },
+    noCheck,
+    handOut,
+  ),
+  container: 'tgcache',
+  isQuick: () => true,
+  commandAt,
+};
+
+export const settleSpec: WriteSpec = {
+  ...writeSpec(
+    171,
+    'settle',
+    -3,
+    { ...described, summary: 'Settles elements that were handed out to waiting clients.' },
+    noCheck,
+    settle,
+  ),
+  container: 'tgcache',
+  isQuick: () => true,
+};

@@ -1,0 +1,74 @@
+/** Finds out whether a command writes keys under linked prefixes (homes.ts). */
+import { newestLevel } from '../../../levels.js';
+import type { Args } from '../../../resp/args.js';
+import { encodePrefix, startsWith } from '../../bytes/prefixes.js';
+import type { SpecBase, WriteGuard, WriteSpec } from '../../specs/command-spec.js';
+import { keyPositions, useOfKey } from '../../specs/key-arguments.js';
+import { type Homes, type LinkedPrefix, linesLevel } from './homes.js';
+
+/** Commands that change databases as a whole. */
+const wholeDatabases: ReadonlySet<string> = new Set(['flushall', 'flushdb', 'swapdb']);
+
+/** Members below this level let XREADGROUP change the groups of a stream with another home. */
+const groupReadLevel = 6;
+
+export class HomeGuard implements WriteGuard {
+  constructor(private readonly homes: Homes) {}
+
+  get mayRefuse(): boolean {
+    return this.homes.elsewhere.length > 0;
+  }
+
+  refusal(spec: WriteSpec, args: Args, level: number): string | null {
+    return homeRefusal(this.homes, spec, args, level);
+  }
+}
+
+/** Returns the error for a write of keys whose home is another cluster, or null. */
+export function homeRefusal(
+  { elsewhere }: Homes,
+  spec: SpecBase,
+  args: Args,
+  level: number,
+): string | null {
+  const found = writtenOf(elsewhere, spec, args, level);
+  return found === undefined ? null : notHome(found, level);
+}
+
+/** Returns whether the command may write keys that other clusters copy from this one. */
+export function mayWriteCopied({ here }: Homes, spec: SpecBase, args: Args): boolean {
+  if (here.length === 0) return false;
+  // A script and a transaction may write any key.
+  const mayWriteAny = spec.group === 'scripting' || spec.group === 'transactions';
+  return mayWriteAny || writtenOf(here, spec, args, newestLevel()) !== undefined;
+}
+
+/** Returns the first of these prefixes with a key that the command writes. */
+function writtenOf(
+  prefixes: readonly LinkedPrefix[],
+  spec: SpecBase,
+  args: Args,
+  level: number,
+): LinkedPrefix | undefined {
+  if (prefixes.length === 0 || wholeDatabases.has(spec.name)) return prefixes[0];
+  // The commands of a script are checked one by one.
+  if (spec.group === 'scripting' || spec.keys.first === 0) return undefined;
+  // As in Redis, XREADGROUP needs only the permission to read, although it changes the group.
+  const changesGroup =
+    level >= groupReadLevel && (spec as Partial<WriteSpec>).waiting?.reads !== undefined;
+  for (const [nth, index] of keyPositions(spec, args).entries()) {
+    if (!changesGroup && useOfKey(spec, args, nth).startsWith('RO')) continue;
+    const [start, end] = [args.start(index), args.end(index)];
+    const found = prefixes.find(({ prefix }) => startsWith(args.bytes, start, end, prefix));
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+function notHome({ prefix, home, servers, epoch }: LinkedPrefix, level: number): string {
+  const where = servers === null ? '' : ` at ${servers}`;
+  const keys = `keys that begin with '${encodePrefix(prefix)}'`;
+  const isPending = epoch === 0 && level >= linesLevel;
+  const doubt = isPending ? ' or come through it: the link is pending' : '';
+  return `NOTHOME ${keys} are written in the cluster '${home}'${where}${doubt}`;
+}

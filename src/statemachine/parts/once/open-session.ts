@@ -1,0 +1,31 @@
+/** TGCACHE SESSION as it is logged. The client's node has generated the secret. */
+
+import { attemptLevel } from '../../specs/command-spec.js';
+import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
+import { noSpaceToHold } from './held-answers.js';
+import { Sessions } from './sessions.js';
+
+export const openSessionSpec = {
+  ...writeSpec(
+    160,
+    'session',
+    2,
+    {
+      keys: noKeys,
+      group: 'server',
+      flags: ['fast', 'noscript', 'no_multi'],
+      since: '7.2.4',
+      level: attemptLevel,
+      summary: 'Returns the name of a new session, whose writes TGCACHE ONCE does exactly once.',
+      syntax: '',
+    },
+    noCheck,
+    ({ parts, nowMs }, args, reply) => {
+      const name = parts.get(Sessions).open(args.text(2), nowMs);
+      if (name === null) reply.error(noSpaceToHold);
+      else reply.text(name);
+    },
+  ),
+  container: 'tgcache',
+  acl: ['write', 'fast', 'connection'],
+} as const;

@@ -1,0 +1,42 @@
+/**
+ * Converts the names of keys that clients have waited for to chunks of a snapshot and back: each
+ * name after its length, from the oldest on.
+ */
+
+import { latin1Bytes } from '../../bytes/latin1.js';
+import type { KeptNames } from '../../keyspace/eviction/kept-names.js';
+import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
+import type { PartHost, StoredPart } from '../part.js';
+import { ChunkedText, tableView } from '../text-chunks.js';
+
+const chunkKind = 102;
+
+export const storedNames: StoredPart<KeptNames> = {
+  name: 'waited-for',
+  chunkKind,
+  openView: ({ allWaitedFor }) => {
+    const texts = allWaitedFor.map((name) => `${name.length} ${name}`);
+    return tableView(chunkKind, texts.length, texts);
+  },
+  restorer: () => new NamesRestorer(),
+};
+
+class NamesRestorer extends ChunkedText {
+  constructor() {
+    super(chunkKind);
+  }
+
+  finish(count: string | null, { keyspace }: PartHost): KeptNames {
+    const { text } = this;
+    const { names } = keyspace;
+    for (let at = 0; at < text.length; ) {
+      const start = text.indexOf(' ', at) + 1;
+      const end = start + Number(text.slice(at, start));
+      if (start === 0 || !(end <= text.length)) throw corrupt('name of a key');
+      names.addWaitedFor(latin1Bytes(text.slice(start, end)));
+      at = end;
+    }
+    if (names.allWaitedFor.length !== Number(count ?? 0)) throw corrupt('number of names');
+    return names;
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * The names of keys that clients have waited for, as a part of the state. The keyspace never evicts
+ * these keys. Nodes log KEEP with such names, and HAND-OUT adds the keys of its command.
+ */
+
+import type { KeptNames } from '../../keyspace/eviction/kept-names.js';
+import { blockingLevel } from '../../specs/blocking.js';
+import type { WriteSpec } from '../../specs/command-spec.js';
+import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
+import type { Part } from '../part.js';
+import { storedNames } from './stored-names.js';
+
+export const keepSpec: WriteSpec = {
+  ...writeSpec(
+    172,
+    'keep',
+    -1,
+    {
+      keys: noKeys,
+      group: 'server',
+      flags: ['noscript', 'no_multi', 'skip_slowlog'],
+      since: '7.2.4',
+      level: blockingLevel,
+      summary: 'Never evicts keys, because clients have waited for them.',
+    },
+    noCheck,
+    ({ keyspace }, args, reply) => {
+      for (let key = 1; key < args.count; key++) keyspace.keepWaitedFor(args.view(key));
+      reply.ok();
+    },
+  ),
+  container: 'tgcache',
+  isQuick: () => true,
+};
+
+export const waitedNamesPart: Part<KeptNames> = {
+  commands: [keepSpec],
+  create: ({ keyspace }) => keyspace.names,
+  stored: storedNames,
+};

@@ -1,0 +1,172 @@
+/**
+ * Reads values in the format of rdb.c of Redis, as they are in payloads of DUMP (dump-format.ts).
+ * They consist of strings. Each is a length with its bytes, a small integer, or compressed with
+ * LZF. A value says itself where it ends.
+ */
+
+import { agreedLimits } from '../../agreed-limits.js';
+import { newestLevel } from '../../levels.js';
+import { latin1Bytes, latin1Text } from '../bytes/latin1.js';
+import { growthMax, unpackLzf } from '../bytes/lzf.js';
+
+export const Encoding = { int8: 0, int16: 1, int32: 2, lzf: 3 } as const;
+/**
+ * Maximum length of a string that contains several members. Redis packs small values only, and each
+ * member takes many times its packed length in memory while it is read.
+ */
+export const packedBytesMax = 2 ** 20;
+
+export class DumpReader {
+  /** Position of the next byte to read. After a value was read, this is where it ends. */
+  at = 0;
+  /** The length of the string that openString() found. */
+  openedLength = 0;
+  /** The error if the value is refused for another reason than damage, otherwise null. */
+  refusal: string | null = null;
+  /** Null until it is needed, because most values are read without it. */
+  private openedView: DataView | null = null;
+  /** How many bytes may still be unpacked. */
+  private unpackedLeft: number = agreedLimits.unpackedBytesMax;
+
+  constructor(
+    /** The kind of the value (ValueType.dumpKinds). */
+    readonly kind: number,
+    /** Begins with the value. More bytes may follow it. */
+    private readonly bytes: Uint8Array,
+    /** Maximum length that is accepted. */
+    private readonly lengthMax = 2 ** 32,
+    /** The level of the cluster, which decides what is accepted. */
+    readonly level = newestLevel(),
+  ) {}
+
+  private get view(): DataView {
+    const { buffer, byteOffset, length } = this.bytes;
+    this.openedView ??= new DataView(buffer, byteOffset, length);
+    return this.openedView;
+  }
+
+  get byteLength(): number {
+    return this.bytes.length;
+  }
+
+  /** True if a string could not be read because all of them together are too long. */
+  get isTooLong(): boolean {
+    return this.unpackedLeft < 0;
+  }
+
+  /** Returns the next string, or null if the payload is damaged. */
+  string(): Uint8Array | null {
+    const first = this.bytes[this.at];
+    if (first === undefined) return null;
+    if (first < 0xc0) return this.take(this.length());
+    this.at++;
+    return first === (0xc0 | Encoding.lzf) ? this.compressed() : this.integer(first & 0x3f);
+  }
+
+  /**
+   * Returns the length of the next string without unpacking it, or 0 if the payload is damaged.
+   * For an integer this is its length in the payload, which is about as short.
+   */
+  stringBytes(): number {
+    const first = this.bytes[this.at];
+    if (first !== undefined && first >= 0xc0) {
+      if (first !== (0xc0 | Encoding.lzf)) return this.bytes.length;
+      this.at++;
+      // The compressed length comes first.
+      if (this.length() < 0) return 0;
+    }
+    return Math.max(0, this.length());
+  }
+
+  /**
+   * Moves to the bytes of the next string and returns their number, or -1 if the payload is
+   * damaged. If they are compressed, `openedLength` is larger.
+   */
+  openString(): number {
+    const first = this.bytes[this.at] ?? 0xff;
+    const isPacked = first === (0xc0 | Encoding.lzf);
+    if (first >= 0xc0) this.at++;
+    const integer = first & 0x3f;
+    const bytes = first < 0xc0 || isPacked ? this.number() : integer < 3 ? 2 ** integer : -1;
+    this.openedLength = isPacked ? this.number() : bytes;
+    return this.openedLength < 0 ? -1 : bytes;
+  }
+
+  /** Returns the next length or count, or -1 if it is damaged or exceeds the maximum. */
+  length(): number {
+    const length = this.number();
+    return length <= this.lengthMax ? length : -1;
+  }
+
+  /** Returns the next number that is encoded like a length, or -1 if it is damaged. */
+  number(): number {
+    const first = this.bytes[this.at++];
+    if (first === undefined || first >= 0xc0) return -1;
+    if (first < 0x40) return first;
+    if (first < 0x80) return ((first & 0x3f) << 8) | (this.bytes[this.at++] ?? 0);
+    const wide = first === 0x81;
+    if ((first !== 0x80 && !wide) || this.at + (wide ? 8 : 4) > this.bytes.length) return -1;
+    const from = this.at;
+    this.at += wide ? 8 : 4;
+    return wide ? Number(this.view.getBigUint64(from)) : this.view.getUint32(from);
+  }
+
+  /** Does the same for numbers with up to 64 bits. Returns null if the payload is damaged. */
+  wide(): bigint | null {
+    const { at } = this;
+    const number = this.number();
+    if (number < 0) return null;
+    return this.bytes[at] === 0x81 ? this.view.getBigUint64(at + 1) : BigInt(number);
+  }
+
+  /** Returns the next time in unix ms, or null if the payload is damaged. */
+  time(): number | null {
+    const bytes = this.take(8);
+    return bytes === null ? null : Number(this.view.getBigInt64(this.at - 8, true));
+  }
+
+  /** Returns the next double, or NaN if the payload is damaged. */
+  double(): number {
+    const bytes = this.take(8);
+    return bytes === null ? Number.NaN : this.view.getFloat64(this.at - 8, true);
+  }
+
+  /** Returns the next double that is written as text, or NaN if the payload is damaged. */
+  doubleText(): number {
+    const length = this.nextByte() ?? 253;
+    if (length > 252)
+      return [Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY][length - 253]!;
+    const text = this.take(length);
+    return text === null || length === 0 ? Number.NaN : Number(latin1Text(text));
+  }
+
+  /** Returns the kind of the next value, if the payload has several, or null after the last one. */
+  nextByte(): number | null {
+    return this.bytes[this.at++] ?? null;
+  }
+
+  /** Returns the next bytes, or null if the payload is damaged. */
+  take(length: number): Uint8Array | null {
+    if (length < 0 || this.at + length > this.bytes.length) return null;
+    this.at += length;
+    return this.bytes.subarray(this.at - length, this.at);
+  }
+
+  private integer(encoding: number): Uint8Array | null {
+    if (encoding > Encoding.int32 || this.at + 2 ** encoding > this.bytes.length) return null;
+    const { view, at } = this;
+    this.at += 2 ** encoding;
+    if (encoding === Encoding.int8) return latin1Bytes(String(view.getInt8(at)));
+    const wide = encoding === Encoding.int32;
+    return latin1Bytes(String(wide ? view.getInt32(at, true) : view.getInt16(at, true)));
+  }
+
+  private compressed(): Uint8Array | null {
+    const packed = this.length();
+    const length = this.length();
+    const input = length < 0 ? null : this.take(packed);
+    if (input === null || length > input.length * growthMax) return null;
+    this.unpackedLeft -= length;
+    return this.isTooLong ? null : unpackLzf(input, length);
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * Applies one write from the log. The same checks hold for a write alone and for one in a
+ * transaction.
+ */
+import type { Args } from '../../resp/args.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
+import { Kept } from '../keyspace/records/record-table.js';
+import { capacityLevel } from '../keyspace/state/capacity.js';
+import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-state.js';
+import type { ApplyContext, ReadContext, SpecBase, WriteSpec } from './command-spec.js';
+import { heldBytes } from './key-access.js';
+import { keyPositions } from './key-arguments.js';
+import { applyWithinCapacity } from './within-capacity.js';
+
+/** The text of Redis; clients match it. */
+const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'";
+export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
+/** Returns the error for a write that needs memory when no key may be evicted. */
+export function fullText(keyspace: StreamedView): string {
+  const { keptKeys, policy, level, capacity } = keyspace;
+  const refusal = level < capacityLevel ? null : capacity.refusal;
+  if (refusal !== null) return refusal;
+  if (keptKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
+  return `${outOfMemory}: ${keptKeys} keys of queues or keep-prefixes are never evicted.`;
+}
+
+/** Members below this level execute whatever the leader accepted. */
+const refusedFromLevel = 2;
+
+/**
+ * Returns false if the value that the command produces could not be stored even without other keys.
+ */
+export function resultFits(context: ReadContext, spec: SpecBase, args: Args): boolean {
+  const { resultBytes, movesValue, check } = spec as Partial<WriteSpec>;
+  if (resultBytes === undefined && movesValue === undefined) return true;
+  return check?.(args, context.level) !== null || hasRoom(context, spec as WriteSpec, args);
+}
+
+/** Does the same as resultFits() for arguments that have already passed check(). */
+function hasRoom(context: ReadContext, spec: WriteSpec, args: Args): boolean {
+  const { maxmemory } = context.keyspace;
+  return maxmemory === 0 || (resultCharge(context, spec, args) ?? 0) <= maxmemory;
+}
+
+/** Returns the charge of the value that the command produces; null if its arguments show it. */
+function resultCharge(context: ReadContext, spec: WriteSpec, args: Args): number | null {
+  const { resultBytes, treeBytes, movesValue, keys } = spec;
+  if (resultBytes === undefined && movesValue === undefined) return null;
+  const key = movesValue ? 2 : keys.first;
+  const bytes = resultBytes?.(context, args) ?? heldBytes(context, args, 1);
+  const inTree = treeBytes?.(context, args) ?? 0;
+  return chargeFor(args.length(key), bytes + inTree);
+}
+
+/**
+ * Returns false if the value would not fit even if everything was evicted that may be. Such a write
+ * would empty the cache in vain.
+ */
+function fitsBesideKept(context: ApplyContext, spec: WriteSpec, args: Args): boolean {
+  const { keyspace, database } = context;
+  const { maxmemory, keptBytes } = keyspace;
+  if (keptBytes === 0 || maxmemory === 0 || keyspace.policy === 'noeviction') return true;
+  const needed = resultCharge(context, spec, args) ?? args.byteLength + CHARGE_OVERHEAD_BYTES;
+  const missing = needed - (maxmemory - keptBytes);
+  if (missing <= 0) return true;
+  // The writes of scripts are checked one by one.
+  if (!spec.flags.includes('denyoom') || spec.flags.includes('noscript')) return true;
+  const written = spec.movesValue ? [2] : keyPositions(spec, args);
+  const replaced = written.map((key) => {
+    const slot = keyspace.find(args.bytes, args.start(key), args.end(key), database);
+    return slot === ABSENT || keyspace.kept(slot) === Kept.no ? 0 : keyspace.charge(slot);
+  });
+  return missing <= replaced.reduce((sum, bytes) => sum + bytes, 0);
+}
+
+/**
+ * Checks and applies one write. The leader refuses a command that does not fit before it logs it,
+ * but several commands in a row may only exceed the memory together, which is detected here.
+ */
+export function applyWrite(
+  context: ApplyContext,
+  spec: WriteSpec,
+  args: Args,
+  reply: ReplySink,
+): void {
+  let error = spec.check(args, context.level);
+  // Elements that return were written here already.
+  if (!context.returnsElements) error ??= context.parts.refusal(spec, args, context.level);
+  if (error !== null) return reply.error(error);
+  const fits = context.level < refusedFromLevel || hasRoom(context, spec, args);
+  if (!fits) return reply.error(largerThanMemory);
+  if (!context.returnsElements && !fitsBesideKept(context, spec, args)) {
+    return reply.error(fullText(context.keyspace));
+  }
+  if (context.level < capacityLevel || context.returnsElements) spec.apply(context, args, reply);
+  else applyWithinCapacity(context, spec, args, reply);
+  context.keyspace.keepPace();
+  context.keyspace.listener?.applied?.(spec, args);
+}

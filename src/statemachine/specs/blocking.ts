@@ -1,0 +1,45 @@
+/**
+ * Helpers for commands that wait until a value has elements (features/waiting/). In transactions
+ * and scripts they reply at once.
+ */
+import type { Args } from '../../resp/args.js';
+import { numeralAt } from '../lua/numbers.js';
+import type { WriteSpec } from './command-spec.js';
+import { keyPositions, useOfKey } from './key-arguments.js';
+
+/** Members below this level do not know these commands. */
+export const blockingLevel = 5;
+
+/**
+ * Members below this level run a command for a client that has waited only if its first key has
+ * elements. They also store nil for every error at the time-out of a numbered command.
+ */
+export const wholeCommandLevel = 6;
+
+/** Returns the positions of the keys whose elements the command removes or delivers. */
+export function waitedPositions(spec: WriteSpec, args: Args): number[] {
+  if (spec.waiting!.reads !== undefined) return keyPositions(spec, args);
+  const isRemoved = (_at: number, nth: number) => useOfKey(spec, args, nth) === 'RW access delete';
+  return keyPositions(spec, args).filter(isRemoved);
+}
+
+/** Maximum length of a time-out that is read. */
+const numeralMax = 100;
+const int64Max = 2 ** 63;
+
+/** Returns the time-out in argument `at` in ms, where 0 means none, or an error text. */
+export function timeoutIn(args: Args, at: number): number | string {
+  const text = args.text(at, numeralMax + 1);
+  const found = text.length > numeralMax ? null : numeralAt(text, 0);
+  if (found === null || found.end !== text.length || Number.isNaN(found.value)) {
+    return 'ERR timeout is not a float or out of range';
+  }
+  const ms = Math.ceil(found.value * 1000);
+  if (ms >= int64Max) return 'ERR timeout is out of range';
+  return ms < 0 ? 'ERR timeout is negative' : ms;
+}
+
+export function timeoutError(args: Args, at: number): string | null {
+  const ms = timeoutIn(args, at);
+  return typeof ms === 'string' ? ms : null;
+}

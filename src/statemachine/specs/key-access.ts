@@ -1,0 +1,47 @@
+/** Helpers with which commands of all types access keys and their values. */
+import type { Args } from '../../resp/args.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { ABSENT, type KeyspaceView } from '../keyspace/keyspace-view.js';
+import type { ApplyContext, ReadContext } from './command-spec.js';
+
+export const wrongType = 'WRONGTYPE Operation against a key holding the wrong kind of value';
+
+/**
+ * Returns the slot (or ABSENT) unless the key holds a value of another type. Then it replies with
+ * an error and returns null.
+ */
+export function ofType(
+  type: number,
+  { keyspace }: ReadContext,
+  slot: number,
+  reply: ReplySink,
+): number | null {
+  if (slot === ABSENT || keyspace.typeOf(slot) === type) return slot;
+  reply.error(wrongType);
+  return null;
+}
+
+/** Looks up a key as peek() does, and reports a miss. */
+export function lookUp(context: ReadContext, args: Args, index: number): number {
+  const slot = context.peek(args, index);
+  if (slot === ABSENT) context.missed(args, index);
+  return slot;
+}
+
+/** Removes the key in argument `index` and sends the notification. */
+export function removeKey(context: ApplyContext, args: Args, index: number, slot: number): void {
+  context.keyspace.remove(slot);
+  context.notify('g', 'del', args, index);
+}
+
+/** Returns the length of the key's value, or 0 if the key does not exist. */
+export function heldBytes(context: ReadContext, args: Args, index: number): number {
+  const slot = context.peek(args, index);
+  return slot === ABSENT ? 0 : context.keyspace.valueLength(slot);
+}
+
+/** Copies a value, so that it can be used after a change of the keyspace. */
+export function copyValue(keyspace: KeyspaceView, slot: number): Uint8Array {
+  const start = keyspace.valueStart(slot);
+  return keyspace.valueBuffer(slot).slice(start, start + keyspace.valueLength(slot));
+}

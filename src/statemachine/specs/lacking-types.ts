@@ -1,0 +1,75 @@
+/**
+ * The types of Redis 8 that tgcache does not have, with their commands. These get an error that
+ * says so, and rules of users may name them.
+ */
+import type { AclCategory } from './command-spec.js';
+
+export interface LackingType {
+  /** What the type is called in errors. */
+  readonly name: string;
+  /** Its category in the rules of users, if it has one. */
+  readonly category?: AclCategory;
+  /** What all its commands begin with. Names that end with a dot are its alone. */
+  readonly prefix: string;
+  /** The rest of the names of its commands, separated by spaces. */
+  readonly reads: string;
+  readonly writes: string;
+}
+
+export const lackingTypes: readonly LackingType[] = [
+  {
+    ...{ name: 'search', category: 'search', prefix: 'ft.' },
+    reads:
+      '_list aggregate cursor dictdump explain explaincli hybrid info profile search spellcheck ' +
+      'sugget suglen syndump tagvals',
+    writes:
+      'aliasadd aliasdel aliasupdate alter config create dictadd dictdel dropindex sugadd sugdel ' +
+      'synupdate',
+  },
+  {
+    ...{ name: 'vector sets', prefix: 'v' },
+    reads: 'card dim emb getattr info ismember links randmember range sim',
+    writes: 'add rem setattr',
+  },
+  {
+    ...{ name: 'arrays', category: 'array', prefix: 'ar' },
+    reads: 'count get getrange grep info lastitems len mget next op scan',
+    writes: 'del delrange insert mset ring seek set',
+  },
+  {
+    ...{ name: 'time series', category: 'timeseries', prefix: 'ts.' },
+    reads: 'get info mget mrange mrevrange queryindex range revrange',
+    writes: 'add alter create createrule decrby del deleterule incrby madd',
+  },
+  {
+    ...{ name: 'cuckoo filters', category: 'cuckoo', prefix: 'cf.' },
+    reads: 'compact count debug exists info mexists scandump',
+    writes: 'add addnx del insert insertnx loadchunk reserve',
+  },
+  {
+    ...{ name: 'count-min sketches', category: 'cms', prefix: 'cms.' },
+    reads: 'info query',
+    writes: 'incrby initbydim initbyprob merge',
+  },
+  {
+    ...{ name: 'top-k lists', category: 'topk', prefix: 'topk.' },
+    reads: 'count info list query',
+    writes: 'add incrby reserve',
+  },
+  {
+    ...{ name: 't-digests', category: 'tdigest', prefix: 'tdigest.' },
+    reads: 'byrank byrevrank cdf info max min quantile rank revrank trimmed_mean',
+    writes: 'add create merge reset',
+  },
+];
+
+/** Returns why there is no command with this name, or null if it is not one of these types. */
+export function whyLacking(command: string): string | null {
+  const name = command.toLowerCase();
+  const type = lackingTypes.find(
+    ({ prefix, reads, writes }) =>
+      name.startsWith(prefix) &&
+      (prefix.endsWith('.') || `${reads} ${writes}`.split(' ').includes(name.slice(prefix.length))),
+  );
+  return type === undefined ? null : `tgcache does not support ${type.name}`;
+}

@@ -1,0 +1,126 @@
+/** Helpers to describe commands. */
+import { firstLevel } from '../../levels.js';
+import type { Args } from '../../resp/args.js';
+import { parseInt64 } from '../bytes/numbers.js';
+import type {
+  AclCategory,
+  CommandFlag,
+  CommandGroup,
+  KeySpec,
+  KeyUse,
+  ReadSpec,
+  ResultBytes,
+  SpecBase,
+  WriteSpec,
+} from './command-spec.js';
+
+export const notAnInteger = 'ERR value is not an integer or out of range';
+export const syntaxError = 'ERR syntax error';
+
+export const oneKey: KeySpec = { first: 1, last: 1, step: 1 };
+export const allKeys: KeySpec = { first: 1, last: -1, step: 1 };
+export const twoKeys: KeySpec = { first: 1, last: 2, step: 1 };
+export const pairKeys: KeySpec = { first: 1, last: -1, step: 2 };
+export const noKeys: KeySpec = { first: 0, last: 0, step: 0 };
+
+/** Returns a copy of `keys` with these uses. */
+export function withKeyUses(keys: KeySpec, ...uses: readonly KeyUse[]): KeySpec {
+  return { ...keys, uses };
+}
+
+interface Described {
+  readonly keys?: KeySpec;
+  /** Categories in addition to those that follow from kind, group and speed. */
+  readonly acl?: readonly AclCategory[];
+  readonly flags?: readonly CommandFlag[];
+  readonly group?: CommandGroup;
+  readonly since?: string;
+  readonly level?: number;
+  readonly levelOf?: SpecBase['levelOf'];
+  readonly summary: string;
+  readonly complexity?: string;
+  readonly syntax?: string;
+}
+
+const categoryOf: Partial<Record<CommandGroup, AclCategory>> = {
+  string: 'string',
+  bitmap: 'bitmap',
+  list: 'list',
+  set: 'set',
+  'sorted-set': 'sortedset',
+  hash: 'hash',
+  stream: 'stream',
+  hyperloglog: 'hyperloglog',
+  geo: 'geo',
+  json: 'json',
+  bf: 'bloom',
+};
+
+interface DescribedWrite extends Described {
+  readonly resultBytes?: ResultBytes;
+  readonly treeBytes?: ResultBytes;
+  readonly unpackedGrowth?: ResultBytes;
+  readonly movesValue?: true;
+  readonly isQuick?: WriteSpec['isQuick'];
+}
+
+function base(kind: 'read' | 'write', name: string, arity: number, described: Described): SpecBase {
+  const group = described.group ?? 'string';
+  const flags = described.flags ?? ['fast'];
+  const speed: AclCategory = flags.includes('fast') ? 'fast' : 'slow';
+  return {
+    name,
+    arity,
+    flags: [kind === 'read' ? 'readonly' : 'write', ...flags],
+    acl: [kind, categoryOf[group] ?? 'keyspace', speed, ...(described.acl ?? [])],
+    keys: described.keys ?? oneKey,
+    group,
+    since: described.since ?? '1.0.0',
+    level: described.level ?? firstLevel,
+    ...(described.levelOf === undefined ? {} : { levelOf: described.levelOf }),
+    summary: described.summary,
+    complexity: described.complexity ?? 'O(1)',
+    syntax: described.syntax ?? 'key',
+  };
+}
+
+export function readSpec(
+  opcode: number,
+  name: string,
+  arity: number,
+  described: Described,
+  read: ReadSpec['read'],
+): ReadSpec {
+  return { kind: 'read', opcode, ...base('read', name, arity, described), read };
+}
+
+export function writeSpec(
+  opcode: number,
+  name: string,
+  arity: number,
+  described: DescribedWrite,
+  check: WriteSpec['check'],
+  apply: WriteSpec['apply'],
+): WriteSpec {
+  const spec = { kind: 'write', opcode, ...base('write', name, arity, described), check, apply };
+  const { resultBytes, treeBytes, unpackedGrowth, movesValue, isQuick } = described;
+  const more = {
+    ...(resultBytes && { resultBytes }),
+    ...(treeBytes && { treeBytes }),
+    ...(unpackedGrowth && { unpackedGrowth }),
+    ...(movesValue && { movesValue }),
+    ...(isQuick && { isQuick }),
+  };
+  return { ...spec, ...more } as WriteSpec;
+}
+
+export const noCheck = () => null;
+
+/** Returns null if the argument is not an integer. Beyond 2^53 it is rounded. */
+export function integerAt(args: Args, index: number): number | null {
+  const integer = parseInt64(args.bytes, args.start(index), args.end(index));
+  return integer === null ? null : Number(integer);
+}
+
+/** The default of proto-max-bulk-len in Redis. No string can be longer. */
+export const stringBytesMax = 512 * 1024 * 1024;

@@ -1,0 +1,172 @@
+/**
+ * Applies a write so that it never uses up a fixed width of the state. What a write allocates is
+ * only known afterwards: a short one may merge large sets, or copy nodes that COPY has shared. So a
+ * write for which the free pages are not certainly enough runs on trial. If it needs a page too
+ * many, it is undone like a script at its limits, and refused, equally on every node.
+ */
+import { agreedLimits } from '../../agreed-limits.js';
+import type { Args } from '../../resp/args.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { CapacityError, capacityText } from '../bytes/capacity-error.js';
+import { ABSENT } from '../keyspace/keyspace-view.js';
+import { SIZE_CLASSES } from '../keyspace/memory/header.js';
+import { SLAB_PAGE_BYTES } from '../keyspace/memory/slab.js';
+import { MEMBER_CHANGE_BYTES } from '../keyspace/state/capacity.js';
+import { chargeIn, countIn, isTree, rootIn } from '../keyspace/trees/collection.js';
+import { chargeOf } from '../keyspace/trees/item-tree.js';
+import { type ApplyContext, mayTakeLong, type WriteSpec } from './command-spec.js';
+import { HeldReply } from './held-reply.js';
+import { keyPositions } from './key-arguments.js';
+
+/**
+ * Maximum size of the pages that a write needs for each byte of its arguments and of the values
+ * that it reads. The worst case is a sorted set that is made of a set of short numbers.
+ */
+const growthMax = 32;
+/** The same for a batch of a link, in which some bytes may change a member of a shared tree. */
+const batchGrowthMax = MEMBER_CHANGE_BYTES / 8;
+/** Number of pages for the last block of each size class, and for a string that grows. */
+const roundingPages = SIZE_CLASSES + 1;
+
+function hasTrees({ group }: WriteSpec): boolean {
+  if (group === 'hash' || group === 'list' || group === 'stream') return true;
+  if (group === 'json' || group === 'bf') return true;
+  return group === 'set' || group === 'sorted-set' || group === 'geo';
+}
+
+/** Commands that may add keys or items, although they are allowed while the memory is full. */
+const alsoAdding: ReadonlySet<string> = new Set([
+  'smove',
+  'xreadgroup',
+  'xclaim',
+  'xautoclaim',
+  'xnack',
+]);
+
+function needsMemory(spec: WriteSpec, args: Args): boolean {
+  return spec.flags.includes('denyoom') && (spec.needsMemory?.(args) ?? true);
+}
+
+const mayAdd = (spec: WriteSpec, args: Args) =>
+  needsMemory(spec, args) || alsoAdding.has(spec.name);
+
+export function applyWithinCapacity(
+  context: ApplyContext,
+  spec: WriteSpec,
+  args: Args,
+  reply: ReplySink,
+): void {
+  // A write of strings allocates at most one block for each argument.
+  const isPlain = spec.group === 'string' && context.keyspace.capacity.hasRoomForBlocks(args.count);
+  if (isPlain) spec.apply(context, args, reply);
+  else checkAndApply(context, spec, args, reply);
+}
+
+function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply: ReplySink): void {
+  const { capacity } = context.keyspace;
+  const refusal = capacity.lastRefusal ?? treeRefusal(context, spec, args);
+  if (refusal !== null && mayAdd(spec, args)) return reply.error(refusal);
+  const { pagesToGrow } = capacity;
+  if (certainlyFits(context, spec, args, (pagesToGrow - roundingPages) * SLAB_PAGE_BYTES)) {
+    return spec.apply(context, args, reply);
+  }
+  const pages = needsMemory(spec, args) ? pagesToGrow : capacity.pagesToRemove;
+  // A script is undone as a whole.
+  if (context.keyspace.isUndoable) applyWithPages(pages, context, spec, args, reply);
+  else applyOnTrial(pages, context, spec, args, reply);
+}
+
+/** Returns the error if a key of the command has a tree that must not grow, or null. */
+function treeRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string | null {
+  const { keyspace } = context;
+  const least = keyspace.capacity.limits.fullTreeBytesMin;
+  if (keyspace.usedBytes < least || !hasTrees(spec)) return null;
+  const { treeItemsMax, treeBytesMax } = agreedLimits;
+  for (const slot of slotsOf(context, spec, args)) {
+    if (!isTree(keyspace.typeOf(slot))) continue;
+    const [bytes, start] = [keyspace.valueBuffer(slot), keyspace.valueStart(slot)];
+    const charge = chargeIn(bytes, start);
+    if (charge < least) continue;
+    const items = Math.max(countIn(bytes, start), keyspace.nodes.total(rootIn(bytes, start)));
+    if (items >= treeItemsMax) return capacityText(`a value has at most ${treeItemsMax} items`);
+    if (charge >= treeBytesMax) return capacityText(`a value has at most ${treeBytesMax} bytes`);
+  }
+  return null;
+}
+
+function slotsOf({ keyspace, database }: ApplyContext, spec: WriteSpec, args: Args): number[] {
+  return keyPositions(spec, args)
+    .map((key) => keyspace.find(args.bytes, args.start(key), args.end(key), database))
+    .filter((slot) => slot !== ABSENT);
+}
+
+/** Returns true if the write cannot allocate more than `free` bytes, or must never be refused. */
+function certainlyFits(context: ApplyContext, spec: WriteSpec, args: Args, free: number): boolean {
+  const { keyspace } = context;
+  const { group } = spec;
+  const ofArguments = args.byteLength + args.count * chargeOf(0);
+  const left = free - growthMax * ofArguments * (spec.unpackedGrowth?.(context, args) ?? 1);
+  if (group === 'string') return left >= 0 || !needsMemory(spec, args);
+  // A short path may set many values of a document, as far as the limit of its work allows.
+  if (group === 'json') return agreedLimits.jsonWriteBytesMax <= left;
+  if (hasTrees(spec)) {
+    if (growthMax * keyspace.usedBytes <= left) return true;
+    if (agreedLimits.quickWriteBytesMax <= left && changesFewMembers(context, spec, args))
+      return true;
+  } else if (spec.movesValue === undefined && !needsMemory(spec, args)) {
+    // It only deletes keys or changes deadlines, or its commands are checked one by one.
+    return true;
+  } else if (group === 'scripting') return true;
+  else if (group === 'cluster') return batchGrowthMax * ofArguments <= free;
+  else if (spec.unpackedGrowth !== undefined) return left >= 0;
+  const ofPatterns = spec.keys.patternAt === undefined ? 0 : 4 * agreedLimits.sortedBytesMax;
+  const ofKeys = slotsOf(context, spec, args).reduce((sum, slot) => sum + keyspace.charge(slot), 0);
+  return growthMax * ofKeys + ofPatterns <= left;
+}
+
+function changesFewMembers({ scripts }: ApplyContext, spec: WriteSpec, args: Args): boolean {
+  if (mayTakeLong(spec, args, scripts)) return false;
+  if (spec.group !== 'stream') return true;
+  // This option changes all groups of a stream.
+  for (let at = 2; at < args.count; at++) if (args.is(at, 'DELREF')) return false;
+  return true;
+}
+
+/** @throws CapacityError if the write needs more than this number of further pages. */
+function applyWithPages(
+  pages: number,
+  context: ApplyContext,
+  spec: WriteSpec,
+  args: Args,
+  reply: ReplySink,
+): void {
+  const { blocks } = context.keyspace.nodes;
+  blocks.pagesAllowed = blocks.openPages + Math.max(0, pages);
+  try {
+    spec.apply(context, args, reply);
+  } finally {
+    blocks.pagesAllowed = Number.POSITIVE_INFINITY;
+  }
+}
+
+function applyOnTrial(
+  pages: number,
+  context: ApplyContext,
+  spec: WriteSpec,
+  args: Args,
+  reply: ReplySink,
+): void {
+  const { keyspace } = context;
+  const held = new HeldReply();
+  keyspace.beginUndoable();
+  try {
+    applyWithPages(pages, context, spec, args, held);
+  } catch (error) {
+    if (!(error instanceof CapacityError)) throw error;
+    held.discard();
+    keyspace.undoChanges();
+    return reply.error(error.message);
+  }
+  keyspace.keepChanges();
+  held.sendTo(reply);
+}

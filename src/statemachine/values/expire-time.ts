@@ -1,0 +1,78 @@
+/** Converts the times of EX, PX, EXAT, PXAT and the EXPIRE family to deadlines. */
+import { FAR_DUE_MAX_MS } from '../../agreed-limits.js';
+import type { Args } from '../../resp/args.js';
+import { parseInt64 } from '../bytes/numbers.js';
+import { deadlineAtWall } from '../keyspace/records/deadline.js';
+import type { ApplyContext } from '../specs/command-spec.js';
+import { removeKey } from '../specs/key-access.js';
+import { notAnInteger } from '../specs/spec-helpers.js';
+
+export type ExpireUnit = 'EX' | 'PX' | 'EXAT' | 'PXAT';
+
+const int64Max = 2n ** 63n - 1n;
+const int64Min = -(2n ** 63n);
+
+export function isAbsolute(unit: ExpireUnit): boolean {
+  return unit === 'EXAT' || unit === 'PXAT';
+}
+
+export function inSeconds(unit: ExpireUnit): boolean {
+  return unit === 'EX' || unit === 'EXAT';
+}
+
+/**
+ * Returns an error text or null. `least` is 1 if a past time makes no sense (SET, SETEX, GETEX).
+ */
+export function checkExpire(
+  args: Args,
+  index: number,
+  unit: ExpireUnit,
+  command: string,
+  positive: boolean,
+): string | null {
+  const value = parseInt64(args.bytes, args.start(index), args.end(index));
+  if (value === null) return notAnInteger;
+  const invalid = `ERR invalid expire time in '${command}' command`;
+  if (positive && value <= 0) return invalid;
+  const ms = BigInt(value) * (inSeconds(unit) ? 1000n : 1n);
+  // The current time will be added to a relative time, so this keeps a margin, whose exact size
+  // does not matter.
+  const margin = isAbsolute(unit) ? 0n : 2n ** 42n;
+  return ms > int64Max - margin || ms < int64Min ? invalid : null;
+}
+
+/** Returns the deadline for arguments that passed checkExpire. At or before nowMs means expired. */
+export function dueOf(
+  { keyspace, nowMs }: ApplyContext,
+  args: Args,
+  index: number,
+  unit: ExpireUnit,
+): number {
+  const value = Number(parseInt64(args.bytes, args.start(index), args.end(index)));
+  const ms = inSeconds(unit) ? value * 1000 : value;
+  const due = isAbsolute(unit) ? deadlineAtWall(keyspace, ms) : nowMs + ms;
+  return Math.max(-FAR_DUE_MAX_MS, Math.min(FAR_DUE_MAX_MS, due));
+}
+
+/**
+ * Sets the deadline of the key in argument 1 and sends the notification. Deletes the key if the
+ * deadline has passed.
+ */
+export function expireAt(context: ApplyContext, args: Args, slot: number, dueMs: number): void {
+  if (dueMs <= context.nowMs) return removeKey(context, args, 1, slot);
+  context.setDue(slot, dueMs);
+  context.notify('g', 'expire', args, 1);
+}
+
+/** Removes the deadline of the key in argument 1 and sends the notification. */
+export function persistKey(context: ApplyContext, args: Args, slot: number): void {
+  context.setDue(slot, 0);
+  context.notify('g', 'persist', args, 1);
+}
+
+export function unitAt(args: Args, index: number): ExpireUnit | null {
+  if (args.is(index, 'EX')) return 'EX';
+  if (args.is(index, 'PX')) return 'PX';
+  if (args.is(index, 'EXAT')) return 'EXAT';
+  return args.is(index, 'PXAT') ? 'PXAT' : null;
+}

@@ -1,0 +1,179 @@
+/**
+ * Chooses random members of a hash, set or sorted set, for HRANDFIELD and similar commands. In a
+ * transaction the random numbers come from the log.
+ */
+import { agreedLimits } from '../../agreed-limits.js';
+import type { Args } from '../../resp/args.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { parseInt64 } from '../bytes/numbers.js';
+import { Prng } from '../bytes/prng.js';
+import type { Collection } from '../keyspace/trees/collection.js';
+import type { ExpiredTest } from '../keyspace/trees/member-items.js';
+import type { ReadContext } from '../specs/command-spec.js';
+import { notAnInteger, syntaxError } from '../specs/spec-helpers.js';
+import { type Choice, type ItemStrings, replyItem, replyItems } from './item-replies.js';
+
+const longMax = 2n ** 63n - 1n;
+const outOfLong = `ERR value is out of range, value must between ${-longMax} and ${longMax}`;
+const { randomRepeatsMax } = agreedLimits;
+const tooManyRepeats = `ERR value is out of range, must be at least -${randomRepeatsMax}`;
+/** Up to this number, members are found by their index. More are visited in their order. */
+const picksMax = 1000;
+/** Up to this number, and this share of all, their places are chosen before the visit. */
+const listedMax = 20_000;
+const listedShare = 1 / 16;
+/** Maximum number of expired members found in a row before all live ones are listed. */
+const triesMax = 2000;
+/** Members below this level choose in logged commands by visiting all (levels.ts). */
+const quickLevel = 5;
+
+export interface RandomWanted {
+  /** Negative if a member may be returned several times. */
+  readonly count: number;
+  readonly hasValues: boolean;
+}
+
+/** Parses `count [word]`, from argument 2 on. Returns an error text if they are invalid. */
+export function randomWanted(args: Args, word: string): RandomWanted | string {
+  const parsed = parseInt64(args.bytes, args.start(2), args.end(2));
+  if (parsed === null) return notAnInteger;
+  const count = BigInt(parsed);
+  if (count < -longMax) return outOfLong;
+  const hasValues = args.count > 3;
+  if (args.count > 4 || (hasValues && !args.is(3, word))) return syntaxError;
+  const isTooLong = count < -longMax / 2n || count > longMax / 2n;
+  if (hasValues && isTooLong) return 'ERR value is out of range';
+  if (count < -randomRepeatsMax) return tooManyRepeats;
+  return { count: Number(count), hasValues };
+}
+
+/** Replies with random members of an open collection. */
+export function replyRandom(
+  context: ReadContext,
+  collection: Collection,
+  wanted: RandomWanted,
+  strings: ItemStrings,
+  reply: ReplySink,
+): void {
+  const { keyspace } = context;
+  const { tree, membersFrom } = collection;
+  const places = new LivePlaces(context, collection, strings.isExpired ?? null);
+  const { count } = places;
+  const most = wanted.count < 0 ? -wanted.count : Math.min(count, wanted.count);
+  const replied = count === 0 ? 0 : most;
+  if (wanted.hasValues) reply.pairs(replied);
+  else reply.array(replied);
+  if (replied === 0) return;
+  if (wanted.count > 0 && (replied > picksMax || replied === count || places.areFew(replied))) {
+    const isListed =
+      !choosesByVisit(context) && replied <= Math.min(listedMax, count * listedShare);
+    const choose = isListed
+      ? listed(distinct(context, replied, count))
+      : sample(context.random(), replied, count);
+    const range = { from: membersFrom, count: collection.count };
+    return replyItems(keyspace, tree, strings, reply, range, choose);
+  }
+  const chosen = wanted.count < 0 ? places.repeated(replied) : places.distinct(replied);
+  for (const place of chosen) {
+    tree.seekAt(place);
+    replyItem(keyspace, tree, strings, reply);
+  }
+}
+
+function choosesByVisit({ isApplied, level }: ReadContext): boolean {
+  return isApplied && level < quickLevel;
+}
+
+/** The places of the members of an open collection that have not expired. */
+export class LivePlaces {
+  readonly count: number;
+  /** All of them, or null if that is not needed. */
+  private all: readonly number[] | null = null;
+
+  constructor(
+    private readonly context: ReadContext,
+    private readonly collection: Collection,
+    private readonly isExpired: ExpiredTest | null,
+  ) {
+    if (choosesByVisit(context)) this.all = collection.livePlaces();
+    this.count = collection.liveCount;
+  }
+
+  /** True if so many random tries would find the same ones again and again. */
+  areFew(wanted: number): boolean {
+    return this.isExpired !== null && this.all === null && 2 * wanted > this.count;
+  }
+
+  /** Returns a random place. There must be one. */
+  random(): number {
+    const { context, collection, isExpired } = this;
+    const { tree, membersFrom, count } = collection;
+    const { nodes } = tree;
+    for (let tries = 0; isExpired !== null && this.all === null; tries++) {
+      const place = membersFrom + (context.random() % count);
+      tree.seekAt(place);
+      tree.read();
+      if (!isExpired(nodes.bytes, nodes.start)) return place;
+      if (tries === triesMax) this.all = collection.livePlaces();
+    }
+    return this.at(context.random() % this.count);
+  }
+
+  private at(index: number): number {
+    return this.all?.[index] ?? this.collection.membersFrom + index;
+  }
+
+  *repeated(wanted: number): Generator<number> {
+    for (let left = wanted; left > 0; left--) yield this.random();
+  }
+
+  distinct(wanted: number): readonly number[] {
+    if (this.isExpired === null || this.all !== null) {
+      return [...distinct(this.context, wanted, this.count)].map((index) => this.at(index));
+    }
+    const found = new Set<number>();
+    while (found.size < wanted) found.add(this.random());
+    return [...found];
+  }
+}
+
+/** Algorithm of Floyd: each set of `wanted` numbers below `count` is equally likely. */
+function distinct(context: ReadContext, wanted: number, count: number): ReadonlySet<number> {
+  const found = new Set<number>();
+  for (let last = count - wanted; last < count; last++) {
+    const index = context.random() % (last + 1);
+    found.add(found.has(index) ? last : index);
+  }
+  return found;
+}
+
+/** Chooses the members with these numbers. */
+function listed(numbers: Iterable<number>): Choice {
+  const sorted = Float64Array.from(numbers).sort();
+  let [at, visited] = [0, 0];
+  return (most) => {
+    const passed = Math.min(most, (sorted[at] ?? Number.POSITIVE_INFINITY) - visited);
+    visited += passed;
+    if (passed === most) return most;
+    at++;
+    visited++;
+    return passed;
+  };
+}
+
+/** Chooses `wanted` of `count` members while they are visited in order. */
+function sample(seed: number, wanted: number, count: number): Choice {
+  const prng = new Prng();
+  prng.seed(seed);
+  let [needed, left] = [wanted, count];
+  return (most) => {
+    for (let passed = 0; passed < most; passed++) {
+      const isChosen = prng.next() % left < needed;
+      left--;
+      if (!isChosen) continue;
+      needed--;
+      return passed;
+    }
+    return most;
+  };
+}

@@ -1,0 +1,64 @@
+/** The cursor and the options of SCAN, HSCAN and similar commands. */
+import { agreedLimits } from '../../agreed-limits.js';
+import type { Args } from '../../resp/args.js';
+import { parseInt64 } from '../bytes/numbers.js';
+import { notAnInteger, syntaxError } from '../specs/spec-helpers.js';
+
+export const invalidCursor = 'ERR invalid cursor';
+
+/** Parses a cursor like strtoul in Redis: an empty one is 0, and a zero byte ends the number. */
+export function parseCursor(text: string): number | null {
+  const parts = /^(?:([+-]?)0*(\d*))(?:\0|$)/.exec(text);
+  if (parts === null || /^[+-](\0|$)/.test(text)) return null;
+  const [, sign, digits = ''] = parts;
+  if (digits.length > 20 || BigInt(digits) >= 2n ** 64n) return null;
+  // In Redis a negative number wraps around, which gives a position after all slots.
+  return sign === '-' && digits !== '' ? Number.MAX_SAFE_INTEGER : Number(digits);
+}
+
+/** From this level on, a scan also ends after a certain number of bytes. */
+const boundedFromLevel = 5;
+
+/** Returns the total length of the visited names and values after which a scan ends. */
+export function scanBytesMax(level: number): number {
+  return level < boundedFromLevel ? Number.POSITIVE_INFINITY : agreedLimits.scanBytesMax;
+}
+
+export interface ScanOptions {
+  count: number;
+  pattern: Uint8Array | null;
+  type: string | null;
+  hasValues: boolean;
+}
+
+/**
+ * Parses the options from argument `first` on. Only a scan of keys can have a type, and only those
+ * of fields and scores can leave out the second string.
+ */
+export function scanOptions(
+  args: Args,
+  first: number,
+  of: 'keys' | 'members' | 'fields' | 'scores',
+): ScanOptions | string {
+  const found: ScanOptions = { count: 10, pattern: null, type: null, hasValues: true };
+  for (let at = first; at < args.count; at += 2) {
+    if (
+      (of === 'fields' && args.is(at, 'NOVALUES')) ||
+      (of === 'scores' && args.is(at, 'NOSCORES'))
+    ) {
+      found.hasValues = false;
+      at--;
+      continue;
+    }
+    if (at + 1 >= args.count) return syntaxError;
+    if (args.is(at, 'MATCH')) found.pattern = args.view(at + 1);
+    else if (of === 'keys' && args.is(at, 'TYPE')) found.type = args.text(at + 1);
+    else if (args.is(at, 'COUNT')) {
+      const count = parseInt64(args.bytes, args.start(at + 1), args.end(at + 1));
+      if (count === null) return notAnInteger;
+      if (count < 1) return syntaxError;
+      found.count = Math.min(Number(count), agreedLimits.scanSlotsMax);
+    } else return syntaxError;
+  }
+  return found;
+}

@@ -1,0 +1,242 @@
+/**
+ * Replies that are long or take long to create. Commands send them in pieces if the sink supports
+ * it, and otherwise at once.
+ */
+
+import { agreedLimits } from '../../agreed-limits.js';
+import { limits } from '../../limits.js';
+import { pieceBytesOf, type ReplySink, type StreamedReply } from '../../resp/reply-sink.js';
+import { copyBytes } from '../bytes/byte-ranges.js';
+import { latin1Bytes } from '../bytes/latin1.js';
+import type { StreamedView } from '../keyspace/keyspace-view.js';
+import type { HeldValue, KeyWalk } from '../keyspace/state/streamed-reads.js';
+import { machineLimits } from '../limits.js';
+
+export type KeyTest = (bytes: Uint8Array, start: number, end: number) => boolean;
+
+export const lineEnd = latin1Bytes('\r\n');
+export const bulkHeader = (length: number) => latin1Bytes(`$${length}\r\n`);
+
+/** Sends the reply in pieces if `isLong` is true and the sink supports it. */
+export function sendStreamed(
+  late: StreamedReply & { readonly mayWait?: boolean },
+  isLong: boolean,
+  reply: ReplySink,
+): void {
+  // Call defers() even if this reply cannot wait, because the sink must get the same calls on all
+  // nodes.
+  const isWanted = isLong && reply.defers(Number.POSITIVE_INFINITY);
+  if (isWanted && late.mayWait !== false) return reply.late(late);
+  while (!late.next(reply));
+  late.close();
+}
+
+/** Replies with bytes from..to of a value as a bulk string. */
+export function replyRange(
+  keyspace: StreamedView,
+  slot: number,
+  from: number,
+  to: number,
+  reply: ReplySink,
+): void {
+  const length = to - from;
+  const isLong = length >= limits.streamedValueBytesMin;
+  if (isLong ? reply.defers(length) : length > 2 * overheadBytes && reply.isFull === true) {
+    return reply.late(new ValueReply(keyspace.holdValue(slot), from, to));
+  }
+  const start = keyspace.valueStart(slot);
+  reply.bulk(keyspace.valueBuffer(slot), start + from, start + to);
+}
+
+/** Approximate memory of a waiting reply in addition to the data that it holds. */
+const overheadBytes = 300;
+
+export abstract class ReplyOfValue implements StreamedReply {
+  private open = true;
+
+  constructor(
+    protected readonly value: HeldValue,
+    readonly length: number,
+  ) {}
+
+  get heldBytes(): number {
+    return overheadBytes + this.value.heldBytes;
+  }
+
+  abstract next(reply: ReplySink): boolean;
+
+  close(): void {
+    if (this.open) this.value.release();
+    this.open = false;
+  }
+}
+
+class ValueReply extends ReplyOfValue {
+  private begun = false;
+
+  constructor(
+    value: HeldValue,
+    private at: number,
+    private readonly end: number,
+  ) {
+    super(value, end - at);
+  }
+
+  next(reply: ReplySink): boolean {
+    const end = Math.min(
+      this.end,
+      this.at + pieceBytesOf(reply, machineLimits.streamedValuePieceBytes),
+    );
+    const bytes = this.value.view(this.at, end);
+    if (!this.begun) reply.raw(bulkHeader(this.length));
+    this.begun = true;
+    if (reply.rawView === undefined) reply.raw(bytes);
+    else reply.rawView(bytes);
+    this.at = end;
+    if (end < this.end) return false;
+    reply.raw(lineEnd);
+    return true;
+  }
+}
+
+/**
+ * Replies with the number that `look` finds in bytes from..to of a value. `look` gets one part
+ * after the other, with its position in the value, until it returns a number. If it never does, the
+ * reply is the result of `otherwise`.
+ */
+export class LookedUp extends ReplyOfValue {
+  constructor(
+    value: HeldValue,
+    private at: number,
+    private readonly end: number,
+    private readonly look: (part: Uint8Array, at: number) => number | null,
+    private readonly otherwise: () => number,
+  ) {
+    super(value, 0);
+  }
+
+  next(reply: ReplySink): boolean {
+    const end = Math.min(this.end, this.at + agreedLimits.streamedPieceBytes);
+    const found = this.look(this.value.view(this.at, end), this.at);
+    this.at = end;
+    if (found === null && end < this.end) return false;
+    reply.integer(found ?? this.otherwise());
+    return true;
+  }
+}
+
+/** Replies with an array of the keys of a database that pass the test `wants`, at most `most`. */
+export function replyKeys(
+  keyspace: StreamedView,
+  database: number,
+  wants: KeyTest,
+  reply: ReplySink,
+  most = Number.POSITIVE_INFINITY,
+): void {
+  giveKeys(new KeysReply(keyspace, database, wants, most), keyspace, reply);
+}
+
+/** Replies with the number of keys that pass the test. */
+export function countKeys(
+  keyspace: StreamedView,
+  database: number,
+  wants: KeyTest,
+  reply: ReplySink,
+): void {
+  giveKeys(new KeyCount(keyspace, database, wants), keyspace, reply);
+}
+
+function giveKeys(late: OfKeys, keyspace: StreamedView, reply: ReplySink): void {
+  sendStreamed(late, keyspace.slotLimit > agreedLimits.streamedPieceKeys, reply);
+}
+
+abstract class OfKeys implements StreamedReply {
+  readonly length = 0;
+  heldBytes = overheadBytes;
+  protected count = 0;
+  protected readonly walk: KeyWalk;
+
+  constructor(keyspace: StreamedView, database: number, wants: KeyTest) {
+    this.walk = keyspace.walkKeys(database, (bytes, start, end) => {
+      if (wants(bytes, start, end)) this.found(bytes, start, end);
+    });
+  }
+
+  /** False if the reply must be finished before the keyspace changes. */
+  get mayWait(): boolean {
+    return this.walk.isNotified;
+  }
+
+  abstract next(reply: ReplySink): boolean;
+  protected abstract found(bytes: Uint8Array, start: number, end: number): void;
+
+  close(): void {
+    this.walk.close();
+  }
+}
+
+class KeyCount extends OfKeys {
+  next(reply: ReplySink): boolean {
+    if (!this.walk.step(agreedLimits.streamedPieceKeys)) return false;
+    reply.integer(this.count);
+    return true;
+  }
+
+  protected found(): void {
+    this.count++;
+  }
+}
+
+/** Collects all keys before it replies, because an array begins with its length. */
+class KeysReply extends OfKeys {
+  private allFound = false;
+  /** The keys found so far as bulk strings. The last part, which is not full yet, is in `part`. */
+  private readonly parts: Uint8Array[] = [];
+  private part = new Uint8Array(1024);
+  private used = 0;
+
+  constructor(
+    keyspace: StreamedView,
+    database: number,
+    wants: KeyTest,
+    private readonly most: number,
+  ) {
+    super(keyspace, database, wants);
+  }
+
+  next(reply: ReplySink): boolean {
+    if (!this.allFound) {
+      this.allFound = this.walk.step(agreedLimits.streamedPieceKeys) || this.count >= this.most;
+      if (!this.allFound) return false;
+      this.walk.close();
+      this.parts.push(this.part.subarray(0, this.used));
+      reply.array(this.count);
+    }
+    const part = this.parts.shift()!;
+    this.heldBytes -= part.length;
+    reply.raw(part);
+    return this.parts.length === 0;
+  }
+
+  protected found(bytes: Uint8Array, start: number, end: number): void {
+    if (this.count >= this.most) return;
+    const header = `$${end - start}\r\n`;
+    const needed = header.length + end - start + lineEnd.length;
+    if (this.used + needed > this.part.length) this.nextPart(needed);
+    const { part } = this;
+    let at = this.used;
+    for (let char = 0; char < header.length; char++) part[at++] = header.charCodeAt(char);
+    copyBytes(part, at, bytes, start, end);
+    part.set(lineEnd, at + end - start);
+    this.used += needed;
+    this.heldBytes += needed;
+    this.count++;
+  }
+
+  private nextPart(needed: number): void {
+    this.parts.push(this.part.subarray(0, this.used));
+    const doubled = Math.min(this.part.length * 2, agreedLimits.streamedPieceBytes);
+    this.part = new Uint8Array(Math.max(doubled, needed));
+    this.used = 0;
+  }
+}

@@ -1,0 +1,145 @@
+/** Opens and changes values that are trees: one way for the commands of all such types. */
+import type { Args } from '../../resp/args.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { ABSENT, type MutableTrees } from '../keyspace/keyspace-view.js';
+import type { EventClass } from '../keyspace/records/key-listener.js';
+import { type Collection, HANDLE_BYTES } from '../keyspace/trees/collection.js';
+import { largerThanMemory } from '../specs/apply-write.js';
+import type { ApplyContext, ReadContext } from '../specs/command-spec.js';
+import { ofType, removeKey } from '../specs/key-access.js';
+
+/** The handle of a new tree, until the keyspace has copied it. */
+const handle = new Uint8Array(HANDLE_BYTES);
+
+/** Returns the handle of an open tree, valid until the next call. */
+export function handleOf(collection: Collection): Uint8Array {
+  collection.save(handle, 0);
+  return handle;
+}
+
+/**
+ * Creates a tree and returns its handle. Returns null if `fill` returns false, or if the tree stays
+ * empty and its type has no empty values.
+ */
+export function newTree<Opened extends Collection>(
+  keyspace: MutableTrees,
+  collection: Opened,
+  fill: (created: Opened) => boolean,
+): Uint8Array | null {
+  collection.create();
+  const isWhole = fill(collection);
+  const value = handleOf(collection);
+  if (isWhole && !collection.isRemoved) return value;
+  keyspace.dropTree(value);
+  return null;
+}
+
+/**
+ * Opens the tree in argument `key` with `collection` for a read, and records the use. Returns null
+ * if there is no such key, or undefined if it holds another type, after an error reply.
+ */
+export function openTree<Opened extends Collection>(
+  context: ReadContext,
+  args: Args,
+  reply: ReplySink,
+  code: number,
+  collection: Opened,
+  key = 1,
+): Opened | null | undefined {
+  const slot = ofType(code, context, context.find(args, key), reply);
+  if (slot === null) return undefined;
+  if (slot === ABSENT) return null;
+  context.keyspace.openTree(slot, collection);
+  return collection;
+}
+
+export interface TreeKind {
+  /** The code of the type. */
+  readonly code: number;
+  readonly event: EventClass;
+  /** False for commands that only remove members, which must work when memory is full. */
+  readonly grows: boolean;
+  /** Called after each event that changeTree() reports for the change. */
+  readonly afterEvent?: (name: string) => void;
+}
+
+/**
+ * Opens the tree in argument `key` with `collection` and changes it. If there is no such key, the
+ * tree is created, and stored unless it stays empty. `change` returns the names of the events to
+ * report, or null if nothing has changed. A tree without members is removed, unless its type has
+ * empty values.
+ */
+export function changeTree<Opened extends Collection>(
+  context: ApplyContext,
+  args: Args,
+  reply: ReplySink,
+  { code, event, grows, afterEvent }: TreeKind,
+  collection: Opened,
+  change: (opened: Opened) => string | readonly string[] | null,
+  key = 1,
+): void {
+  const { keyspace } = context;
+  const slot = ofType(code, context, context.peek(args, key), reply);
+  if (slot === null) return;
+  if (grows && !fitsMemory(context, slot, args.byteLength)) return reply.error(largerThanMemory);
+  if (slot === ABSENT) collection.create();
+  else keyspace.openTree(slot, collection);
+  collection.listener = keyspace.listener?.members ?? null;
+  let names: ReturnType<typeof change>;
+  try {
+    names = change(collection);
+  } finally {
+    // A write may be interrupted at a capacity, and the object serves the next one too.
+    collection.listener = null;
+  }
+  if (slot !== ABSENT) {
+    if (names === null) return;
+    keyspace.saveTree(slot, collection);
+  } else if (collection.isRemoved || (names === null && collection.count === 0)) {
+    keyspace.dropTree(handleOf(collection));
+  } else context.put(args, key, handleOf(collection), 0, code);
+  for (const name of typeof names === 'string' ? [names] : (names ?? [])) {
+    context.notify(event, name, args, key);
+    afterEvent?.(name);
+  }
+  if (slot !== ABSENT && collection.isRemoved) removeKey(context, args, key, slot);
+}
+
+/**
+ * Stores a new tree in argument `key`, or removes that key if the tree is empty, and replies with
+ * the number of members. `name` is the event to report (SINTERSTORE, SORT ... STORE).
+ */
+export function storeTree(
+  context: ApplyContext,
+  args: Args,
+  reply: ReplySink,
+  key: number,
+  collection: Collection,
+  { code, event }: TreeKind,
+  name: string,
+): void {
+  const { keyspace } = context;
+  const { count, tree } = collection;
+  const value = handleOf(collection);
+  const isTooLarge = keyspace.maxmemory > 0 && tree.charge > keyspace.maxmemory;
+  if (isTooLarge || count === 0) keyspace.dropTree(value);
+  if (isTooLarge) return reply.error(largerThanMemory);
+  reply.integer(count);
+  if (count > 0) {
+    context.put(args, key, value, 0, code);
+    return context.notify(event, name, args, key);
+  }
+  const slot = context.peek(args, key);
+  if (slot !== ABSENT) removeKey(context, args, key, slot);
+}
+
+/** Returns false if the value would be larger than maxmemory by itself with `more` bytes. */
+export function fitsMemory(context: ApplyContext, slot: number, more: number): boolean {
+  const { keyspace, returnsElements } = context;
+  const { maxmemory } = keyspace;
+  return (
+    returnsElements ||
+    maxmemory === 0 ||
+    more + (slot === ABSENT ? 0 : keyspace.charge(slot)) <= maxmemory
+  );
+}

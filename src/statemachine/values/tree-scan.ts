@@ -1,0 +1,93 @@
+/**
+ * HSCAN and similar commands. The cursor is the hash of a member, which is valid on every replica.
+ * A member that exists throughout is returned exactly once.
+ */
+import type { Args } from '../../resp/args.js';
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { globMatchesRange } from '../bytes/glob.js';
+import { latin1Bytes } from '../bytes/latin1.js';
+import type { ItemTree } from '../keyspace/trees/item-tree.js';
+import type { ReadContext } from '../specs/command-spec.js';
+import type { ItemStrings } from './item-replies.js';
+import {
+  invalidCursor,
+  parseCursor,
+  type ScanOptions,
+  scanBytesMax,
+  scanOptions,
+} from './scan-options.js';
+
+/** From this level on, only collections that are compact in Redis are returned at once. */
+const pagedFromLevel = 5;
+/** Cursors are hashes of 31 bits. */
+const cursorMax = 2 ** 31 - 1;
+
+export interface ScannedTree {
+  readonly items: {
+    scan(cursor: number, count: number, visit: () => boolean, isPaged: boolean): number;
+  };
+  /** True if Redis returns all members at once, whatever COUNT is. */
+  readonly isCompact: boolean;
+  readonly tree: ItemTree;
+  /** The strings to return of each member. MATCH applies to the first one. */
+  readonly strings: ItemStrings;
+  /** Formats the numbers in the reply. */
+  readonly numberText?: (value: number) => string;
+}
+
+/**
+ * Replies to a command with the arguments `key cursor [MATCH pattern] [COUNT count]`, and for
+ * fields [NOVALUES] and scores [NOSCORES]. `open` returns null if there is no such key, or
+ * undefined after an error reply.
+ */
+export function replyScan(
+  { level }: Pick<ReadContext, 'level'>,
+  args: Args,
+  reply: ReplySink,
+  open: () => ScannedTree | null | undefined,
+  of: 'members' | 'fields' | 'scores' = 'members',
+): void {
+  const cursor = parseCursor(args.text(2));
+  if (cursor === null) return reply.error(invalidCursor);
+  const scanned = open();
+  if (scanned === undefined) return;
+  const options = scanned === null ? null : scanOptions(args, 3, of);
+  if (typeof options === 'string') return reply.error(options);
+  const found: Uint8Array[] = [];
+  let next = 0;
+  if (scanned !== null && options !== null && cursor <= cursorMax) {
+    const { items, isCompact } = scanned;
+    const isPaged = !isCompact && level >= pagedFromLevel;
+    const bytesMax = scanBytesMax(level);
+    let bytes = 0;
+    const visit = () => {
+      const { start, end } = scanned.tree.nodes;
+      collect(scanned, options, found);
+      bytes += end - start;
+      return bytes >= bytesMax;
+    };
+    next = items.scan(cursor, options.count, visit, isPaged);
+  }
+  reply.array(2);
+  reply.text(String(next));
+  reply.array(found.length);
+  for (const string of found) reply.bulk(string, 0, string.length);
+}
+
+/** Adds copies of the strings of the current item, if the first one matches the pattern. */
+function collect(
+  { tree, strings, numberText = String }: ScannedTree,
+  { pattern, hasValues }: ScanOptions,
+  found: Uint8Array[],
+): void {
+  const { bytes, start, end } = tree.nodes;
+  if (strings.isExpired?.(bytes, start)) return;
+  strings.locate(0, bytes, start, end);
+  if (pattern !== null && !globMatchesRange(pattern, bytes, strings.start, strings.end)) return;
+  const count = hasValues ? strings.count : 1;
+  for (let nth = 0; nth < count; nth++) {
+    strings.locate(nth, bytes, start, end);
+    if (strings.number !== undefined) found.push(latin1Bytes(numberText(strings.number)));
+    else found.push(bytes.slice(strings.start, strings.end));
+  }
+}
