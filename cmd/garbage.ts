@@ -161,10 +161,19 @@ function collectInSteps(): Promise<unknown> {
   }
 }
 
+function collector(): (options?: { type: 'minor' }) => void {
+  setFlagsFromString('--expose-gc');
+  return runInNewContext('gc');
+}
+
+/** Frees the keys that a snapshot replaces, as soon as the stack no longer refers to them. */
+export function collectReleased(bytes: number): void {
+  if (bytes > shrinkBytesMin) setImmediate(collector());
+}
+
 /** Starts the checks, which do not keep the process running. */
 export function boundGarbage(keyspace: () => KeyspaceMemory): void {
-  setFlagsFromString('--expose-gc');
-  const collect: (options?: { type: 'minor' }) => void = runInNewContext('gc');
+  const collect = collector();
   const used = () => usedBytes() - keyspace().untouchedBytes;
   const limit = new GrowthLimit(used, collect, collectInSteps);
   const shrinking = new ShrinkLimit(() => keyspace().allocatedBytes, collectInSteps);

@@ -16,7 +16,7 @@ import { machineAddresses } from '../src/settings/advertised-addresses.js';
 import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-config.js';
 import type { Given, Note, Settings } from '../src/settings/settings.js';
 import { gatherSettings } from '../src/settings/sources.js';
-import { boundGarbage } from './garbage.js';
+import { boundGarbage, collectReleased } from './garbage.js';
 import { processLimits } from './limits.js';
 import { settingOption, settingsHelp } from './settings-help.js';
 import { StopSignals } from './stop-signals.js';
@@ -145,6 +145,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   });
   const node = await Promise.race([starting, stop.promise]);
   if (node === undefined) return stopWhileStarting(starting);
+  node.onKeysReleased(collectReleased);
   void node.untilLoaded().then(() => {
     letHeapGrow(heapGrowingPercent);
     boundGarbage(() => node.memory);

@@ -307,8 +307,13 @@ export interface Applied {
    * entry, which is many seconds old in an idle cluster.
    */
   readonly clockMs: number;
-  /** Returns the keys. A snapshot replaces the object. */
+  /**
+   * Returns the keys. A snapshot replaces the object, and a follower has no keys while it loads
+   * one. So check `isReleased`, except in a read, in a KeyListener, or if catchUp() just succeeded.
+   */
   keyspace(): StreamedView;
+  /** Resolves when keyspace() is not released. */
+  untilKeys(): Promise<void>;
   /** The state in addition to the keys. A snapshot replaces the object. */
   readonly state: FeatureState;
   /** A number that is equal on nodes that have applied the same users. */

@@ -12,15 +12,7 @@ import type { Clock, LogStore, SnapshotStore, Transport } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
 import type { Message } from '../raft/messages.js';
 import { RaftCore } from '../raft/raft.js';
-import type {
-  Configuration,
-  GroupId,
-  LogIndex,
-  NodeId,
-  SnapshotMeta,
-  Term,
-} from '../raft/types.js';
-import { StateMachineRestorer } from '../statemachine/state-machine.js';
+import type { Configuration, GroupId, LogIndex, NodeId, Term } from '../raft/types.js';
 import { RaftDriver } from './consensus/raft-driver.js';
 import { WallCorrection } from './consensus/wall-correction.js';
 import { nodeLimits } from './limits.js';
@@ -33,7 +25,8 @@ import { Pulse } from './operations/pulse.js';
 import { Touches } from './operations/touches.js';
 import type { ClusterLevel } from './shared-settings/cluster-level.js';
 import { LeadershipRecorder } from './shared-settings/leadership-recorder.js';
-import { finishRestore, type Recovered } from './snapshots/recovery.js';
+import type { Recovered } from './snapshots/recovery.js';
+import { SnapshotInstaller } from './snapshots/snapshot-installer.js';
 import { Snapshotter } from './snapshots/snapshotter.js';
 import { Arrivals } from './time/arrivals.js';
 import type { ClockStarter } from './time/clock-starter.js';
@@ -68,6 +61,8 @@ export interface LogRunnerOptions {
   /** Returns the level that a node has reported last, or null. */
   readonly levelOf: (peer: NodeId) => number | null;
   readonly snapshotThresholdBytes: () => number;
+  /** See SnapshotInstallerOptions. */
+  readonly servesLocalReads: () => boolean;
   readonly onConfiguration: (configuration: Configuration, index: LogIndex) => void;
   readonly onRole: (change: RoleChange) => void;
   readonly onError: (what: string, error: unknown) => void;
@@ -79,6 +74,7 @@ const checkTicks = 10;
 
 export class LogRunner {
   readonly driver: RaftDriver;
+  readonly installer: SnapshotInstaller;
   private readonly snapshotter: Snapshotter;
   private readonly pulse: Pulse;
   private readonly correction: WallCorrection;
@@ -127,6 +123,7 @@ export class LogRunner {
       isLoading: () => state.loading,
       onError: options.onError,
     });
+    this.installer = this.makeInstaller();
     this.pulse = new Pulse({ state, consensus, queue, now: () => logClock.now() });
     this.correction = new WallCorrection({ state, consensus, clock, wallMs: options.wallMs });
     this.touches = new Touches({
@@ -161,6 +158,12 @@ export class LogRunner {
   private knownTo(peer: NodeId, messages: readonly Message[]): readonly Message[] {
     if ((this.options.levelOf(peer) ?? leaseLevel) >= leaseLevel) return messages;
     return messages.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
+  }
+
+  private makeInstaller(): SnapshotInstaller {
+    const { driver, snapshotter, arrivals, options } = this;
+    const { state } = options.parts;
+    return new SnapshotInstaller({ ...options, state, driver, snapshotter, arrivals });
   }
 
   private makeApplier(replayThrough: LogIndex, loadedThrough: LogIndex): Applier {
@@ -254,47 +257,6 @@ export class LogRunner {
 
   peerAlive(peer: NodeId): void {
     this.driver.act((core) => core.peerAlive(peer));
-  }
-
-  /**
-   * Receives a snapshot from the leader. It is written to disk and into a separate state machine.
-   */
-  async receiveSnapshot(
-    from: NodeId,
-    term: Term,
-    meta: SnapshotMeta,
-    chunks: AsyncIterable<Uint8Array>,
-  ): Promise<void> {
-    const { state } = this.options.parts;
-    const writer = await this.options.snapshotStore.stage(meta, 0, state.machine.level);
-    const restorer = new StateMachineRestorer();
-    let bytes = 0;
-    try {
-      for await (const chunk of chunks) {
-        bytes += chunk.length;
-        state.receivedBytes = bytes;
-        restorer.chunk(chunk);
-        await writer.write(chunk);
-      }
-      const machine = finishRestore(restorer, meta);
-      await writer.commit();
-      await this.driver.install(from, term, meta, () => {
-        this.arrivals.clear();
-        state.replace(machine);
-        this.snapshotter.installed(bytes);
-      });
-    } catch (error) {
-      // A snapshot that cannot be installed may be requested again. But a failing disk stops the
-      // node, and so does a format that only a newer version knows, because the same snapshot would
-      // arrive forever.
-      const code = error instanceof TgError ? error.code : null;
-      if (code !== 'STORAGE_FAILED') await writer.abort();
-      if (code === 'STORAGE_FAILED' || code === 'UNKNOWN_FORMAT')
-        this.driver.fail(error as TgError);
-      throw error;
-    } finally {
-      state.receivedBytes = null;
-    }
   }
 
   async stop(): Promise<void> {

@@ -67,6 +67,8 @@ export interface RunningNode {
   untilLoaded(): Promise<void>;
   /** What the keyspace holds. What it has let go of needs a garbage collection. */
   readonly memory: KeyspaceMemory;
+  /** Calls `run` with the size of the keys that a snapshot has made garbage. */
+  onKeysReleased(run: (bytes: number) => void): void;
 }
 
 export class NodeHost<Server extends ClientServer = ClientServer> implements RunningNode {
@@ -394,6 +396,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     return this.parts.state.machine.keyspace;
   }
 
+  onKeysReleased(run: (bytes: number) => void): void {
+    this.parts.state.onKeysReleased = run;
+  }
+
   untilLoaded(): Promise<void> {
     const { signal, state } = this.parts;
     return new Promise((resolve) => {
@@ -485,6 +491,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       random: this.random,
       levelOf: (peer) => this.view.level(peer),
       snapshotThresholdBytes: () => settings.number('snapshot-threshold-bytes'),
+      servesLocalReads: () =>
+        settings.get('read-consistency') === 'local' || settings.get('replica-reads') === 'local',
       firstSettings: () => clusterSettings(config),
       onConfiguration: (configuration, index) => {
         if (this.peerManager.committed(configuration, index)) this.configured();

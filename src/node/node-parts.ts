@@ -169,6 +169,7 @@ export class NodeParts {
       consensus,
       scheduleIterationEnd: () => this.proposer.scheduleIterationEnd(),
       startedMs: this.options.clock.wallMs(),
+      hasKeys: () => !this.state.machine.keyspace.isReleased,
       silenceTicks: this.ticksOf(silentHeartbeats, 'heartbeat-interval-ms'),
       patienceTicks: this.ticksOf(patienceElections, 'election-timeout-ms'),
     });

@@ -123,7 +123,7 @@ export class PeerEvents implements TransportHandler {
     const { runner } = this;
     if (runner === null) throw new Error('this node is not part of the cluster yet');
     try {
-      await runner.receiveSnapshot(from, term, meta, chunks);
+      await runner.installer.receive(from, term, meta, chunks);
     } catch (error) {
       // The sender is notified and retries. This log line shows why this node lags.
       this.options.logger.warn({ from, error: String(error) }, 'a snapshot could not be received');

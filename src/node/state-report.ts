@@ -212,12 +212,13 @@ export class StateReport implements GroupReport {
   }
 
   digest(): Promise<StateDigest> {
-    return digestOf(this.options.state.machine, this.options.clock);
+    return digestOf(this.options.state, this.options.clock);
   }
 
   reload(): void {
     const { state } = this.options;
-    state.replace(rebuilt(state.machine));
+    // A state without keys is being replaced from a snapshot anyway.
+    if (!state.machine.keyspace.isReleased) state.replace(rebuilt(state.machine));
   }
 }
 

@@ -25,7 +25,7 @@ import {
 import { decodeTouches } from './entries/touches.js';
 import { Steps } from './keyspace/compaction/steps.js';
 import { Keyspace } from './keyspace/keyspace.js';
-import { KeyspaceRestorer } from './keyspace/keyspace-restorer.js';
+import { KeyspaceRestorer, type RestoreMode } from './keyspace/keyspace-restorer.js';
 import { DATABASES_MAX } from './keyspace/records/databases.js';
 import { AHEAD_MAX } from './keyspace/records/key-prefetcher.js';
 import { type PolicyName, policyNumbers } from './keyspace/state/policy-numbers.js';
@@ -460,9 +460,8 @@ export class StateMachineRestorer {
   private readonly parts = new PartsRestorer();
   private readonly keyspace: KeyspaceRestorer;
 
-  /** @param verifies See KeyspaceRestorer. */
-  constructor(verifies = true) {
-    this.keyspace = new KeyspaceRestorer(verifies);
+  constructor(mode?: RestoreMode) {
+    this.keyspace = new KeyspaceRestorer(mode);
   }
 
   chunk(bytes: Uint8Array): void {

@@ -327,6 +327,8 @@ export class ChangeFeed implements KeyListener {
     const begunMs = clock.monotonicMs();
     this.willRun = false;
     this.cancelPause = null;
+    // The readers continue when replaced() is called.
+    if (this.parts.group.keyspace().isReleased) return;
     this.checkUsers();
     for (const reader of this.readers) {
       if (reader.isLost) this.end(reader, 'too-old');

@@ -158,6 +158,7 @@ export class SyncCommands {
     });
     listeners.use(copy, true);
     try {
+      await group.untilKeys();
       while (!copy.step()) {
         // The rest is for the log and the snapshots, without which the node would stop.
         if (spool.length > (bavail * bsize) / 2) {
@@ -166,6 +167,7 @@ export class SyncCommands {
         if (spool.unwrittenBytes >= exportLimits.syncPieceBytes) await spool.flush();
         else await new Promise<void>((resolve) => clock.nextIteration(resolve));
         this.keepAlive(client);
+        await group.untilKeys();
       }
       await spool.flush();
       return copy.rounds;

@@ -184,6 +184,7 @@ export class LinkReader {
     if (!this.hasMore && missing.length === 0) await this.news(linkLimits.linkSilenceMs);
     // The next changes may be in another segment, which is only on the disk.
     while (this.cursor.needsLoad && !this.cursor.isLost) await this.cursor.load();
+    await this.parts.group.untilKeys();
     if (this.isEnded) return reopen;
     if (this.cursor.isLost) return tooOld;
     return this.collect(missing);

@@ -9,7 +9,7 @@ import type { StreamedView } from '../../statemachine/api/keys.js';
 import { decodePrefix, startsWith } from '../../statemachine/api/links.js';
 
 export interface PrefixScanParts {
-  readonly group: Pick<Group, 'keyspace'>;
+  readonly group: Pick<Group, 'keyspace' | 'untilKeys'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration'>;
 }
 
@@ -30,8 +30,9 @@ export async function visitPrefixes(
       await nextIteration(clock);
       untilMs = clock.monotonicMs() + limits.keyScanStepMs;
     }
+    while (group.keyspace().isReleased) await group.untilKeys();
     const keyspace = group.keyspace();
-    if (!keyspace.isLive(slot)) continue;
+    if (slot >= keyspace.slotLimit || !keyspace.isLive(slot)) continue;
     const start = keyspace.keyStart(slot);
     const end = start + keyspace.keyLength(slot);
     const bytes = keyspace.keyBuffer(slot);

@@ -78,8 +78,10 @@ async function waitForEntries(
     const replied = (isOver: boolean): boolean => {
       const { reply } = client;
       const denial = client.denied(spec, args);
+      const keyspace = group.keyspace();
       if (denial !== null) reply.error(denial);
-      else if (replyNews(group.keyspace(), slotOf, args, options, ids, reply)) return true;
+      else if (!keyspace.isReleased && replyNews(keyspace, slotOf, args, options, ids, reply))
+        return true;
       else if (isOver) replyNothing(client, wait);
       else {
         // Nothing was written, so push messages need not wait for the reply.

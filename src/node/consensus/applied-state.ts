@@ -24,11 +24,14 @@ export class AppliedState {
   receivedBytes: number | null = null;
   /** Called with the slot of each key that a read on this node used. */
   onTouch: ((slot: number) => void) | null = null;
+  /** Called with the size of keys that have become garbage. */
+  onKeysReleased: ((bytes: number) => void) | null = null;
   /** The callbacks of whenApplied(), in the order of the calls. */
   readonly waits = new Set<IndexWait>();
   private listener: KeyListener | null = null;
   private scriptHost: ScriptHost | null = null;
   private readonly watchers: (() => void)[] = [];
+  private readonly keyWaits: (() => void)[] = [];
   private earlierWrites = 0;
 
   constructor(
@@ -82,8 +85,21 @@ export class AppliedState {
     this.watchers.push(run);
   }
 
+  /** Lets go of the keys. They cannot be read until replace() is called. */
+  releaseKeys(): void {
+    const { keyspace } = this.machine;
+    const bytes = keyspace.allocatedBytes;
+    keyspace.releaseKeys();
+    this.onKeysReleased?.(bytes);
+  }
+
+  /** Resolves when the keys can be read. */
+  async untilKeys(): Promise<void> {
+    if (this.machine.keyspace.isReleased) await new Promise<void>((run) => this.keyWaits.push(run));
+  }
+
   replace(machine: StateMachine): void {
-    this.machine.keyspace.abandoned();
+    this.releaseKeys();
     this.earlierWrites += this.machine.changingWrites - machine.changingWrites;
     this.machine = machine;
     machine.onTouch = this.onTouch;
@@ -91,7 +107,7 @@ export class AppliedState {
     if (this.scriptHost !== null) machine.scripts.host = this.scriptHost;
     this.listener?.flushed?.();
     this.listener?.replaced?.();
-    for (const run of this.watchers) run();
+    for (const run of [...this.watchers, ...this.keyWaits.splice(0)]) run();
     this.signal.changed();
   }
 

@@ -228,14 +228,34 @@ export class RaftDriver {
   }
 
   /**
-   * Installs a received snapshot that is durable. The log and the state machine change together.
+   * Installs a received snapshot that is durable. `load` resolves with a function that swaps the
+   * state machine. Until then no entry is accepted or applied, but the node answers its peers.
    */
   async install(
     from: NodeId,
     term: Term,
     meta: SnapshotMeta,
-    swapMachine: () => void,
+    load: () => Promise<() => void>,
   ): Promise<boolean> {
+    try {
+      if (!(await this.replaceLog(from, term, meta))) return false;
+      const swapMachine = await load();
+      if (this.failed) return false;
+      this.lastAppliedTerm = meta.lastIncludedTerm;
+      this.configurationAtApplied = meta.configuration;
+      swapMachine();
+      this.core.snapshotRestored(meta);
+      this.options.onConfiguration(meta.configuration, meta.lastIncludedIndex);
+      this.reportInstalled(meta.lastIncludedIndex);
+      return true;
+    } catch (error) {
+      this.fail(storageFault(error, 'a received snapshot could not be loaded'));
+      return false;
+    }
+  }
+
+  /** Lets the log continue after the snapshot. Returns false if the snapshot is not installed. */
+  private async replaceLog(from: NodeId, term: Term, meta: SnapshotMeta): Promise<boolean> {
     while (!this.writes.isIdle && !this.failed) await this.writes.idle();
     if (this.failed) return false;
     // From now on, writes of the core belong to the log after the snapshot.
@@ -245,12 +265,6 @@ export class RaftDriver {
       if (verdict.action === 'ignore') return false;
       if (!verdict.keepsLog) await this.options.logStore.reset(meta);
       this.dropCommitted();
-      this.lastAppliedTerm = meta.lastIncludedTerm;
-      this.configurationAtApplied = meta.configuration;
-      swapMachine();
-      this.core.snapshotRestored(meta);
-      this.options.onConfiguration(meta.configuration, meta.lastIncludedIndex);
-      this.reportInstalled(meta.lastIncludedIndex);
       return true;
     } catch (error) {
       this.fail(storageFault(error, 'the log could not be replaced by a received snapshot'));

@@ -6,7 +6,7 @@ import type { Term } from '../../raft/types.js';
 import { nodeLimits } from '../limits.js';
 import type { LostReplies } from './operation-queue.js';
 
-const readText = 'TRYAGAIN no leader confirmed in time that the read would not be old';
+export const readText = 'TRYAGAIN no leader confirmed in time that the read would not be old';
 
 export const lostReplies: LostReplies = {
   unknown: asError(

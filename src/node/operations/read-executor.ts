@@ -8,6 +8,7 @@ import type { AppliedState } from '../consensus/applied-state.js';
 import type { LogClock } from '../time/log-clock.js';
 import type { DeferredOps } from './deferred-ops.js';
 import type { Hooks } from './hooks.js';
+import { readText } from './lost-operations.js';
 
 export interface ReadExecutorOptions {
   readonly state: AppliedState;
@@ -39,6 +40,8 @@ export class ReadExecutor {
   };
 
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
+    // A read that was confirmed for the old state may have waited for other operations until now.
+    if (this.options.state.machine.keyspace.isReleased) return origin.reply.error(readText);
     const { hooks } = this.options;
     const { meter } = hooks;
     const begun = meter === null ? 0 : meter.begin(spec, args);
@@ -93,6 +96,7 @@ export class ReadExecutor {
 
   /** Prefetches the keys of reads that are about to run. */
   readonly prefetch = (keys: Args, database: number): void => {
-    this.options.state.machine.keyspace.prefetch(keys, database);
+    const { keyspace } = this.options.state.machine;
+    if (!keyspace.isReleased) keyspace.prefetch(keys, database);
   };
 }

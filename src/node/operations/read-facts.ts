@@ -78,6 +78,7 @@ export class CurrentReadFacts implements ReadFacts {
   }
 
   get isFresh(): boolean {
+    if (this.options.state.machine.keyspace.isReleased) return false;
     return this.options.freshness.isWithin(Number(this.options.maxStalenessMs()));
   }
 

@@ -200,6 +200,7 @@ export class ReplicatedGroup implements Group {
     const raisesLevel = !this.isNewestLevel && this.levelFor(spec, args) > this.level;
     // A leader of an earlier release cannot log the level.
     if (raisesLevel && view.level(leader) !== level.own) return 'not-leader';
+    if (this.keyspace().isReleased) return 'overloaded';
     const lack = this.admission.memory(spec, args, origin.database);
     const refusal = this.memoryRefusals.judge(origin, lack);
     if (refusal !== null) return refusal;
@@ -224,7 +225,9 @@ export class ReplicatedGroup implements Group {
   catchUp(): Promise<boolean> {
     const { consensus, state, queue, reads } = this.options;
     if (consensus.driver === null || state.loading || queue.isFull) return Promise.resolve(false);
-    return new Promise((resolve) => reads.pushCatchUp(resolve));
+    return new Promise((resolve) =>
+      reads.pushCatchUp((isSure) => resolve(isSure && !this.keyspace().isReleased)),
+    );
   }
 
   tick(): void {
@@ -302,6 +305,10 @@ export class ReplicatedGroup implements Group {
 
   keyspace(): StreamedView {
     return this.options.state.machine.keyspace;
+  }
+
+  untilKeys(): Promise<void> {
+    return this.options.state.untilKeys();
   }
 
   get state(): FeatureState {

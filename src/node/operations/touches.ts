@@ -63,7 +63,8 @@ export class Touches {
   };
 
   tick(): void {
-    if (this.window.tick(this.options.state.machine.keyspace)) this.endWindow();
+    const { keyspace } = this.options.state.machine;
+    if (!keyspace.isReleased && this.window.tick(keyspace)) this.endWindow();
   }
 
   /** Logs the touches on the leader, or sends them to it. */

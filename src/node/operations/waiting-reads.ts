@@ -27,6 +27,8 @@ export interface WaitingReadsOptions {
   readonly queue: OperationQueue;
   readonly executor: Pick<ReadExecutor, 'answer' | 'read' | 'prefetch'>;
   readonly state: { readonly machine: Pick<StateMachine, 'appliedIndex'> };
+  /** Returns false while a received snapshot is loaded in place of the keys. */
+  readonly hasKeys: () => boolean;
   readonly consensus: Pick<Consensus, 'isLeader' | 'leader' | 'requestRead'>;
   /** Calls endIteration() at the end of this iteration. */
   readonly scheduleIterationEnd: () => void;
@@ -148,7 +150,8 @@ export class WaitingReads {
    */
   ready(read: ReadReady): void {
     if (read.index >= 0) {
-      if (read.index <= this.appliedIndex) this.options.queue.confirmThrough(read.token);
+      const isReadable = read.index <= this.appliedIndex && this.options.hasKeys();
+      if (isReadable) this.options.queue.confirmThrough(read.token);
       else this.confirmed.push(read);
       return;
     }

@@ -6,7 +6,7 @@
  */
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../ports.js';
-import type { StateMachine } from '../../statemachine/state-machine.js';
+import type { AppliedState } from '../consensus/applied-state.js';
 import { closeView } from './snapshotter.js';
 
 export interface StateDigest {
@@ -15,39 +15,43 @@ export interface StateDigest {
   readonly digest: string;
 }
 
+type State = Pick<AppliedState, 'machine' | 'untilKeys'>;
+
 interface Digests {
   readonly current: Promise<StateDigest>;
   /** The one after it, which has not begun yet. */
   next: Promise<StateDigest> | null;
 }
 
-/** Weak references let unused state machines be freed. */
-const inProgress = new WeakMap<StateMachine, Digests>();
+/** Weak references let unused states be freed. */
+const inProgress = new WeakMap<State, Digests>();
 
 /**
  * Computes one digest at a time, because snapshots need views too and their number is limited.
  * Requests that arrive meanwhile share the next one, so callers that ask again after a while do not
  * make it later and later.
  */
-export function digestOf(machine: StateMachine, clock: Clock): Promise<StateDigest> {
-  const digests = inProgress.get(machine);
-  if (digests === undefined) return begin(machine, clock);
-  const next = () => begin(machine, clock);
+export function digestOf(state: State, clock: Clock): Promise<StateDigest> {
+  const digests = inProgress.get(state);
+  if (digests === undefined) return begin(state, clock);
+  const next = () => begin(state, clock);
   digests.next ??= digests.current.then(next, next);
   return digests.next;
 }
 
-function begin(machine: StateMachine, clock: Clock): Promise<StateDigest> {
-  const digests: Digests = { current: walk(machine, clock), next: null };
-  inProgress.set(machine, digests);
+function begin(state: State, clock: Clock): Promise<StateDigest> {
+  const digests: Digests = { current: walk(state, clock), next: null };
+  inProgress.set(state, digests);
   const ended = () => {
-    if (digests.next === null) inProgress.delete(machine);
+    if (digests.next === null) inProgress.delete(state);
   };
   digests.current.then(ended, ended);
   return digests.current;
 }
 
-async function walk(machine: StateMachine, clock: Clock): Promise<StateDigest> {
+async function walk(state: State, clock: Clock): Promise<StateDigest> {
+  while (state.machine.keyspace.isReleased) await state.untilKeys();
+  const { machine } = state;
   const index = machine.appliedIndex;
   const view = machine.openSnapshot();
   const hash = createHash('sha1');

@@ -58,7 +58,7 @@ export async function inspect(
     if (matches(log, latest)) log = { ...log, snapshot: latest };
     else replacing = latest;
   }
-  const machine = await restoreMachine(snapshots, latest, loading);
+  const machine = await restoreMachine(snapshots, latest, (bytes) => loading.took(bytes));
   return { log, machine, snapshotBytes, replacing };
 }
 
@@ -83,17 +83,18 @@ function matches(log: RestoredLog, snapshot: SnapshotMeta): boolean {
   return index < log.beforeIndex && index >= log.firstIndex;
 }
 
-async function restoreMachine(
+/** Loads a stored snapshot. `onChunk` gets the size of each chunk. */
+export async function restoreMachine(
   snapshots: SnapshotStore,
   meta: SnapshotMeta | null,
-  loading: Loading,
+  onChunk: (bytes: number) => void,
 ): Promise<StateMachine> {
   if (meta === null) return new StateMachine();
   // The store verifies each chunk, with a much faster checksum.
-  const restorer = new StateMachineRestorer(false);
+  const restorer = new StateMachineRestorer('load');
   for await (const chunk of snapshots.read(meta, true)) {
     restorer.chunk(chunk);
-    loading.took(chunk.length);
+    onChunk(chunk.length);
   }
   return finishRestore(restorer, meta);
 }

@@ -81,6 +81,8 @@ export class Snapshotter {
    * time.
    */
   private readonly holds = new Map<NodeId, Mark>();
+  /** Index of the newest snapshot that was received from a leader. */
+  private receivedIndex: LogIndex = 0;
   private stopped = false;
   private snapshotsTaken = 0;
   private changesAtSnapshot = 0;
@@ -137,6 +139,15 @@ export class Snapshotter {
     if (!this.saving) this.scheduler.logGrew();
   }
 
+  /**
+   * Called when a received snapshot is durable. It takes the place of snapshots of the old state,
+   * which would keep that state in memory. Resolves when none is being written.
+   */
+  received(index: LogIndex): Promise<void> {
+    this.receivedIndex = index;
+    return this.saved;
+  }
+
   /** Called when a received snapshot of this size has replaced the state and the log. */
   installed(bytes: number): void {
     this.lastSnapshotBytes = bytes;
@@ -152,6 +163,7 @@ export class Snapshotter {
 
   /** True if the last snapshot is far larger than a new one would be. */
   private get hasShrunk(): boolean {
+    if (this.options.driver.core.lastApplied < this.receivedIndex) return false;
     const { snapshotBytes, workOwed } = this.options.keyspace();
     const savedBytes = this.lastKeyspaceBytes - snapshotBytes;
     return !workOwed && savedBytes > Math.max(snapshotBytes / 2, nodeLimits.shrunkSnapshotBytesMin);
@@ -224,6 +236,8 @@ export class Snapshotter {
   private async save(): Promise<void> {
     const { driver, snapshotStore, clock } = this.options;
     const meta = driver.snapshotMeta();
+    const isOutdated = () => meta.lastIncludedIndex < this.receivedIndex;
+    if (isOutdated()) return this.succeeded();
     const view = this.options.openView();
     const changes = this.options.changes();
     const keyspaceBytes = this.options.keyspace().snapshotBytes;
@@ -234,6 +248,10 @@ export class Snapshotter {
       try {
         for (let chunk = view.next(); chunk !== null; chunk = view.next()) {
           if (this.stopped) return await writer.abort();
+          if (isOutdated()) {
+            await writer.abort();
+            return this.succeeded();
+          }
           bytes += chunk.length;
           const fromMs = clock.monotonicMs();
           await writer.write(chunk);
@@ -249,12 +267,16 @@ export class Snapshotter {
     }
     this.lastSnapshotBytes = bytes;
     this.lastKeyspaceBytes = keyspaceBytes;
-    this.snapshotsTaken++;
     this.changesAtSnapshot = changes;
+    this.succeeded();
+    await this.compact(meta);
+  }
+
+  private succeeded(): void {
+    this.snapshotsTaken++;
     this.lastFailed = false;
     this.lastAtMs = this.options.clock.wallMs();
     this.lastMs = this.options.clock.monotonicMs() - this.savingSinceMs;
-    await this.compact(meta);
   }
 
   /**

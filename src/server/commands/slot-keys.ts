@@ -29,10 +29,13 @@ const shared = {
 
 export function countKeysInSlot(parts: SlotKeysParts): LocalSpec {
   const described = { ...shared, summary: 'Returns the number of keys in a slot.', syntax: 'slot' };
-  return local('countkeysinslot', 3, described, (_client, args, reply) => {
+  return local('countkeysinslot', 3, described, (client, args, reply): Outcome => {
     const slot = slotArgument(args);
-    if (Number.isNaN(slot)) reply.error('ERR Invalid slot');
-    else countKeys(parts.group.keyspace(), 0, isInSlot(slot), reply);
+    if (Number.isNaN(slot)) return reply.error('ERR Invalid slot');
+    const { group } = parts;
+    if (!group.keyspace().isReleased) return countKeys(group.keyspace(), 0, isInSlot(slot), reply);
+    const count = () => countKeys(group.keyspace(), 0, isInSlot(slot), client.reply);
+    return group.untilKeys().then(count);
   });
 }
 

@@ -46,7 +46,7 @@ export function slowCauseOf(
     ...common,
     argumentCount,
     longestArgumentBytes: longest,
-    valueBytes: valueBytes(keyspace, origin.database, spec, args),
+    valueBytes: keyspace.isReleased ? 0 : valueBytes(keyspace, origin.database, spec, args),
   };
 }
 

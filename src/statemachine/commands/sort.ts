@@ -184,8 +184,10 @@ const sortWithoutStore: ReadSpec = {
 const readFor: WriteSpec['readFor'] = (args, keyspace, database) => {
   const options = sortOptions(args, true) as SortOptions;
   if (options.storeAt > 0) return null;
+  if (options.patternAt === 0) return sortWithoutStore;
+  if (keyspace.isReleased) return null;
   const slot = keyspace.find(args.bytes, args.start(1), args.end(1), database);
-  if (options.patternAt === 0 || slot === ABSENT) return sortWithoutStore;
+  if (slot === ABSENT) return sortWithoutStore;
   const members = membersAt(keyspace, slot);
   const count = members?.collection.count ?? 0;
   return lookUps(options, count) > lookUpsMax ? null : sortWithoutStore;

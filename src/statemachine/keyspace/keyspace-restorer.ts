@@ -34,6 +34,12 @@ const signedNums: readonly number[] = [
   Num.passScore,
 ];
 
+/**
+ * `load` is for chunks that are known not to be damaged. `check` needs hardly any memory, because
+ * its result has no keys.
+ */
+export type RestoreMode = 'check-and-load' | 'load' | 'check';
+
 export class KeyspaceRestorer {
   private state: KeyspaceState | null = null;
   private parts: Iterator<Part, void, void> | null = null;
@@ -42,8 +48,7 @@ export class KeyspaceRestorer {
   /** The timers of the slots below this one are counted. */
   private countedSlots = 0;
 
-  /** @param verifies False if the caller has found that the chunks are not damaged. */
-  constructor(private readonly verifies = true) {}
+  constructor(private readonly mode: RestoreMode = 'check-and-load') {}
 
   /**
    * Adds the next chunk of the view, which is copied. Throws CORRUPT if it is damaged, or
@@ -51,7 +56,7 @@ export class KeyspaceRestorer {
    */
   chunk(bytes: Uint8Array): void {
     const words = wordsOf(bytes);
-    if (this.verifies && words[3] !== checksum(words.subarray(CHUNK_HEADER_BYTES / 4))) {
+    if (this.mode !== 'load' && words[3] !== checksum(words.subarray(CHUNK_HEADER_BYTES / 4))) {
       throw corrupt('checksum');
     }
     if (this.state === null || this.parts === null) this.readHeader(words);
@@ -62,6 +67,7 @@ export class KeyspaceRestorer {
   finish(): Keyspace {
     if (this.state === null || this.parts === null) throw corrupt('no header');
     if (!this.parts.next().done) throw corrupt('cut short');
+    if (this.mode === 'check') return new Keyspace();
     const { regions, header } = this.state;
     fillUp(regions[Kind.slab]!, header.ints[Int.slabPages]!);
     fillUp(regions[Kind.own]!, header.ints[Int.largeLimit]!);
@@ -100,6 +106,8 @@ export class KeyspaceRestorer {
     if (words[0] !== kind || words[1] !== page || words[2] !== start) throw corrupt('order');
     const payload = words.subarray(CHUNK_HEADER_BYTES / 4);
     if (payload.length * 4 !== end - start) throw corrupt('length of a chunk');
+    // The descriptions of the pages say which chunks must follow.
+    if (this.mode === 'check' && kind > Kind.ownMeta) return;
     const region = state.regions[kind]!;
     if (start === 0) {
       this.countTimers(state);

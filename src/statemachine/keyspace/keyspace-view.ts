@@ -74,6 +74,8 @@ export interface KeyspaceView {
 
 /** What streamed replies need to continue reading the present state. */
 export interface StreamedView extends KeyspaceView {
+  /** True once a snapshot replaces the keys. Reading a key then throws, but the counters stay. */
+  readonly isReleased: boolean;
   /** Length of a string, or what the items of a tree count towards maxmemory. */
   valueSize(slot: number): number;
   /** Opens the tree that is the value of the slot. */

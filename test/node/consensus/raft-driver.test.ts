@@ -138,7 +138,7 @@ describe('RaftDriver', () => {
     appendTo(world, 2, 5);
     expect(world.writes).toHaveLength(1);
     let swapped = false;
-    const installing = world.driver.install('n2', 3, meta, () => {
+    const installing = world.driver.install('n2', 3, meta, async () => () => {
       swapped = true;
     });
     await settle();
@@ -154,7 +154,7 @@ describe('RaftDriver', () => {
 
   it('tells that a snapshot is applied, as no entry may follow for long', async () => {
     const world = follower();
-    expect(await world.driver.install('n2', 3, meta, () => {})).toBe(true);
+    expect(await world.driver.install('n2', 3, meta, async () => () => {})).toBe(true);
     world.clock.turn();
     expect(world.appliedThrough).toBe(50);
   });
@@ -166,7 +166,7 @@ describe('RaftDriver', () => {
     const stopping = world.driver.stop().then(() => {
       stopped = true;
     });
-    const installing = world.driver.install('n2', 3, meta, () => {});
+    const installing = world.driver.install('n2', 3, meta, async () => () => {});
     await settle();
     expect(stopped).toBe(false);
     world.endWrite?.();

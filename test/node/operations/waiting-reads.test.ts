@@ -62,6 +62,7 @@ function begun(startedMs: number): WaitingReads {
     },
     scheduleIterationEnd: () => reads.endIteration(),
     startedMs,
+    hasKeys: () => true,
     silenceTicks,
     patienceTicks,
   });

@@ -9,8 +9,9 @@ import { FakeClock } from '../fake-clock.js';
 it('digests that are asked for at once leave views for snapshots', async () => {
   const clock = new FakeClock();
   const machine = new StateMachine();
+  const state = { machine, untilKeys: async () => {} };
   const digests = Array.from({ length: 2 * machineLimits.snapshotViewsMax }, () =>
-    digestOf(machine, clock),
+    digestOf(state, clock),
   );
   const snapshot = machine.openSnapshot();
   for (let turn = 0; turn < 200; turn++) {
@@ -25,10 +26,11 @@ it('a digest counts what was applied before its request, also while another one 
   const clock = new FakeClock();
   const commands = new CommandMachine([]);
   const { machine } = commands;
-  const digests = [digestOf(machine, clock)];
+  const state = { machine, untilKeys: async () => {} };
+  const digests = [digestOf(state, clock)];
   const before = machine.appliedIndex;
   commands.run('SET', 'key', 'value');
-  digests.push(digestOf(machine, clock), digestOf(machine, clock));
+  digests.push(digestOf(state, clock), digestOf(state, clock));
   for (let turn = 0; turn < 200; turn++) {
     clock.turn();
     await settle();

@@ -21,9 +21,11 @@ it('DEBUG RELOAD builds the same state again for all its users', async () => {
     settled: () => {},
     flushed: () => flushed++,
   });
+  const ofOld = digestOf(state, clock);
   report.reload();
+  expect(commands.machine.keyspace.allocatedBytes).toBe(0);
   expect(state.machine).not.toBe(commands.machine);
-  const digests = [state.machine, commands.machine].map((machine) => digestOf(machine, clock));
+  const digests = [digestOf(state, clock), ofOld];
   const turns = setInterval(() => clock.turn(), 0);
   const [after, before] = await Promise.all(digests);
   clearInterval(turns);

@@ -48,7 +48,11 @@ it('in commands for all types, in JSON, and in what links send', async () => {
   const clock = { monotonicMs: () => 0, nextIteration: (run: () => void) => run() };
   const { signal } = new AbortController();
   const digest = () =>
-    digestOf({ group: { keyspace: () => keyspace }, clock }, bytesOf('b'), signal);
+    digestOf(
+      { group: { keyspace: () => keyspace, untilKeys: async () => {} }, clock },
+      bytesOf('b'),
+      signal,
+    );
   const before = await digest();
   machine.run('RESTORE', 'b', '0', latin1(dumpOfJson('Made-Bag', ['blue', 'red'])), 'REPLACE');
   expect(before!.keys).toBe(1);

@@ -223,6 +223,7 @@ export class Job {
         left = [];
       } else if (ending.kind === 'outdated') {
         await group.catchUp();
+        await group.untilKeys();
         left = left.filter((seen) => this.isUnchanged(seen, wasOpen));
       } else if (ending.kind === 'refused') {
         // After the login has ended, every command is refused.

@@ -98,7 +98,7 @@ interface Waiting {
 }
 
 interface KeyScanSchedulerParts {
-  readonly group: Pick<Group, 'keyspace'>;
+  readonly group: Pick<Group, 'keyspace' | 'untilKeys'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration'>;
   readonly table: CommandTable;
 }
@@ -137,6 +137,8 @@ export class KeyScanScheduler {
 
   /** Runs one step of the scan that has waited longest. */
   private run(): void {
+    const { group } = this.parts;
+    if (group.keyspace().isReleased) return void group.untilKeys().then(this.resume);
     const next = this.waiting.shift();
     if (next === undefined) return;
     try {

@@ -118,7 +118,8 @@ export class QueueWatch implements HandOutListener {
   watch(db: number, key: string): void {
     const isNew = !this.queues.has(`${db} ${key}`);
     const queue = this.remember(db, key);
-    if (isNew && queue !== undefined) this.measure(queue);
+    if (isNew && queue !== undefined && !this.parts.group.keyspace().isReleased)
+      this.measure(queue);
   }
 
   /** Reads no value, so it may be called while a command has one open. */
@@ -141,7 +142,7 @@ export class QueueWatch implements HandOutListener {
   }
 
   tick(): void {
-    if (!this.mayHaveQueues) return;
+    if (!this.mayHaveQueues || this.parts.group.keyspace().isReleased) return;
     this.search();
     const nowMs = this.parts.clock.monotonicMs();
     if (this.round === null && nowMs >= this.nextRoundMs) {

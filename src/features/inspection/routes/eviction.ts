@@ -111,6 +111,7 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
   const { query, response, server, parts } = exchange;
   const database = query.number('db');
   const count = query.number('count') ?? 20;
+  await server.group.untilKeys();
   const keyspace = server.group.keyspace();
   const { outlook, maxmemory, maxkeys, policy, usedBytes, size, keptKeys, keptBytes } = keyspace;
   const next = outlook.next(count);

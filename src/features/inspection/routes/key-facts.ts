@@ -50,6 +50,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
   await ask(caller, 'TYPE', key);
   const version = await versionOf(caller, askIfAllowed(exchange, 'watch', key), key);
   const changed = version === null ? null : parts.changeTimes.of(version);
+  await server.group.untilKeys();
   const keyspace = server.group.keyspace();
   const slot = keyspace.find(key, 0, key.length, caller.client.database);
   if (version === 0 || slot === ABSENT) throw noSuchKey();

@@ -39,6 +39,7 @@ async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
     if (rows.all.length === count || rows.isFull) scan.rest();
   };
   const scan = await keyScanFor(exchange, visit, 'type', from);
+  await server.group.untilKeys();
   const keyspace = server.group.keyspace();
   scan.step(keyspace, count * slotsPerKey);
   const page: Omit<KeyPage, 'keys'> = { cursor: scan.isWhole ? null : String(scan.slot) };
@@ -122,6 +123,7 @@ async function listInOrder(exchange: Exchange<ScanParts>, count: number): Promis
   const first = new TopKeys(order, count, rowAt(query.text('cursor')));
   const begun = await runKeyScan(exchange, (keyspace, slot) => first.add(keyspace, slot));
   if (begun === null) return;
+  await server.group.untilKeys();
   const keyspace = server.group.keyspace();
   const rows = new KeyRows(exchange);
   const found = first.best();

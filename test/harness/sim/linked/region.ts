@@ -140,7 +140,7 @@ export class Region {
   /** Returns the digest of all keys under a prefix, or of one key if `prefix` is its name. */
   async digest(machine: StateMachine, prefix: string): Promise<PrefixDigest> {
     const clock = { monotonicMs: () => 0, nextIteration: (run: () => void) => run() };
-    const group = { keyspace: () => machine.keyspace };
+    const group = { keyspace: () => machine.keyspace, untilKeys: async () => {} };
     const { signal } = new AbortController();
     return (await digestOf({ group, clock }, decodePrefix(prefix), signal))!;
   }

@@ -1,0 +1,93 @@
+/**
+ * Receives a snapshot from the leader and makes it the state of this node. It is checked and
+ * written to the disk first, so a transfer that fails costs no memory and leaves the old state as
+ * it is. Then the old keys are released, and the new ones are loaded from the disk.
+ */
+import { TgError } from '../../errors.js';
+import type { Clock, SnapshotStore } from '../../ports.js';
+import type { NodeId, SnapshotMeta, Term } from '../../raft/types.js';
+import { type StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import type { RaftDriver } from '../consensus/raft-driver.js';
+import type { Arrivals } from '../time/arrivals.js';
+import { finishRestore, restoreMachine } from './recovery.js';
+import type { Snapshotter } from './snapshotter.js';
+
+export interface SnapshotInstallerOptions {
+  readonly state: AppliedState;
+  readonly driver: RaftDriver;
+  readonly snapshotter: Snapshotter;
+  readonly snapshotStore: SnapshotStore;
+  readonly arrivals: Arrivals;
+  readonly clock: Pick<Clock, 'nextIteration'>;
+  /** Returns true if clients may read old data here, which then stays until the new is loaded. */
+  readonly servesLocalReads: () => boolean;
+}
+
+export class SnapshotInstaller {
+  constructor(private readonly options: SnapshotInstallerOptions) {}
+
+  async receive(
+    from: NodeId,
+    term: Term,
+    meta: SnapshotMeta,
+    chunks: AsyncIterable<Uint8Array>,
+  ): Promise<void> {
+    const { state, driver, snapshotStore } = this.options;
+    try {
+      await this.store(meta, chunks);
+      // The store keeps only its newest snapshot, which a former leader may have sent.
+      const newest = (await snapshotStore.latest()) ?? meta;
+      await driver.install(from, term, newest, () => this.load(newest));
+    } finally {
+      state.receivedBytes = null;
+    }
+  }
+
+  private async store(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const { state, driver, snapshotStore } = this.options;
+    const writer = await snapshotStore.stage(meta, 0, state.machine.level);
+    const checker = new StateMachineRestorer('check');
+    let bytes = 0;
+    try {
+      for await (const chunk of chunks) {
+        bytes += chunk.length;
+        state.receivedBytes = bytes;
+        checker.chunk(chunk);
+        await writer.write(chunk);
+      }
+      finishRestore(checker, meta);
+      await writer.commit();
+    } catch (error) {
+      // A snapshot that cannot be installed may be requested again. But a failing disk stops the
+      // node, and so does a format that only a newer version knows, because the same snapshot would
+      // arrive forever.
+      const code = error instanceof TgError ? error.code : null;
+      if (code !== 'STORAGE_FAILED') await writer.abort();
+      if (code === 'STORAGE_FAILED' || code === 'UNKNOWN_FORMAT') driver.fail(error as TgError);
+      throw error;
+    }
+  }
+
+  /** Resolves with a function that replaces the state by the loaded one. */
+  private async load(meta: SnapshotMeta): Promise<() => void> {
+    const { state, driver, snapshotter, snapshotStore, clock, servesLocalReads } = this.options;
+    await snapshotter.received(meta.lastIncludedIndex);
+    // Reads that are due run first, and a former leader learns of its new role.
+    await new Promise<void>((resolve) => clock.nextIteration(resolve));
+    if (!servesLocalReads()) state.releaseKeys();
+    let bytes = 0;
+    const machine = await restoreMachine(snapshotStore, meta, (chunkBytes) => {
+      if (driver.stopped) throw new Error('the node has stopped');
+      bytes += chunkBytes;
+    });
+    return () => this.swap(machine, bytes);
+  }
+
+  private swap(machine: StateMachine, bytes: number): void {
+    const { state, snapshotter, arrivals } = this.options;
+    arrivals.clear();
+    state.replace(machine);
+    snapshotter.installed(bytes);
+  }
+}
