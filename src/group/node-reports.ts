@@ -223,6 +223,31 @@ export interface OwnClient {
   readonly waits?: ClientWait | null;
 }
 
+/** A client that holds much memory. */
+export interface LargeClient {
+  readonly id: number;
+  /** Empty if the client has no name. */
+  readonly name: string;
+  /** HOST:PORT */
+  readonly address: string;
+  /** Its commands, replies and messages, also the messages that it shares with others. */
+  readonly bytes: number;
+}
+
+/** The memory of all clients of a node. */
+export interface ClientsMemory {
+  /** The budget (maxmemory-clients); 0 if there is none. */
+  readonly bytesMax: number;
+  /** The part of it that is used or reserved. */
+  readonly usedBytes: number;
+  /** The number of clients that are not read until there is memory for them. */
+  readonly waiting: number;
+  /** The number of clients that were closed because of the budget. */
+  readonly evicted: number;
+  /** The clients that hold most, the largest first. */
+  readonly largest: readonly LargeClient[];
+}
+
 /** Clients with the same name and host. */
 export interface ClientGroup {
   /** Empty if the clients have no name. */

@@ -1,4 +1,4 @@
-/** The page Clients: the clients of all nodes, and commands that were slow. */
+/** The page Clients: the clients of all nodes, their memory, and commands that were slow. */
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ClientPage, SlowCommandPage } from '../../src/features/inspection/shapes/clients.js';
@@ -9,6 +9,7 @@ import { useRights } from '../data/session.js';
 import { Empty } from '../parts/empty.js';
 import { PageSummary } from '../parts/page-summary.js';
 import { ClientList } from './clients/client-list.js';
+import { ClientsMemory } from './clients/clients-memory.js';
 import { type Order, SlowCommands } from './clients/slow-commands.js';
 
 const clientsEveryMs = 2000;
@@ -88,6 +89,7 @@ function Page({ slow, children }: PageProps) {
     <div class="page">
       <PageSummary title={titleOf(clients, slow)} more={<More clients={clients} slow={slow} />} />
       {children}
+      <ClientsMemory nodes={clients.memory ?? []} />
       <ClientList page={clients} match={match} onMatch={setMatch} onChange={refresh} />
     </div>
   );

@@ -4,9 +4,15 @@
  * left out, because they exist only while a user views it.
  */
 
-import type { ClientGroup, ClientWait, OwnClient } from '../../group/node-reports.js';
+import type {
+  ClientGroup,
+  ClientsMemory,
+  ClientWait,
+  OwnClient,
+} from '../../group/node-reports.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
+import type { ClientsBudget } from '../../server/clients/memory/budget.js';
 import { inspectionLimits } from './limits.js';
 
 export interface BusiestClients {
@@ -16,6 +22,8 @@ export interface BusiestClients {
   readonly clients: readonly OwnClient[];
   /** The names and hosts with most connections. Nodes before 0.4 do not report this field. */
   readonly groups?: readonly ClientGroup[];
+  /** Nodes before 0.6 do not report this field. */
+  readonly memory?: ClientsMemory;
 }
 
 /** The number of commands that each client had sent at a certain time. */
@@ -148,6 +156,13 @@ function rowOf({ client, perSecond }: Rated, parts: Parts): OwnClient {
 
 export interface BusiestClientsParts extends Parts {
   readonly clientRates: ClientRates;
+  readonly budget: ClientsBudget;
+  readonly stats: { readonly evictedClients: number };
+}
+
+function memoryOf({ budget, stats }: BusiestClientsParts): ClientsMemory {
+  const { bytesMax, usedBytes, waitingCount, largest } = budget;
+  return { bytesMax, usedBytes, waiting: waitingCount, evicted: stats.evictedClients, largest };
 }
 
 export async function busiestClients(
@@ -177,7 +192,7 @@ export async function busiestClients(
     busiest = [...busiest, ...rated].sort((a, b) => b.perSecond - a.perSecond).slice(0, count);
   });
   const clients = busiest.map((each) => rowOf(each, parts));
-  return { total, found, clients, groups: groups.largest };
+  return { total, found, clients, groups: groups.largest, memory: memoryOf(parts) };
 }
 
 /** Answers the request `clients` of another node. */

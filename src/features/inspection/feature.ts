@@ -67,7 +67,7 @@ function createParts({ server, logger, use }: FeatureHost) {
 }
 
 function answersOf({ server, use }: FeatureHost, parts: Parts): NonNullable<Extension['answers']> {
-  const { clients, clock, acl, table, tracking, senders } = server;
+  const { clients, clock, acl, table, tracking, senders, budget, stats } = server;
   const { keyHistory, keyUses, metricHistory, clientRates, jobs } = parts;
   const { waitedKeys, waitingClients } = use(waiting);
   const { feedReaders } = use(changes);
@@ -78,7 +78,10 @@ function answersOf({ server, use }: FeatureHost, parts: Parts): NonNullable<Exte
     'last-hour': (rows) => rowsFor(metricHistory, rows),
     'slow-commands': (details) => slowCommandsFor(server, details),
     clients: (details) =>
-      clientsFor({ clients, clock, tracking, feedReaders, waitedKeys, clientRates }, details),
+      clientsFor(
+        { clients, clock, tracking, budget, stats, feedReaders, waitedKeys, clientRates },
+        details,
+      ),
     'end-client': (id) => endClient({ clients, waitingClients }, id),
     jobs: () => jobs.reports,
     'stop-job': (id) => jobs.stop(id),

@@ -533,7 +533,8 @@ export class Client implements Origin, Subscriber {
   /** Size, in bytes, of all its commands, replies and messages, also of those that it shares. */
   get totalBytes(): number {
     const { link, session, memory } = this;
-    return link.inputBufferBytes + session.queuedBytes + memory.pendingBytes + this.outputBytes;
+    const input = link.inputBufferBytes + session.queuedBytes + memory.pendingBytes;
+    return input + Math.ceil(this.outputBytes);
   }
 
   /** Tells the budget what the client holds now. */

@@ -12,7 +12,6 @@ import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
 import type { ClientsBudget } from '../clients/memory/budget.js';
-import { budgetLimits } from '../clients/memory/limits.js';
 import type { InfoFields as Fields, InfoAddition } from '../extension.js';
 import type { Extensions } from '../extensions.js';
 import type { LiveSettings } from '../live-settings.js';
@@ -306,20 +305,12 @@ function memory(parts: InfoCommandParts): Fields {
   ];
 }
 
-/** Number of clients that INFO names as those that hold most memory. */
-const largestClientsShown = 3;
-
-function clientsBudget({ budget, clients }: InfoCommandParts): [string, string | number][] {
-  const largest = [...clients.values()]
-    .map(({ id, totalBytes }) => ({ id, bytes: Math.ceil(totalBytes) }))
-    .filter(({ bytes }) => bytes > budgetLimits.allowanceBytes)
-    .sort((a, b) => b.bytes - a.bytes)
-    .slice(0, largestClientsShown);
+function clientsBudget({ budget }: InfoCommandParts): [string, string | number][] {
   return [
     ...sized('maxmemory_clients', budget.bytesMax),
     ['mem_clients_budget_used', budget.usedBytes],
     ['mem_clients_waiting', budget.waitingCount],
-    ...largest.map(({ id, bytes }, at): [string, string] => [
+    ...budget.largest.map(({ id, bytes }, at): [string, string] => [
       `mem_clients_largest${at}`,
       `id=${id},bytes=${bytes}`,
     ]),

@@ -52,7 +52,7 @@ export function memoryStats({ report, stats, clients, budget }: MemoryParts): Me
     startup: stats.startupBytes,
     dataset,
     overhead: Math.max(0, used - dataset),
-    clients: Math.ceil(bytesOfClients),
+    clients: bytesOfClients,
   };
 }
 

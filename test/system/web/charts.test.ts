@@ -123,6 +123,11 @@ describe('charts and clients', () => {
     const { page, errors, close } = await openConsole(browser, nodes.urlOf('n1'), 'clients');
     await page.getByText(tagged, { exact: true }).waitFor();
     await page.getByText('ECHO <i>"x"\\u202e').first().waitFor();
+    const memory = page.getByRole('region', { name: 'Memory for commands and replies' });
+    await memory
+      .getByText(/ of [\d.]+.[MG]i?B/)
+      .nth(2)
+      .waitFor();
     await page.getByLabel('Find a client').fill('doom');
     await page.getByText(tagged, { exact: true }).waitFor({ state: 'detached' });
     const end = page.getByRole('button', { name: 'Disconnect doomed 127.0.0.1' });

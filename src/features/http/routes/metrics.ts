@@ -199,6 +199,31 @@ const families: readonly Family[] = [
     'Rejected client connections.',
     ({ stats }) => stats.rejectedConnections,
   ),
+  gauge(
+    'clients_memory_max_bytes',
+    'Memory budget of all clients (maxmemory-clients); 0 if there is none.',
+    ({ budget }) => budget.bytesMax,
+  ),
+  gauge(
+    'clients_memory_used_bytes',
+    'Part of maxmemory-clients that clients use or have reserved.',
+    ({ budget }) => budget.usedBytes,
+  ),
+  gauge(
+    'clients_memory_largest_bytes',
+    'Memory of the client that holds most; 0 if none holds more than 64 KiB.',
+    ({ budget }) => budget.largest[0]?.bytes ?? 0,
+  ),
+  gauge(
+    'clients_memory_waiting',
+    'Clients that are not read until the budget has memory for them.',
+    ({ budget }) => budget.waitingCount,
+  ),
+  counter(
+    'evicted_clients',
+    'Clients that were closed because of maxmemory-clients.',
+    ({ stats }) => stats.evictedClients,
+  ),
   counter('input_bytes', 'Bytes received from clients.', ({ stats }) => stats.inputBytes),
   counter('output_bytes', 'Bytes sent to clients.', ({ stats }) => stats.outputBytes),
   counter('commands', 'Executed commands, by name.', ({ usage }) =>

@@ -24,10 +24,10 @@ function isClient(value: unknown): value is BusiestClients['clients'][number] {
 
 /** Parses the answer of a node. Returns null if it is not a list of clients. */
 function clientsIn(answer: unknown): BusiestClients | null {
-  const { total, found, clients, groups = [] } = Object(answer) as Partial<BusiestClients>;
+  const { total, found, clients, groups = [], memory } = Object(answer) as Partial<BusiestClients>;
   if (typeof total !== 'number' || typeof found !== 'number' || !Array.isArray(clients))
     return null;
-  return { total, found, clients: clients.filter(isClient), groups };
+  return { total, found, clients: clients.filter(isClient), groups, ...(memory && { memory }) };
 }
 
 /** Leaves out the names that the user may not read, and encodes the others. */
@@ -63,6 +63,7 @@ async function giveClients(exchange: Exchange): Promise<void> {
     ...{ total, found },
     clients: rows.sort((a, b) => b.perSecond - a.perSecond).slice(0, count),
     most: groups.largest[0] ?? null,
+    memory: [...byNode].flatMap(([node, { memory }]) => (memory ? [{ node, ...memory }] : [])),
     silent,
   };
   sendJson(response, 200, page);
@@ -109,8 +110,8 @@ export const clientRoutes: readonly Route[] = [
     ],
     answers: {
       200:
-        'The clients. `waits` says for which keys a client waits, and since when. `silent` ' +
-        'names members that did not answer.',
+        'The clients. `waits` says for which keys a client waits, and since when. `memory` has ' +
+        'the budget of each node. `silent` names members that did not answer.',
     },
     handle: giveClients,
   },

@@ -1,7 +1,11 @@
 /** The JSON of /v1/clients and /v1/slow-commands. */
-import type { ClientGroup, OwnClient } from '../../../group/node-reports.js';
+import type { ClientGroup, ClientsMemory, OwnClient } from '../../../group/node-reports.js';
 
 export interface ClientRow extends OwnClient {
+  readonly node: string;
+}
+
+export interface ClientsMemoryRow extends ClientsMemory {
   readonly node: string;
 }
 
@@ -17,6 +21,8 @@ export interface ClientPage {
    * Nodes before 0.4 do not report this field.
    */
   readonly most?: ClientGroup | null;
+  /** The memory of the clients at each node. Nodes before 0.6 do not report it. */
+  readonly memory?: readonly ClientsMemoryRow[];
   /** Members that did not answer. */
   readonly silent: readonly string[];
 }

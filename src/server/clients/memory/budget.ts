@@ -3,6 +3,7 @@
  * and closes clients if output that cannot wait exceeds it.
  */
 import type { Group } from '../../../group/group.js';
+import type { LargeClient } from '../../../group/node-reports.js';
 import type { Clock } from '../../../ports.js';
 import type { ClientMemory } from './client-memory.js';
 import { budgetLimits } from './limits.js';
@@ -11,12 +12,15 @@ import { PushMemory } from './waiting-pushes.js';
 
 /** Each pool keeps this share of the budget, whatever messages and other nodes take. */
 const poolShareMin = 1 / 8;
+/** Number of clients that are reported as those that hold most. */
+const largestMax = 3;
 
 /** A client as the budget sees it. */
 export interface BudgetedClient {
   readonly id: number;
   readonly address: string;
   readonly lastActiveMs: number;
+  readonly totalBytes: number;
   readonly memory: Pick<ClientMemory, 'streamedBytes'>;
   readonly isWaitingForMemory: boolean;
   readonly replies: { readonly pushBytes: number };
@@ -64,6 +68,16 @@ export class ClientsBudget {
   /** Number of clients whose input is not read until there is memory for it. */
   get waitingCount(): number {
     return this.input.waitingCount + this.output.waitingCount;
+  }
+
+  /** The clients that hold most, if that is more than any client may. */
+  get largest(): readonly LargeClient[] {
+    const large: LargeClient[] = [];
+    for (const { id, address, session, totalBytes } of this.parts.clients.values()) {
+      if (totalBytes <= budgetLimits.allowanceBytes) continue;
+      large.push({ id, name: session.name, address, bytes: totalBytes });
+    }
+    return large.sort((a, b) => b.bytes - a.bytes).slice(0, largestMax);
   }
 
   /** Returns the size of the unread output that one client may have now. */
