@@ -81,7 +81,8 @@ export class LiveSettings {
     private readonly shared: Pick<SharedSettings, 'clusterSetting' | 'onSettings'>,
   ) {
     shared.onSettings((changed) => {
-      if (changed === null || changed.has(clusterEnabled)) this.refresh();
+      if (changed === null || changed.has(clusterEnabled) || changed.has('maxmemory'))
+        this.refresh();
     });
     this.refresh();
   }

@@ -24,7 +24,7 @@ const channel = 'bulk';
 const windowBytes = 16 * 1024;
 const clientsMax = 14;
 /** Each client that has stopped takes one turn of about a second from those that wait. */
-const answersMs = 60_000;
+const answersMs = 30_000;
 
 class BulkClient {
   readonly socket: SimSocket;

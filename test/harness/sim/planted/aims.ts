@@ -83,6 +83,12 @@ export const aims = {
     ...{ kinds: ['clog'], faults: 12, amounts: [100], settings: forward },
     profile: { ...fewClients, voters: 5, delayMaxMs: 15, faultsMs: 3000, workloads: ['users'] },
   }),
+  'no memory for clients': aim({
+    kinds: ['clog'],
+    profile: { ...fewClients, healAll: true, faultsMs: 3000, workloads: ['bulk'] },
+    settings: { 'maxmemory-clients': '1', ...forward },
+    limits: { allowanceBytes: 1 },
+  }),
   'a deaf leader': deafLeader,
   'a frozen leader': frozenLeader('linearizable'),
   'a frozen leader with a lease': frozenLeader('lease'),

@@ -82,6 +82,8 @@ export const aimAt: Readonly<Record<BugName, AimName>> = {
   'a read that waited keeps its rights': 'users',
   'a forwarded write keeps its rights': 'users',
   'a login is not confirmed': 'users',
+  'a client that has stopped keeps its turn': 'no memory for clients',
+  'a closed client keeps its memory': 'no memory for clients',
   'wall clock never corrected': 'any wrong clocks',
   "the leader's own wall clock counts": 'a step of one clock',
   'a correction moves no deadline': 'any wrong clocks',

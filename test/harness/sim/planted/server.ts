@@ -1,6 +1,8 @@
-/** Bugs in the server for clients: in the tracking of cached keys, and in the checks of rights. */
+/** Bugs in the server for clients: in the tracking of cached keys, in rights, and in the budget. */
 import { Acl } from '../../../../src/server/acl/acl.js';
 import { Client } from '../../../../src/server/clients/client.js';
+import { ClientMemory } from '../../../../src/server/clients/memory/client-memory.js';
+import { Pool } from '../../../../src/server/clients/memory/pool.js';
 import { Tracking } from '../../../../src/server/pushes/tracking.js';
 import { type Inside, type Plant, replace } from './plant.js';
 
@@ -23,4 +25,6 @@ export const serverBugs = {
   'a read that waited keeps its rights': replace(Client, 'denied', () => () => null),
   'a forwarded write keeps its rights': replace(Client, 'deniedSince', () => () => null),
   'a login is not confirmed': loginNotConfirmed,
+  'a client that has stopped keeps its turn': replace(Pool, 'check', nothing),
+  'a closed client keeps its memory': replace(ClientMemory, 'close', nothing),
 } satisfies Record<string, Plant>;

@@ -1,12 +1,16 @@
-/** More seeds of linked clusters and of job queues than `npm test` has time for. */
+/** More seeds of links, job queues and tiny budgets than `npm test` has time for. */
 import { describe, expect, it } from 'vitest';
 import { linkedProfileOf } from '../../../harness/sim/linked/linked-profile.js';
 import { simulateLinks } from '../../../harness/sim/linked/linked-simulation.js';
-import { linkedClusters, waitingWorkers } from '../../../harness/sim/simulators.js';
+import { linkedClusters, tinyBudgets, waitingWorkers } from '../../../harness/sim/simulators.js';
 import { testSeeds } from '../../../harness/sim/test-seeds.js';
 
 describe('job queues', () => {
   testSeeds(2, 5, waitingWorkers);
+});
+
+describe('tiny budgets', () => {
+  testSeeds(1, 6, tinyBudgets);
 });
 
 describe('linked clusters', () => {
