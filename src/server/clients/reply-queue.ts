@@ -95,7 +95,7 @@ export class ReplyQueue {
 
   /** A client with little unread output gets its own copy of messages, which is faster. */
   private mayCopy(bytes: number): boolean {
-    return this.unreadLength + bytes <= budgetLimits.unreadBytesMin || !this.link.takesLate;
+    return this.unreadLength + bytes <= budgetLimits.copiedPushBytesMax || !this.link.takesLate;
   }
 
   /** Runs `write` and returns the bytes that it wrote, encoded for the protocol of this client. */

@@ -10,6 +10,8 @@ export const budgetLimits = {
   allowanceBytes: 64 * KiB,
   /** Unread output up to this size never makes a client wait. */
   unreadBytesMin: 64 * KiB,
+  /** Unread output up to which a client gets its own copy of a message. */
+  copiedPushBytesMax: 16 * KiB,
   /** The assumed length of a reply if the client has never had as many commands pending. */
   unknownReplyBytes: 64 * KiB,
   /** The longest reply that is assumed. Longer ones are streamed. */
