@@ -261,15 +261,16 @@ describe('an I/O process that ends', () => {
     const bound = netLimits as { ioOutputBytesMax: number };
     vi.spyOn(bound, 'ioOutputBytesMax', 'get').mockReturnValue(1_000_000);
     await start(1);
-    const client = await subscriber();
+    // Most messages of each subscriber wait in the node.
+    const clients = await Promise.all(Array.from({ length: 60 }, () => subscriber()));
     process.kill(pids()[0]!, 'SIGSTOP');
     const payload = Buffer.alloc(10_000);
     while (warnings().length === 0) {
       publish(payload);
       await new Promise((resolve) => setImmediate(resolve));
     }
-    expect(warnings()[0]).toMatch(/ended \(SIGKILL\) and disconnected 1 clients/);
-    await client.rest();
+    expect(warnings()[0]).toMatch(/ended \(SIGKILL\) and disconnected 60 clients/);
+    for (const client of clients) await client.rest();
   });
 
   it('because it hangs is replaced, and the others are not', async () => {

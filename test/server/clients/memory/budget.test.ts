@@ -138,7 +138,7 @@ describe('writers', () => {
     node.disk.release();
   });
 
-  it('are not idle while they wait, and are answered after they have ended their side', async () => {
+  it('are not idle while they wait, and may end their side', async () => {
     await node.command('CONFIG', 'SET', 'timeout', '1');
     const clients = await connect(2);
     node.disk.hold();
