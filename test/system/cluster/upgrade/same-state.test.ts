@@ -7,13 +7,16 @@ import { createHash } from 'node:crypto';
 import { pathToFileURL } from 'node:url';
 import { expect, it } from 'vitest';
 import { nullSink } from '../../../../src/resp/reply-sink.js';
+import { linkSetSpec } from '../../../../src/statemachine/api/links.js';
+import { handOutSpec } from '../../../../src/statemachine/api/waiting.js';
 import { encodeLevel } from '../../../../src/statemachine/entries/batch-format.js';
 import type { StateMachine } from '../../../../src/statemachine/state-machine.js';
 import { newerCommands } from '../../../harness/conformance/newer-command-generator.js';
 import { howMany } from '../../../harness/full.js';
-import { CommandMachine } from '../../../statemachine/command-machine.js';
+import { CommandMachine, restored } from '../../../statemachine/command-machine.js';
 import { LogMaker } from '../../../statemachine/log-maker.js';
 import { scriptLog } from '../../../statemachine/script-log.js';
+import { argsOf } from '../../../statemachine/words.js';
 import { releaseFolder, releases } from './releases.js';
 
 const digestEvery = 50;
@@ -54,6 +57,21 @@ it.for(releases)(title, async ([release, level]) => {
     expect(differs, `seed ${seed}: the first ${digestEvery} entries with another state`).toBe(-1);
     expect(digests.length).toBe(maker.digests.length);
   }
+});
+
+it('the parts beside the keys have the snapshot of release 0.5.0', async () => {
+  const own = new CommandMachine();
+  own.replay(encodeLevel(own.nowMs, 1, 6));
+  own.once(own.openSession(), 1, 'RPUSH', 'q', 'a', 'b');
+  own.runArgs(handOutSpec.opcode, argsOf('hand-out', 'n1/x', '1', '0', '', '0', 'blpop', 'q', '0'));
+  own.runArgs(linkSetSpec.opcode, argsOf('link-set', 'link-name', '', 'us'));
+  own.runSub('script|load', 'return 1');
+  const header = /link-name=us\nonce-sessions=1 1\nhanded-out=1\nwaited-for=1\nscript:/;
+  expect(own.state().toString('latin1')).toMatch(header);
+  const old = await machineOf(releaseFolder('0.5.0'));
+  for (const entry of own.entries) apply(old, entry);
+  expect(digestOf(own.machine)).toBe(digestOf(old));
+  expect(digestOf(restored(new CommandMachine([], old)).machine)).toBe(digestOf(old));
 });
 
 it('results that follow Redis 8.8 from level 7 on are those of release 0.5.0 before', async () => {
