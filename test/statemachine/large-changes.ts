@@ -41,14 +41,12 @@ export function largeChanges(count: number): LargeChanges {
   const script = `redis.call('${set.join("', '")}') return redis.call('DEL', 'x')`;
   const fields = ['FIELDS', all, ...members];
   const stream = ['COPY', 'stream', 'x', 'REPLACE'];
-  const json = JSON.stringify({ a: half, b: [half], n: 1 });
-  const document = ['COPY', 'document', 'x', 'REPLACE'];
+  const document = ['JSON.SET', 'x', '$', JSON.stringify({ a: members, b: [members], n: 1 })];
   const ids = members.map((_, at) => `${at + 1}-0`);
   const group = "return redis.call('XGROUP', 'CREATE', 'stream', 'g', '0')";
   return {
     sources: [
       ['SET', 'string', text],
-      ['JSON.SET', 'document', '$', json],
       ...inPieces('RPUSH', 'list', equal),
       ...inPieces('SADD', 'set', members),
       ...inPieces('SADD', 'others', [...half, ...half.map((member) => `${member}.`)]),
@@ -145,10 +143,7 @@ export function largeChanges(count: number): LargeChanges {
       xdelex: [stream, ['XDELEX', 'x', 'DELREF', 'IDS', all, ...ids]],
       xack: [stream, ['XACK', 'x', 'g', ...ids]],
       xackdel: [stream, ['XACKDEL', 'x', 'g', 'DELREF', 'IDS', all, ...ids]],
-      'json.set': [
-        ['JSON.SET', 'x', '$', json],
-        ['JSON.SET', 'x', '$.*', '1'],
-      ],
+      'json.set': [document, ['JSON.SET', 'x', '$.*', '1']],
       'json.mset': [document, ['JSON.MSET', 'x', '$.a', '1', 'x', '$.b', '1']],
       'json.merge': [document, ['JSON.MERGE', 'x', '$', '{"a":null,"b":1}']],
       'json.del': [document, ['JSON.DEL', 'x', '$.a']],
