@@ -174,6 +174,16 @@ describe('Snapshotter', () => {
     expect([world.chunks, world.snapshotter.info().taken]).toEqual([-1, 1]);
   });
 
+  it('gives up what it writes when a newer snapshot was received', async () => {
+    const world = new World();
+    world.chunks = 3;
+    await world.grow(1, 64);
+    const ended = world.snapshotter.received(1000);
+    world.clock.turn();
+    await ended;
+    expect([world.viewsOpen, await world.store.latest()]).toEqual([0, null]);
+  });
+
   it('gives up what it writes when the node stops', async () => {
     const world = new World();
     world.chunks = 3;
