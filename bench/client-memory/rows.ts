@@ -102,12 +102,17 @@ function stalledSubscribers(count: number): Row['run'] {
   };
 }
 
+/** One large object takes more memory than an array, because its members are sorted. */
 async function writeDocument({ clients, ledger }: Scene): Promise<void> {
-  const items = Array.from({ length: 234_000 }, (_, id) => JSON.stringify(item(id)));
-  const document = Buffer.from(`{"items":[${items.join()}]}`);
-  const reply = await clients.connect().call('JSON.SET', 'document', '$', document);
+  const members = Array.from(
+    { length: 212_000 },
+    (_, id) => `"user${id}":${JSON.stringify(item(id))}`,
+  );
+  const client = clients.connect();
+  const reply = await client.call('JSON.SET', 'document', '$', Buffer.from(`{${members.join()}}`));
   if (reply instanceof Error) return;
-  ledger.expect(['JSON.GET', 'document', '$.items[-1]'], Buffer.from(`[${items.at(-1)}]`));
+  ledger.expect(['JSON.GET', 'document', '$.user7'], Buffer.from(JSON.stringify([item(7)])));
+  await client.call('JSON.GET', 'document');
 }
 
 async function pauseFollower({ clients, ledger, servers }: Scene): Promise<void> {
@@ -143,7 +148,7 @@ export const rows: readonly Row[] = [
   row('200-readers', '200 clients pipeline GETs of 10 KB and read slowly', slowReaders(200)),
   row('20-subscribers', '20 subscribers stall while 60 MB are published', stalledSubscribers(20)),
   row('50-subscribers', '50 subscribers stall while 60 MB are published', stalledSubscribers(50)),
-  row('document', 'one JSON document of 23 MB', writeDocument, {
+  row('document', 'one JSON document of 23 MB is written and read', writeDocument, {
     needs: 'JSON',
     hasFixedClients: true,
   }),
