@@ -38,6 +38,7 @@ export interface DispatcherParts {
   readonly clock: Clock;
   readonly live: LiveSettings;
   readonly acl: Acl;
+  readonly budget: { readonly eviction: { readonly holdsPublishers: boolean } };
   readonly usage: UsageMeter;
   readonly monitors: Monitors;
   readonly pause: ClientPause;
@@ -56,6 +57,7 @@ const notQueued: ReadonlySet<string> = new Set([
   'quit',
   'reset',
 ]);
+const publishing: ReadonlySet<string> = new Set(['publish', 'spublish']);
 /** Refusals that usually end soon, so commands wait instead of failing. */
 const transientRefusals: ReadonlySet<Refusal> = new Set([
   ...(['loading', 'no-leader', 'overloaded', 'unknown-member'] as const),
@@ -161,6 +163,10 @@ export class Dispatcher {
     }
     if (client.session.queued !== null && !notQueued.has(spec.name)) {
       return this.enqueue(client, spec, args);
+    }
+    if (this.parts.budget.eviction.holdsPublishers && publishing.has(spec.name)) {
+      this.parts.clientScheduler.park(client);
+      return 'wait';
     }
     if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
     return this.execute(client, spec, args);

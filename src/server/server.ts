@@ -153,8 +153,8 @@ function ownChecks(server: Server): readonly (() => void)[] {
       stats.sample(clock.monotonicMs(), usedBytes + unfreedBytes, untouchedBytes);
     }),
     faults.guarded('measuring the machine', () => machineUsage.sample(clock.monotonicMs())),
-    () => clientScheduler.wakeParked(),
     () => server.budget.check(),
+    () => clientScheduler.wakeParked(),
     () => server.streamedReplies.memory.check(clock.monotonicMs()),
     () => void acl.confirmations.confirmWaiting(),
     () => maintenance.tick(),
@@ -202,6 +202,7 @@ function createParts(options: ServerOptions) {
     table,
     extensions,
     acl,
+    budget,
     usage,
     monitors,
     pause,

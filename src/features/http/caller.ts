@@ -36,9 +36,6 @@ const tooLong =
   `UNCERTAIN the answers are longer than ${httpLimits.httpRepliesBytesMax} bytes, so the node ` +
   'has closed the client: what changes something may or may not take effect';
 
-/** A collected reply is in memory as it was read, as JSON, and as the bytes of the answer. */
-const replyCopies = 3;
-
 /** The socket of the requests, or only its addresses if the replies are not sent there. */
 type CallerEnds = Endpoints & Partial<Pick<Socket, 'writableLength' | 'writableNeedDrain'>>;
 
@@ -127,10 +124,8 @@ export class Caller implements ClientLink {
   }
 
   next(): void {
-    while (this.client.isReady) {
-      const command = this.commands.shift();
-      if (command === undefined) return;
-      this.client.run(command);
+    while (this.commands.length > 0 && this.client.isReady && this.reserve()) {
+      this.client.run(this.commands.shift()!);
     }
   }
 
@@ -164,6 +159,7 @@ export class Caller implements ClientLink {
     if (pieces === null ? !this.mayRead(late.length) : pieces.isFull) return false;
     // A client that reads a long reply slowly is not idle.
     client.markActive();
+    client.memory.unreadChecks = 0;
     const isWhole = late.next(piece);
     const made = piece.takeParts();
     if (pieces === null) this.read(made);
@@ -184,12 +180,17 @@ export class Caller implements ClientLink {
   private mayRead(length: number): boolean {
     if (this.isIdle) return this.ends.writableNeedDrain !== true;
     this.collectedMax ||= this.replyBytes + length;
-    const bytes = Math.max(this.collectedMax, this.replyBytes) * replyCopies;
-    return this.memory.reserveReplies(bytes, this.replyBytes * replyCopies, this.resume);
+    return this.reserve();
   }
 
-  /** Continues a streamed reply when its receiver has capacity again. */
+  private reserve(): boolean {
+    const { collectedMax, replyBytes } = this;
+    return this.memory.reserveReplies(Math.max(collectedMax, replyBytes), replyBytes, this.resume);
+  }
+
+  /** Continues when there is memory, or when the receiver of a streamed reply has capacity. */
   readonly resume = (): void => {
+    this.next();
     if (this.client.output.hasLate) this.server.streamedReplies.add(this);
   };
 

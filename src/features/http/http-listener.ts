@@ -271,6 +271,7 @@ export class HttpListener implements ClientListener {
       if (this.asksFirst.delete(request)) response.writeContinue();
       await route.handle(exchange);
     } finally {
+      known?.memory.release();
       own?.client.close();
     }
   }

@@ -1,10 +1,14 @@
 /**
  * The memory that one HTTP request has reserved in the budget of all clients: for its body, and for
- * the replies that it collects. It is released when the answer has been sent.
+ * the replies that it collects. It is released when the answer has been written.
  */
 import type { Client } from '../../server/clients/client.js';
 import { budgetLimits } from '../../server/clients/memory/limits.js';
 import { Account, type AccountOwner, type Pool } from '../../server/clients/memory/pool.js';
+import { busy } from './http-error.js';
+
+/** A collected reply is in memory as it was read, as JSON, and as the bytes of the answer. */
+const replyCopies = 3;
 
 export class RequestMemory implements AccountOwner {
   private readonly account = new Account(this);
@@ -30,31 +34,37 @@ export class RequestMemory implements AccountOwner {
   }
 
   /**
-   * Resolves when there is memory for a body of which `filled` bytes have arrived, or when the
-   * request has ended.
+   * Resolves when there is memory for a body of which `filled` bytes have arrived. Throws HttpError
+   * 503 if it needs some and its client is closed.
    */
-  reserveBody(bytes: number, filled: number): Promise<void> {
+  async reserveBody(bytes: number, filled: number): Promise<void> {
     this.bodyBytes = filled;
-    return new Promise((resolve) => {
-      if (this.reserve(bytes, filled, resolve)) resolve();
+    if (bytes <= budgetLimits.allowanceBytes) return;
+    const { client } = this.caller;
+    await new Promise<void>((resolve) => {
+      if (client.closed || this.reserve(bytes, filled, resolve)) resolve();
     });
+    if (client.closed) throw busy('the node has closed the client of this request');
   }
 
   /** Returns whether there is memory for these replies. If not, `retry` is called later. */
   reserveReplies(bytes: number, filled: number, retry: () => void): boolean {
-    return this.reserve(this.bodyBytes + bytes, this.bodyBytes + filled, retry);
+    if (bytes <= budgetLimits.allowanceBytes) return true;
+    const { bodyBytes } = this;
+    return this.reserve(bodyBytes + bytes * replyCopies, bodyBytes + filled * replyCopies, retry);
   }
 
   private reserve(bytes: number, filled: number, later: () => void): boolean {
-    if (bytes <= budgetLimits.allowanceBytes || this.caller.client.closed) return true;
     if (!this.isWaiting && this.pool.reserve(this.account, bytes, filled)) return true;
     this.waiting.add(later);
     return false;
   }
 
   memoryGranted(): void {
-    for (const run of this.waiting) run();
+    if (this.waiting.size === 0) return;
+    const waiting = [...this.waiting];
     this.waiting.clear();
+    for (const run of waiting) run();
   }
 
   release(): void {

@@ -310,6 +310,7 @@ export class RespConnection implements ClientLink {
       made.push(...output.takeParts());
     }
     this.write(this.writeLent(made, piece));
+    client.memory.unreadChecks = 0;
     client.measure();
   }
 

@@ -1,11 +1,8 @@
-/**
- * The memory of all clients of a node (`maxmemory-clients`). Divides it between input and output,
- * and closes clients if output that cannot wait exceeds it.
- */
+/** The memory of all clients of a node (`maxmemory-clients`), divided between input and output. */
 import type { Group } from '../../../group/group.js';
 import type { LargeClient } from '../../../group/node-reports.js';
 import type { Clock } from '../../../ports.js';
-import type { ClientMemory } from './client-memory.js';
+import { ClientEviction, type EvictableClient, type EvictionParts } from './client-eviction.js';
 import { budgetLimits } from './limits.js';
 import { Pool } from './pool.js';
 import { PushMemory } from './waiting-pushes.js';
@@ -16,38 +13,29 @@ const poolShareMin = 1 / 8;
 const largestMax = 3;
 
 /** A client as the budget sees it. */
-export interface BudgetedClient {
-  readonly id: number;
-  readonly address: string;
-  readonly lastActiveMs: number;
+interface BudgetedClient extends EvictableClient {
   readonly totalBytes: number;
-  readonly memory: Pick<ClientMemory, 'streamedBytes'>;
-  readonly isWaitingForMemory: boolean;
-  readonly replies: { readonly pushBytes: number };
-  readonly session: { readonly noEvict: boolean; readonly name: string };
   checkMemory(): void;
-  close(): void;
 }
 
-export interface BudgetParts {
-  readonly clock: Pick<Clock, 'endOfIteration' | 'nextIteration' | 'wallMs'>;
+export interface BudgetParts extends EvictionParts {
+  readonly clock: Pick<Clock, 'endOfIteration' | 'wallMs'>;
   readonly group: Pick<Group, 'isLeader' | 'nodes' | 'forwardedBytes'>;
   readonly clients: ReadonlyMap<number, BudgetedClient>;
   readonly live: { readonly clientsBytesMax: number };
-  readonly stats: { evictedClients: number };
-  readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
 }
 
 export class ClientsBudget {
   readonly input: Pool;
   readonly output: Pool;
-  readonly pushes = new PushMemory(() => this.pushesGrew());
-  private isEvictionDue = false;
+  readonly pushes = new PushMemory(() => this.eviction.pushesGrew());
+  readonly eviction: ClientEviction;
 
   constructor(private readonly parts: BudgetParts) {
     const soon = (run: () => void) => parts.clock.endOfIteration(run);
     this.input = new Pool(budgetLimits.commandIdleChecksMax, soon);
     this.output = new Pool(budgetLimits.backlogIdleChecksMax, soon);
+    this.eviction = new ClientEviction(parts, this);
   }
 
   /** The size of the budget; 0 if there is none. */
@@ -55,7 +43,8 @@ export class ClientsBudget {
     return this.parts.live.clientsBytesMax;
   }
 
-  private get size(): number {
+  /** Like bytesMax, but infinite if there is no budget. */
+  get size(): number {
     return this.bytesMax || Number.POSITIVE_INFINITY;
   }
 
@@ -85,13 +74,8 @@ export class ClientsBudget {
 
   /** Called periodically. */
   check(): void {
-    let streamedBytes = 0;
-    for (const client of this.parts.clients.values()) {
-      client.checkMemory();
-      streamedBytes += client.memory.streamedBytes;
-    }
-    if (streamedBytes > this.size) this.evictForOldValues();
-    this.evictForPushes();
+    for (const client of this.parts.clients.values()) client.checkMemory();
+    this.eviction.check();
     this.input.check();
     this.output.check();
   }
@@ -110,61 +94,7 @@ export class ClientsBudget {
   }
 
   /** Messages may take what the input gives up, but unread replies cannot give up theirs. */
-  private get hasTooManyPushes(): boolean {
-    return this.pushes.limitedBytes > this.size - Math.min(this.output.used, this.size / 2);
-  }
-
-  /** Clients first get the chance to receive the messages of this iteration. */
-  private pushesGrew(): void {
-    if (this.isEvictionDue || !this.hasTooManyPushes) return;
-    this.isEvictionDue = true;
-    this.parts.clock.nextIteration(() => {
-      this.isEvictionDue = false;
-      this.evictForPushes();
-    });
-  }
-
-  private evictForPushes(): void {
-    if (!this.hasTooManyPushes) return;
-    for (const client of this.largestBy(({ replies }) => replies.pushBytes)) {
-      if (!this.hasTooManyPushes) return;
-      this.evict(client, client.replies.pushBytes, 'messages');
-    }
-  }
-
-  /**
-   * Streamed replies keep the values that have changed since their commands. Only clients that
-   * neither read nor write are closed for that, and one of them may hold more than the budget.
-   */
-  private evictForOldValues(): void {
-    const idleSinceMs = this.parts.clock.wallMs() - budgetLimits.oldValuesIdleMs;
-    const idle = this.largestBy(({ lastActiveMs, isWaitingForMemory, memory }) =>
-      lastActiveMs < idleSinceMs && !isWaitingForMemory ? memory.streamedBytes : 0,
-    );
-    let bytesOfOthers = idle.reduce((sum, { memory }) => sum + memory.streamedBytes, 0);
-    for (const client of idle) {
-      bytesOfOthers -= client.memory.streamedBytes;
-      if (bytesOfOthers <= this.size) return;
-      this.evict(client, client.memory.streamedBytes, 'replies');
-    }
-  }
-
-  /** Returns the clients that may be closed and hold more than any may, the largest first. */
-  private largestBy(bytesOf: (client: BudgetedClient) => number): BudgetedClient[] {
-    return [...this.parts.clients.values()]
-      .filter((client) => !client.session.noEvict && bytesOf(client) > budgetLimits.unreadBytesMin)
-      .sort((a, b) => bytesOf(b) - bytesOf(a));
-  }
-
-  private evict(client: BudgetedClient, bytes: number, what: string): void {
-    const { id, address, session } = client;
-    this.parts.stats.evictedClients++;
-    this.parts.onWarning(
-      { client: id, address, clientName: session.name, bytes },
-      `closed the client ${address}: it has not read ${bytes} bytes of ${what}, and all clients ` +
-        `together need more than maxmemory-clients (${this.bytesMax} bytes). Let it read faster, ` +
-        'or raise that setting',
-    );
-    client.close();
+  get pushBytesMax(): number {
+    return this.size - Math.min(this.output.used, this.size / 2);
   }
 }

@@ -31,12 +31,16 @@ export class ClientMemory {
   /** The average length of recent replies, and the number of commands for which it is assumed. */
   private replyBytes = 0;
   private predictedMax = 1;
+  /** Number of pending commands beyond those, whose replies may have any length. */
+  private unknownCount = 0;
   private expectedBytes = 0;
   /** The replies since the last flush, and the length of the output that it left. */
   private roundCount = 0;
   private leftLength = 0;
   /** Memory that streamed replies held at the last periodic check. */
   streamedBytes = 0;
+  /** Number of periodic checks since the client last had read all, or has got another piece. */
+  unreadChecks = 0;
 
   constructor(
     private readonly pools: Pools,
@@ -82,12 +86,14 @@ export class ClientMemory {
   // Pending commands and their replies
 
   /** Counts a command that has become the last of `pending` ones. */
-  submitted(bytes: number, pending: number): void {
+  submitted(bytes: number, pending: number, mayBeLong: boolean): void {
     const { input, output } = this.pools;
     this.newerBytes += bytes + pendingOverheadBytes;
     this.newerCount++;
     input.charge(this.input, this.olderBytes + this.newerBytes);
-    const expected = pending > this.predictedMax ? this.unknownBytes : this.replyBytes;
+    const isUnknown = mayBeLong && pending > this.predictedMax;
+    if (isUnknown) this.unknownCount++;
+    const expected = isUnknown ? this.unknownBytes : this.replyBytes;
     this.expectedBytes += expected;
     output.charge(this.output, this.output.charged + expected);
   }
@@ -123,8 +129,9 @@ export class ClientMemory {
       this.newerCount = 0;
       input.charge(this.input, this.olderBytes);
     }
-    const predicted = Math.min(pending, this.predictedMax);
-    this.expectedBytes = predicted * this.replyBytes + (pending - predicted) * this.unknownBytes;
+    const unknown = Math.min(this.unknownCount, Math.max(0, pending - this.predictedMax));
+    this.unknownCount = unknown;
+    this.expectedBytes = (pending - unknown) * this.replyBytes + unknown * this.unknownBytes;
     output.charge(this.output, this.expectedBytes + bufferBytes + this.streamedBytes);
   }
 

@@ -23,8 +23,17 @@ export const budgetLimits = {
   progressBytesMin: 64 * KiB,
   commandIdleChecksMax: 10,
   backlogIdleChecksMax: 3,
-  /** Time without traffic after which a client can be closed for the old values that it holds. */
-  oldValuesIdleMs: 5000,
+  /**
+   * If messages exceed the budget, clients that have read nothing for the first number of checks
+   * are closed. Others get the second number to catch up, while publishers wait.
+   */
+  stalledChecksMin: 5,
+  catchUpChecksMax: 10,
+  /** A check does not count if the messages have shrunk by this share of the budget. */
+  catchUpShareMin: 0.01,
+  /** Time without reading, and without writing, after which streamed replies can close a client. */
+  silentChecksMin: 50,
+  silentMsMin: 5000,
 } as const;
 
 assert(

@@ -86,7 +86,7 @@ export class Pool {
    */
   reserve(account: Account, bytes: number, filled: number): boolean {
     account.filled = filled;
-    if (bytes - account.reserved > this.free && account !== this.overdrawn) {
+    if (!this.fits(account, bytes) && account !== this.overdrawn) {
       if (this.overdrawn !== null || this.waiting.size > 0) {
         account.wanted = bytes;
         this.waiting.add(account);
@@ -134,6 +134,12 @@ export class Pool {
     this.grantSoon();
   }
 
+  /** A reservation leaves space for smaller ones, which then need not wait for a slow sender. */
+  private fits(account: Account, bytes: number): boolean {
+    const growth = bytes - account.reserved;
+    return growth <= 0 || growth + Math.min(bytes, this.size / 4) <= this.free;
+  }
+
   private grant(account: Account, bytes: number): void {
     if (account.reserved === 0 || account.wanted > 0) {
       restart(account);
@@ -163,7 +169,7 @@ export class Pool {
     this.isGrantDue = false;
     const granted: Account[] = [];
     for (const account of this.waiting) {
-      if (account.wanted - account.reserved > this.free) {
+      if (!this.fits(account, account.wanted)) {
         if (this.overdrawn !== null) continue;
         this.overdrawn = account;
       }

@@ -190,6 +190,45 @@ describe('slow readers', () => {
     for (const client of clients) await expectText(client, replies);
   });
 
+  it('do not slow down the pipeline of a writer', async () => {
+    await node.command('SET', 'a', value);
+    const [writer, ...readers] = await connect(7);
+    for (const reader of readers) stall(reader);
+    for (const reader of readers) reader.send(encode('GET', 'a').repeat(150));
+    await pass(1000);
+    node.disk.hold();
+    writer!.send(encode('INCR', 'n').repeat(1000));
+    await until(() => pendingAt(node) === 1000);
+    node.disk.release();
+  });
+
+  it('over HTTP do not hold up long commands', async () => {
+    await node.command('SET', 'a', 'v'.repeat(300_000));
+    for (const reader of await connect(4, node.httpPort)) {
+      stall(reader);
+      reader.send('GET /get/a HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer any\r\n\r\n');
+    }
+    await pass(100);
+    expect(await heldBytes()).toBeGreaterThan(4 * 300_000);
+    expect(node.server.budget.input.used).toBe(0);
+  });
+
+  it('are not closed while the node still works on their replies', async () => {
+    await connect(3);
+    const late = { length: 0, heldBytes: 2 * budget, close: () => {} };
+    const next = () => {
+      node.sim.works(50);
+      return false;
+    };
+    await until(() => clientsOf(node).length === 3);
+    for (const client of clientsOf(node)) {
+      client.output.late({ ...late, next });
+      client.scheduleFlush();
+    }
+    await pass(15_000);
+    expect(clientsOf(node)).toHaveLength(3);
+  });
+
   it('may all write their whole pipelines before any of them reads', async () => {
     const clients = await connect(3);
     const text = encode('ECHO', value).repeat(150);
@@ -227,7 +266,7 @@ describe('subscribers that do not read', () => {
     const payloads = Array.from({ length: count }, (_, at) => `${at}\xff`.padEnd(bytes, 'm'));
     const [publisher] = await connect(1);
     await publisher!.pipeline(payloads.map((payload) => ['PUBLISH', channel, payload]));
-    await pass(200);
+    await pass(700);
     return payloads;
   }
 
@@ -277,6 +316,27 @@ describe('subscribers that do not read', () => {
     large!.socket.resume();
     await large!.rest();
     await expectText(small!, messages(payloads, 'message', 'small'));
+  });
+
+  it('make a publisher wait, and stay if they soon catch up', async () => {
+    const [client] = await subscribe(1, 'SUBSCRIBE', 'news');
+    const published = publish('news', 300, 10_000);
+    await pass(300);
+    expect(node.server.budget.usedBytes).toBeLessThan(1.1 * budget);
+    client!.socket.resume();
+    await expectText(client!, messages(await published, 'message', 'news'));
+  });
+
+  it('hold up a publisher for at most a second if they read a little', async () => {
+    const [client] = await subscribe(1, 'SUBSCRIBE', 'news');
+    const begunMs = now();
+    const published = publish('news', 300, 10_000);
+    while (node.server.stats.evictedClients === 0) {
+      client!.socket.read();
+      await pass(100);
+    }
+    expect(now() - begunMs).toBeLessThan(1300);
+    await published;
   });
 
   it('stay after CLIENT NO-EVICT', async () => {
