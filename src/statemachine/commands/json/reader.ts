@@ -27,6 +27,8 @@ const MEMBERS_AT_ONCE = 8192;
 export class Reader {
   /** Number of elements before the leaf that leafFor() found. */
   private passed = 0;
+  /** The names that stepsTo() has copied last, by their distance from the value. */
+  private readonly copiedNames: Uint8Array[] = [];
 
   constructor(
     private readonly pages: Pages,
@@ -54,12 +56,22 @@ export class Reader {
   stepsTo(place: Place): Step[] {
     const steps: Step[] = [];
     for (let inner = place; inner.parent !== null; inner = inner.parent) {
-      const step = inner.index < 0 ? this.name(inner).slice() : inner.index;
+      const step = inner.index < 0 ? this.copyOfName(inner, steps.length) : inner.index;
       this.work.add(COPY_STEPS);
       this.work.addBytes(typeof step === 'number' ? 0 : step.length);
       steps.push(step);
     }
-    return steps.reverse();
+    // Unlike an array that has grown, its copy has no unused capacity.
+    return steps.reverse().slice();
+  }
+
+  /** The many values of one selection share their names, as each copy takes about 200 bytes. */
+  private copyOfName(member: Place, distance: number): Uint8Array {
+    const [name, last] = [this.name(member), this.copiedNames[distance]];
+    if (last?.length === name.length && equalBytes(name, 0, last, 0, name.length)) return last;
+    const copy = name.slice();
+    this.copiedNames[distance] = copy;
+    return copy;
   }
 
   /** Returns null if there is no such entry, or if the value is of another kind. */
