@@ -2,20 +2,35 @@
  * The tiers of tests, by folder; test/README.md says what belongs where. The scripts of
  * package.json choose a tier with `--project`, and `npx vitest run FILE` runs a file of any tier.
  */
-import { defineConfig } from 'vitest/config';
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
+import { compiledModules } from './test/harness/compiled-modules.ts';
 
+type Project = TestProjectInlineConfiguration;
+type Options = NonNullable<Project['test']>;
+
+const root = import.meta.dirname;
+/** Coverage is measured on the source, with nothing left out. */
+if (process.argv.includes('--coverage')) delete process.env.TESTS;
+/** `quick`, `system` or `full` in the scripts of package.json, which all build first. */
+const form = process.env.TESTS;
+
+/** They replace modules or their exports, which only vite can do, each in a process of its own. */
+const mocking = [
+  'test/settings/replace-file.test.ts',
+  'test/storage/{disk-space,files,opening,owner,write-path}.test.ts',
+  'test/storage/{journal-growth,journaled-log,long-journal}.test.ts',
+  'test/transport/tcp-transport.test.ts',
+];
 /** Each of these files has a process of its own. */
 const apart = [
   // They keep the parsed source, which would slow each collection of garbage in later files.
-  'test/{requirements,tidy,client/hover-texts}.test.ts',
+  'test/{requirements,tidy}.test.ts',
   // They allocate so much that the collector runs all the time, which is slow in a large heap.
   'test/storage/{damage,flipped-bits}.test.ts',
   // Their stock clients may still run timers afterwards, which would reach into a scenario.
   'test/cluster/processes/*.test.ts',
-  // They replace whole modules.
-  'test/settings/replace-file.test.ts',
-  'test/storage/{disk-space,files,opening,owner,write-path}.test.ts',
-  'test/storage/{journal-growth,journaled-log,long-journal}.test.ts',
 ];
 /** They run much faster in processes in which no whole nodes have run. */
 const core = ['test/{codec,raft,resp,statemachine}/**/*.test.ts'];
@@ -33,8 +48,39 @@ const shared = {
   setupFiles: ['test/harness/restore.ts', 'test/harness/scenario/hooks.ts'],
 };
 
+/** Returns the test files of which `npm test` leaves nothing out. */
+function completeFiles(): string[] {
+  return readdirSync(path.join(root, 'test'), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.test.ts'))
+    .map((name) => `test/${name}`)
+    .filter((name) => !readFileSync(path.join(root, name), 'utf8').includes("/quick.js';"));
+}
+
+const notAgain = form === 'system' ? completeFiles() : [];
+
+/** Returns the options of a project of the quick tier. */
+const quick = (name: string, include: string[], exclude: string[] = []): Options => ({
+  name,
+  include,
+  exclude: [...exclude, ...notAgain],
+  // Tests are too short to repay thorough optimization, and the buffers of their many nodes would
+  // have the whole heap marked several times a second.
+  execArgv: ['--no-turbo-inlining', '--heap-growing-percent=400', '--min-semi-space-size=16'],
+});
+
 /** Returns the options of a tier whose files run one at a time, after those of earlier tiers. */
 const oneAtATime = (groupOrder: number) => ({ ...shared, maxWorkers: 1, sequence: { groupOrder } });
+
+const fromSource = (test: Options): Project => ({ extends: true, test });
+
+/** In other runs dist may be stale, and the soak finds its files by the imports of the source. */
+const usesBuild = form === 'quick' || form === 'system';
+
+function fromBuild(test: Options): Project {
+  if (!usesBuild) return fromSource(test);
+  const server = { deps: { external: [/\/dist\/.*\.js$/] } };
+  return { extends: true, plugins: [compiledModules(root)], test: { ...test, server } };
+}
 
 /** What a shell sets for a cluster of its own would reach the nodes and tools of the tests. */
 for (const name of Object.keys(process.env)) {
@@ -48,10 +94,12 @@ const longTimeoutMs = 900_000;
 
 const systemTier = (order: number) => ({ ...oneAtATime(order), testTimeout: longTimeoutMs / 2 });
 
+const elsewhere = [...mocking, ...apart, ...core, ...simulations, ...system, ...soak];
+
 export default defineConfig({
   test: {
     // These limits only end what hangs, so they leave room for a machine that is very busy.
-    testTimeout: process.env.TESTS === 'full' ? longTimeoutMs : 180_000,
+    testTimeout: form === 'full' ? longTimeoutMs : 180_000,
     hookTimeout: 180_000,
     expect: { poll: { timeout: 60_000 } },
     // Each file of the source is compiled once, not once in each run.
@@ -65,18 +113,15 @@ export default defineConfig({
       ),
     },
     projects: [
-      {
-        name: 'quick',
-        include: ['test/**/*.test.ts'],
-        exclude: [...apart, ...core, ...simulations, ...system, ...soak],
-        ...shared,
-      },
-      { name: 'quick-core', include: core, ...shared },
-      { name: 'quick-simulations', include: simulations, ...shared },
-      { name: 'quick-apart', include: apart },
-      { name: 'system', include: system, exclude: systemSimulations, ...systemTier(1) },
-      { name: 'system-simulations', include: systemSimulations, ...systemTier(2) },
-      { name: 'soak', include: soak, ...oneAtATime(3), testTimeout: longTimeoutMs },
-    ].map((test) => ({ extends: true, test })),
+      fromBuild({ ...quick('quick', ['test/**/*.test.ts'], elsewhere), ...shared }),
+      fromBuild({ ...quick('quick-core', core), ...shared }),
+      fromBuild({ ...quick('quick-simulations', simulations), ...shared }),
+      fromBuild(quick('quick-apart', apart)),
+      fromSource(quick('quick-mocking', mocking)),
+      // Their harnesses find programs and pages beside their source.
+      fromSource({ name: 'system', include: system, exclude: systemSimulations, ...systemTier(1) }),
+      fromBuild({ name: 'system-simulations', include: systemSimulations, ...systemTier(2) }),
+      fromSource({ name: 'soak', include: soak, ...oneAtATime(3), testTimeout: longTimeoutMs }),
+    ],
   },
 });

@@ -16,9 +16,14 @@ const notOffered = /^(?:not offered|does not apply): .{20,}/;
 /** The text of the first argument of it(), test() and describe(), their variants included. */
 function titlesOf(file: string): string[] {
   const text = readFileSync(path.join(root, file), 'utf8');
+  // Parsing all files would take seconds.
+  if (!text.includes('requirement')) return [];
   const titles: string[] = [];
   const walk = (node: ts.Node): void => {
-    if (ts.isCallExpression(node) && /^(it|test|describe)$/.test(innermost(node.expression))) {
+    if (
+      ts.isCallExpression(node) &&
+      /^(it|itLong|test|describe)$/.test(innermost(node.expression))
+    ) {
       const [title] = node.arguments;
       if (title !== undefined && ts.isStringLiteralLike(title)) titles.push(title.text);
       if (title !== undefined && ts.isTemplateExpression(title)) titles.push(title.head.text);

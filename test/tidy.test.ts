@@ -42,11 +42,15 @@ function readText(name: string): Text {
   return { name, text: readFileSync(path.join(root, name), 'utf8') };
 }
 
+const parsing = {
+  languageVersion: ts.ScriptTarget.ES2022,
+  jsDocParsingMode: ts.JSDocParsingMode.ParseNone,
+};
 const sources: readonly SourceFile[] = codeFolders
   .flatMap((folder) => listFiles(folder, /\.(tsx?|mjs)$/))
   .map((name) => {
     const { text } = readText(name);
-    return { name, text, tree: ts.createSourceFile(name, text, ts.ScriptTarget.ES2022, true) };
+    return { name, text, tree: ts.createSourceFile(name, text, parsing, true) };
   });
 const documents: readonly Text[] = [
   'README.md',

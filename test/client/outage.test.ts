@@ -3,7 +3,7 @@
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { connect, nearCache, type RedisClient, replica } from 'tgcache';
-import { afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { hostApplications } from '../harness/scenario/applications.js';
 import { pass, type ScenarioNode, startNode, until, waitFor } from '../harness/scenario/index.js';
 import { Cut } from './cut.js';
@@ -112,11 +112,13 @@ describe('a replica', () => {
 });
 
 describe('connect()', () => {
+  beforeEach(() => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    ends.push(() => warn.mockRestore());
+  });
+
   it('says early why it waits for a cluster that is starting, and connects then', async () => {
-    const warnings: Error[] = [];
-    const warned = (warning: Error) => warnings.push(warning);
-    process.on('warning', warned);
-    ends.push(() => process.off('warning', warned));
+    const warnings = vi.mocked(process.emitWarning).mock.calls;
     const port = 6001;
     let end: string | null = null;
     const connecting = connect({ servers: [`redis://127.0.0.1:${port}`] });
@@ -125,8 +127,8 @@ describe('connect()', () => {
       () => (end = 'failed'),
     );
     await until(() => warnings.length > 0);
-    expect(warnings[0]).toMatchObject({ code: 'UNREACHABLE' });
-    expect(warnings[0]?.message).toContain(`127.0.0.1:${port}: connect ECONNREFUSED`);
+    expect(warnings[0]?.[1]).toMatchObject({ code: 'UNREACHABLE' });
+    expect(warnings[0]?.[0]).toContain(`127.0.0.1:${port}: connect ECONNREFUSED`);
     // Many clusters need a few seconds to start.
     await pass(3000);
     expect(end).toBe(null);

@@ -1,6 +1,7 @@
 /** Users on every node: replicated, and enforced wherever a client comes, also in elections. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { howMany } from '../harness/full.js';
+import { itLong, quickOr } from '../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -66,7 +67,7 @@ describe('users', () => {
     await leader.command('SET', 'k', 'v');
     const admin = await leader.connect();
     const answers: string[] = [];
-    for (let round = 0; round < howMany(25, 200); round++) {
+    for (let round = 0; round < howMany(quickOr(5, 25), 200); round++) {
       const node = followers[round % 2]!;
       expect(await admin.reply('ACL', 'SETUSER', `u${round}`, 'on', '>pw', '~*')).toBe('OK');
       const client = await node.connect();
@@ -77,7 +78,7 @@ describe('users', () => {
     expect([...new Set(answers)]).toEqual(['OK', 'v']);
   });
 
-  it('and settings can be changed at any node while the leader changes', async () => {
+  itLong('and settings can be changed at any node while the leader changes', async () => {
     const change = async (node: ScenarioNode, key: number) => {
       const client = await node.connect();
       const answers = [
@@ -123,7 +124,7 @@ describe('users', () => {
     for (const node of cluster.nodes) await logIn(node, 'bob');
   });
 
-  it.each(['redirect', 'forward'])(
+  itLong.each(['redirect', 'forward'])(
     'without rights can do nothing on any node, nor in transactions: %s',
     async (mode) => {
       for (const node of cluster.nodes) {
@@ -185,7 +186,7 @@ describe('users', () => {
     const attempts = places.map(({ node, name, words }, at) =>
       attack(name, node, loggedIn[at]!, words),
     );
-    for (let round = 0; round < 3; round++) {
+    for (let round = 0; round < quickOr(1, 3); round++) {
       const leader = cluster.leader;
       const before = tries;
       leader.crash();

@@ -1,6 +1,7 @@
 /** With each capacity made tiny, a full cluster refuses writes or evicts, and goes on working. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { capacityLevel } from '../../src/statemachine/keyspace/state/capacity.js';
+import { itLong } from '../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -110,7 +111,7 @@ const cases: readonly Case[] = [
   },
 ];
 
-it.each(cases)(
+itLong.each(cases)(
   'without $name, a cluster refuses writes, serves reads and deletes, and restarts',
   async ({ tiny, write, cause, set }) => {
     await start(tiny, set);
@@ -131,7 +132,7 @@ describe('with a policy that evicts, and maxmemory above the capacity', () => {
   const set = { maxmemory: '1gb' };
   const keyspace = () => cluster.leader.machine.keyspace;
 
-  it.each([
+  itLong.each([
     { name: 'blocks', tiny: { ...fewPages, blockBytesMax: 4 * MiB }, write: setValue },
     { name: 'keys', tiny: { keysMax: 21, reservedKeys: 3 }, write: setShort },
   ])('keys are evicted for $name, but not those that are read', async ({ tiny, write }) => {
@@ -145,7 +146,7 @@ describe('with a policy that evicts, and maxmemory above the capacity', () => {
     await restartAll();
   });
 
-  it('a value that is freed later does not cause the eviction of all other keys', async () => {
+  itLong('a value that is freed later does not cause the eviction of all other keys', async () => {
     await start({ blockBytesMax: 2 * MiB, bytesFreedPerEntry: 1 }, set);
     const elements = numbered(5000).map(() => 'e'.repeat(200));
     await client.call('RPUSH', 'oldest', ...elements);
@@ -184,7 +185,7 @@ it('an element that a lost client did not get returns also if no reserve is left
   expect(await client.call('LLEN', 'jobs')).toBe(1);
 });
 
-it('the leader refuses writes before it logs them while a member is older', async () => {
+itLong('the leader refuses writes before it logs them while a member is older', async () => {
   onTestFinished(useLimits(fewPages));
   cluster = await startMixed(capacityLevel - 1);
   client = await cluster.leader.connect();

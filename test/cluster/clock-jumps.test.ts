@@ -1,11 +1,12 @@
 /** Wall clocks that jump while nodes run. */
 import { expect, it } from 'vitest';
+import { firstInQuick, itLong } from '../harness/quick.js';
 import { now, pass, startCluster } from '../harness/scenario/index.js';
 import { Writers } from './writers.js';
 
 const hourMs = 3_600_000;
 
-it('absolute deadlines follow the wall clock, relative TTLs keep their length', async () => {
+itLong('absolute deadlines follow the wall clock, relative TTLs keep their length', async () => {
   const cluster = await startCluster();
   const { leader, nodes } = cluster;
   const startMs = now();
@@ -33,7 +34,7 @@ it('absolute deadlines follow the wall clock, relative TTLs keep their length', 
   await cluster.equalDigest();
 });
 
-it.each(['linearizable', 'lease'])(
+it.each(firstInQuick(1, ['linearizable', 'lease']))(
   'requirement 60: no election, no effect on reads: %s',
   async (consistency) => {
     const cluster = await startCluster({ set: { 'read-consistency': consistency } });

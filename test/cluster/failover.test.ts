@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { howMany } from '../harness/full.js';
+import { quickOr } from '../harness/quick.js';
 import {
   type Cluster,
   type ScenarioNode,
@@ -9,7 +10,7 @@ import {
 } from '../harness/scenario/index.js';
 import { Writers } from './writers.js';
 
-const kills = howMany(3, 50);
+const kills = howMany(quickOr(1, 3), 50);
 
 let cluster: Cluster;
 beforeEach(async () => {

@@ -2,6 +2,7 @@
 
 import { Cluster as ClusterClient } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { itLong } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -64,7 +65,7 @@ async function oldReads(
 }
 
 describe('reads at followers', () => {
-  it('are never stale, also during a failover', async () => {
+  itLong('are never stale, also during a failover', async () => {
     cluster = await startCluster();
     hostApplications();
     const [reader, writer] = [connect({ scaleReads: 'all' }), connect()];
@@ -79,7 +80,7 @@ describe('reads at followers', () => {
     expect(await oldReads(writer, reader, 40)).toEqual([]);
   });
 
-  it('wait for the next leader and do not fail during a failover', async () => {
+  itLong('wait for the next leader and do not fail during a failover', async () => {
     cluster = await startCluster();
     const [follower] = cluster.followers as [ScenarioNode];
     const leader = cluster.leader;

@@ -7,6 +7,7 @@ import { createCluster } from 'redis';
 import { describe, expect, it } from 'vitest';
 import { CountingClients, ioredis, nodeRedis } from '../harness/clients/counting-clients.js';
 import { howMany } from '../harness/full.js';
+import { describeLong, firstInQuick, itLong } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -62,7 +63,7 @@ async function haveMoved(node: ScenarioNode) {
 }
 
 describe('with maintenance notifications', () => {
-  it('all nodes restarted in turn: no command fails, the counters are exact', async () => {
+  itLong('all nodes restarted in turn: no command fails, the counters are exact', async () => {
     await start();
     const clients = await CountingClients.start(addressesOf(cluster.nodes), ...stock);
     await restartAll(clients);
@@ -72,7 +73,7 @@ describe('with maintenance notifications', () => {
     expect(clients.total).toBe(clients.commands);
   });
 
-  it('a leader that stops while clients are on their way to it: no command fails', async () => {
+  itLong('a leader that stops while clients are on their way to it: no command fails', async () => {
     await start();
     for (let round = 0; round < 5; round++) {
       const leader = cluster.leader;
@@ -110,7 +111,7 @@ describe('with maintenance notifications', () => {
 });
 
 describe('clients of followers', () => {
-  it('follower-writes forward: restarts fail no command, wherever the client is', async () => {
+  itLong('follower-writes forward: restarts fail no command, wherever the client is', async () => {
     await start({ 'follower-writes': 'forward' });
     const clients = await CountingClients.start(
       addressesOf([...cluster.nodes, ...cluster.nodes]),
@@ -126,44 +127,47 @@ describe('clients of followers', () => {
     expect(values).toEqual(clients.acknowledged);
   });
 
-  it.each([false, true])('a cluster client (useReplicas %s) fails no command', async (replicas) => {
-    await start();
-    const client = createCluster({
-      rootNodes: addressesOf(cluster.nodes).map((socket) => ({ socket })),
-      useReplicas: replicas,
-      RESP: 3,
-    });
-    client.on('error', () => {});
-    await client.connect();
-    let acknowledged = 0;
-    const failed: string[] = [];
-    let running = true;
-    const loops = Array.from({ length: 4 }, async (_, at) => {
-      while (running) {
-        await client.incr(`key${at}`).then(
-          () => acknowledged++,
-          (error: Error) => failed.push(error.message),
-        );
+  it.each(firstInQuick(1, [false, true]))(
+    'a cluster client (useReplicas %s) fails no command',
+    async (replicas) => {
+      await start();
+      const client = createCluster({
+        rootNodes: addressesOf(cluster.nodes).map((socket) => ({ socket })),
+        useReplicas: replicas,
+        RESP: 3,
+      });
+      client.on('error', () => {});
+      await client.connect();
+      let acknowledged = 0;
+      const failed: string[] = [];
+      let running = true;
+      const loops = Array.from({ length: 4 }, async (_, at) => {
+        while (running) {
+          await client.incr(`key${at}`).then(
+            () => acknowledged++,
+            (error: Error) => failed.push(error.message),
+          );
+        }
+      });
+      const more = async () => {
+        const before = acknowledged;
+        await until(() => acknowledged > before + 50);
+      };
+      for (let round = 0; round < 3; round++) {
+        await more();
+        await cluster.changeLeader();
       }
-    });
-    const more = async () => {
-      const before = acknowledged;
-      await until(() => acknowledged > before + 50);
-    };
-    for (let round = 0; round < 3; round++) {
       await more();
-      await cluster.changeLeader();
-    }
-    await more();
-    running = false;
-    await Promise.all(loops);
-    client.destroy();
-    expect(failed).toEqual([]);
-  });
+      running = false;
+      await Promise.all(loops);
+      client.destroy();
+      expect(failed).toEqual([]);
+    },
+  );
 });
 
-describe('without maintenance notifications', () => {
-  it('all nodes restarted in turn: only errors that clients retry, nothing lost', async () => {
+describeLong('without maintenance notifications', () => {
+  itLong('all nodes restarted in turn: only errors that clients retry, nothing lost', async () => {
     await start();
     const clients = await CountingClients.start(addressesOf(cluster.nodes), disabled);
     await restartAll(clients);

@@ -1,6 +1,7 @@
 /** With `read-consistency lease-all`, every node answers reads from its own memory. */
 import { describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../src/agreed-limits.js';
+import { firstInQuick, itLong } from '../harness/quick.js';
 import { now, pass, startCluster } from '../harness/scenario/index.js';
 import type { TestNode } from '../harness/scenario/test-node.js';
 
@@ -52,16 +53,18 @@ it('a distant node answers HTTP at once, also while other keys are written', asy
   expect(await tagAt(follower)).toBe(await tagAt(leader));
 });
 
-it.each([
-  ['SET a 2', 'GET a', '2'],
-  ['RENAME b a2', 'MGET a a2', ['1', '1']],
-  ['MOVE a 1', 'EXISTS a', 0],
-  ['SET c 1', 'DBSIZE', 3],
-  ['FLUSHALL', 'GET a', null],
-  ["EVAL redis.call('DEL','a') 0", 'GET a', null],
-  ['SORT none STORE a', 'EXISTS a', 0],
-  ['SET c 1', "EVAL_RO return(redis.call('GET','c')) 0", '1'],
-])('after %s at the leader, %s at a holder has its effect', async (write, read, reply) => {
+it.each(
+  firstInQuick(1, [
+    ['SET a 2', 'GET a', '2'],
+    ['RENAME b a2', 'MGET a a2', ['1', '1']],
+    ['MOVE a 1', 'EXISTS a', 0],
+    ['SET c 1', 'DBSIZE', 3],
+    ['FLUSHALL', 'GET a', null],
+    ["EVAL redis.call('DEL','a') 0", 'GET a', null],
+    ['SORT none STORE a', 'EXISTS a', 0],
+    ['SET c 1', "EVAL_RO return(redis.call('GET','c')) 0", '1'],
+  ]),
+)('after %s at the leader, %s at a holder has its effect', async (write, read, reply) => {
   const { leader, follower } = await distant();
   await leader.command(...write.split(' '));
   expect(await follower.command(...read.split(' '))).toEqual(reply);
@@ -121,7 +124,7 @@ it('a read under a lease follows the earlier commands of its connection', async 
   }
 });
 
-it('a key that has lost its default TTL has none at a holder', async () => {
+itLong('a key that has lost its default TTL has none at a holder', async () => {
   const { leader, follower } = await distant();
   await leader.command('CONFIG', 'SET', 'default-ttl', 1000);
   const keys = Array.from({ length: 2 * agreedLimits.sweepPerEntryMax }, (_, nth) => `job:${nth}`);
@@ -220,10 +223,12 @@ it('a node keeps the promise that release 0.4.0 has stored, once', async () => {
 });
 
 describe.each(['leader', 'follower'] as const)('the lease of a suspended %s ends', (role) => {
-  it.each([
-    ['the uptime', 0],
-    ['only the wall clock', 1],
-  ])('if %s shows the suspend', async (_, lostShare) => {
+  it.each(
+    firstInQuick(1, [
+      ['the uptime', 0],
+      ['only the wall clock', 1],
+    ]),
+  )('if %s shows the suspend', async (_, lostShare) => {
     const { cluster, [role]: node } = await distant();
     const reader = await node.connect();
     await getLeases(node);

@@ -2,6 +2,7 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import { call } from '../cmd/call.js';
+import { itLong } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -52,35 +53,38 @@ function voters(...ids: string[]): Promise<true> {
 }
 
 describe('members', () => {
-  it('requirements 52, 54: grows to 5 nodes and back under load, and loses no write', async () => {
-    const writers = new Writers(cluster, 8, 20);
-    await writers.more(100);
-    await cluster.place().start();
-    await voters('n1', 'n2', 'n3', 'n4');
-    await cluster.place().start();
-    await voters('n1', 'n2', 'n3', 'n4', 'n5');
-    await writers.more(100);
-    // The leader is among those that go.
-    const [leader, other, ...staying] = cluster.nodes as [
-      ScenarioNode,
-      ScenarioNode,
-      ...ScenarioNode[],
-    ];
-    expect(cluster.leader).toBe(leader);
-    for (const node of [leader, other]) {
-      await done(staying, 'remove', node.id);
-      expect(await writers.gap()).toBeLessThan(500);
-      await removed(node);
-    }
-    await writers.more(100);
-    await writers.stop();
-    await voters('n3', 'n4', 'n5');
-    expect(await writers.missing()).toEqual([]);
-    await cluster.equalDigest();
-    const slots = JSON.stringify(await staying[0]!.command('CLUSTER', 'SLOTS'));
-    for (const node of staying) expect(slots).toContain(String(node.port));
-    expect(slots.split('"127.0.0.1"')).toHaveLength(4);
-  });
+  itLong(
+    'requirements 52, 54: grows to 5 nodes and back under load, and loses no write',
+    async () => {
+      const writers = new Writers(cluster, 8, 20);
+      await writers.more(100);
+      await cluster.place().start();
+      await voters('n1', 'n2', 'n3', 'n4');
+      await cluster.place().start();
+      await voters('n1', 'n2', 'n3', 'n4', 'n5');
+      await writers.more(100);
+      // The leader is among those that go.
+      const [leader, other, ...staying] = cluster.nodes as [
+        ScenarioNode,
+        ScenarioNode,
+        ...ScenarioNode[],
+      ];
+      expect(cluster.leader).toBe(leader);
+      for (const node of [leader, other]) {
+        await done(staying, 'remove', node.id);
+        expect(await writers.gap()).toBeLessThan(500);
+        await removed(node);
+      }
+      await writers.more(100);
+      await writers.stop();
+      await voters('n3', 'n4', 'n5');
+      expect(await writers.missing()).toEqual([]);
+      await cluster.equalDigest();
+      const slots = JSON.stringify(await staying[0]!.command('CLUSTER', 'SLOTS'));
+      for (const node of staying) expect(slots).toContain(String(node.port));
+      expect(slots.split('"127.0.0.1"')).toHaveLength(4);
+    },
+  );
 
   it('requirement 54: a removed node stays out until it is wiped or added again', async () => {
     await cluster.leader.command('SET', 'k', 'v');

@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { type TextReply as Reply, readTexts } from '../../src/resp/reply.js';
 import { howMany } from '../harness/full.js';
+import { firstInQuick, itLong } from '../harness/quick.js';
 import {
   type Cluster,
   encode,
@@ -194,7 +195,7 @@ async function round(seed: number, deafAt: number | null): Promise<string[]> {
 }
 
 describe('a near cache', () => {
-  it('contains no value after its invalidation arrived, at leader and followers', async () => {
+  itLong('contains no value after its invalidation arrived, at leader and followers', async () => {
     cluster = await startCluster();
     for (const seed of [1, 2]) expect(await round(seed, null)).toEqual([]);
     await Promise.all(
@@ -203,7 +204,7 @@ describe('a near cache', () => {
     expect(await round(3, null)).toEqual([]);
   });
 
-  it('the same test detects a client that ignores invalidations', async () => {
+  itLong('the same test detects a client that ignores invalidations', async () => {
     cluster = await startCluster();
     expect((await round(4, 1)).length).toBeGreaterThan(0);
   });
@@ -243,7 +244,7 @@ describe('a near cache', () => {
     },
   );
 
-  it.each([1, 3])('keeps its keys while %i nodes are idle', async (nodes) => {
+  it.each(firstInQuick(1, [1, 3]))('keeps its keys while %i nodes are idle', async (nodes) => {
     cluster = await startCluster({ nodes });
     const readers = cluster.nodes.map((node) => new NearCache(node));
     await cluster.node('n1').command('SET', 'k1', '1');

@@ -1,5 +1,6 @@
 /** TTLs after a restart of all nodes. test/harness/sim/outages.ts draws the order of events. */
 import { expect, it } from 'vitest';
+import { firstInQuick } from '../harness/quick.js';
 import { now, pass, startCluster, until } from '../harness/scenario/index.js';
 import type { TestNode } from '../harness/scenario/test-node.js';
 
@@ -33,13 +34,15 @@ async function outage(...offsetsMs: number[]) {
   return { nodes, links: cluster.links, hasLeader, expectLate, start };
 }
 
-it.each([
-  [[0, 3000, -3000]],
-  [[hourMs, 0, 0]],
-  [[-hourMs, 0, 0]],
-  [[-hourMs, 0]],
-  [[hourMs, hourMs, -hourMs, 0, -hourMs]],
-])('the outage counts with wall clocks that are off by %j ms', async (offsetsMs) => {
+it.each(
+  firstInQuick(1, [
+    [[0, 3000, -3000]],
+    [[hourMs, 0, 0]],
+    [[-hourMs, 0, 0]],
+    [[-hourMs, 0]],
+    [[hourMs, hourMs, -hourMs, 0, -hourMs]],
+  ]),
+)('the outage counts with wall clocks that are off by %j ms', async (offsetsMs) => {
   const { start, expectLate } = await outage(...offsetsMs);
   await start(...offsetsMs.keys());
   await expectLate(0);
@@ -53,22 +56,27 @@ it('two clocks that agree do not wait for the third', async () => {
   await expectLate(0);
 });
 
-it.each([hourMs, -25_000])('two clocks that differ by %i ms wait for the third', async (ms) => {
-  const { start, hasLeader, expectLate } = await outage(0, ms, 0);
-  await start(0);
-  await pass(20_000);
-  await start(1);
-  await pass(9800);
-  expect(hasLeader()).toBe(false);
-  await start(2);
-  await expectLate(0);
-});
+it.each(firstInQuick(1, [hourMs, -25_000]))(
+  'two clocks that differ by %i ms wait for the third',
+  async (ms) => {
+    const { start, hasLeader, expectLate } = await outage(0, ms, 0);
+    await start(0);
+    await pass(20_000);
+    await start(1);
+    await pass(9800);
+    expect(hasLeader()).toBe(false);
+    await start(2);
+    await expectLate(0);
+  },
+);
 
-it.each([
-  ['ahead', hourMs, 0],
-  ['behind', -15_000, 15_000],
-  ['before the last entry', -hourMs, 0],
-])('without the third, no key ends early by a clock that is %s', async (_, offsetMs, lateMs) => {
+it.each(
+  firstInQuick(1, [
+    ['ahead', hourMs, 0],
+    ['behind', -15_000, 15_000],
+    ['before the last entry', -hourMs, 0],
+  ]),
+)('without the third, no key ends early by a clock that is %s', async (_, offsetMs, lateMs) => {
   const { nodes, start, hasLeader, expectLate } = await outage(0, offsetMs, 0);
   await start(0, 1);
   await pass(13_000);
@@ -92,7 +100,7 @@ it('a correction of the wall clock in the last entry is not taken for an outage'
   expect(await lateMsAt(cluster.leader)).toBeCloseTo(0, -2);
 });
 
-it.each([hourMs, -hourMs])(
+it.each(firstInQuick(1, [hourMs, -hourMs]))(
   'requirement 32: a restarted leader continues the time of the others, its clock off by %i ms',
   async (offsetMs) => {
     const cluster = await startCluster({ set });

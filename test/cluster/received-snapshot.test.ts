@@ -1,6 +1,7 @@
 /** A follower that gets a snapshot: what it holds, and what it answers meanwhile. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { TgError } from '../../src/errors.js';
+import { firstInQuick, itLong } from '../harness/quick.js';
 import { pass, startCluster, until } from '../harness/scenario/index.js';
 import { useLimits } from '../harness/sim/profile.js';
 import { SimSnapshotStore } from '../harness/sim/sim-disk.js';
@@ -71,7 +72,7 @@ it('releases the old keys before it loads the new ones, and clients wait for tho
   await cluster.equalDigest();
 });
 
-it('serves operators during a long load, and lets waits time out', async () => {
+itLong('serves operators during a long load, and lets waits time out', async () => {
   const { cluster, follower, disks, beginLoad } = await start({
     maxmemory: '10mb',
     'slowlog-log-slower-than': '0',
@@ -102,7 +103,7 @@ it('serves operators during a long load, and lets waits time out', async () => {
   await cluster.equalDigest();
 });
 
-it('finishes a reply and a view that began on the old state', async () => {
+itLong('finishes a reply and a view that began on the old state', async () => {
   const { cluster, leader, follower, disks, beginLoad } = await start();
   await leader.command('SET', 'long', long);
   const client = await follower.connect();
@@ -121,7 +122,7 @@ it('finishes a reply and a view that began on the old state', async () => {
   await cluster.equalDigest();
 });
 
-it('keeps the old keys for local reads until the new ones are loaded', async () => {
+itLong('keeps the old keys for local reads until the new ones are loaded', async () => {
   const { cluster, follower, disks, beginLoad } = await start({
     'read-consistency': 'local',
     'max-staleness-ms': '60000',
@@ -135,11 +136,13 @@ it('keeps the old keys for local reads until the new ones are loaded', async () 
   expect(keyspace.allocatedBytes).toBe(0);
 });
 
-it.each<[string, (chunks: Uint8Array[]) => Uint8Array[]]>([
-  ['cut short', (chunks) => chunks.slice(0, -1)],
-  ['checksum', (chunks) => [...chunks.slice(0, -1), Uint8Array.from(chunks.at(-1)!).fill(7, 16)]],
-  ['order', (chunks) => [...chunks.slice(0, -2), ...chunks.slice(-2).reverse()]],
-])('keeps its state and its disk if a snapshot is damaged: %s', async (fault, damage) => {
+it.each<[string, (chunks: Uint8Array[]) => Uint8Array[]]>(
+  firstInQuick(1, [
+    ['cut short', (chunks) => chunks.slice(0, -1)],
+    ['checksum', (chunks) => [...chunks.slice(0, -1), Uint8Array.from(chunks.at(-1)!).fill(7, 16)]],
+    ['order', (chunks) => [...chunks.slice(0, -2), ...chunks.slice(-2).reverse()]],
+  ]),
+)('keeps its state and its disk if a snapshot is damaged: %s', async (fault, damage) => {
   const { cluster, follower, disks, fallBehind } = await start();
   const { keyspace } = follower.machine;
   disks.send = damage;
@@ -151,7 +154,7 @@ it.each<[string, (chunks: Uint8Array[]) => Uint8Array[]]>([
   await cluster.equalDigest();
 });
 
-it('stops without a reply if its disk does not return the snapshot', async () => {
+itLong('stops without a reply if its disk does not return the snapshot', async () => {
   const { follower, disks, beginLoad } = await start();
   await beginLoad();
   const refused = expect(follower.command('GET', 'key')).rejects.toThrow();
@@ -163,7 +166,7 @@ it('stops without a reply if its disk does not return the snapshot', async () =>
   expect(follower.failure?.code).toBe('CORRUPT');
 });
 
-it.each(['stop', 'crash'] as const)(
+it.each(firstInQuick(1, ['stop', 'crash'] as const))(
   'starts with the snapshot after a %s in its load',
   async (end) => {
     const { cluster, follower, disks, beginLoad } = await start();

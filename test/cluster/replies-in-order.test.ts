@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { Prng } from '../../src/statemachine/bytes/prng.js';
 import { howMany } from '../harness/full.js';
+import { itLong, quickOr } from '../harness/quick.js';
 import { type Cluster, pass, type ScenarioNode, startCluster } from '../harness/scenario/index.js';
 import { scenario } from '../harness/scenario/scenario.js';
 
@@ -224,7 +225,7 @@ async function client(node: ScenarioNode, database: number, seed: number): Promi
   send([encoded(['SUBSCRIBE', channel])], [Buffer.from(subscribed)]);
   send([encoded(['SELECT', String(database)])], [Buffer.from('+OK\r\n')]);
   const sendAll = async () => {
-    for (let left = howMany(40, 400); left > 0; left--) {
+    for (let left = howMany(quickOr(10, 40), 400); left > 0; left--) {
       const { sent, replies } = copy.next();
       send(sent, replies);
       // Long values take long to make: others go on meanwhile.
@@ -260,7 +261,7 @@ it('replies are correct and in order, however slowly clients read', async () => 
 
 // test/soak/cluster/long-arguments.test.ts checks that the leader is not busy with it for long.
 describe('a long argument', () => {
-  it('MONITOR shows it completely', async () => {
+  itLong('MONITOR shows it completely', async () => {
     const leader = cluster.leader;
     const [monitor, writer] = [leader.dial(), leader.dial()];
     monitor.write(encoded(['MONITOR']));

@@ -2,6 +2,7 @@
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';
 import { beforeEach, expect, it } from 'vitest';
+import { itLong } from '../harness/quick.js';
 import { hostApplications } from '../harness/scenario/applications.js';
 import { type Client, type Cluster, pass, startCluster } from '../harness/scenario/index.js';
 
@@ -37,7 +38,7 @@ it('ioredis reads at a follower, and at the other one when that dies', async () 
   }
 });
 
-it('node-redis reads at a follower', async () => {
+itLong('node-redis reads at a follower', async () => {
   const options = { name: 'tgcache', sentinelRootNodes: sentinels(), replicaPoolSize: 1 };
   const client = await createSentinel(options).connect();
   try {

@@ -1,5 +1,6 @@
 /** The commands that a page of the manual tells its reader to type, for tests that run them. */
 import { readFileSync } from 'node:fs';
+import { compiled } from '../../jepsen-lite/node-cluster.js';
 
 /** Returns the blocks of a language, such as `bash`. */
 export function blocksOf(text: string, language: string): string[] {
@@ -27,7 +28,7 @@ export class TypedPage {
 
   /** Reads a page, given as a path from the root of the project. */
   static read(name: string): TypedPage {
-    return new TypedPage(readFileSync(new URL(`../../${name}`, import.meta.url), 'utf8'));
+    return new TypedPage(readFileSync(compiled(`../${name}`), 'utf8'));
   }
 
   /** Returns the first command that contains the text and was not taken yet. */

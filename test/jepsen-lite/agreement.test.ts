@@ -5,11 +5,12 @@
 import { expect, it } from 'vitest';
 import { check } from '../../jepsen-lite/check.js';
 import { howMany } from '../harness/full.js';
+import { quickOr } from '../harness/quick.js';
 import { generator } from '../raft/support.js';
 import { firstWrongReturn } from './brute-force.js';
 import { randomHistory } from './random-history.js';
 
-const histories = howMany(3000, 100_000);
+const histories = howMany(quickOr(600, 3000), 100_000);
 const operationsMax = 7;
 
 it(`agrees with trying every order on ${histories} histories`, () => {

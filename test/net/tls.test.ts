@@ -14,6 +14,7 @@ import { connectWithTls } from '../../src/net/tls/client-tls.js';
 import { Credentials } from '../../src/net/tls/credentials.js';
 import { RefusalLog } from '../../src/net/tls/refusal-log.js';
 import { type ClientCertificates, ServerTls } from '../../src/net/tls/server-tls.js';
+import { itLong } from '../harness/quick.js';
 import {
   makeAuthority,
   type TestAuthority,
@@ -199,7 +200,7 @@ describe('clients', () => {
     expect(await say(ada)).toBe('echo hello');
   });
 
-  it('begin few handshakes per event loop iteration', async () => {
+  itLong('begin few handshakes per event loop iteration', async () => {
     // The handshakes are counted in this process.
     await listener.closeNow();
     await listen(null);

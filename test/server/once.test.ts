@@ -134,7 +134,7 @@ describe('TGCACHE ONCE', () => {
 
   it('belongs to a user, whose rights hold for the command', async () => {
     await redis.call('ACL', 'SETUSER', 'ann', 'on', '>pw', '~mine:*', '+@read', '+@write');
-    const ann = node.ioredis({ username: 'ann', password: 'pw' });
+    const ann = node.ioredis({ username: 'ann', password: 'pw', enableReadyCheck: false });
     try {
       const call = (...args: string[]) => ann.call('TGCACHE', args);
       await expect(call('ONCE', session, '1', 'INCR', 'mine:n')).rejects.toThrow(/^NOSESSION/);

@@ -2,6 +2,7 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { newestLevel } from '../../src/levels.js';
 import { serverLimits } from '../../src/server/limits.js';
+import { itLong } from '../harness/quick.js';
 import {
   type Client,
   encode,
@@ -79,7 +80,7 @@ describe('tracking', () => {
     ]);
   });
 
-  it('takes 30,000 prefixes, and finds those that overlap', async () => {
+  itLong('takes 30,000 prefixes, and finds those that overlap', async () => {
     const many = Array.from({ length: 30_000 }, (_, n) => `PREFIX t:${n}:`).join(' ');
     const track = 'CLIENT TRACKING ON BCAST';
     const reader = await open(track, `${track} PREFIX old:`);

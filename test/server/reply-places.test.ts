@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { agreedLimits } from '../../src/agreed-limits.js';
 import { limits } from '../../src/limits.js';
 import { howMany } from '../harness/full.js';
+import { quickOr } from '../harness/quick.js';
 import { encode, type ScenarioNode, startNode } from '../harness/scenario/index.js';
 import { type Parsed, Resp3Parser } from './resp3-parser.js';
 
@@ -125,7 +126,7 @@ describe('replies', () => {
         checkPlaces(own, replies);
         checkPlaces(others, theirs);
       }),
-      { seed: 14, numRuns: howMany(50, 5000) },
+      { seed: 14, numRuns: howMany(quickOr(10, 50), 5000) },
     );
   });
 });

@@ -8,6 +8,7 @@ import { TgError } from '../../src/errors.js';
 import { Settings } from '../../src/settings/settings.js';
 import { readConfigFile, rewriteConfigFile } from '../../src/settings/settings-file.js';
 import { howMany } from '../harness/full.js';
+import { itLong } from '../harness/quick.js';
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-settings-'));
 afterAll(() => rmSync(dir, { recursive: true }));
@@ -255,7 +256,7 @@ describe('CONFIG REWRITE', () => {
     expect(readFileSync(file)).toEqual(bytes);
   });
 
-  it('any password comes back at the next start', () => {
+  itLong('any password comes back at the next start', () => {
     const passwords = fc.string({ unit: 'binary', maxLength: 200 });
     const run = (password: string) => {
       rewritten('timeout: 5\nrequirepass: old # mine\n'.replace('old', '"old"'), {

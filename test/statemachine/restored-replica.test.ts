@@ -19,6 +19,7 @@ import { encodeTouches } from '../../src/statemachine/entries/touches.js';
 import { openSessionSpec } from '../../src/statemachine/parts/once/open-session.js';
 import { StateMachine, StateMachineRestorer } from '../../src/statemachine/state-machine.js';
 import { howMany } from '../harness/full.js';
+import { firstInQuick } from '../harness/quick.js';
 import { generator } from '../raft/support.js';
 import { argsOf, specOf } from './words.js';
 
@@ -119,13 +120,15 @@ class Replicas {
 }
 
 describe('a replica restored from snapshots', () => {
-  it.each([
-    ['allkeys-tlru', '0', '700'],
-    ['allkeys-tlru', '300000', '0'],
-    ['volatile-tlru', '300000', '0'],
-    ['tlru-due', '0', '700'],
-    ['noeviction', '0', '0'],
-  ])(
+  it.each(
+    firstInQuick(2, [
+      ['allkeys-tlru', '0', '700'],
+      ['allkeys-tlru', '300000', '0'],
+      ['volatile-tlru', '300000', '0'],
+      ['tlru-due', '0', '700'],
+      ['noeviction', '0', '0'],
+    ]),
+  )(
     'requirement 43: stays equal under %s, maxmemory %s, maxkeys %s',
     (policy, maxmemory, maxkeys) => {
       const random = generator(maxkeys.length + policy.length);

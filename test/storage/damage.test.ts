@@ -29,6 +29,7 @@ import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, configuration, metaAt } from '../harness/conformance/log-store.js';
 import { howMany } from '../harness/full.js';
+import { firstInQuick, itLong, quickOr } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { copyStill } from './copy-still.js';
 import { layouts } from './layouts.js';
@@ -37,7 +38,7 @@ import { afterAllVerbs, codeOf } from './unchanged.js';
 
 const real = currentLimits();
 const options = { nodeId: 'n1', durability: 'os' } as const;
-const triesPerFile = howMany(4, 200);
+const triesPerFile = howMany(quickOr(1, 4), 200);
 /** A damaged version byte looks like a newer format. */
 const refusals = ['CORRUPT', 'UNKNOWN_FORMAT'];
 const snapshotAt = 60;
@@ -125,7 +126,7 @@ async function outcome(dir: string): Promise<string> {
   }
 }
 
-describe.each(layouts)('a damaged data directory with storage %s', (layout) => {
+describe.each(firstInQuick(1, layouts))('a damaged data directory with storage %s', (layout) => {
   let dir: string;
   let copy: string;
   let intact: string;
@@ -193,7 +194,7 @@ describe.each(layouts)('a damaged data directory with storage %s', (layout) => {
     timeoutMs,
   );
 
-  it(
+  itLong(
     'requirement 5: each file cut or deleted',
     async () => {
       for (const name of files) {

@@ -12,6 +12,7 @@ import {
 } from '../../src/storage/journal-record.js';
 import { storageLimits } from '../../src/storage/limits.js';
 import { entryAt, range } from '../harness/conformance/log-store.js';
+import { itLong } from '../harness/quick.js';
 import { generator } from '../raft/support.js';
 import { journalEntriesAfter } from './journal-entries.js';
 
@@ -51,7 +52,7 @@ describe('records of the journal', () => {
     expect(await indexes([Buffer.alloc(100), whole[1]!])).toEqual([]);
   });
 
-  it('hold as many entries as fit', async () => {
+  itLong('hold as many entries as fit', async () => {
     const entries = range(1, 150_000, 1, 0);
     expect((await journalEntriesAfter(record(entries), salt, 0)).length).toBe(entries.length);
   });
@@ -144,7 +145,7 @@ describe('a journal file', () => {
     journal.close();
   });
 
-  it('is found again whatever the size of its records, part by part', async () => {
+  itLong('is found again whatever the size of its records, part by part', async () => {
     const file = newFile();
     const capacity = 64 * 2 ** 20;
     const options = { file, capacity, capacityMax: capacity, fsync: false };

@@ -13,6 +13,7 @@ import { blockBytes } from '../../src/storage/journal-record.js';
 import type { Layout } from '../../src/storage/layout.js';
 import { append, appendOnly, entryAt, metaAt, range } from '../harness/conformance/log-store.js';
 import { howMany } from '../harness/full.js';
+import { quickOr } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { generator } from '../raft/support.js';
 import { copyStill } from './copy-still.js';
@@ -61,7 +62,7 @@ const ring = {
   journalMoveBytes: 2 * blockBytes,
 };
 const real = currentLimits();
-const seeds = howMany(6, 200);
+const seeds = howMany(quickOr(2, 6), 200);
 const sectorBytes = 512;
 const stepsPerSeed = 40;
 

@@ -15,6 +15,7 @@ import { KeyKind, kindEnd, kindStart } from '../../src/storage/leveldb-keys.js';
 import { readSealedFile, writeSealedFile } from '../../src/storage/sealed-file.js';
 import { SnapshotFileWriter } from '../../src/storage/snapshot-file.js';
 import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
+import { firstInQuick } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { copyStill } from './copy-still.js';
 import { memoryDir } from './memory-dir.js';
@@ -170,10 +171,12 @@ function copiesAtEachStep(dir: string): string[] {
   return copies;
 }
 
-describe.each([
-  ['files', 'leveldb'],
-  ['leveldb', 'files'],
-] as const)('a change from %s to %s', (from, to) => {
+describe.each(
+  firstInQuick(1, [
+    ['files', 'leveldb'],
+    ['leveldb', 'files'],
+  ] as const),
+)('a change from %s to %s', (from, to) => {
   it('that is killed at any step is completed by the next start, or can be undone', async () => {
     const dir = await written(from);
     const copies = copiesAtEachStep(dir);

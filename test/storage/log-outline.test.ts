@@ -10,6 +10,7 @@ import { type BatchOperation, LevelDb } from '../../src/storage/leveldb-database
 import { journalKey } from '../../src/storage/leveldb-keys.js';
 import { storageLimits } from '../../src/storage/limits.js';
 import { append, appendOnly, metaAt, range } from '../harness/conformance/log-store.js';
+import { itLong } from '../harness/quick.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs } from './unchanged.js';
 
@@ -92,7 +93,7 @@ describe('the outline of the log', () => {
     });
   });
 
-  it('is rebuilt after an older version ran, and then works again', async () => {
+  itLong('is rebuilt after an older version ran, and then works again', async () => {
     const dir = newDir();
     await start(dir, async (store) => store.write(append(range(1, 4, 1))));
     await olderBuild(dir, 'saltsalt', 5);

@@ -5,6 +5,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Journal } from '../../src/storage/journal.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import { entryAt } from '../harness/conformance/log-store.js';
+import { itLong } from '../harness/quick.js';
 import { memoryDir } from './memory-dir.js';
 
 const disk = vi.hoisted(() => ({ direct: 0, tookMs: 0, error: null as Error | null, nowMs: 0 }));
@@ -60,7 +61,7 @@ it('writes short records that others wait for at once, and all others in the poo
   expect((await journal.read(index, 1e6))?.[0]?.data.length).toBe(40_000);
 });
 
-it('holds the node once for a disk that became slow, and then ever more rarely', async () => {
+itLong('holds the node once for a disk that became slow, and then ever more rarely', async () => {
   await directOf(200);
   disk.tookMs = 50;
   expect(await directOf(100)).toBeLessThan(3);

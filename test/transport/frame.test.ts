@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TgError } from '../../src/errors.js';
 import { cutFrames, FrameReader, frameHeaderBytes, frameType } from '../../src/transport/frame.js';
+import { firstInQuick, itLong } from '../harness/quick.js';
 import { generator } from './peer-fixtures.js';
 
 type Frame = readonly [type: number, payload: Buffer];
@@ -104,12 +105,14 @@ describe('frames', () => {
     expect(sent.subarray(frameHeaderBytes).equals(frames[0]!)).toBe(true);
   });
 
-  it.each([
-    ['above a block', 3 << 20, 1 << 22],
-    ['of a block', 1 << 20, 1 << 22],
-    ['of many frames', 3 << 20, 1 << 19],
-    ['of many small frames', 100_000, 1000],
-  ])('come back whole: one %s', (_, bytes, frameBytesMax) => {
+  it.each(
+    firstInQuick(1, [
+      ['above a block', 3 << 20, 1 << 22],
+      ['of a block', 1 << 20, 1 << 22],
+      ['of many frames', 3 << 20, 1 << 19],
+      ['of many small frames', 100_000, 1000],
+    ]),
+  )('come back whole: one %s', (_, bytes, frameBytesMax) => {
     const { reader, frames } = reading(1 << 22, 1 << 24);
     const payload = generatorBytes(bytes);
     const random = generator(7);
@@ -166,15 +169,19 @@ describe('frames', () => {
   });
 
   // If each chunk cost a copy of those before it, a minute would not be enough.
-  it('cost linear time and memory near the bytes received, in small chunks', {
-    timeout: 60_000,
-  }, () => {
-    const payload = Buffer.alloc(8 << 20, 3);
-    const random = generator(5);
-    const { reader, frames } = reading();
-    pushCut(reader, bytesOf(frameType.messages, payload, 1 << 19), () => 1 + random(64));
-    expect(frames[0]![1].equals(payload)).toBe(true);
-  });
+  itLong(
+    'cost linear time and memory near the bytes received, in small chunks',
+    {
+      timeout: 60_000,
+    },
+    () => {
+      const payload = Buffer.alloc(8 << 20, 3);
+      const random = generator(5);
+      const { reader, frames } = reading();
+      pushCut(reader, bytesOf(frameType.messages, payload, 1 << 19), () => 1 + random(64));
+      expect(frames[0]![1].equals(payload)).toBe(true);
+    },
+  );
 });
 
 function generatorBytes(bytes: number): Buffer {

@@ -8,6 +8,7 @@ import {
   credentialFiles,
   updateCertificates,
 } from '../../src/admin/certificates/certificate-files.js';
+import { itLong } from '../harness/quick.js';
 import { append, entryOf, heartbeat, until } from './peer-fixtures.js';
 import { secure } from './secure.js';
 import { type TcpNode, TcpWorld } from './tcp-world.js';
@@ -90,7 +91,7 @@ const hasLogged = (nodeId: string, text: string) => () =>
   reasons.get(nodeId)!.some((reason) => reason.includes(text));
 
 describe('two nodes with TLS', () => {
-  it('exchange messages and large entries', async () => {
+  itLong('exchange messages and large entries', async () => {
     const [a, b] = [await start('a'), await start('b')];
     introduce(a, b);
     await until('both are up', areUp(a, b));

@@ -4,6 +4,7 @@ import { TgError } from '../../src/errors.js';
 import * as directWrites from '../../src/net/write-now.js';
 import { frameType } from '../../src/transport/frame.js';
 import { PeerState } from '../../src/transport/peer-state.js';
+import { itLong } from '../harness/quick.js';
 import { append, entryOf, heartbeat, until } from './peer-fixtures.js';
 import { type RawPeer, TcpWorld } from './tcp-world.js';
 
@@ -41,7 +42,7 @@ describe('TcpTransport', () => {
     await until('and came back', () => b.handler.isUp('a'));
   });
 
-  it('carries an entry of 20 MB and one of 150 MB beside small ones', async () => {
+  itLong('carries an entry of 20 MB and one of 150 MB beside small ones', async () => {
     const [a, b] = await world.pair();
     const sizes = [20 * MiB, 10, 150 * MiB];
     const entries = sizes.map((size, i) => entryOf(i + 1, Buffer.alloc(size, i + 1)));
@@ -201,7 +202,7 @@ describe('TcpTransport', () => {
     expect(b.handler.events).toEqual(['up a']);
   });
 
-  it('keeps a peer whose answers are held up behind a large value', async () => {
+  itLong('keeps a peer whose answers are held up behind a large value', async () => {
     const silenceMs = 200;
     const node = await world.start('a', { silenceMs });
     const peers: RawPeer[] = [];
@@ -241,7 +242,7 @@ describe('TcpTransport', () => {
     await until('there', () => moved.handler.messages.length === 1);
   });
 
-  it('keeps the connection when it learns where else the peer may be', async () => {
+  itLong('keeps the connection when it learns where else the peer may be', async () => {
     const [a, b] = await world.pair();
     const elsewhere = await world.listen(() => {});
     const [peerAddress, otherAddresses] = [elsewhere, [b.address]];

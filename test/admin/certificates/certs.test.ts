@@ -12,6 +12,7 @@ import {
 import { isIssuedBy, isPair } from '../../../src/certificates/authority.js';
 import { alternativeNamesIn, isNameOfNode } from '../../../src/net/tls/peer-names.js';
 import { call } from '../../cmd/call.js';
+import { itLong } from '../../harness/quick.js';
 
 let dir: string;
 beforeEach(() => {
@@ -61,7 +62,7 @@ describe('certificates', () => {
     expect(certificate('client').subjectAltName).toBeUndefined();
   });
 
-  it('stay as they are until a third of their time is left, or the hosts change', async () => {
+  itLong('stay as they are until a third of their time is left, or the hosts change', async () => {
     const subjects = [node('n1', 'LOCALHOST', 'a.example'), node('n2', '2001:db8:0::1')];
     await update({ subjects });
     const kept = { ca: null, client: null, n1: null, n2: null };

@@ -4,6 +4,7 @@ import { RESP_TYPES, type RedisClientType, TimeoutError, WatchError } from 'redi
 import { connect, TgcacheError, UncertainError } from 'tgcache';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { howMany } from '../../harness/full.js';
+import { itLong, quickOr } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -14,7 +15,7 @@ import {
   waitFor,
 } from '../../harness/scenario/index.js';
 
-const rounds = howMany(3, 30);
+const rounds = howMany(quickOr(1, 3), 30);
 const inFlight = 200;
 
 let cluster: Cluster;
@@ -160,7 +161,7 @@ describe('a client of connect()', () => {
     expect(await client.multi().set('k', '3').exec()).toEqual(['OK']);
   });
 
-  it('adds the right sum with WATCH and EXEC while a leader is killed', async () => {
+  itLong('adds the right sum with WATCH and EXEC while a leader is killed', async () => {
     const clients = await Promise.all(cluster.urls.map((preferred) => newClient({ preferred })));
     let [added, ends] = [0, false];
     await clients[0]!.set('w', '0');

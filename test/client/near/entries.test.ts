@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { Entries } from '../../../src/client/near/entries.js';
 import { Entry } from '../../../src/client/near/entry.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
+import { itLong } from '../../harness/quick.js';
 
 const place = { index: 1, nth: 1 };
 const entryOf = (key: string, charge = 100) => new Entry(key, key, place, 0, charge, []);
@@ -57,7 +58,7 @@ it('keeps a part of a loop that is larger than its limit', () => {
   expect(hitsOf(1000, loop(1500, 30))).toBeGreaterThan(1500 * 30 * 0.2);
 });
 
-it('stays within both limits', () => {
+itLong('stays within both limits', () => {
   const random = new Prng();
   random.seed(2);
   const left: string[] = [];

@@ -8,6 +8,7 @@ import {
   nearCache,
   replica,
 } from '../../../src/client/index.js';
+import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   pass,
@@ -293,7 +294,7 @@ describe('has and clear', () => {
     expect([await one.has('a'), await one.has('b')]).toEqual([true, false]);
   });
 
-  it('clear() deletes what begins with the prefix, and nothing else', async () => {
+  itLong('clear() deletes what begins with the prefix, and nothing else', async () => {
     const [one, other] = pair<number>({ prefix: `${phase}[*]\\:` });
     const neighbour = nearCache<number>(clients[0]!, { prefix: `${phase}xx:` });
     caches.push(neighbour as NearCache<unknown>);

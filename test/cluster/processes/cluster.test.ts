@@ -5,6 +5,7 @@ import { createClient, createCluster } from 'redis';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { missing, Writers } from '../../harness/processes/writers.js';
+import { itLong } from '../../harness/quick.js';
 
 let cluster: TestCluster;
 let leader: string;
@@ -142,14 +143,15 @@ describe('no acknowledged write is lost', () => {
       cluster.restart(leader);
     }));
 
-  it('after SIGTERM, with which the leader exits with 0', () =>
+  itLong('after SIGTERM, with which the leader exits with 0', () =>
     writeThrough(async () => {
       expect(await cluster.terminate(leader)).toBe(0);
       expect(await cluster.leader()).not.toBe(leader);
       cluster.restart(leader);
-    }));
+    }),
+  );
 
-  it('after kill -9 of all nodes, which start again from their disks', async () => {
+  itLong('after kill -9 of all nodes, which start again from their disks', async () => {
     const long = 'x'.repeat(100_000);
     await writeThrough(async () => {
       await cluster.command(leader, 'SET', 'long', long);

@@ -4,6 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import type { KeyListener } from '../../../src/statemachine/keyspace/records/key-listener.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { quietCluster } from '../../harness/sim/quiet-cluster.js';
 import type { SimNode } from '../../harness/sim/sim-node.js';
 
@@ -38,12 +39,14 @@ async function begun(to: 'leader' | 'follower', leaderMs: number, ...followersMs
 }
 
 describe('an entry that takes longer than an election timeout', () => {
-  it.each([
-    ['the leader applies it last', 5000, [1600, 1800]],
-    ['the leader applies it first', 1600, [5000, 4000]],
-    ['one follower applies it long before the others', 6000, [200, 6000]],
-    ['all nodes take very long', 20_000, [25_000, 15_000]],
-  ])('does not replace the leader if %s', async (_, leaderMs, followersMs) => {
+  it.each(
+    firstInQuick(1, [
+      ['the leader applies it last', 5000, [1600, 1800]],
+      ['the leader applies it first', 1600, [5000, 4000]],
+      ['one follower applies it long before the others', 6000, [200, 6000]],
+      ['all nodes take very long', 20_000, [25_000, 15_000]],
+    ]),
+  )('does not replace the leader if %s', async (_, leaderMs, followersMs) => {
     const { nodes, leader, term, scheduler, reach, sender } = await begun(
       'leader',
       leaderMs,

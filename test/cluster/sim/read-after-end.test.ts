@@ -1,9 +1,10 @@
 /** No read returns a key after its expiry, whichever nodes were unavailable at that time. */
 import { expect, it } from 'vitest';
 import { howMany } from '../../harness/full.js';
+import { quickOr } from '../../harness/quick.js';
 import { ReadsAfterEnd } from '../../harness/sim/read-after-end.js';
 
-const seeds = howMany(3, 300);
+const seeds = howMany(quickOr(1, 3), 300);
 
 it(`no read returns a key that expired while nothing could be logged: ${seeds} seeds`, {
   timeout: 600_000,

@@ -6,6 +6,7 @@ import { newestLevel } from '../../../src/levels.js';
 import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
 import { typeNamed } from '../../../src/statemachine/commands/value-types.js';
 import type { Keyspace } from '../../../src/statemachine/keyspace/keyspace.js';
+import { describeLong, itLong } from '../../harness/quick.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { LogMaker } from '../../statemachine/log-maker.js';
@@ -68,12 +69,12 @@ function contentsOf(keyspace: Keyspace): string[] {
   return rows.sort();
 }
 
-describe('the stream of changes', () => {
+describeLong('the stream of changes', () => {
   const maker = new LogMaker(newestLevel(), 7, 1000);
   maker.make();
   const log = maker.machine.entries;
 
-  it('is sufficient to copy the keyspace, including expiration and eviction', async () => {
+  itLong('is sufficient to copy the keyspace, including expiration and eviction', async () => {
     const world = new FeedWorld();
     const follower = await world.follow();
     const copy = new Copy();
@@ -93,7 +94,7 @@ describe('the stream of changes', () => {
     );
   });
 
-  it('is the same at two nodes, and continues at the other without gaps', async () => {
+  itLong('is the same at two nodes, and continues at the other without gaps', async () => {
     const [one, other] = [new FeedWorld(), new FeedWorld()];
     const [whole, first] = [await one.follow(), await other.follow()];
     const half = Math.floor(log.length / 2);
@@ -185,7 +186,7 @@ describe('a reader', () => {
     expect(told(second.changes)).toEqual(['set job:2', ...whole]);
   });
 
-  it('that does not read is ended with a reason', async () => {
+  itLong('that does not read is ended with a reason', async () => {
     const world = new FeedWorld();
     const slow = await world.follow();
     slow.isFull = true;

@@ -7,6 +7,7 @@ import type { Reply } from '../../../src/resp/reply.js';
 import { CommandGenerator } from '../../harness/conformance/command-generator.js';
 import type { Command } from '../../harness/conformance/resp-pipe.js';
 import { expectSameKeys } from '../../harness/conformance/same-keys.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import { startCluster, startNode } from '../../harness/scenario/index.js';
 import type { TestNode } from '../../harness/scenario/test-node.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
@@ -72,7 +73,7 @@ async function expectSame(node: TestNode, copy: TestNode): Promise<void> {
   expect(await pending(copy)).toEqual(await pending(node));
 }
 
-it.each([1, 2])('sends no large value again for small changes (seed %i)', async (seed) => {
+itLong.each([1, 2])('sends no large value again for small changes (seed %i)', async (seed) => {
   const cluster = await startCluster();
   const copy = await startNode();
   const follower = new Follower(copy);
@@ -92,81 +93,90 @@ it.each([1, 2])('sends no large value again for small changes (seed %i)', async 
   expect(largeKeys.filter((key) => follower.whole.includes(key))).toEqual([]);
 });
 
-it.each([3, 4])('runs each edit once while it lags behind other writes (seed %i)', async (seed) => {
-  const [node, copy] = [await startNode(), await startNode()];
-  const follower = new Follower(copy);
-  const pick = random(seed);
-  const generator = new CommandGenerator(pick);
-  const undone = "redis.call('RPUSH', 'list', 'undone') while true do end";
-  const replacing = (): Command[] => {
-    const key = largeKeys[pick(largeKeys.length)]!;
-    const all: Command[][] = [
-      [
-        ['COPY', key, 'other', 'REPLACE'],
-        ['RENAME', 'other', key],
-      ],
-      [
-        ['MOVE', key, '1'],
-        ['SELECT', '1'],
-        ['MOVE', key, '0'],
-        ['SELECT', '0'],
-      ],
-      [['SUNIONSTORE', 'set', 'set', 'small set']],
-      [['HPEXPIRE', 'hash', '100000000', 'FIELDS', '1', `f${pick(members)}`]],
-      [['XDEL', 'stream', `1-${members - pick(100)}`]],
-      [['SELECT', '1'], ['FLUSHDB'], ['SELECT', '0']],
-    ];
-    return all[pick(all.length)]!;
-  };
-  await follower.step(node);
-  const [pipe, other] = [await node.pipe(), await node.pipe()];
-  await other.ask([['SELECT', '2']]);
-  for (let round = 0; round < 4; round++) {
-    if (round % 2 === 0) await pipe.ask([['FLUSHALL'], ...largeValues(members)]);
-    const next = () => (pick(30) === 0 ? replacing() : smallChange(pick, members));
-    await pipe.ask(Array.from({ length: 700 }, next).flat());
-    const any = Array.from({ length: 200 }, () => generator.one());
-    await other.ask(any.filter(([name]) => !/^(swapdb|flushall|select|wait|b.*)$/i.test(name!)));
-    await follower.step(node);
-  }
-  await pipe.ask([['EVAL', undone, '0']]);
-  await follower.catchUp(node);
-  await expectSame(node, copy);
-});
-
-it.each([
-  ['redis8.8', '', ['xadd', 'xsetid', 'xidmprecord', 'xnack']],
-  ['redis7.0', 'released', ['xadd', 'xsetid', 'xclaim']],
-] as const)(
-  'sends producers and released entries as %s knows them',
-  async (target, owner, sent) => {
+itLong.each([3, 4])(
+  'runs each edit once while it lags behind other writes (seed %i)',
+  async (seed) => {
     const [node, copy] = [await startNode(), await startNode()];
-    const follower = new Follower(copy, target);
+    const follower = new Follower(copy);
+    const pick = random(seed);
+    const generator = new CommandGenerator(pick);
+    const undone = "redis.call('RPUSH', 'list', 'undone') while true do end";
+    const replacing = (): Command[] => {
+      const key = largeKeys[pick(largeKeys.length)]!;
+      const all: Command[][] = [
+        [
+          ['COPY', key, 'other', 'REPLACE'],
+          ['RENAME', 'other', key],
+        ],
+        [
+          ['MOVE', key, '1'],
+          ['SELECT', '1'],
+          ['MOVE', key, '0'],
+          ['SELECT', '0'],
+        ],
+        [['SUNIONSTORE', 'set', 'set', 'small set']],
+        [['HPEXPIRE', 'hash', '100000000', 'FIELDS', '1', `f${pick(members)}`]],
+        [['XDEL', 'stream', `1-${members - pick(100)}`]],
+        [['SELECT', '1'], ['FLUSHDB'], ['SELECT', '0']],
+      ];
+      return all[pick(all.length)]!;
+    };
     await follower.step(node);
-    await (await node.pipe()).ask(largeValues(members));
+    const [pipe, other] = [await node.pipe(), await node.pipe()];
+    await other.ask([['SELECT', '2']]);
+    for (let round = 0; round < 4; round++) {
+      if (round % 2 === 0) await pipe.ask([['FLUSHALL'], ...largeValues(members)]);
+      const next = () => (pick(30) === 0 ? replacing() : smallChange(pick, members));
+      await pipe.ask(Array.from({ length: 700 }, next).flat());
+      const any = Array.from({ length: 200 }, () => generator.one());
+      await other.ask(any.filter(([name]) => !/^(swapdb|flushall|select|wait|b.*)$/i.test(name!)));
+      await follower.step(node);
+    }
+    await pipe.ask([['EVAL', undone, '0']]);
     await follower.catchUp(node);
-    follower.names.length = 0;
-    const id = String(await node.command('XADD', 'stream', 'IDMP', 'p', 'm', '*', 'f', 'v'));
-    await node.command('XNACK', 'stream', 'workers', 'FAIL', 'IDS', '1', id, 'FORCE');
-    await follower.catchUp(node);
-    expect(follower.names.filter((name) => name !== 'select')).toEqual(sent);
-    expect(await copy.command('XPENDING', 'stream', 'workers', id, id, '1')).toEqual([
-      [id, owner, expect.any(Number), 0],
-    ]);
-    expect(follower.commands.verdict.count('part')).toBe(target === 'redis8.8' ? 0 : 1);
+    await expectSame(node, copy);
   },
 );
 
-it.each([
-  [/'s' lacks the messages .* IDMP$/, 'XADD s IDMP p m * f v', 'XDEL s 1-0', 'DEL s'],
-  [/'s' lacks the state .* XNACK/, 'XNACK s g FAIL IDS 1 1-0 FORCE', 'XDEL s 1-0', 'XACK s g 1-0'],
-  [
-    /'s' lacks its settings/,
-    'XCFGSET s IDMP-MAXSIZE 7',
-    'XDEL s 1-0',
-    'XCFGSET s IDMP-MAXSIZE 100',
-  ],
-])('knows that %s at an older server, until that part is gone', async (line, ...writes) => {
+it.each(
+  firstInQuick(1, [
+    ['redis8.8', '', ['xadd', 'xsetid', 'xidmprecord', 'xnack']],
+    ['redis7.0', 'released', ['xadd', 'xsetid', 'xclaim']],
+  ] as const),
+)('sends producers and released entries as %s knows them', async (target, owner, sent) => {
+  const [node, copy] = [await startNode(), await startNode()];
+  const follower = new Follower(copy, target);
+  await follower.step(node);
+  await (await node.pipe()).ask(largeValues(members));
+  await follower.catchUp(node);
+  follower.names.length = 0;
+  const id = String(await node.command('XADD', 'stream', 'IDMP', 'p', 'm', '*', 'f', 'v'));
+  await node.command('XNACK', 'stream', 'workers', 'FAIL', 'IDS', '1', id, 'FORCE');
+  await follower.catchUp(node);
+  expect(follower.names.filter((name) => name !== 'select')).toEqual(sent);
+  expect(await copy.command('XPENDING', 'stream', 'workers', id, id, '1')).toEqual([
+    [id, owner, expect.any(Number), 0],
+  ]);
+  expect(follower.commands.verdict.count('part')).toBe(target === 'redis8.8' ? 0 : 1);
+});
+
+it.each(
+  firstInQuick(1, [
+    [/'s' lacks the messages .* IDMP$/, 'XADD s IDMP p m * f v', 'XDEL s 1-0', 'DEL s'],
+    [
+      /'s' lacks the state .* XNACK/,
+      'XNACK s g FAIL IDS 1 1-0 FORCE',
+      'XDEL s 1-0',
+      'XACK s g 1-0',
+    ],
+    [
+      /'s' lacks its settings/,
+      'XCFGSET s IDMP-MAXSIZE 7',
+      'XDEL s 1-0',
+      'XCFGSET s IDMP-MAXSIZE 100',
+    ],
+  ]),
+)('knows that %s at an older server, until that part is gone', async (line, ...writes) => {
   const [node, copy] = [await startNode(), await startNode()];
   const follower = new Follower(copy, 'valkey9');
   await follower.step(node);
@@ -185,12 +195,14 @@ it.each([
   expect(reports).toEqual([lacking, lacking, []]);
 });
 
-it.each([
-  ['XTRIM stream MINID 1-50 DELREF'],
-  ['XADD stream DELREF MAXLEN 50 * f v'],
-  // Among different scores each server removes other members.
-  ['ZREMRANGEBYLEX zset - [!'],
-])('sends what %s has removed', async (write) => {
+it.each(
+  firstInQuick(1, [
+    ['XTRIM stream MINID 1-50 DELREF'],
+    ['XADD stream DELREF MAXLEN 50 * f v'],
+    // Among different scores each server removes other members.
+    ['ZREMRANGEBYLEX zset - [!'],
+  ]),
+)('sends what %s has removed', async (write) => {
   const [node, copy] = [await startNode(), await startNode()];
   const follower = new Follower(copy);
   await follower.step(node);
@@ -240,7 +252,7 @@ it('names the database of a key that a server lacks', async () => {
   expect(follower.commands.verdict.report()[0]).toMatch(/'k' needs the module .* \(database 2\)$/);
 });
 
-it('knows which keys a server lacks, until it can read them again', async () => {
+itLong('knows which keys a server lacks, until it can read them again', async () => {
   const [node, copy] = [await startNode(), await startNode()];
   const follower = new Follower(copy, 'redis7.0');
   await follower.step(node);

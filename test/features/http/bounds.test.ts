@@ -2,6 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import { transportLimits } from '../../../src/transport/limits.js';
+import { itLong } from '../../harness/quick.js';
 import { now, pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 import { responseTo } from './requests.js';
 
@@ -12,7 +13,7 @@ beforeEach(async () => {
   node = await startNode({ 'snapshot-threshold-bytes': '1gb' });
 });
 
-it('a value of 100 MB is not copied while it waits to be read', async () => {
+itLong('a value of 100 MB is not copied while it waits to be read', async () => {
   const body = Buffer.alloc(100 * MiB, 'x');
   expect((await node.http('PUT', '/v1/keys/long', { body })).status).toBe(204);
   const before = process.memoryUsage().arrayBuffers;
@@ -27,7 +28,7 @@ it('a value of 100 MB is not copied while it waits to be read', async () => {
   expect(length).toBe(body.length);
 });
 
-it('an answer that is too long for JSON disconnects the client, not the node', async () => {
+itLong('an answer that is too long for JSON disconnects the client, not the node', async () => {
   await node.http('PUT', '/v1/keys/long', { body: Buffer.alloc(8 * MiB, 'x') });
   const before = process.memoryUsage().arrayBuffers;
   let most = 0;
@@ -81,7 +82,7 @@ it('a node that stops answers open requests, and does not wait for idle clients'
   idle.destroy();
 });
 
-it('reading a long value may take longer than the idle timeout', async () => {
+itLong('reading a long value may take longer than the idle timeout', async () => {
   const slow = await startNode({ timeout: '2' });
   const body = Buffer.alloc(20 * MiB, 'x');
   expect((await slow.http('PUT', '/v1/keys/long', { body })).status).toBe(204);

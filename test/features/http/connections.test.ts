@@ -2,6 +2,7 @@
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import { httpLimits } from '../../../src/features/http/limits.js';
+import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -44,7 +45,7 @@ describe('requests of one connection', () => {
     await client.until(() => client.received.endsWith('\r\n\r\n2'));
   });
 
-  it('are refused if too many wait, and all are answered', async () => {
+  itLong('are refused if too many wait, and all are answered', async () => {
     const count = httpLimits.httpPipelinedMax + 300;
     const release = holdAnswers(cluster);
     client.send(request('GET /get/k').repeat(count));
@@ -89,7 +90,7 @@ describe('a client that disconnects during a request', () => {
   });
 });
 
-it('a client that disconnects while it reads a long value keeps no memory', async () => {
+itLong('a client that disconnects while it reads a long value keeps no memory', async () => {
   client.send(request('PUT /v1/keys/long', 'x'.repeat(1_000_000)));
   await answers(1);
   for (let times = 0; times < 5; times++)

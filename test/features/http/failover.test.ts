@@ -2,6 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import type { Jobs } from '../../../src/features/inspection/shapes/jobs.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import {
   type Cluster,
   type ScenarioNode,
@@ -99,18 +100,18 @@ const ways = [
   ['swap', swap],
 ] as const;
 
-it.each(ways)('each answer to %s is true after a kill', async (key, adding) => {
+itLong.each(ways)('each answer to %s is true after a kill', async (key, adding) => {
   await expectTrueAnswers(key, adding, killLeader);
 });
 
-it.each(ways)(
+it.each(firstInQuick(1, ways))(
   'each answer to %s is true and certain while the leader is transferred',
   async (key, adding) => {
     expect(await expectTrueAnswers(key, adding, transferLeader)).not.toContain(504);
   },
 );
 
-it('a job deletes only the counted keys while the leader is killed', async () => {
+itLong('a job deletes only the counted keys while the leader is killed', async () => {
   const setMany = (from: number, to: number) => {
     const pairs = Array.from({ length: to - from }, (_, at) => [`job:${from + at}`, 'v']);
     return runAll(cluster.leader, ['MSET', ...pairs.flat()]);
@@ -138,7 +139,7 @@ it('a job deletes only the counted keys while the leader is killed', async () =>
   expect(JSON.parse(left.body.toString()).keys).toBe(200);
 });
 
-it('a client with a sync token reads its own writes at each node', async () => {
+itLong('a client with a sync token reads its own writes at each node', async () => {
   const { nodes } = cluster;
   for (let turn = 0; turn < 100; turn++) {
     const [writer, reader] = [nodes[turn % 3]!, nodes[(turn + 1) % 3]!];

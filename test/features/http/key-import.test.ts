@@ -1,6 +1,7 @@
 /** Files are imported as people and spreadsheets save them, and each refused line has a reason. */
 import { beforeAll, beforeEach, expect, it } from 'vitest';
 import { limits } from '../../../src/limits.js';
+import { itLong } from '../../harness/quick.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 
 let node: ScenarioNode;
@@ -249,14 +250,14 @@ it.each([
   ]);
 });
 
-it('imports an array on one line that is longer than a record may be', async () => {
+itLong('imports an array on one line that is longer than a record may be', async () => {
   const value = 'x'.repeat(20_000);
   const keys = Math.ceil(limits.httpJsonBytesMax / value.length);
   const array = Array.from({ length: keys }, (_, at) => ({ key: `k${at}`, value }));
   expect(await importFile(JSON.stringify(array))).toMatchObject({ set: keys, refused: 0 });
 });
 
-it('imports an exported value that is longer than any other line may be', async () => {
+itLong('imports an exported value that is longer than any other line may be', async () => {
   const value = Buffer.alloc(limits.httpJsonBytesMax + 1, 'long \xff', 'latin1');
   await node.http('PUT', '/v1/keys/long', { body: value });
   const exported = (await node.http('GET', '/v1/export')).body;

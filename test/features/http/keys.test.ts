@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { Caller } from '../../../src/features/http/caller.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../../harness/scenario/index.js';
 import { holdAnswers, untilPending } from './requests.js';
 
@@ -34,7 +35,7 @@ describe('a value', () => {
     expect([same.status, same.body.length]).toEqual([304, 0]);
   });
 
-  it('may be empty, or long', async () => {
+  itLong('may be empty, or long', async () => {
     for (const length of [0, 1, 300_000, 20_000_000]) {
       const body = Buffer.alloc(length, 'abcdefg');
       expect((await node.http('PUT', '/v1/keys/long', { body })).status).toBe(204);
@@ -98,7 +99,7 @@ describe('conditions', () => {
     expect(await send('PUT', 'several', { 'if-none-match': first }, 'a')).toBe(204);
   });
 
-  it.each([10, 3_000_000])('also apply to a GET of %i bytes', async (length) => {
+  it.each(firstInQuick(1, [10, 3_000_000]))('also apply to a GET of %i bytes', async (length) => {
     await send('PUT', 'read', {}, 'x'.repeat(length));
     const { etag } = (await node.http('GET', '/v1/keys/read')).headers;
     for (const method of ['GET', 'HEAD']) {

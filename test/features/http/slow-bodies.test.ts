@@ -1,6 +1,7 @@
 /** Bodies that arrive slowly, or not at all. */
 import { beforeEach, expect, it } from 'vitest';
 import { httpLimits } from '../../../src/features/http/limits.js';
+import { firstInQuick } from '../../harness/quick.js';
 import {
   type Client,
   now,
@@ -30,7 +31,7 @@ it('a body is accepted if each part arrives just in time', async () => {
   expect(await node.command('GET', 'k')).toBe('ab');
 });
 
-it.each(['PUT /v1/keys/k', 'POST /', 'POST /v1/import'])(
+it.each(firstInQuick(1, ['PUT /v1/keys/k', 'POST /', 'POST /v1/import']))(
   '%s is refused when nothing more arrives',
   async (line) => {
     const sentMs = now();

@@ -1,6 +1,7 @@
 /** A cluster whose clients use queues says when it evicts keys that may be jobs. */
 import { expect, it } from 'vitest';
 import type { Eviction } from '../../../src/features/inspection/shapes/eviction.js';
+import { itLong } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../../harness/scenario/index.js';
 
 const warningsOf = (node: ScenarioNode) =>
@@ -36,7 +37,7 @@ it('warns once at the leader, and all nodes show it, from the first wait on', as
   expect(await job).toEqual(['jobs', 'a']);
 });
 
-it('reports the keys since the last warning ten minutes after it', async () => {
+itLong('reports the keys since the last warning ten minutes after it', async () => {
   const node = await startNode({ maxkeys: '1' });
   await node.command('BLPOP', 'jobs', '0.01');
   await write(node, 2);
@@ -45,7 +46,7 @@ it('reports the keys since the last warning ten minutes after it', async () => {
   expect(warningsOf(node)).toEqual([{ keys: 1 }, { keys: 3 }]);
 });
 
-it('keeps a backlog and does not warn with the policy that the manual advises', async () => {
+itLong('keeps a backlog and does not warn with the policy that the manual advises', async () => {
   const node = await startNode({ maxkeys: '3', 'maxmemory-policy': 'volatile-tlru' });
   await node.command('BLPOP', 'jobs', '0.01');
   await node.command('RPUSH', 'backlog', 'a');

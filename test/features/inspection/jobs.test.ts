@@ -4,6 +4,7 @@ import { beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { changeKeys } from '../../../src/features/inspection/jobs/key-changes.js';
 import type { Job, Jobs, KeyCount } from '../../../src/features/inspection/shapes/jobs.js';
+import { firstInQuick } from '../../harness/quick.js';
 import {
   type Cluster,
   now,
@@ -177,10 +178,12 @@ describe('the permissions of the user who started it', () => {
     expect(await run('DBSIZE')).toBe(29);
   });
 
-  it.each([
-    [['-del'], "NOPERM User cleaner has no permissions to run the 'del' command"],
-    [['resetkeys', '~other:*'], 'NOPERM No permissions to access a key'],
-  ])('end it when they are lost midway: %j', async (rules, why) => {
+  it.each(
+    firstInQuick(1, [
+      [['-del'], "NOPERM User cleaner has no permissions to run the 'del' command"],
+      [['resetkeys', '~other:*'], 'NOPERM No permissions to access a key'],
+    ]),
+  )('end it when they are lost midway: %j', async (rules, why) => {
     await makeUser('cleaner', 'reset', 'on', '>pw', '+@all', '~*');
     for (const part of ['a', 'b', 'c', 'd']) await setMany(`s:${part}`, 1000);
     const job = await begin({ action: 'delete', match: 's:*' }, logIn('cleaner'));

@@ -4,6 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import type { ClientPage } from '../../../src/features/inspection/shapes/clients.js';
 import type { QueuePage } from '../../../src/features/inspection/shapes/queues.js';
+import { itLong } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startCluster, startNode } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
 
@@ -60,7 +61,7 @@ const left = (key: string, jobs: number) => [
 ];
 
 describe('lists and sorted sets', () => {
-  it('are stuck at every node while no worker takes their jobs', async () => {
+  itLong('are stuck at every node while no worker takes their jobs', async () => {
     const cluster = await startCluster({ set });
     const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((id) => cluster.node(id));
     await run(n1!, 'RPUSH plain a', 'SET text a');
@@ -96,7 +97,7 @@ describe('lists and sorted sets', () => {
     expect(await states(n3!)).toEqual({ mail: 'stuck', timed: 'stuck', idle: 'ok' });
   });
 
-  it('grow while workers are too slow, but not after a burst, and are forgotten', async () => {
+  itLong('grow while workers are too slow, but not after a burst, and are forgotten', async () => {
     const node = await startNode();
     await run(node, ...left('slow', 20), ...left('burst', 1));
     await pass(foundMs);
@@ -153,7 +154,7 @@ describe('consumer groups', () => {
   const create = (...names: string[]) => names.map((name) => `XGROUP CREATE s ${name} $ MKSTREAM`);
   const read = (name: string, more = '') => `XREADGROUP GROUP ${name} ann ${more}STREAMS s >`;
 
-  it('are stuck without a worker that waits or polls at any node', async () => {
+  itLong('are stuck without a worker that waits or polls at any node', async () => {
     const cluster = await startCluster({ set });
     const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((id) => cluster.node(id));
     await run(n1!, ...create('never', 'dead', 'waits', 'polls', 'done'), 'XADD s * a 1');

@@ -2,6 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
+import { itLong } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
 let eu: ScenarioNode;
@@ -105,7 +106,7 @@ it('the new home keeps queues, also empty and renamed ones, and the prefixes', a
   expect(await us.command('CONFIG', 'GET', 'keep-prefixes')).toContain('mine: k:bull:');
 });
 
-it('a copy keeps a queue, so that it is there if the home is lost', async () => {
+itLong('a copy keeps a queue, so that it is there if the home is lost', async () => {
   await eu.command('BLPOP', 'k:jobs', '0.01');
   await eu.command('RPUSH', 'k:jobs', 'a');
   await copied();

@@ -1,18 +1,21 @@
 /** The rules of homes hold in every order of commands and messages, and each of them is needed. */
 import { describe, expect, it } from 'vitest';
 import * as lines from '../../../src/features/links/lines.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { type Bounds, exploreHomes, shapes } from './explorer/model.js';
 import type { Rules } from './explorer/world.js';
 
 const { none, pair, chain, star, ring } = shapes;
 
-it.each<[string, Bounds]>([
-  ['no links', { start: none, orders: 2 }],
-  ['a pair', { start: pair, orders: 1 }],
-  ['a ring', { start: ring, orders: 1 }],
-  ['moves in a ring', { start: ring, orders: 2, only: /^home/ }],
-  ['a pair of 0.5.0', { start: pair, orders: 2, only: /^(home|force)/, isUpgraded: true }],
-])('no fault is found from %s', (_, bounds) => {
+it.each<[string, Bounds]>(
+  firstInQuick(1, [
+    ['no links', { start: none, orders: 2 }],
+    ['a pair', { start: pair, orders: 1 }],
+    ['a ring', { start: ring, orders: 1 }],
+    ['moves in a ring', { start: ring, orders: 2, only: /^home/ }],
+    ['a pair of 0.5.0', { start: pair, orders: 2, only: /^(home|force)/, isUpgraded: true }],
+  ]),
+)('no fault is found from %s', (_, bounds) => {
   expect(exploreHomes(bounds).fault).toBeNull();
 });
 

@@ -2,6 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import { type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
 const names = ['eu', 'us', 'ap', 'sa'] as const;
@@ -77,7 +78,7 @@ it('it does not replace the keys of a cluster that was forced meanwhile', async 
   expect(await run('ap', 'APPEND', 'k:1', '!')).toBe('newest!'.length);
 });
 
-it('it takes no older keys of its line, even with REPLACE', async () => {
+itLong('it takes no older keys of its line, even with REPLACE', async () => {
   await link('us', 'REMOVE', 'eu');
   await add('us', 'ap', 'idle');
   await link('us', 'REMOVE', 'ap');
@@ -116,15 +117,18 @@ it('it does not become a second home by a move that it has passed on', async () 
   expect(await run('sa', 'GET', 'k:1')).toBe('newest');
 });
 
-it.each(['us', 'eu'] as const)('one FORCE in %s ends a state without a home', async (home) => {
-  await leaveAfterNextMove();
-  await add('us', 'eu', 'idle');
-  await resume('eu', 'us', 'idle');
-  for (const name of ['us', 'eu'] as const) await refuses(name);
-  await link(home, 'HOME', 'k:', home, 'FORCE', 'INCOMPLETE');
-  await run(home, 'SET', 'k:3', 'new');
-  const other = home === 'us' ? 'eu' : 'us';
-  expect(await run(home, 'TGCACHE', 'LINK-WAIT', other, '0')).toBe(1);
-  expect(await run(other, 'MGET', 'k:1', 'k:3')).toEqual([await run(home, 'GET', 'k:1'), 'new']);
-  await refuses(other);
-});
+it.each(firstInQuick(1, ['us', 'eu'] as const))(
+  'one FORCE in %s ends a state without a home',
+  async (home) => {
+    await leaveAfterNextMove();
+    await add('us', 'eu', 'idle');
+    await resume('eu', 'us', 'idle');
+    for (const name of ['us', 'eu'] as const) await refuses(name);
+    await link(home, 'HOME', 'k:', home, 'FORCE', 'INCOMPLETE');
+    await run(home, 'SET', 'k:3', 'new');
+    const other = home === 'us' ? 'eu' : 'us';
+    expect(await run(home, 'TGCACHE', 'LINK-WAIT', other, '0')).toBe(1);
+    expect(await run(other, 'MGET', 'k:1', 'k:3')).toEqual([await run(home, 'GET', 'k:1'), 'new']);
+    await refuses(other);
+  },
+);

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import type { LinkRequest } from '../../../src/features/links/link-messages.js';
 import { howMany } from '../../harness/full.js';
+import { firstInQuick } from '../../harness/quick.js';
 import {
   pass,
   type ScenarioNode,
@@ -32,7 +33,7 @@ async function startLinked(): Promise<readonly [eu: ScenarioNode, us: ScenarioNo
 
 const cases = Array.from({ length: howMany(2, 40) }, (_, nth) => [(nth * 7) % 45, nth % 2 === 1]);
 
-it.each(cases as [number, boolean][])(
+it.each(firstInQuick(1, cases as [number, boolean][]))(
   'no acknowledged write is lost at a distance of %i ms, with copies of all keys: %s',
   async (distanceMs, copiesAll) => {
     const [eu, us] = await startLinked();

@@ -4,6 +4,7 @@ import * as features from '../../../src/features/features.js';
 import { LinkChanges } from '../../../src/features/links/link-changes.js';
 import { linkMetrics } from '../../../src/features/links/link-metrics.js';
 import { call } from '../../cmd/call.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
@@ -30,7 +31,7 @@ beforeEach(async () => {
 });
 
 describe('a pending link', () => {
-  it('accepts no write and serves no reader until it has reached its source', async () => {
+  itLong('accepts no write and serves no reader until it has reached its source', async () => {
     nodes.eu.crash();
     const out = await typed('us', 'add', `eu=${addressOf('eu')}`, '--as', 'us', '--prefix', 'k:');
     expect(out).toMatch(/no contact yet.*'k:' is pending/s);
@@ -110,7 +111,7 @@ describe('a link from another line', () => {
     expect(await run('eu', 'GET', 'k:1')).toBe('ap');
   });
 
-  it('does not confirm writes that it has not copied', async () => {
+  itLong('does not confirm writes that it has not copied', async () => {
     await pointUsAtAp();
     await says('eu', 'us', /different lines/);
     expect(await run('us', 'TGCACHE', 'LINK-WAIT', 'eu', '1000')).toBe(0);
@@ -147,22 +148,25 @@ describe('a part of a linked prefix', () => {
   const addPart = (to: Name, from: Name) =>
     link(to, 'ADD', from, addressOf(from), 'AS', to, 'PREFIX', 'k:a:');
 
-  it.each(['eu', 'us'] as const)('loses no write if it is read from %s', async (source) => {
-    await add('us', 'eu');
-    await add('eu', 'us');
-    await addPart('ap', source);
-    for (const [from, to] of [
-      ['eu', 'us'],
-      ['us', 'eu'],
-    ] as const) {
-      await run(from, 'SET', 'k:a:1', from);
-      await link(to, 'HOME', 'k:', to);
-      await follows(from, to);
-      expect(await run(to, 'GET', 'k:a:1')).toBe(from);
-      expect(await run(source, 'TGCACHE', 'LINK-WAIT', 'ap', '1000')).toBe(1);
-      expect(await run('ap', 'GET', 'k:a:1')).toBe(from);
-    }
-  });
+  it.each(firstInQuick(1, ['eu', 'us'] as const))(
+    'loses no write if it is read from %s',
+    async (source) => {
+      await add('us', 'eu');
+      await add('eu', 'us');
+      await addPart('ap', source);
+      for (const [from, to] of [
+        ['eu', 'us'],
+        ['us', 'eu'],
+      ] as const) {
+        await run(from, 'SET', 'k:a:1', from);
+        await link(to, 'HOME', 'k:', to);
+        await follows(from, to);
+        expect(await run(to, 'GET', 'k:a:1')).toBe(from);
+        expect(await run(source, 'TGCACHE', 'LINK-WAIT', 'ap', '1000')).toBe(1);
+        expect(await run('ap', 'GET', 'k:a:1')).toBe(from);
+      }
+    },
+  );
 
   it('gets no link back, as its keys would go in a circle', async () => {
     await add('us', 'eu');

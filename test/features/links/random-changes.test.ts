@@ -8,6 +8,7 @@ import { beforeAll, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { howMany } from '../../harness/full.js';
+import { firstInQuick, itLong, quickOr } from '../../harness/quick.js';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { eventually } from '../../harness/scenario/situations.js';
 import { containerText, documentWrites } from '../../statemachine/commands/json/json-samples.js';
@@ -145,14 +146,16 @@ function disconnect(): void {
 
 const digest = (client: Redis) => client.call('TGCACHE', 'LINK-READ', 'DIGEST', 'k:');
 
-it.each([
-  ['shtzxl', 20],
-  ['b', 8],
-  ['j', 12],
-])('bring equal keys of the types %s', async (types, rounds) => {
+it.each(
+  firstInQuick(1, [
+    ['shtzxl', 20],
+    ['b', 8],
+    ['j', 12],
+  ]),
+)('bring equal keys of the types %s', async (types, rounds) => {
   await there.flushdb();
   random.seed(5);
-  for (let round = 0; round < howMany(rounds, 300); round++) {
+  for (let round = 0; round < howMany(quickOr(5, rounds), 300); round++) {
     const some = Array.from({ length: 1 + below(40) }, () => command(types));
     const isWhole = below(4) === 0;
     const pipeline = isWhole ? there.multi() : there.pipeline();
@@ -188,7 +191,7 @@ it('bring only the changed values of a document', async () => {
   await there.del('k:shop');
 });
 
-it('bring only the changed bytes of a Bloom filter', async () => {
+itLong('bring only the changed bytes of a Bloom filter', async () => {
   await there.call('BF.INSERT', 'k:seen', 'CAPACITY', 1_000_000, 'ITEMS', 'first');
   await eventually(() => here.call('BF.CARD', 'k:seen'), 1);
   const sentBytes = async () => Number(/total_net_output_bytes:(\d+)/.exec(await there.info())![1]);

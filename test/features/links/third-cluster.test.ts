@@ -2,6 +2,7 @@
 
 import { expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
+import { itLong } from '../../harness/quick.js';
 import {
   pass,
   type ScenarioNode,
@@ -56,7 +57,7 @@ it('no key goes back if the link is paused until the third cluster has everythin
   expect(await ap.command('GET', 'k:1')).toBe('new');
 });
 
-it('no key goes back in a cluster that hears of a move before the new home', async () => {
+itLong('no key goes back in a cluster that hears of a move before the new home', async () => {
   const [eu, us, ap] = [await startNode(), await startNode(), await startNode()];
   await link(us, 'us', eu, 'eu');
   await link(ap, 'ap', eu, 'eu');

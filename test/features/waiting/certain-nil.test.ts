@@ -4,6 +4,7 @@ import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { agreedLimits } from '../../../src/agreed-limits.js';
 import * as features from '../../../src/features/features.js';
 import { waitingLimits } from '../../../src/features/waiting/limits.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import {
   type Cluster,
   type Given,
@@ -45,7 +46,7 @@ async function addJobs(): Promise<void> {
 describe('in a cluster', () => {
   beforeEach(() => start());
 
-  it('workers with short time-outs get no nil while there is a backlog', async () => {
+  itLong('workers with short time-outs get no nil while there is a backlog', async () => {
     for (let nth = 0; nth < 30; nth++) {
       await Promise.all([
         leader.command('RPUSH', 'k', nth),
@@ -85,7 +86,7 @@ describe('in a cluster', () => {
       expect(await hang(3000)).toEqual(['job', entry]);
     });
 
-    it('workers hear in the end that the outcome is unknown', async () => {
+    itLong('workers hear in the end that the outcome is unknown', async () => {
       const replies = await hang(waitingLimits.endedWaitMsMax + 1000);
       expect(replies).toEqual([error('^UNCERTAIN '), error('^UNCERTAIN ')]);
     });
@@ -115,26 +116,29 @@ describe('in a cluster', () => {
       expect(await leader.command('LLEN', 'k')).toBe(1);
     });
 
-    it.each([0, 1])('a command with the time-out %d moves one job, not two', async (seconds) => {
-      const reply = run(follower, move(seconds));
-      await pass(20);
-      cluster.isolate(follower);
-      await leader.command('RPUSH', 'k', 'job', 'next');
-      cluster.links.disconnect(leader.id, follower.id);
-      await until(() => leader.group.state.handedOut.count === 1);
-      await until(() => leader.group.state.handedOut.count === 0);
-      // The node reaches the leader again long before it has the entries that it has missed.
-      follower.disk.hold();
-      cluster.heal();
-      await pass(1000);
-      follower.disk.release();
-      expect(await reply).toBe('job');
-      await pass(1000);
-      expect(await leader.command('LRANGE', 'k', 0, -1)).toEqual(['next']);
-    });
+    it.each(firstInQuick(1, [0, 1]))(
+      'a command with the time-out %d moves one job, not two',
+      async (seconds) => {
+        const reply = run(follower, move(seconds));
+        await pass(20);
+        cluster.isolate(follower);
+        await leader.command('RPUSH', 'k', 'job', 'next');
+        cluster.links.disconnect(leader.id, follower.id);
+        await until(() => leader.group.state.handedOut.count === 1);
+        await until(() => leader.group.state.handedOut.count === 0);
+        // The node reaches the leader again long before it has the entries that it has missed.
+        follower.disk.hold();
+        cluster.heal();
+        await pass(1000);
+        follower.disk.release();
+        expect(await reply).toBe('job');
+        await pass(1000);
+        expect(await leader.command('LRANGE', 'k', 0, -1)).toEqual(['next']);
+      },
+    );
   });
 
-  it.each([move(0), read(0), 'XREAD BLOCK 0 STREAMS s $'])(
+  it.each(firstInQuick(1, [move(0), read(0), 'XREAD BLOCK 0 STREAMS s $']))(
     '%s gets no nil when its node stops',
     async (line) => {
       const worker = await follower.connect();

@@ -2,6 +2,7 @@
 
 import { connect } from 'tgcache';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
 import {
   type Cluster,
@@ -109,7 +110,7 @@ async function produceOnce(node: ScenarioNode, isOver: () => boolean): Promise<s
   return jobs;
 }
 
-it('every acknowledged job reaches a worker although the leader is killed', async () => {
+itLong('every acknowledged job reaches a worker although the leader is killed', async () => {
   const leader = cluster.leader;
   hostApplications();
   const jobs = new Set<string>();

@@ -9,6 +9,7 @@ import {
   noAttempt,
 } from '../../../src/statemachine/parts/handed-out/hand-out-commands.js';
 import { howMany } from '../../harness/full.js';
+import { firstInQuick } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -96,14 +97,16 @@ describe('a client of a node that was cut off', () => {
     await expectReply(worker, ...job);
   });
 
-  it.each([
-    [
-      ['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '0', 'STREAMS', 's', '>'],
-      ['XADD', 's', '1-0', 'a', 'job'],
-      '*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n1-0\r\n',
-    ],
-    [move, ['RPUSH', 'k', 'job'], '$3\r\njob\r\n'],
-  ])('gets the reply to %j, which no node can take back', async (words, add, reply) => {
+  it.each(
+    firstInQuick(1, [
+      [
+        ['XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', '0', 'STREAMS', 's', '>'],
+        ['XADD', 's', '1-0', 'a', 'job'],
+        '*1\r\n*2\r\n$1\r\ns\r\n*1\r\n*2\r\n$3\r\n1-0\r\n',
+      ],
+      [move, ['RPUSH', 'k', 'job'], '$3\r\njob\r\n'],
+    ]),
+  )('gets the reply to %j, which no node can take back', async (words, add, reply) => {
     await leader.command('XGROUP', 'CREATE', 's', 'g', '0', 'MKSTREAM');
     await leader.command('XGROUP', 'CREATECONSUMER', 's', 'g', 'c');
     const worker = await workers(follower, words);

@@ -86,7 +86,7 @@ it('ends after the time-out, with CLIENT UNBLOCK, and with the rights of the use
   await writer.client('UNBLOCK', id, 'ERROR');
   await refused;
   await writer.call('ACL', 'SETUSER', 'ann', 'on', '>pw', '~a', '+xread');
-  const ann = node.ioredis({ username: 'ann', password: 'pw' });
+  const ann = node.ioredis({ username: 'ann', password: 'pw', enableReadyCheck: false });
   const denied = expect(ann.call('XREAD', 'BLOCK', '0', 'STREAMS', 'a', '$')).rejects;
   const done = denied.toThrow(/NOPERM|closed/);
   await isWaiting();

@@ -11,6 +11,7 @@ import {
   handOutSpec,
   settleSpec,
 } from '../../../src/statemachine/parts/handed-out/hand-out-commands.js';
+import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   encode,
@@ -160,7 +161,7 @@ describe('a client that waits', () => {
     await nothingIsOpen();
   });
 
-  it('is not idle when it gets its element after a long time', async () => {
+  itLong('is not idle when it gets its element after a long time', async () => {
     await ask('CONFIG', 'SET', 'timeout', '60');
     await block('BLPOP', 'k', '0');
     const client = blocked()[0]!;

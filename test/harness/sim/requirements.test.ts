@@ -1,12 +1,13 @@
 /** The requirements for the simulator itself. test/system/cluster/sim has the others. */
 import { describe, expect, it } from 'vitest';
+import { firstInQuick, itLong } from '../quick.js';
 import { bugs } from './planted/bugs.js';
 import { type Profile, profileOf, workloadNames } from './profile.js';
 import { simulate } from './simulation.js';
 import { judge } from './verdict.js';
 
 describe('the simulator', () => {
-  it('requirement 62: the same seed has the same trace', async () => {
+  itLong('requirement 62: the same seed has the same trace', async () => {
     const change = (profile: Profile) => ({
       ...profile,
       ...{ workloads: workloadNames, olderNodes: 0, faultsMs: 1200 },
@@ -42,14 +43,16 @@ describe('tests of the tests', () => {
     for (const name of asked) expect(Object.keys(bugs)).toContain(name);
   });
 
-  it.each(['vote not synced', 'ack before fsync'] as const)(
+  it.each(firstInQuick(1, ['vote not synced', 'ack before fsync'] as const))(
     'requirements 63, 66, 67: %s: is found, and reported in one line that repeats it',
     async (name) => {
       const remove = bugs[name]();
       try {
         const verdict = await judge(1);
         if (verdict.ok) throw new Error('the seed saw nothing');
-        expect(verdict.failure.command).toMatch(/^node dist\/test\/sim\/run.js --seed 1\b.*$/);
+        expect(verdict.failure.command).toMatch(
+          /^node dist\/test\/harness\/sim\/run.js --seed 1\b.*$/,
+        );
       } finally {
         remove();
       }

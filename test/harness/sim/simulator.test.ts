@@ -3,6 +3,7 @@
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { ElectionTimer } from '../../../src/raft/election-timer.js';
+import { describeLong, itLong } from '../quick.js';
 import { forbidRealTime } from './guard.js';
 import { bugs } from './planted/bugs.js';
 import { replace } from './planted/plant.js';
@@ -11,8 +12,8 @@ import { shrink } from './shrink.js';
 import { simulate } from './simulation.js';
 import { judge } from './verdict.js';
 
-describe('a run', () => {
-  it('has another trace without one of its faults, and the same profile', async () => {
+describeLong('a run', () => {
+  itLong('has another trace without one of its faults, and the same profile', async () => {
     const { faults } = profileOf(3);
     const { number, atMs } = faults[0]!;
     const change = (profile: Profile) => ({ ...profile, workloads: [], faultsMs: atMs + 1 });
@@ -72,7 +73,7 @@ describe('a failure', () => {
       expect(verdict.ok).toBe(false);
       if (verdict.ok) return;
       expect(verdict.failure.checker).toBe('durable vote');
-      expect(verdict.failure.command).toMatch(/^node dist\/test\/sim\/run.js --seed 1\b/);
+      expect(verdict.failure.command).toMatch(/^node dist\/test\/harness\/sim\/run.js --seed 1\b/);
       // This bug shows without any fault.
       expect((await shrink(1)).size).toBe(profileOf(1).faults.length);
     } finally {
@@ -80,7 +81,7 @@ describe('a failure', () => {
     }
   });
 
-  it('is found if no leader is ever elected (liveness)', async () => {
+  itLong('is found if no leader is ever elected (liveness)', async () => {
     const remove = replace(ElectionTimer, 'expired', () => () => false)();
     try {
       await expect(simulate(1)).rejects.toThrow('liveness');

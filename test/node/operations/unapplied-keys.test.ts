@@ -17,11 +17,12 @@ import type { ReadSpec } from '../../../src/statemachine/specs/command-spec.js';
 import { keyTexts } from '../../../src/statemachine/specs/key-arguments.js';
 import type { StateMachine } from '../../../src/statemachine/state-machine.js';
 import { howMany } from '../../harness/full.js';
+import { quickOr } from '../../harness/quick.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 import { argsOf, specOf } from '../../statemachine/words.js';
 import { Draw, writeSamples } from '../../statemachine/write-samples.js';
 
-const rounds = howMany(5, 20);
+const rounds = howMany(quickOr(1, 5), 20);
 const databases = [0, 1];
 const reads = [['pexpiretime'], ['memory|usage', 'usage'], ['hlen']] as const;
 const replies = new ReplyBuffer();

@@ -1,5 +1,6 @@
 /** Commands that arrive before their node knows the newest users. */
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
 import { useLimits } from '../../harness/sim/profile.js';
 
@@ -27,11 +28,14 @@ describe.each([
     return { first, second: [(await client.pipeline(commands)).at(-1)].flat()[0] };
   }
 
-  it.each(['~*', '~secret'])('does not run with %s once that was taken', async (before) => {
-    const { first, second } = await afterChange(before, '~other');
-    expect(first).toEqual(changing);
-    expect(String(second)).toContain("can't access at least one of the keys");
-  });
+  it.each(firstInQuick(1, ['~*', '~secret']))(
+    'does not run with %s once that was taken',
+    async (before) => {
+      const { first, second } = await afterChange(before, '~other');
+      expect(first).toEqual(changing);
+      expect(String(second)).toContain("can't access at least one of the keys");
+    },
+  );
 
   it.each(['~*', '~secret'])('is not denied once %s was given', async (after) => {
     expect(await afterChange('~other', after)).toEqual({ first: changing, second: 'value' });
@@ -56,7 +60,7 @@ describe('a transaction that begins while its node loads', () => {
     return { node, client };
   }
 
-  it('is not executed in part when the rest arrives later', async () => {
+  itLong('is not executed in part when the rest arrives later', async () => {
     const { node, client } = await begun();
     await pass(5000);
     const replies = await client.pipeline([['SET', 'second', 'v'], ['EXEC']]);

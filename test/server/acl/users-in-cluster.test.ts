@@ -2,6 +2,7 @@
 
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { RespPipe } from '../../harness/conformance/resp-pipe.js';
+import { itLong } from '../../harness/quick.js';
 import {
   type Cluster,
   pass,
@@ -177,7 +178,7 @@ describe('a node that has not read its log yet', () => {
     expect(await Promise.all(answers)).toEqual([['+OK', expect.stringMatching(/^1?$/)], ['+OK']]);
   });
 
-  it('lets subscribers wait, however long that takes', async () => {
+  itLong('lets subscribers wait, however long that takes', async () => {
     await restartLoading(node);
     const subscribed = ask(await open(), 'SUBSCRIBE news');
     // Other commands are refused after a while.

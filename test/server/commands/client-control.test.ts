@@ -5,6 +5,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { serverLimits } from '../../../src/server/limits.js';
 import { replicasWith } from '../../../src/server/stored-writes.js';
+import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -273,7 +274,7 @@ describe('MONITOR', () => {
     ]);
   });
 
-  it('shows only the beginning of a command with megabytes', async () => {
+  itLong('shows only the beginning of a command with megabytes', async () => {
     await ask(one, 'MONITOR');
     await ask(two, 'SET', 'a', '\u0001'.repeat(serverLimits.monitoredBytesMax), 'EX', '60');
     await one.until(() => one.received.endsWith('arguments)"\r\n'));

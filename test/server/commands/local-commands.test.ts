@@ -83,6 +83,8 @@ describe('CLUSTER', () => {
   });
 
   it('shows masters without slots where nobody ever led: clients ask another node', async () => {
+    // The client must be connected before the crash, or it would print the refusal.
+    await redis.ping();
     // A node does not remember a leader from before its start.
     for (const each of cluster.nodes) each.crash();
     await node.start();

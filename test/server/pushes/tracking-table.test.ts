@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { serverLimits } from '../../../src/server/limits.js';
 import { TrackingTable } from '../../../src/server/pushes/tracking-table.js';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
+import { itLong } from '../../harness/quick.js';
 
 describe('the table of client tracking', () => {
   it('gives the holders of a key once', () => {
@@ -53,7 +54,7 @@ describe('the table of client tracking', () => {
     expect([table.size, table.items, table.bytes]).toEqual([0, 0, 0]);
   });
 
-  it('keeps nothing of keys that came and went below the bound', () => {
+  itLong('keeps nothing of keys that came and went below the bound', () => {
     setFlagsFromString('--expose-gc');
     const collect = runInNewContext('gc') as () => void;
     const heapBytes = () => {

@@ -3,6 +3,7 @@ import { slotOf } from '../../../src/group/crc16.js';
 import { serverLimits } from '../../../src/server/limits.js';
 import { machineLimits } from '../../../src/statemachine/limits.js';
 import { howMany } from '../../harness/full.js';
+import { itLong } from '../../harness/quick.js';
 import {
   type Client,
   encode,
@@ -83,7 +84,7 @@ describe.each(modes)('a client that writes all before it reads, %s', (_, consist
     client.close();
   });
 
-  it('may send more than fits into what the network holds', async () => {
+  itLong('may send more than fits into what the network holds', async () => {
     await fill(1, 400);
     const client = await silentClient();
     const commands = howMany(60_000, 200_000);

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { equalBytes } from '../../../src/statemachine/bytes/byte-ranges.js';
 import { globMatches } from '../../../src/statemachine/bytes/glob.js';
 import { hashBytes } from '../../../src/statemachine/keyspace/records/key-hash.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { CommandMachine } from '../command-machine.js';
 import { random } from '../keyspace/keyspace-helpers.js';
 
@@ -60,12 +61,14 @@ it('match a star at the end of a pattern', () => {
 const cursorIn = (reply: string) => reply.split('\r\n')[2]!;
 const countIn = (reply: string) => Number(/\r\n\*(\d+)\r\n/.exec(reply)![1]);
 
-it.each([
-  ['SCAN', (at: string) => ['SET', at, 'v'], []],
-  ['HSCAN', (at: string) => ['HSET', 'k', at, 'v'], ['k']],
-  ['SSCAN', (at: string) => ['SADD', 'k', at], ['k']],
-  ['ZSCAN', (at: string) => ['ZADD', 'k', '1', at], ['k']],
-] as const)('%s returns a few long names at once, from level 5 on', (command, write, key) => {
+it.each(
+  firstInQuick(1, [
+    ['SCAN', (at: string) => ['SET', at, 'v'], []],
+    ['HSCAN', (at: string) => ['HSET', 'k', at, 'v'], ['k']],
+    ['SSCAN', (at: string) => ['SADD', 'k', at], ['k']],
+    ['ZSCAN', (at: string) => ['ZADD', 'k', '1', at], ['k']],
+  ] as const),
+)('%s returns a few long names at once, from level 5 on', (command, write, key) => {
   const [old, machine] = ['4', '5'].map((level) => new CommandMachine([['level', level]]));
   const names = Array.from({ length: 20 }, (_, at) => `${at}:${'n'.repeat(200_000)}`);
   // Small values are returned at once, whatever they contain.

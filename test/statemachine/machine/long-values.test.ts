@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
+import { itLong } from '../../harness/quick.js';
 import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 
@@ -39,7 +40,7 @@ function change(machine: CommandMachine, random: (bound: number) => number): voi
 }
 
 describe('long values', () => {
-  it('are the same with and without preparation, also in views and streamed replies', () => {
+  itLong('are the same with and without preparation, also in views and streamed replies', () => {
     const prng = new Prng();
     prng.seed(4);
     const random = (bound: number) => prng.next() % bound;

@@ -5,6 +5,7 @@ import { TransactionBuilder } from '../../../src/statemachine/commands/transacti
 import { encodeLevel, encodeSettings } from '../../../src/statemachine/entries/batch-format.js';
 import { StateMachineRestorer } from '../../../src/statemachine/state-machine.js';
 import { howMany } from '../../harness/full.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
@@ -142,13 +143,13 @@ describe('a script that is ended', () => {
     expect(valuesIn(machine)).toBe('$5\r\nkept!\r\n:3\r\n');
   });
 
-  it('keeps its changes below level 5', () => {
+  itLong('keeps its changes below level 5', () => {
     const machine = new CommandMachine([['level', '4']]);
     expect(machine.run('EVAL', endless, '0')).toMatch(/too many steps script:/);
     expect(machine.run('GET', 'k')).toBe('$4\r\nlost\r\n');
   });
 
-  it('is none that scans many keys', () => {
+  itLong('is none that scans many keys', () => {
     const machine = started(Object.entries(none));
     const fill = "for i = 1, 100000 do redis.call('SET', ARGV[1] .. i, '') end";
     for (const prefix of ['a', 'b', 'c'])
@@ -162,13 +163,15 @@ describe('a script that is ended', () => {
     expect(machine.run('EVAL', count, '0')).toBe(':200000\r\n');
   });
 
-  it.each([
-    none,
-    { ...none, maxmemory: '40000' },
-    { ...none, maxkeys: '40', 'maxmemory-policy': 'volatile-tlru' },
-    { ...none, maxkeys: '30', 'maxmemory-policy': 'tlru-due' },
-    { ...none, maxmemory: '3000000', 'maxmemory-policy': 'noeviction' },
-  ])('leaves each byte of the state as it was, with %o', (settings) => {
+  it.each(
+    firstInQuick(1, [
+      none,
+      { ...none, maxmemory: '40000' },
+      { ...none, maxkeys: '40', 'maxmemory-policy': 'volatile-tlru' },
+      { ...none, maxkeys: '30', 'maxmemory-policy': 'tlru-due' },
+      { ...none, maxmemory: '3000000', 'maxmemory-policy': 'noeviction' },
+    ]),
+  )('leaves each byte of the state as it was, with %o', (settings) => {
     const draw = new Draw(settings.maxkeys.length + settings.maxmemory.length);
     const machine = started(Object.entries(settings));
     // This one ends each script before its first command.

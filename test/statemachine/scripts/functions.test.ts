@@ -6,6 +6,7 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { Machine } from '../../../src/statemachine/lua/machine.js';
 import { howMany } from '../../harness/full.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { CommandMachine, restored } from '../command-machine.js';
 
@@ -166,21 +167,23 @@ describe('a limit is reached at the same step', () => {
     ['FCALL', 'count', '0'],
   ];
 
-  it.each(commands.map((words, at) => [words.slice(0, 2).join(' ').slice(0, 30), at] as const))(
-    'whatever ran before %s',
-    (_, at) => {
-      setLimits({ scriptCallStepsMax: howMany(1_000_000, real.scriptCallStepsMax) });
-      const machine = newMachine();
-      load(machine, 'lib', library);
-      const other = restored(machine);
-      for (const words of [...commands, ...commands]) machine.run(...words);
-      const turns = (of: CommandMachine) => {
-        of.run('DEL', 'turns');
-        return [of.run(...commands[at]!), of.run('GET', 'turns')];
-      };
-      expect(turns(machine)).toEqual(turns(other));
-    },
-  );
+  it.each(
+    firstInQuick(
+      1,
+      commands.map((words, at) => [words.slice(0, 2).join(' ').slice(0, 30), at] as const),
+    ),
+  )('whatever ran before %s', (_, at) => {
+    setLimits({ scriptCallStepsMax: howMany(1_000_000, real.scriptCallStepsMax) });
+    const machine = newMachine();
+    load(machine, 'lib', library);
+    const other = restored(machine);
+    for (const words of [...commands, ...commands]) machine.run(...words);
+    const turns = (of: CommandMachine) => {
+      of.run('DEL', 'turns');
+      return [of.run(...commands[at]!), of.run('GET', 'turns')];
+    };
+    expect(turns(machine)).toEqual(turns(other));
+  });
 
   it('and functions do not see the arguments of scripts', () => {
     const machine = newMachine();

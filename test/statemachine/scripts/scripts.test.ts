@@ -1,6 +1,7 @@
 /** Scripts as part of the state: their environment, their effects, and what a snapshot contains. */
 import { describe, expect, it } from 'vitest';
 import { encodeLevel } from '../../../src/statemachine/entries/batch-format.js';
+import { itLong } from '../../harness/quick.js';
 import { CommandMachine, restored } from '../command-machine.js';
 
 const level = [['level', '3']] as const;
@@ -22,7 +23,7 @@ describe('scripts in the state', () => {
     expect(machine.run('EVALSHA', sha, '0')).toMatch(/^-NOSCRIPT /);
   });
 
-  it('share one limit, and the oldest ones are removed first', () => {
+  itLong('share one limit, and the oldest ones are removed first', () => {
     const machine = new CommandMachine(level);
     const load = (name: string) =>
       machine.runSub('script|load', `return 1 -- ${name.repeat(6_000_000)}`).split('\r\n')[1]!;
@@ -47,7 +48,7 @@ describe('scripts in the state', () => {
     expect(machine.run('GET', 'n')).toMatch(/^\$\d\r\n\d{5}/);
   });
 
-  it('are stopped early if they pass long values to commands', () => {
+  itLong('are stopped early if they pass long values to commands', () => {
     const machine = new CommandMachine([['level', '4']]);
     const script = `local value = string.rep('x', 1000000)
       while true do redis.call('INCR', KEYS[1]) redis.call('SET', KEYS[2], value) end`;

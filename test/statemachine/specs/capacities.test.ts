@@ -19,6 +19,7 @@ import type { KeyspaceState } from '../../../src/statemachine/keyspace/state/key
 import { StreamItems } from '../../../src/statemachine/keyspace/trees/stream-items.js';
 import { dumpedLength, dumpOf } from '../../../src/statemachine/payloads/dump-format.js';
 import { howMany } from '../../harness/full.js';
+import { describeLong, itLong } from '../../harness/quick.js';
 import { useLimits } from '../../harness/sim/profile.js';
 import { CommandMachine, restored } from '../command-machine.js';
 import { LogMaker } from '../log-maker.js';
@@ -61,7 +62,7 @@ describe('a write that needs more pages than are left', () => {
 
   const script = "redis.call('DEL', 'list') pcall(redis.pcall, 'SUNIONSTORE', 'to', 'a', 'a', 'b')";
 
-  it('is refused and changes nothing, whatever made it allocate', () => {
+  itLong('is refused and changes nothing, whatever made it allocate', () => {
     const machine = filled();
     const payload = bulkIn(machine.run('DUMP', 'list'));
     machine.runSub('script|load', script);
@@ -108,7 +109,7 @@ describe('a write that needs more pages than are left', () => {
     expect(machine.run('LPOP', 'list', '5000')).toBe(`*5000\r\n${popped.join('')}`);
   });
 
-  it('waits if it is the expiry of fields in shared nodes, and other keys expire', () => {
+  itLong('waits if it is the expiry of fields in shared nodes, and other keys expire', () => {
     const machine = new CommandMachine(newest);
     const fields = members(3000);
     const expiring = fields.filter((_, at) => at % 4 === 0);
@@ -137,7 +138,7 @@ describe('a write that needs more pages than are left', () => {
   });
 });
 
-describe('a log with every write command', () => {
+describeLong('a log with every write command', () => {
   const maker = new LogMaker(newestLevel(), undefined, Number.POSITIVE_INFINITY);
   let replies: readonly string[] | null = null;
 
@@ -157,7 +158,7 @@ describe('a log with every write command', () => {
     return replies;
   }
 
-  it('gives the same replies and the same state if each write runs on trial', () => {
+  itLong('gives the same replies and the same state if each write runs on trial', () => {
     const usual = usualReplies();
     use({ slabPagesMax: 100, reservedPages: 0, removalPages: 0 });
     const [found, machine] = replay(new CommandMachine());
@@ -165,7 +166,7 @@ describe('a log with every write command', () => {
     expect(digestOf(machine)).toBe(digestOf(maker.machine));
   });
 
-  it('is refused in part with few pages, equally on a node that was restored', () => {
+  itLong('is refused in part with few pages, equally on a node that was restored', () => {
     usualReplies();
     use({ slabPagesMax: 24, reservedPages: 4, removalPages: 4 });
     const [found, machine] = replay(new CommandMachine(), false);
@@ -175,7 +176,7 @@ describe('a log with every write command', () => {
     expect(digestOf(other)).toBe(digestOf(machine));
   });
 
-  it.each([2 ** 14 - 10, 2 ** 15 - 100].slice(0, howMany(1, 2)))(
+  itLong.each([2 ** 14 - 10, 2 ** 15 - 100].slice(0, howMany(1, 2)))(
     'gives the same replies from page %i on, where addresses are negative',
     (firstPage) => {
       const usual = usualReplies();
@@ -199,7 +200,7 @@ function skipPages({ machine }: CommandMachine, count: number): void {
   header.ints[Int.slabPages] = count;
 }
 
-it('trees above 16 GiB are shared, streamed, restored and freed like others', () => {
+itLong('trees above 16 GiB are shared, streamed, restored and freed like others', () => {
   const outcomes = [0, 2 ** 15 - 100].map((firstPage) => {
     let machine = new CommandMachine(newest);
     skipPages(machine, firstPage);

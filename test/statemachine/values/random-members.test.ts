@@ -5,6 +5,7 @@ import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { HeldTree } from '../../../src/statemachine/keyspace/trees/held-tree.js';
 import { Nodes } from '../../../src/statemachine/keyspace/trees/nodes.js';
 import type { ReadSpec } from '../../../src/statemachine/specs/command-spec.js';
+import { firstInQuick } from '../../harness/quick.js';
 import { CommandMachine } from '../command-machine.js';
 import { drain, stringsOf } from '../long-replies.js';
 import { argsOf, specOf } from '../words.js';
@@ -27,21 +28,24 @@ function read(machine: CommandMachine, ...words: string[]): string[] {
   return stringsOf(drain(reply, () => {}));
 }
 
-it.each([1001, 1250, 1251, 10_000, 19_999])('%i of 20,000 are different', (wanted) => {
-  const machine = new CommandMachine(newest);
-  const members = Array.from({ length: count }, (_, at) => `member:${at}`);
-  machine.run('SADD', 's', ...members);
-  const all = new Set(members);
-  const reads = vi.spyOn(HeldTree.prototype, 'read');
-  const found = read(machine, 'SRANDMEMBER', 's', String(wanted));
-  expect(reads.mock.calls.length).toBe(wanted);
-  expect(found.length).toBe(wanted);
-  expect(new Set(found).size).toBe(wanted);
-  expect(found.every((member) => all.has(member))).toBe(true);
-  // They come from all parts of the set.
-  const low = found.filter((member) => Number(member.slice(7)) < count / 2).length;
-  expect(Math.abs(low / wanted - 0.5)).toBeLessThan(0.1);
-});
+it.each(firstInQuick(1, [1001, 1250, 1251, 10_000, 19_999]))(
+  '%i of 20,000 are different',
+  (wanted) => {
+    const machine = new CommandMachine(newest);
+    const members = Array.from({ length: count }, (_, at) => `member:${at}`);
+    machine.run('SADD', 's', ...members);
+    const all = new Set(members);
+    const reads = vi.spyOn(HeldTree.prototype, 'read');
+    const found = read(machine, 'SRANDMEMBER', 's', String(wanted));
+    expect(reads.mock.calls.length).toBe(wanted);
+    expect(found.length).toBe(wanted);
+    expect(new Set(found).size).toBe(wanted);
+    expect(found.every((member) => all.has(member))).toBe(true);
+    // They come from all parts of the set.
+    const low = found.filter((member) => Number(member.slice(7)) < count / 2).length;
+    expect(Math.abs(low / wanted - 0.5)).toBeLessThan(0.1);
+  },
+);
 
 it('fields are found while half of them wait for their removal', () => {
   const machine = new CommandMachine(newest);

@@ -6,6 +6,7 @@
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
 import { howMany } from '../../harness/full.js';
+import { firstInQuick, quickOr } from '../../harness/quick.js';
 import { CommandMachine } from '../command-machine.js';
 import { random } from '../keyspace/keyspace-helpers.js';
 import { blocksWithout } from '../used-blocks.js';
@@ -97,13 +98,15 @@ class Model {
   }
 }
 
-it.each([
-  ['a few members', 30],
-  ['members that fill a leaf', 500],
-  ['many members', 5000],
-])('keys with %s change alone after COPY, and leave no memory behind', (_name, memberCount) => {
+it.each(
+  firstInQuick(1, [
+    ['a few members', 30],
+    ['members that fill a leaf', 500],
+    ['many members', 5000],
+  ]),
+)('keys with %s change alone after COPY, and leave no memory behind', (_name, memberCount) => {
   const model = new Model(memberCount, memberCount);
-  for (let step = 1; step <= howMany(8000, 50_000); step++) {
+  for (let step = 1; step <= howMany(quickOr(2000, 8000), 50_000); step++) {
     model.step();
     if (step % 1000 === 0) model.check();
   }

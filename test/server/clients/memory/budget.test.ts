@@ -1,6 +1,7 @@
 /** The budget of all clients, at the edges of what the manual promises. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { KiB, MiB } from '../../../../src/limits.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import {
   type Client,
   encode,
@@ -74,22 +75,24 @@ describe('writers', () => {
   const longSet = encode('SET', 'a', 'v'.repeat(longBytes));
   const shortSet = encode('SET', 'a', 'v'.repeat(10_000));
 
-  it.each([
-    ['pipelines', shortSet.repeat(200), '+OK\r\n'.repeat(200), 0],
-    ['commands that are longer than the budget', longSet, '+OK\r\n', longBytes],
-    [
-      'commands with many arguments',
-      encode('MSET', ...Array<string>(200).fill('v'.repeat(10_000))),
-      '+OK\r\n',
-      longBytes,
-    ],
-    [
-      'transactions',
-      `MULTI\r\n${shortSet.repeat(200)}EXEC\r\n`,
-      `+OK\r\n${'+QUEUED\r\n'.repeat(200)}*200\r\n${'+OK\r\n'.repeat(200)}`,
-      longBytes,
-    ],
-  ])('of %s wait while the disk does, and all get through', async (_, text, replies, outside) => {
+  it.each(
+    firstInQuick(1, [
+      ['pipelines', shortSet.repeat(200), '+OK\r\n'.repeat(200), 0],
+      ['commands that are longer than the budget', longSet, '+OK\r\n', longBytes],
+      [
+        'commands with many arguments',
+        encode('MSET', ...Array<string>(200).fill('v'.repeat(10_000))),
+        '+OK\r\n',
+        longBytes,
+      ],
+      [
+        'transactions',
+        `MULTI\r\n${shortSet.repeat(200)}EXEC\r\n`,
+        `+OK\r\n${'+QUEUED\r\n'.repeat(200)}*200\r\n${'+OK\r\n'.repeat(200)}`,
+        longBytes,
+      ],
+    ]),
+  )('of %s wait while the disk does, and all get through', async (_, text, replies, outside) => {
     const clients = await connect(5);
     node.disk.hold();
     for (const client of clients) client.send(text);
@@ -169,13 +172,15 @@ describe('slow readers', () => {
   const long = 'w'.repeat(2 * MiB);
   const many = bulk(value).repeat(150);
 
-  it.each([
-    ['GET', encode('GET', 'a').repeat(150), many],
-    ['MGET', encode('MGET', ...Array<string>(150).fill('a')), `*150\r\n${many}`],
-    ['HGET', encode('HGET', 'h', 'f').repeat(150), many],
-    ['scripts', encode('EVAL', 'return redis.call("GET", KEYS[1])', 1, 'a').repeat(150), many],
-    ['a long value', encode('GET', 'long'), bulk(long)],
-  ])('of %s hold little, delay no other client, and get everything', async (_, text, replies) => {
+  it.each(
+    firstInQuick(1, [
+      ['GET', encode('GET', 'a').repeat(150), many],
+      ['MGET', encode('MGET', ...Array<string>(150).fill('a')), `*150\r\n${many}`],
+      ['HGET', encode('HGET', 'h', 'f').repeat(150), many],
+      ['scripts', encode('EVAL', 'return redis.call("GET", KEYS[1])', 1, 'a').repeat(150), many],
+      ['a long value', encode('GET', 'long'), bulk(long)],
+    ]),
+  )('of %s hold little, delay no other client, and get everything', async (_, text, replies) => {
     await node.command('MSET', 'a', value, 'long', long);
     await node.command('HSET', 'h', 'f', value);
     const clients = await connect(6);

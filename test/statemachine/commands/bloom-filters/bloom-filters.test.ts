@@ -5,6 +5,7 @@ import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
 import { dumpOf, footerBytes } from '../../../../src/statemachine/payloads/dump-format.js';
 import { howMany } from '../../../harness/full.js';
+import { firstInQuick, quickOr } from '../../../harness/quick.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { drain } from '../../long-replies.js';
@@ -100,13 +101,15 @@ it.each([
   expect(keyspace.changes).toBe(changes);
 });
 
-it.each([
-  [0.01, 1, []],
-  [0.01, 6, []],
-  [0.01, 1, ['NONSCALING']],
-  [0.1, 1, ['NONSCALING']],
-  [0.24, 1, ['NONSCALING']],
-])('false positives stay below %d, at %d times the capacity %j', (rate, times, options) => {
+it.each(
+  firstInQuick(2, [
+    [0.01, 1, []],
+    [0.01, 6, []],
+    [0.01, 1, ['NONSCALING']],
+    [0.1, 1, ['NONSCALING']],
+    [0.24, 1, ['NONSCALING']],
+  ]),
+)('false positives stay below %d, at %d times the capacity %j', (rate, times, options) => {
   const machine = start();
   const [capacity, others] = [howMany(2000, 100_000), howMany(20_000, 1_000_000)];
   machine.run('BF.RESERVE', 'f', String(rate), String(capacity), ...options);
@@ -194,7 +197,7 @@ it('damaged payloads and chunks are refused, or give a filter that works', () =>
     return Buffer.from(dumpOf(7, [value])).toString('latin1');
   };
   const outcomes = new Set<string>();
-  for (let round = 0; round < howMany(1500, 100_000); round++) {
+  for (let round = 0; round < howMany(quickOr(300, 1500), 100_000); round++) {
     const kind = round % 3;
     if (kind === 2) machine.run('COPY', 'good', 'f');
     const reply = [

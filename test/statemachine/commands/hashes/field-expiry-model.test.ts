@@ -6,6 +6,7 @@
 import { afterEach, expect, it } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
 import { howMany } from '../../../harness/full.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import { useLimits } from '../../../harness/sim/profile.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
@@ -121,12 +122,14 @@ class Model {
   }
 }
 
-it.each([
-  ['a few fields', 30, 1000],
-  ['fields that fill a leaf', 700, 1000],
-  ['many fields', 5000, 1000],
-  ['many fields that are removed slowly', 3000, 2],
-])('%s expire one by one, and leave no memory behind', (_name, fieldCount, expirePerEntryMax) => {
+it.each(
+  firstInQuick(2, [
+    ['a few fields', 30, 1000],
+    ['fields that fill a leaf', 700, 1000],
+    ['many fields', 5000, 1000],
+    ['many fields that are removed slowly', 3000, 2],
+  ]),
+)('%s expire one by one, and leave no memory behind', (_name, fieldCount, expirePerEntryMax) => {
   restoreLimits = useLimits({ expirePerEntryMax });
   const model = new Model(fieldCount, fieldCount);
   for (let step = 0; step < howMany(8000, 50_000); step++) model.step();

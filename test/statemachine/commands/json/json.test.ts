@@ -4,6 +4,7 @@ import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { dumpOf, footerBytes } from '../../../../src/statemachine/payloads/dump-format.js';
 import { moduleDump, moduleField } from '../../../../src/statemachine/payloads/module-values.js';
 import { howMany } from '../../../harness/full.js';
+import { itLong } from '../../../harness/quick.js';
 import { currentLimits, type Limits, setLimits } from '../../../harness/set-limits.js';
 import { blocksWithout } from '../../used-blocks.js';
 import { argsOf, specOf } from '../../words.js';
@@ -129,7 +130,7 @@ describe('payloads', () => {
     expect(restore(3, '[1')).toBe('-ERR Bad data format');
   });
 
-  it('that are damaged are refused or give valid JSON, and leave no memory behind', () => {
+  itLong('that are damaged are refused or give valid JSON, and leave no memory behind', () => {
     const [machine, draw] = [new JsonMachine(), new Draw(5)];
     let refused = 0;
     for (let round = 0; round < howMany(1500, 300_000); round++) {
@@ -256,7 +257,7 @@ describe('limits', () => {
     }),
   );
 
-  it(
+  itLong(
     'of a script end it before one reply has taken 14 GB',
     within({ scriptCallStepsMax: 1e6 }, () => {
       const long = 'x'.repeat(2_000_000);

@@ -8,6 +8,7 @@ import { newestLevel } from '../../../../src/levels.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { largerThanMemory } from '../../../../src/statemachine/specs/apply-write.js';
 import type { ReadSpec } from '../../../../src/statemachine/specs/command-spec.js';
+import { firstInQuick, itLong, quickOr } from '../../../harness/quick.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { drain, stringsOf } from '../../long-replies.js';
@@ -102,17 +103,20 @@ class Model {
   }
 }
 
-it.each([40, 2000])('lists are arrays, and leave no memory behind (%i)', (most) => {
-  const model = new Model(most, most);
-  for (let step = 1; step <= 6000; step++) {
-    model.step();
-    if (step % 500 === 0) model.check();
-  }
-  expect(blocksWithout(model.machine, model.lists.keys())).toBe(0);
-});
+it.each(firstInQuick(1, [40, 2000]))(
+  'lists are arrays, and leave no memory behind (%i)',
+  (most) => {
+    const model = new Model(most, most);
+    for (let step = 1; step <= quickOr(2000, 6000); step++) {
+      model.step();
+      if (step % 500 === 0) model.check();
+    }
+    expect(blocksWithout(model.machine, model.lists.keys())).toBe(0);
+  },
+);
 
 describe('a long list', () => {
-  it('is sent as it was, whatever is written meanwhile', () => {
+  itLong('is sent as it was, whatever is written meanwhile', () => {
     const machine = new CommandMachine(newest);
     const elements = numbered(20_000, 'element'.repeat(5));
     machine.run('RPUSH', 'l', ...elements);

@@ -4,6 +4,7 @@
  */
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
+import { firstInQuick, quickOr } from '../../../harness/quick.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { stringsOf } from '../../long-replies.js';
@@ -122,17 +123,20 @@ class Model {
   }
 }
 
-it.each([1, 2])('seed %i: the results have the right members, and leave no memory', (seed) => {
-  const model = new Model(seed);
-  for (let round = 0; round < 25; round++) {
-    model.add('set');
-    model.add('sorted');
-    model.combine('set');
-    for (let more = 0; more < 2; more++) model.combine('sorted');
-  }
-  for (const [key, { size }] of model.values) {
-    const name = key.startsWith('set') ? 'SCARD' : 'ZCARD';
-    expect(model.machine.run(name, key)).toBe(`:${size}\r\n`);
-  }
-  expect(blocksWithout(model.machine, model.values.keys())).toBe(0);
-});
+it.each(firstInQuick(1, [1, 2]))(
+  'seed %i: the results have the right members, and leave no memory',
+  (seed) => {
+    const model = new Model(seed);
+    for (let round = 0; round < quickOr(10, 25); round++) {
+      model.add('set');
+      model.add('sorted');
+      model.combine('set');
+      for (let more = 0; more < 2; more++) model.combine('sorted');
+    }
+    for (const [key, { size }] of model.values) {
+      const name = key.startsWith('set') ? 'SCARD' : 'ZCARD';
+      expect(model.machine.run(name, key)).toBe(`:${size}\r\n`);
+    }
+    expect(blocksWithout(model.machine, model.values.keys())).toBe(0);
+  },
+);

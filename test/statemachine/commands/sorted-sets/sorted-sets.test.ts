@@ -8,6 +8,7 @@ import { newestLevel } from '../../../../src/levels.js';
 import { textOfDouble } from '../../../../src/resp/double-text.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { largerThanMemory } from '../../../../src/statemachine/specs/apply-write.js';
+import { firstInQuick, itLong } from '../../../harness/quick.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { drain, stringsOf } from '../../long-replies.js';
@@ -138,7 +139,7 @@ class Model {
   }
 }
 
-it.each([60, 3000])('sorted sets are sorted maps, and leave no memory behind (%i)', (most) => {
+itLong.each([60, 3000])('sorted sets are sorted maps, and leave no memory behind (%i)', (most) => {
   const model = new Model(most, most);
   for (let step = 1; step <= 6000; step++) {
     model.step();
@@ -158,7 +159,7 @@ describe('a large sorted set', () => {
     return machine;
   };
 
-  it('is sent as it was, whatever is written meanwhile', () => {
+  itLong('is sent as it was, whatever is written meanwhile', () => {
     const machine = filled();
     const withScores = (from: number, to: number) =>
       members.slice(from, to).flatMap((member, at) => [member, String(from + at)]);
@@ -244,20 +245,22 @@ describe('a large sorted set and a few other members', () => {
   };
   const difference = new Map([...large].filter(([member]) => !few.has(member)));
 
-  it.each([
-    ['ZUNIONSTORE d 2 z few', union((score, other) => score + other)],
-    ['ZUNIONSTORE d 2 few z AGGREGATE MAX', union(Math.max)],
-    ['ZUNIONSTORE d 2 few z WEIGHTS 3 1 AGGREGATE MIN', union(Math.min, 3)],
-    [
-      'ZUNIONSTORE d 2 z few WEIGHTS 2 0',
-      new Map([...union((_, other) => other, 0)].map(([member, score]) => [member, 2 * score])),
-    ],
-    ['ZUNIONSTORE z 2 z few', union((score, other) => score + other)],
-    ['ZUNIONSTORE d 1 z', large],
-    ['ZDIFFSTORE d 2 z few', difference],
-    ['ZDIFFSTORE z 3 z set none', difference],
-    ['ZDIFFSTORE d 2 few z', new Map([...few].filter(([member]) => !large.has(member)))],
-  ])('%s', (command, expected) => {
+  it.each(
+    firstInQuick(1, [
+      ['ZUNIONSTORE d 2 z few', union((score, other) => score + other)],
+      ['ZUNIONSTORE d 2 few z AGGREGATE MAX', union(Math.max)],
+      ['ZUNIONSTORE d 2 few z WEIGHTS 3 1 AGGREGATE MIN', union(Math.min, 3)],
+      [
+        'ZUNIONSTORE d 2 z few WEIGHTS 2 0',
+        new Map([...union((_, other) => other, 0)].map(([member, score]) => [member, 2 * score])),
+      ],
+      ['ZUNIONSTORE z 2 z few', union((score, other) => score + other)],
+      ['ZUNIONSTORE d 1 z', large],
+      ['ZDIFFSTORE d 2 z few', difference],
+      ['ZDIFFSTORE z 3 z set none', difference],
+      ['ZDIFFSTORE d 2 few z', new Map([...few].filter(([member]) => !large.has(member)))],
+    ]),
+  )('%s', (command, expected) => {
     const machine = filled();
     const words = command.split(' ');
     expect(machine.run(...words)).toBe(`:${expected.size}\r\n`);

@@ -8,6 +8,7 @@ import { Steps } from '../../../../src/statemachine/keyspace/compaction/steps.js
 import type { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { Int, SIZE_CLASSES } from '../../../../src/statemachine/keyspace/memory/header.js';
 import { BLOCK_BYTES_MAX } from '../../../../src/statemachine/keyspace/memory/size-classes.js';
+import { describeLong, firstInQuick, itLong } from '../../../harness/quick.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
 import { tinyPages } from '../../../harness/sim/tiny-pages.js';
 import { type CommandMachine, restored } from '../../command-machine.js';
@@ -89,7 +90,7 @@ function deleteMost(machine: CommandMachine, count = 6000): void {
 }
 
 describe('19 of 20 keys go', () => {
-  it.each(Object.keys(adds))('%s are deleted', (type) => {
+  it.each(firstInQuick(1, Object.keys(adds)))('%s are deleted', (type) => {
     const machine = filled(type);
     const before = dumps(machine);
     deleteMost(machine);
@@ -97,7 +98,7 @@ describe('19 of 20 keys go', () => {
     expect(dumps(machine)).toEqual(before);
   });
 
-  it('they expire', () => {
+  itLong('they expire', () => {
     const machine = filled('hashes');
     for (const number of numbers(6000).filter(isDoomed)) machine.run('EXPIRE', `k${number}`, '1');
     machine.nowMs += 1000;
@@ -114,17 +115,20 @@ describe('19 of 20 keys go', () => {
     expect(machine.machine.keyspace.usedBytes).toBeLessThanOrEqual(2 * MiB);
   });
 
-  it('below level 6 nothing moves; a snapshot of that time shrinks when the level rises', () => {
-    const old = filled('lists', compactionLevel - 1);
-    deleteMost(old);
-    expect(sizesOf(old).snapshot).toBeGreaterThan(20 * MiB);
-    const machine = restored(old);
-    for (const one of [old, machine]) {
-      one.replay(encodeLevel(one.nowMs, 0, compactionLevel));
-      expectBounds(one);
-    }
-    expect(machine.state().equals(old.state())).toBe(true);
-  });
+  itLong(
+    'below level 6 nothing moves; a snapshot of that time shrinks when the level rises',
+    () => {
+      const old = filled('lists', compactionLevel - 1);
+      deleteMost(old);
+      expect(sizesOf(old).snapshot).toBeGreaterThan(20 * MiB);
+      const machine = restored(old);
+      for (const one of [old, machine]) {
+        one.replay(encodeLevel(one.nowMs, 0, compactionLevel));
+        expectBounds(one);
+      }
+      expect(machine.state().equals(old.state())).toBe(true);
+    },
+  );
 });
 
 describe('19 of 20 members of one large value go', () => {
@@ -150,7 +154,7 @@ describe('19 of 20 members of one large value go', () => {
     },
   };
 
-  it.each(Object.keys(cases))('%s', (type) => {
+  it.each(firstInQuick(1, Object.keys(cases)))('%s', (type) => {
     const machine = newMachine();
     cases[type]!(machine);
     expect(machine.machine.keyspace.usedBytes).toBeLessThan(2 * MiB);
@@ -158,7 +162,7 @@ describe('19 of 20 members of one large value go', () => {
   });
 });
 
-it('memory stays near maxmemory while values grow and some old keys stay in use', () => {
+itLong('memory stays near maxmemory while values grow and some old keys stay in use', () => {
   const maxmemory = 8 * MiB;
   const machine = newMachine({ maxmemory: String(maxmemory), 'maxmemory-policy': 'volatile-tlru' });
   const { blocks } = stateOf(machine.machine.keyspace);
@@ -173,7 +177,7 @@ it('memory stays near maxmemory while values grow and some old keys stay in use'
   expectBounds(machine);
 });
 
-describe('the tables of many short keys', () => {
+describeLong('the tables of many short keys', () => {
   const count = 80_000;
   function sparse(policy = 'allkeys-tlru'): CommandMachine {
     const machine = newMachine({ maxkeys: String(count), 'maxmemory-policy': policy });
@@ -194,7 +198,7 @@ describe('the tables of many short keys', () => {
     return found;
   }
 
-  it('shrink, and SCAN returns each key once meanwhile', () => {
+  itLong('shrink, and SCAN returns each key once meanwhile', () => {
     const machine = sparse();
     const { keyspace } = machine.machine;
     const found = scan(machine, () => pulse(machine));
@@ -206,7 +210,7 @@ describe('the tables of many short keys', () => {
     expect(found.filter((key) => machine.run('EXISTS', key) !== ':1\r\n')).toEqual([]);
   });
 
-  it.each([0, 2])('give their slots to new keys after %i entries, on all replicas', (count) => {
+  itLong.each([0, 2])('give their slots to new keys after %i entries, on all replicas', (count) => {
     const machine = sparse();
     for (let left = count; left > 0; left--) pulse(machine);
     const [replica, applied] = [restored(machine), machine.entries.length];
@@ -248,23 +252,29 @@ describe('long values', () => {
     }
   });
 
-  it('stay as they were for a reply and a snapshot, although their memory is used again', () => {
-    const machine = withLongValues();
-    machine.run('RPUSH', 'list', value(3), value(6));
-    const [state, view] = [machine.state(), machine.machine.openSnapshot()];
-    const replies = [started(machine, 'GET', 'k30'), started(machine, 'LRANGE', 'list', '0', '-1')];
-    machine.run('SET', 'k33', value(9));
-    machine.run('DEL', 'k30', 'list');
-    machine.run('RENAME', 'k36', 'renamed');
-    for (const number of numbers(4)) machine.run('SET', `new${number}`, value(12));
-    const [string, list] = replies.map((reply) => drain(reply, () => {}));
-    expect(string!.split('\r\n')[1] === value(30)).toBe(true);
-    expect(stringsOf(list!).join() === [value(3), value(6)].join()).toBe(true);
-    expect(get(machine, 'renamed').split('\r\n')[1] === value(36)).toBe(true);
-    const chunks: Uint8Array[] = [];
-    for (let chunk = view.next(); chunk !== null; chunk = view.next()) chunks.push(chunk.slice());
-    expect(Buffer.concat(chunks).equals(state)).toBe(true);
-  });
+  itLong(
+    'stay as they were for a reply and a snapshot, although their memory is used again',
+    () => {
+      const machine = withLongValues();
+      machine.run('RPUSH', 'list', value(3), value(6));
+      const [state, view] = [machine.state(), machine.machine.openSnapshot()];
+      const replies = [
+        started(machine, 'GET', 'k30'),
+        started(machine, 'LRANGE', 'list', '0', '-1'),
+      ];
+      machine.run('SET', 'k33', value(9));
+      machine.run('DEL', 'k30', 'list');
+      machine.run('RENAME', 'k36', 'renamed');
+      for (const number of numbers(4)) machine.run('SET', `new${number}`, value(12));
+      const [string, list] = replies.map((reply) => drain(reply, () => {}));
+      expect(string!.split('\r\n')[1] === value(30)).toBe(true);
+      expect(stringsOf(list!).join() === [value(3), value(6)].join()).toBe(true);
+      expect(get(machine, 'renamed').split('\r\n')[1] === value(36)).toBe(true);
+      const chunks: Uint8Array[] = [];
+      for (let chunk = view.next(); chunk !== null; chunk = view.next()) chunks.push(chunk.slice());
+      expect(Buffer.concat(chunks).equals(state)).toBe(true);
+    },
+  );
 });
 
 it('nothing is done while there is little to gain', () => {
@@ -273,7 +283,7 @@ it('nothing is done while there is little to gain', () => {
   expect([settle(machine), machine.machine.keyspace.compactionSteps]).toEqual([0, 0]);
 });
 
-it('the work of an entry is bounded, also within a leaf of long members', () => {
+itLong('the work of an entry is bounded, also within a leaf of long members', () => {
   const machine = newMachine();
   const { keyspace } = machine.machine;
   const long = 'x'.repeat(BLOCK_BYTES_MAX - 100);
@@ -292,14 +302,14 @@ it('the work of an entry is bounded, also within a leaf of long members', () => 
 });
 
 describe('values that share their nodes', () => {
-  it('move if the copies take less than the pages that they hold', () => {
+  itLong('move if the copies take less than the pages that they hold', () => {
     const machine = filled('hashes');
     for (const number of numbers(300)) machine.run('COPY', `k${20 * number}`, `copy${number}`);
     deleteMost(machine);
     expectBounds(machine);
   });
 
-  it('are not multiplied, and move when their copies are gone', () => {
+  itLong('are not multiplied, and move when their copies are gone', () => {
     const machine = newMachine();
     const { blocks } = stateOf(machine.machine.keyspace);
     for (const number of numbers(6000)) machine.run('HSET', `k${number}`, ...fields(number));

@@ -8,6 +8,7 @@ import type { PolicyName } from '../../../../src/statemachine/keyspace/state/pol
 import { handOutSpec } from '../../../../src/statemachine/parts/handed-out/hand-out-commands.js';
 import { keepSpec } from '../../../../src/statemachine/parts/waited-names/waited-names-part.js';
 import { howMany } from '../../../harness/full.js';
+import { quickOr } from '../../../harness/quick.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { argsOf } from '../../words.js';
 import { random } from '../keyspace-helpers.js';
@@ -154,7 +155,7 @@ describe.each(policies)('%s never evicts', (policy) => {
 });
 
 it('under random writes no kept key is evicted, and memory stays bounded', () => {
-  for (let seed = 1; seed <= howMany(5, 200); seed++) {
+  for (let seed = 1; seed <= howMany(quickOr(1, 5), 200); seed++) {
     const next = random(seed);
     const machine = machineWith({
       maxmemory: '60000',

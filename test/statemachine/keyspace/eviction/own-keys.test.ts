@@ -4,6 +4,7 @@ import { TransactionBuilder } from '../../../../src/statemachine/commands/transa
 import { encodePulse, encodeSettings } from '../../../../src/statemachine/entries/batch-format.js';
 import { handOutSpec } from '../../../../src/statemachine/parts/handed-out/hand-out-commands.js';
 import { howMany } from '../../../harness/full.js';
+import { firstInQuick, quickOr } from '../../../harness/quick.js';
 import { currentLimits, setLimits } from '../../../harness/set-limits.js';
 import { CommandMachine, restored } from '../../command-machine.js';
 import { argsOf, specOf } from '../../words.js';
@@ -69,10 +70,12 @@ const writes: readonly (readonly [number, ...string[]])[] = [
 ];
 
 describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy) => {
-  it.each([
-    ['in the same entry', 1000],
-    ['in later entries', 1e9],
-  ])('a write keeps its keys if it evicts %s', (_, pacedBytesMin) => {
+  it.each(
+    firstInQuick(1, [
+      ['in the same entry', 1000],
+      ['in later entries', 1e9],
+    ]),
+  )('a write keeps its keys if it evicts %s', (_, pacedBytesMin) => {
     const cache = full(policy);
     slowly(pacedBytesMin);
     for (const [keys, ...words] of writes) {
@@ -177,7 +180,7 @@ describe.each(['allkeys-tlru', 'volatile-tlru', 'tlru-due'])('under %s', (policy
     const next = random(7);
     const machine = full(policy);
     slowly(1000);
-    for (let round = 0; round < howMany(300, 10_000); round++) {
+    for (let round = 0; round < howMany(quickOr(100, 300), 10_000); round++) {
       const keys = names(`${next(20)}:`, 1 + next(next(4) === 0 ? 200 : 3));
       machine.run('mset', ...pairs(keys, share(next(next(3) === 0 ? 80 : 5) / keys.length)));
       expect(machine.machine.keyspace.usedBytes).toBeLessThan(2 * maxmemory);

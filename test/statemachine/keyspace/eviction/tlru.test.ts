@@ -4,6 +4,7 @@ import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { ABSENT } from '../../../../src/statemachine/keyspace/keyspace-view.js';
 import { hashBytes } from '../../../../src/statemachine/keyspace/records/key-hash.js';
 import type { PolicyName } from '../../../../src/statemachine/keyspace/state/policy-numbers.js';
+import { itLong } from '../../../harness/quick.js';
 import { ascii, find, has, keyText, put, random, snapshot } from '../keyspace-helpers.js';
 
 const FAR = 10 ** 9;
@@ -176,23 +177,26 @@ describe('TLRU', () => {
     expect(present(keyspace, keys).length).toBe(39);
   });
 
-  it('rule 6: a loop larger than the cache is detected, and part of it stays in the cache', () => {
-    const keyspace = limited(1000);
-    const next = random(4);
-    let hits = 0;
-    const rounds = 120;
-    for (let at = 0; at < rounds * 1500; at++) {
-      const slot = find(keyspace, `loop${at % 1500}`);
-      if (slot === ABSENT) put(keyspace, `loop${at % 1500}`);
-      else {
-        keyspace.touch(slot);
-        if (at > (rounds / 2) * 1500) hits++;
+  itLong(
+    'rule 6: a loop larger than the cache is detected, and part of it stays in the cache',
+    () => {
+      const keyspace = limited(1000);
+      const next = random(4);
+      let hits = 0;
+      const rounds = 120;
+      for (let at = 0; at < rounds * 1500; at++) {
+        const slot = find(keyspace, `loop${at % 1500}`);
+        if (slot === ABSENT) put(keyspace, `loop${at % 1500}`);
+        else {
+          keyspace.touch(slot);
+          if (at > (rounds / 2) * 1500) hits++;
+        }
+        if (next(1000) === 0) keyspace.advance(keyspace.nowMs + 1);
       }
-      if (next(1000) === 0) keyspace.advance(keyspace.nowMs + 1);
-    }
-    // With LRU there would be no hits at all.
-    expect(hits / ((rounds / 2) * 1500)).toBeGreaterThan(0.25);
-  });
+      // With LRU there would be no hits at all.
+      expect(hits / ((rounds / 2) * 1500)).toBeGreaterThan(0.25);
+    },
+  );
 
   it('stays within maxmemory, counted by charge, and never evicts the key written', () => {
     const keyspace = new Keyspace();

@@ -11,6 +11,7 @@ import {
 import { BatchWriter } from '../../../../src/statemachine/entries/batch-format.js';
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { KeyspaceRestorer } from '../../../../src/statemachine/keyspace/keyspace-restorer.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import { CommandMachine } from '../../command-machine.js';
 import { argsOf, specOf } from '../../words.js';
 import { ascii, random } from '../keyspace-helpers.js';
@@ -187,22 +188,25 @@ function contents(keyspace: Keyspace, database: number): string[] {
 }
 
 describe('random changes in sixteen databases', () => {
-  it.each([1, 2, 3])('seed %i: has the contents of sixteen maps, also after a snapshot', (seed) => {
-    const next = random(seed);
-    let keyspace = new Keyspace();
-    const model: Model = Array.from({ length: 16 }, () => new Map());
-    for (let round = 0; round < 20; round++) {
-      for (let each = 0; each < 200; each++) change(keyspace, model, next);
-      for (const [database, keys] of model.entries()) {
-        const expected = [...keys].map(([key, value]) => `${key}=${value}`).sort();
-        expect(contents(keyspace, database)).toEqual(expected);
-        expect(keyspace.sizeOf(database)).toBe(keys.size);
+  it.each(firstInQuick(1, [1, 2, 3]))(
+    'seed %i: has the contents of sixteen maps, also after a snapshot',
+    (seed) => {
+      const next = random(seed);
+      let keyspace = new Keyspace();
+      const model: Model = Array.from({ length: 16 }, () => new Map());
+      for (let round = 0; round < 20; round++) {
+        for (let each = 0; each < 200; each++) change(keyspace, model, next);
+        for (const [database, keys] of model.entries()) {
+          const expected = [...keys].map(([key, value]) => `${key}=${value}`).sort();
+          expect(contents(keyspace, database)).toEqual(expected);
+          expect(keyspace.sizeOf(database)).toBe(keys.size);
+        }
+        const view = keyspace.openView();
+        const restorer = new KeyspaceRestorer();
+        for (let chunk = view.next(); chunk !== null; chunk = view.next()) restorer.chunk(chunk);
+        view.close();
+        keyspace = restorer.finish();
       }
-      const view = keyspace.openView();
-      const restorer = new KeyspaceRestorer();
-      for (let chunk = view.next(); chunk !== null; chunk = view.next()) restorer.chunk(chunk);
-      view.close();
-      keyspace = restorer.finish();
-    }
-  });
+    },
+  );
 });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
+import { itLong } from '../../../harness/quick.js';
 import { has, put, random } from '../keyspace-helpers.js';
 
 const SECOND = 1000;
@@ -54,7 +55,7 @@ describe('timing wheel', () => {
     expect(keyspace.size).toBe(0);
   });
 
-  it('predicts the next deadline never too late, and reaches it in a few pulses', () => {
+  itLong('predicts the next deadline never too late, and reaches it in a few pulses', () => {
     const next = random(5);
     for (let round = 0; round < 200; round++) {
       const keyspace = new Keyspace();

@@ -5,6 +5,7 @@ import { KeyspaceRestorer } from '../../../../src/statemachine/keyspace/keyspace
 import type { PolicyName } from '../../../../src/statemachine/keyspace/state/policy-numbers.js';
 import { machineLimits } from '../../../../src/statemachine/limits.js';
 import { howMany } from '../../../harness/full.js';
+import { firstInQuick, itLong, quickOr } from '../../../harness/quick.js';
 import {
   contents,
   find,
@@ -28,12 +29,12 @@ function lived(seed: number, steps: number, policy: PolicyName = 'allkeys-tlru')
 }
 
 describe('snapshot view', () => {
-  it.each(POLICIES)(
+  it.each(firstInQuick(1, POLICIES))(
     'requirement 44: gives the bytes of the moment it was opened, under writes (%s)',
     (policy) => {
       const keyspace = lived(11, 4000, policy);
       const next = random(3);
-      for (let round = 0; round < howMany(2, 6); round++) {
+      for (let round = 0; round < howMany(quickOr(1, 2), 6); round++) {
         const expected = snapshot(keyspace);
         const view = keyspace.openView();
         const chunks: Uint8Array[] = [];
@@ -98,7 +99,7 @@ describe('snapshot view', () => {
     expect(sameBytes(readAll(view), expected)).toBe(true);
   });
 
-  it('keeps pages complete that are released and reused for other sizes', () => {
+  itLong('keeps pages complete that are released and reused for other sizes', () => {
     const keyspace = new Keyspace();
     for (let at = 0; at < 30_000; at++) put(keyspace, `k${at}`, new Uint8Array(200).fill(at));
     const expected = snapshot(keyspace);
@@ -127,43 +128,49 @@ describe('snapshot view', () => {
 });
 
 describe('restore', () => {
-  it.each(POLICIES)('requirement 43: continues exactly like the original (%s)', (policy) => {
-    const original = lived(31, 4000, policy);
-    const chunks = snapshot(original);
-    const copy = restore(chunks);
-    expect(contents(copy)).toEqual(contents(original));
-    expect(sameBytes(snapshot(copy), chunks)).toBe(true);
-    const [left, right] = [random(77), random(77)];
-    for (let round = 0; round < howMany(2, 5); round++) {
-      for (let at = 0; at < 1500; at++) {
-        randomStep(original, left, 4000);
-        randomStep(copy, right, 4000);
+  it.each(firstInQuick(1, POLICIES))(
+    'requirement 43: continues exactly like the original (%s)',
+    (policy) => {
+      const original = lived(31, 4000, policy);
+      const chunks = snapshot(original);
+      const copy = restore(chunks);
+      expect(contents(copy)).toEqual(contents(original));
+      expect(sameBytes(snapshot(copy), chunks)).toBe(true);
+      const [left, right] = [random(77), random(77)];
+      for (let round = 0; round < howMany(quickOr(1, 2), 5); round++) {
+        for (let at = 0; at < 1500; at++) {
+          randomStep(original, left, 4000);
+          randomStep(copy, right, 4000);
+        }
+        expect(sameBytes(snapshot(copy), snapshot(original))).toBe(true);
       }
-      expect(sameBytes(snapshot(copy), snapshot(original))).toBe(true);
-    }
-    expect(original.evicted > 0).toBe(policy !== 'noeviction');
-  });
+      expect(original.evicted > 0).toBe(policy !== 'noeviction');
+    },
+  );
 
-  it('returns the same bytes on replicas that read, or were restored, at different times', () => {
-    const [left, right] = [random(5), random(5)];
-    const first = new Keyspace();
-    let second = new Keyspace();
-    for (const keyspace of [first, second]) {
-      keyspace.configure({ maxmemory: 0, maxkeys: 900, policy: 'allkeys-tlru' });
-    }
-    for (let at = 0; at < 6000; at++) {
-      randomStep(first, left, 4000);
-      find(first, `key:${at % 4000}`);
-      randomStep(second, right, 4000);
-      if (at % 1000 === 500) second = restore(snapshot(second));
-      if (at % 1500 === 0) second.openView().close();
-      if (at === 3000) {
-        first.flush();
-        second.flush();
+  itLong(
+    'returns the same bytes on replicas that read, or were restored, at different times',
+    () => {
+      const [left, right] = [random(5), random(5)];
+      const first = new Keyspace();
+      let second = new Keyspace();
+      for (const keyspace of [first, second]) {
+        keyspace.configure({ maxmemory: 0, maxkeys: 900, policy: 'allkeys-tlru' });
       }
-    }
-    expect(sameBytes(snapshot(first), snapshot(second))).toBe(true);
-  });
+      for (let at = 0; at < 6000; at++) {
+        randomStep(first, left, 4000);
+        find(first, `key:${at % 4000}`);
+        randomStep(second, right, 4000);
+        if (at % 1000 === 500) second = restore(snapshot(second));
+        if (at % 1500 === 0) second.openView().close();
+        if (at === 3000) {
+          first.flush();
+          second.flush();
+        }
+      }
+      expect(sameBytes(snapshot(first), snapshot(second))).toBe(true);
+    },
+  );
 
   it('continues a change of policy that is in progress', () => {
     const original = lived(41, 6000);

@@ -7,6 +7,7 @@ import type {
   KeyWalk,
 } from '../../../../src/statemachine/keyspace/state/streamed-reads.js';
 import { howMany } from '../../../harness/full.js';
+import { firstInQuick } from '../../../harness/quick.js';
 import { CommandMachine } from '../../command-machine.js';
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
@@ -79,50 +80,53 @@ describe.each([
   ],
 ] as const)('what is read later, %s', (_, settings) => {
   const seeds = Array.from({ length: howMany(2, 20) }, (_, at) => at + 1);
-  it.each(seeds)('seed %i: contains the state at the position of the command', (seed) => {
-    const machine = new CommandMachine(settings);
-    const changes = new Changes(machine, seed);
-    const { keyspace } = machine.machine;
-    const walks: Open<KeyWalk>[] = [];
-    const values: Open<HeldValue>[] = [];
-    let compared = 0;
-    const endWalk = ({ read, expected, seen }: Open<KeyWalk>) => {
-      while (!read.step(7));
-      read.close();
-      expect(seen.sort().join()).toBe(expected);
-      compared++;
-    };
-    const endValue = ({ read, expected }: Open<HeldValue>) => {
-      expect(text(read.view(0, read.length)) === expected).toBe(true);
-      read.release();
-      compared++;
-    };
-    for (let round = 0; round < 3000; round++) {
-      changes.change();
-      if (changes.below(10) === 0) {
-        const database = changes.below(2);
-        const expected = keysOf(machine, database).join();
-        const seen: string[] = [];
-        const read = keyspace.walkKeys(database, (bytes, start, end) => {
-          seen.push(text(bytes.subarray(start, end)));
-        });
-        walks.push({ read, seen, expected });
+  it.each(firstInQuick(1, seeds))(
+    'seed %i: contains the state at the position of the command',
+    (seed) => {
+      const machine = new CommandMachine(settings);
+      const changes = new Changes(machine, seed);
+      const { keyspace } = machine.machine;
+      const walks: Open<KeyWalk>[] = [];
+      const values: Open<HeldValue>[] = [];
+      let compared = 0;
+      const endWalk = ({ read, expected, seen }: Open<KeyWalk>) => {
+        while (!read.step(7));
+        read.close();
+        expect(seen.sort().join()).toBe(expected);
+        compared++;
+      };
+      const endValue = ({ read, expected }: Open<HeldValue>) => {
+        expect(text(read.view(0, read.length)) === expected).toBe(true);
+        read.release();
+        compared++;
+      };
+      for (let round = 0; round < 3000; round++) {
+        changes.change();
+        if (changes.below(10) === 0) {
+          const database = changes.below(2);
+          const expected = keysOf(machine, database).join();
+          const seen: string[] = [];
+          const read = keyspace.walkKeys(database, (bytes, start, end) => {
+            seen.push(text(bytes.subarray(start, end)));
+          });
+          walks.push({ read, seen, expected });
+        }
+        const key = Buffer.from(`k${changes.below(60)}`);
+        const slot = keyspace.find(key, 0, key.length);
+        if (slot >= 0 && changes.below(3) === 0) {
+          const read = keyspace.holdValue(slot);
+          values.push({ read, seen: [], expected: text(read.view(0, read.length)) });
+        }
+        for (const { read } of walks) if (changes.below(2) === 0) read.step(changes.below(5));
+        if (walks.length > 8) endWalk(walks.splice(changes.below(8), 1)[0]!);
+        if (values.length > 30) endValue(values.splice(changes.below(30), 1)[0]!);
       }
-      const key = Buffer.from(`k${changes.below(60)}`);
-      const slot = keyspace.find(key, 0, key.length);
-      if (slot >= 0 && changes.below(3) === 0) {
-        const read = keyspace.holdValue(slot);
-        values.push({ read, seen: [], expected: text(read.view(0, read.length)) });
-      }
-      for (const { read } of walks) if (changes.below(2) === 0) read.step(changes.below(5));
-      if (walks.length > 8) endWalk(walks.splice(changes.below(8), 1)[0]!);
-      if (values.length > 30) endValue(values.splice(changes.below(30), 1)[0]!);
-    }
-    for (const each of walks) endWalk(each);
-    for (const each of values) endValue(each);
-    expect(compared).toBeGreaterThan(400);
-    expect(keyspace.isReadLater).toBe(false);
-  });
+      for (const each of walks) endWalk(each);
+      for (const each of values) endValue(each);
+      expect(compared).toBeGreaterThan(400);
+      expect(keyspace.isReadLater).toBe(false);
+    },
+  );
 });
 
 it('a value that is being read keeps no other memory of a flushed keyspace', async () => {

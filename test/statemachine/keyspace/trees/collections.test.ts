@@ -12,6 +12,7 @@ import { MemberItems } from '../../../../src/statemachine/keyspace/trees/member-
 import { Nodes } from '../../../../src/statemachine/keyspace/trees/nodes.js';
 import { SortedSetItems } from '../../../../src/statemachine/keyspace/trees/sorted-set-items.js';
 import { howMany } from '../../../harness/full.js';
+import { itLong, quickOr } from '../../../harness/quick.js';
 
 const bytesOf = (text: string) => Buffer.from(text, 'latin1');
 
@@ -86,7 +87,7 @@ test('a hash is a map', () => {
       }
       expect(fields.sort()).toEqual([...model.keys()].sort());
     }),
-    { seed: 1, numRuns: howMany(50, 1000) },
+    { seed: 1, numRuns: howMany(quickOr(10, 50), 1000) },
   );
 });
 
@@ -125,7 +126,7 @@ test('a scan visits once what is there all the time', () => {
         expect(seen.filter((field) => !field.startsWith('other')).sort()).toEqual(stays.sort());
       },
     ),
-    { seed: 2, numRuns: howMany(50, 1000) },
+    { seed: 2, numRuns: howMany(quickOr(10, 50), 1000) },
   );
 });
 
@@ -225,11 +226,11 @@ test('a sorted set sorts by score, then member', () => {
         }
       },
     ),
-    { seed: 3, numRuns: howMany(50, 1000) },
+    { seed: 3, numRuns: howMany(quickOr(10, 50), 1000) },
   );
 });
 
-test('many members: trees of several levels, and a copy that stays as it was', () => {
+itLong('many members: trees of several levels, and a copy that stays as it was', () => {
   const nodes = newNodes(2048);
   const set = new SortedSetItems(nodes);
   set.create();
@@ -336,11 +337,11 @@ test('a held tree is read as it was, whatever changes meanwhile, also through co
         expect(held.heldBytes).toBe(0);
       },
     ),
-    { seed: 5, numRuns: howMany(50, 1000) },
+    { seed: 5, numRuns: howMany(quickOr(10, 50), 1000) },
   );
 });
 
-test('a snapshot holds trees, byte for byte', () => {
+itLong('a snapshot holds trees, byte for byte', () => {
   const state = newKeyspaceState(new OpenViews());
   const keyspace = new Keyspace(state);
   const nodes = new Nodes(state.blocks);

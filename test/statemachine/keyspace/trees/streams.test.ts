@@ -15,10 +15,11 @@ import {
 } from '../../../../src/statemachine/keyspace/trees/stream-ids.js';
 import { StreamItems } from '../../../../src/statemachine/keyspace/trees/stream-items.js';
 import { howMany } from '../../../harness/full.js';
+import { quickOr } from '../../../harness/quick.js';
 
 const bytesOf = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const textOf = (bytes: Uint8Array) => Buffer.from(bytes).toString('latin1');
-const runs = howMany(20, 300);
+const runs = howMany(quickOr(5, 20), 300);
 
 class World {
   readonly nodes: Nodes;

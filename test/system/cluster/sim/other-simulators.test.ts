@@ -1,4 +1,4 @@
-/** More seeds of links, job queues and tiny budgets than `npm test` has time for. */
+/** Further seeds of links and job queues, and those of tiny budgets. */
 import { describe, expect, it } from 'vitest';
 import { linkedProfileOf } from '../../../harness/sim/linked/linked-profile.js';
 import { simulateLinks } from '../../../harness/sim/linked/linked-simulation.js';

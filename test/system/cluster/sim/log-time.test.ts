@@ -1,7 +1,7 @@
 /** The time of the log follows the real time, whichever node is the leader. */
 import { describe, expect, it } from 'vitest';
-import { quietCluster } from '../../harness/sim/quiet-cluster.js';
-import { epochMs } from '../../harness/sim/sim-clock.js';
+import { quietCluster } from '../../../harness/sim/quiet-cluster.js';
+import { epochMs } from '../../../harness/sim/sim-clock.js';
 
 describe('a node that becomes the leader right after it caught up', () => {
   it('uses its wall clock, not the time of the entry that it had missed for minutes', async () => {

@@ -1,8 +1,8 @@
 /** A spare replaces a member that stays away, while all checks of the simulator run. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../harness/full.js';
-import type { Profile } from '../../harness/sim/profile.js';
-import { simulate } from '../../harness/sim/simulation.js';
+import { howMany } from '../../../harness/full.js';
+import type { Profile } from '../../../harness/sim/profile.js';
+import { simulate } from '../../../harness/sim/simulation.js';
 
 const seeds = Array.from({ length: howMany(1, 100) }, (_, at) => at + 1);
 

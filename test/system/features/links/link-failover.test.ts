@@ -1,7 +1,7 @@
 /** A link between clusters of three nodes whose leaders are killed while clients write. */
 import { expect, it } from 'vitest';
-import { howMany } from '../../harness/full.js';
-import { type Cluster, pass, startCluster, waitFor } from '../../harness/scenario/index.js';
+import { howMany } from '../../../harness/full.js';
+import { type Cluster, pass, startCluster, waitFor } from '../../../harness/scenario/index.js';
 
 const set = { 'follower-writes': 'forward', 'snapshot-threshold-bytes': '1048576' };
 const writers = 4;

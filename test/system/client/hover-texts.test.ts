@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
 
-const root = fileURLToPath(new URL('../../', import.meta.url));
+const root = fileURLToPath(new URL('../../../', import.meta.url));
 const files = ['src/client/index.ts', 'src/testing/index.ts'].map((name) => path.join(root, name));
 const program = ts.createProgram(files, {
   target: ts.ScriptTarget.ES2022,

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { ByteRange } from '../../../../src/statemachine/bytes/byte-ranges.js';
-import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
-import { KeyspaceRestorer } from '../../../../src/statemachine/keyspace/keyspace-restorer.js';
-import { ABSENT } from '../../../../src/statemachine/keyspace/keyspace-view.js';
-import { HANDLE_BYTES } from '../../../../src/statemachine/keyspace/trees/collection.js';
-import { MemberItems } from '../../../../src/statemachine/keyspace/trees/member-items.js';
-import { ascii, find, put, random } from '../keyspace-helpers.js';
+import { ByteRange } from '../../../../../src/statemachine/bytes/byte-ranges.js';
+import { Keyspace } from '../../../../../src/statemachine/keyspace/keyspace.js';
+import { KeyspaceRestorer } from '../../../../../src/statemachine/keyspace/keyspace-restorer.js';
+import { ABSENT } from '../../../../../src/statemachine/keyspace/keyspace-view.js';
+import { HANDLE_BYTES } from '../../../../../src/statemachine/keyspace/trees/collection.js';
+import { MemberItems } from '../../../../../src/statemachine/keyspace/trees/member-items.js';
+import { ascii, find, put, random } from '../../../../statemachine/keyspace/keyspace-helpers.js';
 
 const hashType = 8;
 

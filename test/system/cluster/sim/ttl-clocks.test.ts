@@ -1,7 +1,7 @@
 /** TTLs and expiry times of keys stay correct, whatever happens to the clocks. */
 import { describe, expect, it } from 'vitest';
-import { howMany } from '../../harness/full.js';
-import { TtlClocks } from '../../harness/sim/ttl-clocks.js';
+import { howMany } from '../../../harness/full.js';
+import { TtlClocks } from '../../../harness/sim/ttl-clocks.js';
 
 const seeds = Array.from({ length: howMany(1, 60) }, (_, at) => at + 1);
 

@@ -1,16 +1,20 @@
 /** Compaction changes no reply, and is the same on every replica, whatever happens beside it. */
 import { afterEach, expect, it } from 'vitest';
-import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
-import type { StateView } from '../../../../src/statemachine/state-machine.js';
-import { howMany } from '../../../harness/full.js';
-import { currentLimits, setLimits } from '../../../harness/set-limits.js';
-import { tinyPages } from '../../../harness/sim/tiny-pages.js';
-import { generator } from '../../../raft/support.js';
-import { type CommandMachine, restored } from '../../command-machine.js';
-import { drain } from '../../long-replies.js';
-import { argsOf, specOf } from '../../words.js';
-import { audit, stateOf } from './audit.js';
-import { newMachine, pulse, settle } from './machines.js';
+import { ReplyBuffer } from '../../../../../src/resp/reply-buffer.js';
+import type { StateView } from '../../../../../src/statemachine/state-machine.js';
+import { howMany } from '../../../../harness/full.js';
+import { currentLimits, setLimits } from '../../../../harness/set-limits.js';
+import { tinyPages } from '../../../../harness/sim/tiny-pages.js';
+import { generator } from '../../../../raft/support.js';
+import { type CommandMachine, restored } from '../../../../statemachine/command-machine.js';
+import { audit, stateOf } from '../../../../statemachine/keyspace/compaction/audit.js';
+import {
+  newMachine,
+  pulse,
+  settle,
+} from '../../../../statemachine/keyspace/compaction/machines.js';
+import { drain } from '../../../../statemachine/long-replies.js';
+import { argsOf, specOf } from '../../../../statemachine/words.js';
 
 const real = currentLimits();
 afterEach(() => setLimits(real));

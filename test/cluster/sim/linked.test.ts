@@ -1,6 +1,0 @@
-/** Runs seeds of linked clusters: one in `npm test`, many in `npm run soak`. */
-import { howMany } from '../../harness/full.js';
-import { linkedClusters } from '../../harness/sim/simulators.js';
-import { testSeeds } from '../../harness/sim/test-seeds.js';
-
-testSeeds(1, howMany(1, 80), linkedClusters);

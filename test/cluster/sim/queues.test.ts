@@ -1,6 +1,0 @@
-/** Runs seeds of workers and their jobs: one in `npm test`, many in `npm run soak`. */
-import { howMany } from '../../harness/full.js';
-import { waitingWorkers } from '../../harness/sim/simulators.js';
-import { testSeeds } from '../../harness/sim/test-seeds.js';
-
-testSeeds(1, howMany(1, 100), waitingWorkers);
