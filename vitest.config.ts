@@ -27,8 +27,8 @@ const mocking = [
 const apart = [
   // They keep the parsed source, which would slow each collection of garbage in later files.
   'test/{requirements,tidy}.test.ts',
-  // They allocate so much that the collector runs all the time, which is slow in a large heap.
-  'test/storage/{damage,flipped-bits}.test.ts',
+  // It allocates so much that the collector runs all the time, which is slow in a large heap.
+  'test/storage/damage.test.ts',
   // Their stock clients may still run timers afterwards, which would reach into a scenario.
   'test/cluster/processes/*.test.ts',
 ];

@@ -166,14 +166,17 @@ describe('the pause of writes', () => {
     },
   );
 
-  it.each(['leader', 'follower'])('is short when the %s is stopped', async (role) => {
-    const ms = await pauseAfter(leases, ({ leader, followers, links }) => {
-      // With equal delays, messages keep their order, as they do on a real connection.
-      links.delayMinMs = links.delayMaxMs;
-      void (role === 'leader' ? leader : followers[1]!).stop();
-    });
-    expect(ms).toBeLessThan(50);
-  });
+  it.each(firstInQuick(1, ['leader', 'follower']))(
+    'is short when the %s is stopped',
+    async (role) => {
+      const ms = await pauseAfter(leases, ({ leader, followers, links }) => {
+        // With equal delays, messages keep their order, as they do on a real connection.
+        links.delayMinMs = links.delayMaxMs;
+        void (role === 'leader' ? leader : followers[1]!).stop();
+      });
+      expect(ms).toBeLessThan(50);
+    },
+  );
 
   it('is at most 550 ms when the disk of a holder hangs and it renews its lease', async () => {
     const { leader, followers } = await startCluster({ set: leases });

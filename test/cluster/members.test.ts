@@ -114,7 +114,7 @@ describe('members', () => {
     await cluster.equalDigest();
   });
 
-  it('a node may be added before it starts, and stays a learner when asked', async () => {
+  itLong('a node may be added before it starts, and stays a learner when asked', async () => {
     const three = [...cluster.nodes];
     const n4 = cluster.place({});
     expect(await done(three, 'add', given(n4), '--learner')).toContain('n4 is a learner');

@@ -1,6 +1,6 @@
 /** TTLs after a restart of all nodes. test/harness/sim/outages.ts draws the order of events. */
 import { expect, it } from 'vitest';
-import { firstInQuick } from '../harness/quick.js';
+import { firstInQuick, itLong } from '../harness/quick.js';
 import { now, pass, startCluster, until } from '../harness/scenario/index.js';
 import type { TestNode } from '../harness/scenario/test-node.js';
 
@@ -87,7 +87,7 @@ it.each(
   expect(logs).toContain('it is not known how long the cluster was down');
 });
 
-it('a correction of the wall clock in the last entry is not taken for an outage', async () => {
+itLong('a correction of the wall clock in the last entry is not taken for an outage', async () => {
   const cluster = await startCluster({ set });
   const { nodes, leader } = cluster;
   const lateMsAt = await writeKey(leader);
@@ -120,7 +120,7 @@ it.each(firstInQuick(1, [hourMs, -hourMs]))(
   },
 );
 
-it.each([hourMs, -hourMs])(
+it.each(firstInQuick(1, [hourMs, -hourMs]))(
   'a leader that stalls before its first timestamp ignores its clock that is off by %i ms',
   async (offsetMs) => {
     const { nodes, links, start, expectLate } = await outage(0, 0, 0);
@@ -143,7 +143,7 @@ it.each([hourMs, -hourMs])(
   },
 );
 
-it('nodes learn the time over links that always take more than half a timeout', async () => {
+itLong('nodes learn the time over links that always take more than half a timeout', async () => {
   const cluster = await startCluster({ set });
   const lateMsAt = await writeKey(cluster.leader);
   [cluster.links.delayMinMs, cluster.links.delayMaxMs] = [280, 281];

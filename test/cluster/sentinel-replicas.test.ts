@@ -50,23 +50,26 @@ itLong('node-redis reads at a follower', async () => {
   }
 });
 
-it('a follower stays a master for older and later connections, and other libraries', async () => {
-  const node = cluster.node('n2');
-  const roleOf = async (client: Client) => ((await client.call('ROLE')) as string[])[0];
-  const older = await node.connect();
-  await pass(6000);
-  await cluster.leader.command('SENTINEL', 'REPLICAS', 'tgcache');
-  const [reader, other] = [await node.connect(), await node.connect()];
-  await other.call('CLIENT', 'SETINFO', 'LIB-NAME', 'SE.Redis');
-  expect(await Promise.all([reader, older, other].map(roleOf))).toEqual([
-    'slave',
-    'master',
-    'master',
-  ]);
-  expect(String(await reader.call('HELLO', 2))).toContain('role,replica');
-  await pass(6000);
-  expect(await roleOf(await node.connect())).toBe('master');
-});
+itLong(
+  'a follower stays a master for older and later connections, and other libraries',
+  async () => {
+    const node = cluster.node('n2');
+    const roleOf = async (client: Client) => ((await client.call('ROLE')) as string[])[0];
+    const older = await node.connect();
+    await pass(6000);
+    await cluster.leader.command('SENTINEL', 'REPLICAS', 'tgcache');
+    const [reader, other] = [await node.connect(), await node.connect()];
+    await other.call('CLIENT', 'SETINFO', 'LIB-NAME', 'SE.Redis');
+    expect(await Promise.all([reader, older, other].map(roleOf))).toEqual([
+      'slave',
+      'master',
+      'master',
+    ]);
+    expect(String(await reader.call('HELLO', 2))).toContain('role,replica');
+    await pass(6000);
+    expect(await roleOf(await node.connect())).toBe('master');
+  },
+);
 
 it('a follower that hangs is not listed, and none in a transaction', async () => {
   cluster.node('n2').pause();

@@ -153,7 +153,7 @@ describe('keyspace events', () => {
     ]);
   });
 
-  it('name each expired field of a large hash once', async () => {
+  itLong('name each expired field of a large hash once', async () => {
     const fields = Array.from({ length: 1000 }, (_, n) => `f${n}`);
     const events = await eventsOf('hI', `HSETEX h PX 50 FIELDS 1000 ${fields.join(' v ')} v`);
     const expired = events.flatMap((event) => /\n(\w+) hexpired/.exec(event)?.[1] ?? []);

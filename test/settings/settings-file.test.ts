@@ -88,7 +88,7 @@ describe('a password', () => {
     expect(around('"abc')).toBe('2: the value of requirepass lacks its closing quote');
   });
 
-  it('any text is read as it stands there, or refused without telling it', () => {
+  itLong('any text is read as it stands there, or refused without telling it', () => {
     const letters = fc.constantFrom(...'ab1 #:&!*?|>%@`"\'{}[],-~=\\\t.é\u00a0');
     const texts = fc.string({ unit: letters, minLength: 1, maxLength: 8 });
     const run = (given: string) => {

@@ -71,7 +71,7 @@ itLong('holds the node once for a disk that became slow, and then ever more rare
   expect(await directOf(100)).toBe(100);
 });
 
-it('leaves a disk to the pool that takes a few milliseconds for each write', async () => {
+itLong('leaves a disk to the pool that takes a few milliseconds for each write', async () => {
   disk.tookMs = 3;
   expect(await directOf(5000)).toBeLessThan(30);
 });

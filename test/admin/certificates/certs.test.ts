@@ -105,7 +105,7 @@ describe('certificates', () => {
     expect(isIssuedBy(read('n1.crt'), read('ca.crt'))).toBe(true);
   });
 
-  it('are issued by the old CA if the creation of another one was interrupted', async () => {
+  itLong('are issued by the old CA if the creation of another one was interrupted', async () => {
     await update({ subjects: [node('n1', 'a')] });
     const [old, key] = [read('ca.crt'), read('ca.key')];
     await update({ authority: 'new' });

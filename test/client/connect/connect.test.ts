@@ -87,7 +87,7 @@ describe('each INCR is counted once, in its order,', () => {
     }
   });
 
-  it('when the node of the client is killed, and the client returns to it', async () => {
+  itLong('when the node of the client is killed, and the client returns to it', async () => {
     const [near] = cluster.followers;
     const client = await clientOf(near!);
     await expectOnce(client, await countThrough(client, () => near!.crash()));
@@ -102,12 +102,12 @@ describe('each INCR is counted once, in its order,', () => {
     await expectOnce(client, await countThrough(client, () => near!.pause()));
   });
 
-  it('when leadership is transferred', async () => {
+  itLong('when leadership is transferred', async () => {
     const client = await newClient();
     await expectOnce(client, await countThrough(client, () => cluster.changeLeader()));
   });
 
-  it('when all nodes are killed and restarted', async () => {
+  itLong('when all nodes are killed and restarted', async () => {
     const client = await newClient({ commandOptions: { timeout: 60_000 } });
     const counts = await countThrough(client, async () => {
       for (const node of cluster.nodes) node.crash();
@@ -146,7 +146,7 @@ describe('a client of connect()', () => {
     expect(await (await newClient({ database: 3 })).get('k')).toBe('in 3');
   });
 
-  it('runs a transaction only if its watched keys did not change', async () => {
+  itLong('runs a transaction only if its watched keys did not change', async () => {
     const client = await newClient();
     const other = await newClient();
     await client.set('k', '1');

@@ -49,7 +49,7 @@ function* loop(keys: number, rounds: number): Generator<string> {
   for (let at = 0; at < keys * rounds; at++) yield `loop:${at % keys}`;
 }
 
-it('keeps useful entries while many others are read once', () => {
+itLong('keeps useful entries while many others are read once', () => {
   expect(hitsOf(500, mixed(100_000))).toBeGreaterThan(hitsOfOldestOut(500, mixed(100_000)) * 1.05);
 });
 

@@ -136,7 +136,7 @@ it('adds the reads of all nodes, and names those that do not answer', async () =
   ]);
 });
 
-it('adds the rates of all nodes, and uses the longest time', async () => {
+itLong('adds the rates of all nodes, and uses the longest time', async () => {
   await cluster.changeLeader();
   await pass(4 * rowMs);
   const newest = rowEndMs() / rowMs;

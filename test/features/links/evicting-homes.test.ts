@@ -2,7 +2,7 @@
 
 import { beforeEach, expect, it } from 'vitest';
 import * as features from '../../../src/features/features.js';
-import { itLong } from '../../harness/quick.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import { pass, type ScenarioNode, startNode, until } from '../../harness/scenario/index.js';
 
 let eu: ScenarioNode;
@@ -42,7 +42,7 @@ async function move(at = eu, ...words: string[]): Promise<void> {
   await until(() => us.machine.homes.here.length === 1);
 }
 
-it('the new home has the keys of the old one, whichever of them has evicted some', async () => {
+itLong('the new home has the keys of the old one, whichever of them has evicted some', async () => {
   await eu.command('SET', 'k:evicted', 'v');
   await copied();
   await evictAll(eu);
@@ -66,7 +66,7 @@ it('copies nothing again if only keys outside of the links were evicted', async 
   expect(statusAt(us).copies).toBe(1);
 });
 
-it('continues a copy that outlasts the command, with the evictions meanwhile', async () => {
+itLong('continues a copy that outlasts the command, with the evictions meanwhile', async () => {
   await eu.command('SET', 'k:evicted', 'v');
   await evictAll(eu);
   for (let nth = 0; nth < 8; nth++) await eu.command('SET', `k:${nth}`, 'v'.repeat(1000));
@@ -81,16 +81,19 @@ it('continues a copy that outlasts the command, with the evictions meanwhile', a
   expect([await keysOf(us), statusAt(us).copies]).toEqual([['k:last'], copies]);
 });
 
-it.each(['a higher limit', 'INCOMPLETE'])('a home that is too small needs %s', async (way) => {
-  await us.command('CONFIG', 'SET', 'maxkeys', 2);
-  await eu.command('MSET', 'k:1', 'v', 'k:2', 'v', 'k:3', 'v');
-  expect(await askToMove(us)).toMatch(/ERR the cluster 'us' evicts linked keys.* INCOMPLETE/);
-  expect(await eu.command('SET', 'k:3', 'w')).toBe('OK');
-  const isIncomplete = way === 'INCOMPLETE';
-  if (!isIncomplete) await us.command('CONFIG', 'SET', 'maxkeys', 0);
-  await move(us, ...(isIncomplete ? [way] : []));
-  expect(await keysOf(us)).toHaveLength(isIncomplete ? 2 : 3);
-});
+it.each(firstInQuick(1, ['a higher limit', 'INCOMPLETE']))(
+  'a home that is too small needs %s',
+  async (way) => {
+    await us.command('CONFIG', 'SET', 'maxkeys', 2);
+    await eu.command('MSET', 'k:1', 'v', 'k:2', 'v', 'k:3', 'v');
+    expect(await askToMove(us)).toMatch(/ERR the cluster 'us' evicts linked keys.* INCOMPLETE/);
+    expect(await eu.command('SET', 'k:3', 'w')).toBe('OK');
+    const isIncomplete = way === 'INCOMPLETE';
+    if (!isIncomplete) await us.command('CONFIG', 'SET', 'maxkeys', 0);
+    await move(us, ...(isIncomplete ? [way] : []));
+    expect(await keysOf(us)).toHaveLength(isIncomplete ? 2 : 3);
+  },
+);
 
 it('the new home keeps queues, also empty and renamed ones, and the prefixes', async () => {
   await eu.command('CONFIG', 'SET', 'keep-prefixes', 'k:bull: other:');

@@ -51,7 +51,7 @@ beforeEach(async () => {
   await link('eu', 'PAUSE', 'us');
 });
 
-it('it is the home again if the first reader says so', async () => {
+itLong('it is the home again if the first reader says so', async () => {
   await link('us', 'REMOVE', 'eu');
   await resume('eu', 'us', 'follows');
   await run('us', 'SET', 'k:2', 'new');
@@ -68,7 +68,7 @@ it('it stays the home if the first reader names an earlier one', async () => {
     expect(await run(name, 'GET', 'k:1')).toBe('kept');
 });
 
-it('it does not replace the keys of a cluster that was forced meanwhile', async () => {
+itLong('it does not replace the keys of a cluster that was forced meanwhile', async () => {
   await link('us', 'REMOVE', 'eu');
   await link('ap', 'HOME', 'k:', 'ap', 'FORCE');
   await run('ap', 'SET', 'k:1', 'newest');
@@ -94,7 +94,7 @@ async function leaveAfterNextMove(): Promise<void> {
   await link('us', 'REMOVE', 'sa');
 }
 
-it('it sends no keys after it has moved the home on, and its own need REPLACE', async () => {
+itLong('it sends no keys after it has moved the home on, and its own need REPLACE', async () => {
   await leaveAfterNextMove();
   await run('us', 'SET', 'k:1', 'own');
   await link('eu', 'RESUME', 'us');
@@ -108,7 +108,7 @@ it('it sends no keys after it has moved the home on, and its own need REPLACE', 
   expect(await run('sa', 'SET', 'k:2', 'v')).toBe('OK');
 });
 
-it('it does not become a second home by a move that it has passed on', async () => {
+itLong('it does not become a second home by a move that it has passed on', async () => {
   await link('ap', 'RESUME', 'eu');
   await until(() => clusters.ap.machine.homes.elsewhere[0]!.via.join() === 'us,eu');
   await leaveAfterNextMove();

@@ -93,7 +93,7 @@ describe('in a cluster', () => {
   });
 
   describe('at a node that is cut off', () => {
-    it('a command that no leader has seen is refused, and takes nothing later', async () => {
+    itLong('a command that no leader has seen is refused, and takes nothing later', async () => {
       await addJobs();
       await cutOff(cluster, follower);
       expect(await run(follower, move(0.1))).toEqual(error('^TRYAGAIN no leader'));
@@ -179,7 +179,7 @@ describe('in a cluster', () => {
   });
 });
 
-it('a client hears UNCERTAIN if a snapshot hides whether it has moved a job', async () => {
+itLong('a client hears UNCERTAIN if a snapshot hides whether it has moved a job', async () => {
   onTestFinished(useLimits({ logTailBytes: 0, logWindowBytesMax: 100_000 }));
   await start({ 'snapshot-threshold-bytes': '64kb' });
   const replies = [run(follower, move(0)), run(follower, 'BLPOP other 0')];

@@ -9,7 +9,7 @@ import {
   noAttempt,
 } from '../../../src/statemachine/parts/handed-out/hand-out-commands.js';
 import { howMany } from '../../harness/full.js';
-import { firstInQuick } from '../../harness/quick.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import {
   type Client,
   type Cluster,
@@ -210,7 +210,7 @@ describe('the clients of a lost node', () => {
     expect(await worker.take(9)).toBe('$3\r\njob\r\n');
   });
 
-  it('get nothing after it has started again', async () => {
+  itLong('get nothing after it has started again', async () => {
     await workers(follower, move, 3);
     follower.crash();
     await follower.start();

@@ -225,7 +225,7 @@ describe('a long reply', () => {
     client.close();
   });
 
-  it('ends with its client', async () => {
+  itLong('ends with its client', async () => {
     await fill(20_000, 10);
     await fill(1, valueBytes);
     const client = await silentClient();

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { Prng } from '../../../src/statemachine/bytes/prng.js';
 import { BatchWriter } from '../../../src/statemachine/entries/batch-format.js';
-import { itLong } from '../../harness/quick.js';
+import { describeLong, itLong } from '../../harness/quick.js';
 import { CommandMachine } from '../command-machine.js';
 import { argsOf, specOf } from '../words.js';
 
@@ -39,7 +39,7 @@ function change(machine: CommandMachine, random: (bound: number) => number): voi
   machine.run(...writes[random(writes.length)]!);
 }
 
-describe('long values', () => {
+describeLong('long values', () => {
   itLong('are the same with and without preparation, also in views and streamed replies', () => {
     const prng = new Prng();
     prng.seed(4);
@@ -72,7 +72,7 @@ describe('long values', () => {
     }
   });
 
-  it('are prefaulted in as many iterations as they need, short ones in none', () => {
+  itLong('are prefaulted in as many iterations as they need, short ones in none', () => {
     const plain = new CommandMachine();
     const other = new CommandMachine();
     const turnsOf = (...words: string[]) => {

@@ -246,7 +246,7 @@ it('a reply that would have to follow too many blocks fails alone', () => {
   for (const finish of replies) expect(finish).toThrow('too large to be read while values change');
 });
 
-it('a streamed intersection keeps the long keys of inner nodes', () => {
+itLong('a streamed intersection keeps the long keys of inner nodes', () => {
   const machine = new CommandMachine(newest);
   const all = Array.from({ length: 6000 }, (_, at) => String(at).padStart(300, 'm'));
   const few = all.filter((_, at) => at % 20 === 0);

@@ -174,7 +174,7 @@ it('accepts the texts that JSON.parse() accepts, with the same values', () => {
   }
 });
 
-it('regular expressions match what those of JavaScript match', () => {
+itLong('regular expressions match what those of JavaScript match', () => {
   const draw = new Draw(4);
   const atoms = 'a b B ä . \\d \\D \\s [ab] [^a] [a-c1] \\x61 \\.'.split(' ');
   const pattern = (depth: number): string => {

@@ -180,7 +180,7 @@ describe('limits', () => {
     expect(get('$[?(@ = 1)]')).toBe('-ERR the path is not valid at position 6: expected `)`');
   });
 
-  it(
+  itLong(
     'of steps end paths, regular expressions, changes and scripts, and nothing is changed',
     within({ jsonReadStepsMax: 50_000, jsonWriteStepsMax: 50_000, scriptCallStepsMax: 1e6 }, () => {
       const text = `{"a":${array(3000, (n) => ({ n }))},"s":["${'a'.repeat(20_000)}"]}`;
@@ -273,7 +273,7 @@ describe('limits', () => {
   );
 });
 
-it(
+itLong(
   'one field takes few steps in a large document',
   within({ jsonReadStepsMax: 0, jsonWriteStepsMax: 0 }, () => {
     // Only the steps for each argument remain.

@@ -8,7 +8,7 @@ import { newestLevel } from '../../../../src/levels.js';
 import { ReplyBuffer } from '../../../../src/resp/reply-buffer.js';
 import { largerThanMemory } from '../../../../src/statemachine/specs/apply-write.js';
 import type { ReadSpec } from '../../../../src/statemachine/specs/command-spec.js';
-import { firstInQuick, itLong, quickOr } from '../../../harness/quick.js';
+import { describeLong, firstInQuick, itLong, quickOr } from '../../../harness/quick.js';
 import { CommandMachine } from '../../command-machine.js';
 import { random } from '../../keyspace/keyspace-helpers.js';
 import { drain, stringsOf } from '../../long-replies.js';
@@ -115,7 +115,7 @@ it.each(firstInQuick(1, [40, 2000]))(
   },
 );
 
-describe('a long list', () => {
+describeLong('a long list', () => {
   itLong('is sent as it was, whatever is written meanwhile', () => {
     const machine = new CommandMachine(newest);
     const elements = numbered(20_000, 'element'.repeat(5));
@@ -153,7 +153,7 @@ describe('a long list', () => {
     expect(machine.machine.keyspace.nodes.keeper).toBeNull();
   });
 
-  it('loses a range without work for each element', () => {
+  itLong('loses a range without work for each element', () => {
     const machine = new CommandMachine(newest);
     const { keyspace } = machine.machine;
     const elements = numbered(100_000);

@@ -107,7 +107,7 @@ describe('19 of 20 keys go', () => {
     expect(machine.run('DBSIZE')).toBe(':300\r\n');
   });
 
-  it('maxmemory is lowered', () => {
+  itLong('maxmemory is lowered', () => {
     const machine = filled('strings');
     for (const number of numbers(300)) machine.run('GETEX', `k${20 * number}`, 'EX', '1000');
     machine.replay(encodeSettings(machine.nowMs, 0, [['maxmemory', String(2 * MiB)]]));
@@ -226,7 +226,7 @@ describeLong('the tables of many short keys', () => {
   });
 });
 
-describe('long values', () => {
+describeLong('long values', () => {
   const value = (number: number) => text(number, 300_000 + 100_000 * (number % 3));
   function started(machine: CommandMachine, ...words: string[]): ReplyBuffer {
     const reply = new ReplyBuffer();
@@ -243,7 +243,7 @@ describe('long values', () => {
     return machine;
   }
 
-  it('give their memory back', () => {
+  itLong('give their memory back', () => {
     const machine = withLongValues();
     deleteMost(machine, 100);
     expectBounds(machine);

@@ -198,7 +198,7 @@ describe('TLRU', () => {
     },
   );
 
-  it('stays within maxmemory, counted by charge, and never evicts the key written', () => {
+  itLong('stays within maxmemory, counted by charge, and never evicts the key written', () => {
     const keyspace = new Keyspace();
     keyspace.configure({ maxmemory: 200_000, maxkeys: 0, policy: 'allkeys-tlru' });
     const next = random(6);
@@ -314,7 +314,7 @@ describe('other policies', () => {
     expect(keyspace.canMakeRoom()).toBe(true);
   });
 
-  it('any policy can replace any other, with a limited number of keys per entry', () => {
+  itLong('any policy can replace any other, with a limited number of keys per entry', () => {
     const keyspace = new Keyspace();
     const policies: PolicyName[] = ['allkeys-tlru', 'tlru-due', 'volatile-tlru', 'noeviction'];
     const next = random(12);

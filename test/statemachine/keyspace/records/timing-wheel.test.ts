@@ -76,7 +76,7 @@ describe('timing wheel', () => {
     }
   });
 
-  it('moves a key when its deadline changes', () => {
+  itLong('moves a key when its deadline changes', () => {
     const next = random(17);
     const keyspace = new Keyspace();
     const due = new Map<string, number>();

@@ -172,7 +172,7 @@ describe('restore', () => {
     },
   );
 
-  it('continues a change of policy that is in progress', () => {
+  itLong('continues a change of policy that is in progress', () => {
     const original = lived(41, 6000);
     for (let at = 0; at < 5000; at++) put(original, `more:${at}`, 'v', at % 2 === 0 ? 0 : 10 ** 9);
     original.configure({ maxmemory: 2_000_000, maxkeys: 0, policy: 'tlru-due' });

@@ -15,22 +15,21 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TgError } from '../../src/errors.js';
-import { firstLevel, newestLevel } from '../../src/levels.js';
-import type { LogStore, SnapshotStore } from '../../src/ports.js';
-import type { Entry, LogIndex, SnapshotMeta, Term } from '../../src/raft/types.js';
-import { DataDirectory } from '../../src/storage/data-directory.js';
-import { blockBytes } from '../../src/storage/journal-record.js';
-import type { Layout } from '../../src/storage/layout.js';
-import { writeSealedFile } from '../../src/storage/sealed-file.js';
-import { append, appendOnly, entryAt, metaAt } from '../harness/conformance/log-store.js';
-import { howMany } from '../harness/full.js';
-import { firstInQuick } from '../harness/quick.js';
-import { currentLimits, setLimits } from '../harness/set-limits.js';
-import { generator } from '../raft/support.js';
-import { layouts } from './layouts.js';
-import { memoryDir } from './memory-dir.js';
-import { afterAllVerbs, codeOf } from './unchanged.js';
+import { TgError } from '../../../src/errors.js';
+import { firstLevel, newestLevel } from '../../../src/levels.js';
+import type { LogStore, SnapshotStore } from '../../../src/ports.js';
+import type { Entry, LogIndex, SnapshotMeta, Term } from '../../../src/raft/types.js';
+import { DataDirectory } from '../../../src/storage/data-directory.js';
+import { blockBytes } from '../../../src/storage/journal-record.js';
+import type { Layout } from '../../../src/storage/layout.js';
+import { writeSealedFile } from '../../../src/storage/sealed-file.js';
+import { append, appendOnly, entryAt, metaAt } from '../../harness/conformance/log-store.js';
+import { howMany } from '../../harness/full.js';
+import { currentLimits, setLimits } from '../../harness/set-limits.js';
+import { generator } from '../../raft/support.js';
+import { layouts } from '../../storage/layouts.js';
+import { memoryDir } from '../../storage/memory-dir.js';
+import { afterAllVerbs, codeOf } from '../../storage/unchanged.js';
 
 const options = { nodeId: 'n1', durability: 'fsync' } as const;
 const seeds = howMany(1, 8);
@@ -216,67 +215,61 @@ function recordsOf(bytes: Buffer): number[] {
   return places;
 }
 
-describe.each(firstInQuick(1, layouts))(
-  'a stopped node with storage %s and a flipped bit',
-  (layout) => {
-    /** Places in the records of LevelDB's logs and of the journal, and anywhere in other files. */
-    function placesIn(name: string, bytes: Buffer, random: (bound: number) => number): number[] {
-      let records = Array.from({ length: flipsPerFile }, () => random(bytes.length));
-      if (name.startsWith('journal')) {
-        const blocks = Array.from(
-          { length: bytes.length / blockBytes },
-          (_, at) => at * blockBytes,
-        );
-        records = blocks.map((at) => at + random(60));
-      } else if (/MANIFEST|\.log$/.test(name)) {
-        const heads = recordsOf(bytes);
-        const some = heads.filter(() => random(heads.length) < howMany(flipsPerFile, heads.length));
-        records = some.flatMap((at) => [at + 4 + random(2), at + 7 + random(20)]);
-      }
-      return records.filter((at) => at < bytes.length);
+describe.each(layouts)('a stopped node with storage %s and a flipped bit', (layout) => {
+  /** Places in the records of LevelDB's logs and of the journal, and anywhere in other files. */
+  function placesIn(name: string, bytes: Buffer, random: (bound: number) => number): number[] {
+    let records = Array.from({ length: flipsPerFile }, () => random(bytes.length));
+    if (name.startsWith('journal')) {
+      const blocks = Array.from({ length: bytes.length / blockBytes }, (_, at) => at * blockBytes);
+      records = blocks.map((at) => at + random(60));
+    } else if (/MANIFEST|\.log$/.test(name)) {
+      const heads = recordsOf(bytes);
+      const some = heads.filter(() => random(heads.length) < howMany(flipsPerFile, heads.length));
+      records = some.flatMap((at) => [at + 4 + random(2), at + 7 + random(20)]);
     }
+    return records.filter((at) => at < bytes.length);
+  }
 
-    it.each(Array.from({ length: seeds }, (_, at) => at + 1))(
-      'requirement 5: starts with the log, vote and term it had, or not at all (seed %i)',
-      async (seed) => {
-        const random = generator(seed);
-        const history = new History(path.join(root, `${layout}-${seed}`), layout, random);
-        await history.run();
-        const copy = path.join(root, 'copy');
-        const tried = { whole: 0, refused: 0 };
-        const outcome = async (name: string, bytes: Buffer) => {
-          rmSync(copy, { recursive: true, force: true });
-          cpSync(history.dir, copy, { recursive: true });
-          writeFileSync(path.join(copy, name), bytes);
-          return afterAllVerbs(copy, () => history.found(copy)).catch(codeOf);
-        };
-        const files = readdirSync(history.dir, { recursive: true, encoding: 'utf8' }).filter(
-          (name) => statSync(path.join(history.dir, name)).isFile() && !/LOCK|LOG/.test(name),
-        );
-        const intact = readFileSync(path.join(history.dir, 'identity'));
-        expect(await outcome('identity', intact)).toBe('whole');
-        for (const name of files) {
-          const bytes = readFileSync(path.join(history.dir, name));
-          for (const at of placesIn(name, bytes, random)) {
-            const changed = Buffer.from(bytes);
-            const bit = random(8);
-            changed[at]! ^= 1 << bit;
-            // Some say something else altogether.
-            if (random(4) === 0)
-              for (let more = 1; more < 8; more++) changed[at + more] = random(256);
-            const found = await outcome(name, changed);
-            const what = `${name}, byte ${at}, bit ${bit}`;
-            expect(['whole', ...refusals], what).toContain(found);
-            if (found === 'whole') tried.whole++;
-            else tried.refused++;
-            // The first start must not hide the damage from the next one.
-            expect(['whole', ...refusals], `${what}, again`).toContain(
-              await history.found(copy).catch(codeOf),
-            );
-          }
+  it.each(Array.from({ length: seeds }, (_, at) => at + 1))(
+    'requirement 5: starts with the log, vote and term it had, or not at all (seed %i)',
+    async (seed) => {
+      const random = generator(seed);
+      const history = new History(path.join(root, `${layout}-${seed}`), layout, random);
+      await history.run();
+      const copy = path.join(root, 'copy');
+      const tried = { whole: 0, refused: 0 };
+      const outcome = async (name: string, bytes: Buffer) => {
+        rmSync(copy, { recursive: true, force: true });
+        cpSync(history.dir, copy, { recursive: true });
+        writeFileSync(path.join(copy, name), bytes);
+        return afterAllVerbs(copy, () => history.found(copy)).catch(codeOf);
+      };
+      const files = readdirSync(history.dir, { recursive: true, encoding: 'utf8' }).filter(
+        (name) => statSync(path.join(history.dir, name)).isFile() && !/LOCK|LOG/.test(name),
+      );
+      const intact = readFileSync(path.join(history.dir, 'identity'));
+      expect(await outcome('identity', intact)).toBe('whole');
+      for (const name of files) {
+        const bytes = readFileSync(path.join(history.dir, name));
+        for (const at of placesIn(name, bytes, random)) {
+          const changed = Buffer.from(bytes);
+          const bit = random(8);
+          changed[at]! ^= 1 << bit;
+          // Some say something else altogether.
+          if (random(4) === 0)
+            for (let more = 1; more < 8; more++) changed[at + more] = random(256);
+          const found = await outcome(name, changed);
+          const what = `${name}, byte ${at}, bit ${bit}`;
+          expect(['whole', ...refusals], what).toContain(found);
+          if (found === 'whole') tried.whole++;
+          else tried.refused++;
+          // The first start must not hide the damage from the next one.
+          expect(['whole', ...refusals], `${what}, again`).toContain(
+            await history.found(copy).catch(codeOf),
+          );
         }
-        expect(tried.refused).toBeGreaterThan(10);
-      },
-    );
-  },
-);
+      }
+      expect(tried.refused).toBeGreaterThan(10);
+    },
+  );
+});

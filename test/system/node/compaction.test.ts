@@ -1,10 +1,9 @@
 /** A whole cluster gives memory back by itself, while no client writes. */
 import { expect, it } from 'vitest';
-import { newestLevel } from '../../src/levels.js';
-import { compactionLevel } from '../../src/statemachine/keyspace/compaction/compaction.js';
-import { itLong } from '../harness/quick.js';
-import { type Cluster, pass, startCluster, until } from '../harness/scenario/index.js';
-import { startMixed } from '../harness/scenario/situations.js';
+import { newestLevel } from '../../../src/levels.js';
+import { compactionLevel } from '../../../src/statemachine/keyspace/compaction/compaction.js';
+import { type Cluster, pass, startCluster, until } from '../../harness/scenario/index.js';
+import { startMixed } from '../../harness/scenario/situations.js';
 
 const MiB = 1024 * 1024;
 const fill = "for i = 1, 2400 do redis.call('SETRANGE', 'k' .. i, 10000, i) end";
@@ -38,22 +37,19 @@ it('an idle cluster shrinks its memory and its snapshots, and then rests', async
   expect(await follower!.command('GETRANGE', 'k2400', '10000', '-1')).toBe('2400');
 });
 
-itLong(
-  'a paused follower does not hold up compaction, and then reaches the same state',
-  async () => {
-    const cluster = await startCluster({ nodes: 3 });
-    await fragment(cluster);
-    const [paused] = cluster.followers;
-    paused!.pause();
-    await until(() => allocated(cluster).filter((bytes) => bytes < 12 * MiB).length === 2);
-    expect(paused!.machine.keyspace.allocatedBytes).toBeGreaterThan(24 * MiB);
-    paused!.resume();
-    await until(() => Math.max(...allocated(cluster)) < 12 * MiB);
-    await cluster.equalDigest();
-  },
-);
+it('a paused follower does not hold up compaction, and then reaches the same state', async () => {
+  const cluster = await startCluster({ nodes: 3 });
+  await fragment(cluster);
+  const [paused] = cluster.followers;
+  paused!.pause();
+  await until(() => allocated(cluster).filter((bytes) => bytes < 12 * MiB).length === 2);
+  expect(paused!.machine.keyspace.allocatedBytes).toBeGreaterThan(24 * MiB);
+  paused!.resume();
+  await until(() => Math.max(...allocated(cluster)) < 12 * MiB);
+  await cluster.equalDigest();
+});
 
-itLong('compaction waits until the level rises, which an operator can ask for', async () => {
+it('compaction waits until the level rises, which an operator can ask for', async () => {
   const cluster = await startMixed(compactionLevel - 1);
   await fragment(cluster);
   await pass(6000);
