@@ -151,7 +151,7 @@ function addMemory(program: Command): void {
     .addOption(someOf('--layouts <name...>', 'where the clients are', layouts))
     .option('--io-processes <n...>', 'values of this setting for the clients', ['0', '2'])
     .option('--factors <n...>', 'multiples of the number of clients', ['1', '10'])
-    .option('--seconds <n>', 'for how long clients write, or read slowly', '3')
+    .option('--seconds <n>', 'for how long clients write, or read slowly', '10')
     .option('--set <setting...>', 'NAME=VALUE for the nodes of the clients', [])
     .action((given: ClientMemoryOptions & { only: string; more?: true; megabytes: string }) => {
       const { only, more, megabytes } = given;

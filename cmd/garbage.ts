@@ -7,6 +7,7 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { measureMemory, runInNewContext } from 'node:vm';
 import type { KeyspaceMemory } from '../src/node/node-host.js';
+import { residentBytes } from '../src/server/metrics/memory.js';
 import { HeavyLoad, keepReleasedMemory } from './released-memory.js';
 
 const checkMs = 100;
@@ -35,6 +36,12 @@ const youngBytesMax = 6 * 1024 * 1024;
 /** After such a collection the buffers are checked at a shorter interval, for three seconds. */
 const quickCheckMs = 10;
 const quickChecksMax = 300;
+/**
+ * A node may take twice `maxmemory` plus 200 MB. From twice `maxmemory` plus the first size on, old
+ * buffers too are collected after little growth: it must rather be slow than be killed.
+ */
+const nearBoundBytes = 100 * 1024 * 1024;
+const nearBoundGrowthBytes = 20 * 1024 * 1024;
 const shrinkBytesMin = 4 * 1024 * 1024;
 /**
  * Another thread frees the buffers that a collection has found, in about a ms per 10 MiB. But V8
@@ -84,16 +91,17 @@ export class GrowthLimit {
 }
 
 /**
- * Decides when the buffers through which commands have passed are collected, which takes about a
- * ms. V8 alone waits for 32 MiB of them, and the allocator would keep that memory.
+ * Decides when the buffers through which commands have passed are collected, which for young ones
+ * takes about a ms. V8 alone waits for 32 MiB of them, and the allocator would keep that memory.
  */
-export class YoungLimit {
+export class BufferLimit {
   private leastBytes: number;
   private quickChecks = 0;
 
   constructor(
     private readonly buffers: () => number,
-    private readonly collectYoung: () => void,
+    private readonly collect: () => void,
+    private readonly growthBytesMax = youngBytesMax,
   ) {
     this.leastBytes = buffers();
   }
@@ -102,8 +110,8 @@ export class YoungLimit {
   check(): number {
     const bytes = this.buffers();
     this.leastBytes = Math.min(this.leastBytes, bytes);
-    if (bytes - this.leastBytes > youngBytesMax) {
-      this.collectYoung();
+    if (bytes - this.leastBytes > this.growthBytesMax) {
+      this.collect();
       // Another thread frees the buffers, so only the next checks find the new least size.
       this.leastBytes = bytes;
       this.quickChecks = quickChecksMax;
@@ -177,6 +185,11 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
   const used = () => usedBytes() - keyspace().untouchedBytes;
   const limit = new GrowthLimit(used, collect, collectInSteps);
   const shrinking = new ShrinkLimit(() => keyspace().allocatedBytes, collectInSteps);
+  const old = new BufferLimit(
+    () => getHeapStatistics().external_memory - keyspace().untouchedBytes,
+    collect,
+    nearBoundGrowthBytes,
+  );
   const load = new HeavyLoad(keepReleasedMemory);
   let before = performance.eventLoopUtilization();
   setInterval(() => {
@@ -185,9 +198,12 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
     load.check(utilization > busyUtilization, process.resourceUsage().minorPageFault);
     limit.check(utilization < idleUtilization);
     shrinking.check();
+    const { maxmemory } = keyspace();
+    const mayGrow = maxmemory > 0 && utilization >= idleUtilization;
+    if (mayGrow && residentBytes() > 2 * maxmemory + nearBoundBytes) old.check();
     before = now;
   }, checkMs).unref();
-  const young = new YoungLimit(
+  const young = new BufferLimit(
     () => getHeapStatistics().external_memory,
     () => collect({ type: 'minor' }),
   );

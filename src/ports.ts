@@ -78,6 +78,16 @@ export interface SnapshotStore {
   /** Deletes what a crash has left. Nothing is changed before this call or the first stage(). */
   accept?(): Promise<void>;
   close(): Promise<void>;
+  /** Opens the only spool. Returns null without space for it and a snapshot of this size. */
+  openSpool(aboutBytes: number): Promise<SnapshotSpool | null>;
+}
+
+/** Holds chunks outside of the memory until a SnapshotWriter takes them. It is not durable. */
+export interface SnapshotSpool {
+  add(chunk: Uint8Array): void;
+  /** Yields the chunks in their order. Each is valid until the next one. */
+  read(): AsyncIterable<Uint8Array>;
+  remove(): Promise<void>;
 }
 
 export interface SnapshotWriter {

@@ -69,9 +69,11 @@ export interface Peak {
 
 export function peakOf({ role, pid }: Server): Peak {
   const processes = [pid, ...childrenOf(pid)].map((each) => {
-    const found = /^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${each}/status`, 'latin1'));
+    const status = readFileSync(`/proc/${each}/status`, 'latin1');
+    const found = /^VmHWM:\s+(\d+) kB.*^RssFile:\s+(\d+) kB/ms.exec(status);
     if (found === null) throw new Error(`a process of the ${role} has ended`);
-    return Math.round(Number(found[1]) / 1024);
+    // An I/O process shares the pages of Node.js with its node, so a container counts them once.
+    return Math.round((Number(found[1]) - (each === pid ? 0 : Number(found[2]))) / 1024);
   });
   return { role, processes, sum: processes.reduce((sum, each) => sum + each) };
 }

@@ -56,6 +56,16 @@ export const nodeLimits = {
   snapshotRestShare: 3,
   snapshotRestMsMax: 50,
   /**
+   * The keys and the view of a snapshot may together take this multiple of `maxmemory`, less what
+   * buffers and garbage need. Above that, and above the minimum, the view is spooled.
+   */
+  viewedShareMax: 1.75,
+  viewReserveBytes: 100 * MiB,
+  viewChangedBytesMin: 8 * MiB,
+  /** A view is spooled this many times as fast as data changes, in steps of at most this time. */
+  spoolSpeedMin: 8,
+  spoolStepMsMax: 50,
+  /**
    * Interval of the checks whether clients write so little that a snapshot can be written early.
    * Such snapshots write at most this number of bytes per ms on average.
    */

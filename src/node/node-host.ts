@@ -56,7 +56,7 @@ const handOverMs = 1500;
 /** Maximum time that a stopping node waits for operations in progress. */
 const drainMs = 2000;
 
-export type KeyspaceMemory = Pick<Keyspace, 'allocatedBytes' | 'untouchedBytes'>;
+export type KeyspaceMemory = Pick<Keyspace, 'allocatedBytes' | 'untouchedBytes' | 'maxmemory'>;
 
 export interface RunningNode {
   /** Transfers leadership, answers operations in progress and closes everything. */
@@ -460,6 +460,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.clockStarter.tick();
     this.broadcast.exchange.tick();
     this.runner?.tick();
+    this.surplusMemory?.check();
     if (this.core === null || !this.removalDetector.tick(this.core)) return;
     this.fail(new TgError('REMOVED', 'this node was removed from the cluster'));
   }

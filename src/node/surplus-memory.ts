@@ -15,11 +15,14 @@ const pauseMs = 3;
  * and the node may have to wait for that, so it must find only an arena or two each time.
  */
 const returnedBytesPerMs = 128 * 1024;
+/** Above this multiple of `maxmemory`, unused pages are returned without the wait. */
+const excessiveShare = 1.25;
 
-type Memory = Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory' | 'allocatedBytes'>;
+type Memory = Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory' | 'allocatedBytes' | 'maxmemory'>;
 
 export class SurplusMemory {
   private cancel: () => void;
+  private isWaiting = true;
 
   constructor(
     private readonly clock: Pick<Clock, 'after'>,
@@ -29,10 +32,22 @@ export class SurplusMemory {
   }
 
   stop(): void {
+    this.isWaiting = false;
     this.cancel();
   }
 
+  /** Call it often under load. Values of another size cannot use the pages of evicted ones. */
+  check(): void {
+    const keyspace = this.keyspace();
+    if (!this.isWaiting || keyspace.maxmemory === 0) return;
+    const isExcessive = keyspace.allocatedBytes > excessiveShare * keyspace.maxmemory;
+    if (!isExcessive || !keyspace.hasSurplusMemory) return;
+    this.stop();
+    this.cancel = this.clock.after(pauseMs, () => this.step());
+  }
+
   private wait(hadSurplus: boolean): () => void {
+    this.isWaiting = true;
     return this.clock.after(nodeLimits.sparePagesMs, () => {
       if (hadSurplus) this.step();
       else this.cancel = this.wait(this.keyspace().hasSurplusMemory);
@@ -40,6 +55,7 @@ export class SurplusMemory {
   }
 
   private step(): void {
+    this.isWaiting = false;
     const keyspace = this.keyspace();
     const before = keyspace.allocatedBytes;
     const hasMore = keyspace.returnMemory();

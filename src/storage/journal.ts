@@ -213,6 +213,12 @@ export class Journal {
     return this.kept[0]?.bytes ?? 0;
   }
 
+  /** Average length of the entries of the oldest record, or 0 if there is none. */
+  get oldestEntryBytes(): number {
+    const [oldest] = this.kept;
+    return oldest === undefined ? 0 : oldest.bytes / (oldest.lastIndex - oldest.firstIndex + 1);
+  }
+
   /** Whether the oldest record is long. It is then better not to move it to LevelDB. */
   get beginsLong(): boolean {
     return this.isLong(this.oldestBytes);

@@ -243,9 +243,11 @@ export class JournaledLogStore implements LogStore {
     return (isFull || this.log.last < this.overdueThrough) && !this.beginsTooLong;
   }
 
-  /** Whether the oldest record would block the node for too long while LevelDB copies it. */
+  /** Whether the oldest record would take too much time or memory while LevelDB copies it. */
   private get beginsTooLong(): boolean {
-    return this.journal!.oldestBytes > storageLimits.movedRecordBytesMax;
+    const { oldestBytes, oldestEntryBytes } = this.journal!;
+    const { movedRecordBytesMax, movedEntryBytesMax } = storageLimits;
+    return oldestBytes > movedRecordBytesMax || oldestEntryBytes > movedEntryBytesMax;
   }
 
   /** Makes the entries of the journal overdue after some time. */

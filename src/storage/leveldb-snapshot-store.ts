@@ -11,7 +11,7 @@ import { decodeConfiguration, encodeConfiguration } from '../codec/configuration
 import { seal, unseal } from '../codec/sealed.js';
 import { readFailed, TgError } from '../errors.js';
 import { firstLevel } from '../levels.js';
-import type { SnapshotStore, SnapshotWriter } from '../ports.js';
+import type { SnapshotSpool, SnapshotStore, SnapshotWriter } from '../ports.js';
 import type { GroupId, SnapshotMeta } from '../raft/types.js';
 import { missingSpace } from './disk-space.js';
 import type { Layout } from './layout.js';
@@ -30,6 +30,7 @@ import {
   removeLevelDbChunks,
 } from './leveldb-snapshot-chunks.js';
 import { readSnapshotFile, removeSnapshotFile, SnapshotFileWriter } from './snapshot-file.js';
+import { SpoolFile } from './spool-file.js';
 
 interface Stored {
   readonly meta: SnapshotMeta;
@@ -118,6 +119,13 @@ export class LevelDbSnapshotStore implements SnapshotStore {
       await chunks.abort();
     };
     return { write, commit, abort };
+  }
+
+  /** After a crash, the file is deleted like any other without a manifest. */
+  async openSpool(aboutBytes: number): Promise<SnapshotSpool | null> {
+    await this.accept();
+    const missing = await missingSpace(this.database.path, 2 * aboutBytes + spareBytes);
+    return missing === null ? new SpoolFile(`${this.filesStart}spool`) : null;
   }
 
   async latest(): Promise<SnapshotMeta | null> {

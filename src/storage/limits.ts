@@ -12,6 +12,8 @@ export const storageLimits = {
   journalDelayMs: 1000,
   /** Longer records stay in the ring while it has space, as their copy would block the node. */
   movedRecordBytesMax: 16 * MiB,
+  /** So do longer entries, as each thread of LevelDB would keep the memory of several copies. */
+  movedEntryBytesMax: 4 * MiB,
 } as const;
 
 assert(storageLimits.journalBytesMax >= storageLimits.journalBytes, 'the ring only grows');

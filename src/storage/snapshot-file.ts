@@ -13,6 +13,13 @@ import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
 const perChunk = 8;
 const nothing = Buffer.alloc(0);
 
+/** `words` has the length and the checksum of each chunk. */
+export function encodeTable(words: readonly number[]): Buffer {
+  const table = Buffer.alloc(words.length * 4);
+  for (const [at, word] of words.entries()) table.writeUInt32LE(word, at * 4);
+  return table;
+}
+
 export class SnapshotFileWriter implements ChunkWriter {
   private readonly table: number[] = [];
   private isOpen = true;
@@ -51,8 +58,7 @@ export class SnapshotFileWriter implements ChunkWriter {
     } catch (error) {
       throw writeFailed(this.file, error);
     }
-    const table = Buffer.alloc(this.table.length * 4);
-    for (const [at, word] of this.table.entries()) table.writeUInt32LE(word, at * 4);
+    const table = encodeTable(this.table);
     return { chunks: table.length / perChunk, table };
   }
 

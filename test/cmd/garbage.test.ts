@@ -1,6 +1,6 @@
 /** The garbage of a node stays small beside what it uses, without more collections than needed. */
 import { expect, it } from 'vitest';
-import { GrowthLimit, ShrinkLimit, YoungLimit } from '../../cmd/garbage.js';
+import { BufferLimit, GrowthLimit, ShrinkLimit } from '../../cmd/garbage.js';
 import { HeavyLoad } from '../../cmd/released-memory.js';
 
 const MiB = 1024 * 1024;
@@ -93,7 +93,7 @@ it('collects once more when the node has been idle for 15 seconds, and then rest
 
 it('collects young objects after 6 MiB of buffers, and then checks more often for a time', () => {
   let [buffers, collections, most] = [100, 0, 0];
-  const limit = new YoungLimit(
+  const limit = new BufferLimit(
     () => buffers * MiB,
     () => {
       buffers = 100;

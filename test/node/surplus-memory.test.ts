@@ -9,6 +9,7 @@ it('pauses briefly after a page that was moved, and for long after an arena', ()
   const keyspace = {
     allocatedBytes: 10 * machineLimits.pageArenaBytes,
     hasSurplusMemory: true,
+    maxmemory: 0,
     returnMemory(): boolean {
       const bytes = releasedBySteps.shift();
       this.allocatedBytes -= bytes ?? 0;
@@ -26,4 +27,26 @@ it('pauses briefly after a page that was moved, and for long after an arena', ()
   while (pausesMs.length < 7) next();
   const { sparePagesMs } = nodeLimits;
   expect(pausesMs).toEqual([sparePagesMs, sparePagesMs, 3, 256, 3, 256, sparePagesMs]);
+});
+
+it.each([
+  [0, []],
+  [90, []],
+  [70, [3]],
+])('ends its wait only far above maxmemory: 100 bytes of %i', (maxmemory, expected) => {
+  const keyspace = {
+    allocatedBytes: 100,
+    maxmemory,
+    hasSurplusMemory: true,
+    returnMemory: () => true,
+  };
+  const pausesMs: number[] = [];
+  const after = (delayMs: number) => {
+    pausesMs.push(delayMs);
+    return () => {};
+  };
+  const surplus = new SurplusMemory({ after }, () => keyspace);
+  surplus.check();
+  surplus.check();
+  expect(pausesMs.slice(1)).toEqual(expected);
 });

@@ -42,6 +42,7 @@ async function onDisk(layout: Layout, level: number): Promise<SnapshotStoreWorld
     const store = await current.snapshotStore(1);
     return {
       stage: (meta, bytes) => store.stage(meta, bytes, level),
+      openSpool: (bytes) => store.openSpool(bytes),
       latest: () => store.latest(),
       byteLength: (meta) => store.byteLength(meta),
       read: (meta) => store.read(meta),

@@ -7,7 +7,7 @@
 import { createHash } from 'node:crypto';
 import type { Clock } from '../../ports.js';
 import type { AppliedState } from '../consensus/applied-state.js';
-import { closeView } from './snapshotter.js';
+import { closeView } from './spooled-view.js';
 
 export interface StateDigest {
   readonly index: number;

@@ -12,6 +12,7 @@ import type { StateView } from '../../statemachine/state-machine.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { nodeLimits } from '../limits.js';
 import { SnapshotScheduler } from './snapshot-scheduler.js';
+import { SpooledView } from './spooled-view.js';
 
 export interface SnapshotterOptions {
   readonly groupId: GroupId;
@@ -24,7 +25,10 @@ export interface SnapshotterOptions {
   readonly openView: () => StateView;
   /** Returns the approximate size of such a view. */
   readonly stateBytes: () => number;
-  readonly keyspace: () => Pick<Keyspace, 'snapshotBytes' | 'workOwed'>;
+  readonly keyspace: () => Pick<
+    Keyspace,
+    'snapshotBytes' | 'workOwed' | 'maxmemory' | 'allocatedBytes' | 'copiedBytes'
+  >;
   /** Returns the level at which the cluster works. */
   readonly level: () => number;
   /** Returns the number of changes, which never decreases. */
@@ -74,6 +78,7 @@ export class Snapshotter {
   /** The part of it that is the keyspace, or all of it if the snapshot was not written here. */
   private lastKeyspaceBytes: number;
   private saving = false;
+  private view: SpooledView | null = null;
   private saved: Promise<void> = Promise.resolve();
   private readonly sendingTo = new Set<NodeId>();
   /**
@@ -136,7 +141,8 @@ export class Snapshotter {
     if (last === undefined || this.appliedBytes - last.bytes >= nodeLimits.logMarkBytes) {
       this.marks.push({ index, bytes: this.appliedBytes });
     }
-    if (!this.saving) this.scheduler.logGrew();
+    if (this.saving) this.view?.check();
+    else this.scheduler.logGrew();
   }
 
   /**
@@ -238,7 +244,8 @@ export class Snapshotter {
     const meta = driver.snapshotMeta();
     const isOutdated = () => meta.lastIncludedIndex < this.receivedIndex;
     if (isOutdated()) return this.succeeded();
-    const view = this.options.openView();
+    const view = this.openView();
+    this.view = view;
     const changes = this.options.changes();
     const keyspaceBytes = this.options.keyspace().snapshotBytes;
     let bytes = 0;
@@ -246,7 +253,7 @@ export class Snapshotter {
       const { stateBytes, level } = this.options;
       const writer = await snapshotStore.stage(meta, stateBytes(), level());
       try {
-        for (let chunk = view.next(); chunk !== null; chunk = view.next()) {
+        for await (const chunk of view.chunks()) {
           if (this.stopped) return await writer.abort();
           if (isOutdated()) {
             await writer.abort();
@@ -257,19 +264,40 @@ export class Snapshotter {
           await writer.write(chunk);
           await this.rest(clock.monotonicMs() - fromMs);
         }
+        this.view = null;
         await writer.commit();
       } catch (error) {
         await writer.abort();
         throw error;
       }
     } finally {
-      await closeView(view, clock);
+      this.view = null;
+      await view.close();
     }
     this.lastSnapshotBytes = bytes;
     this.lastKeyspaceBytes = keyspaceBytes;
     this.changesAtSnapshot = changes;
     this.succeeded();
     await this.compact(meta);
+  }
+
+  private openView(): SpooledView {
+    const { keyspace, stateBytes, snapshotStore, clock } = this.options;
+    const { maxmemory, allocatedBytes, copiedBytes } = keyspace();
+    const { viewedShareMax, viewReserveBytes, viewChangedBytesMin } = nodeLimits;
+    const spaceBytes =
+      viewedShareMax * maxmemory - viewReserveBytes - Math.max(allocatedBytes, maxmemory);
+    const most = Math.max(viewChangedBytesMin, spaceBytes);
+    const { appliedBytes } = this;
+    return new SpooledView({
+      view: this.options.openView(),
+      clock,
+      openSpool: () => snapshotStore.openSpool(stateBytes()),
+      // The view keeps long values without a copy, so only the log shows that they are replaced.
+      changedBytes: () =>
+        Math.max(keyspace().copiedBytes - copiedBytes, this.appliedBytes - appliedBytes),
+      changedBytesMax: maxmemory > 0 && allocatedBytes > most ? most : Number.POSITIVE_INFINITY,
+    });
   }
 
   private succeeded(): void {
@@ -392,13 +420,4 @@ export class HeldChunks implements AsyncIterableIterator<Uint8Array, void, void>
     await this.chunks.return?.();
     return { done: true, value: undefined };
   }
-}
-
-/** Closes a view and releases its memory step by step, so that the event loop is not blocked. */
-export async function closeView(
-  view: StateView,
-  clock: Pick<Clock, 'nextIteration'>,
-): Promise<void> {
-  view.close();
-  while (view.giveBack()) await new Promise<void>((resolve) => clock.nextIteration(resolve));
 }

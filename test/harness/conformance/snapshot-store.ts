@@ -120,6 +120,18 @@ export function snapshotStoreSuite(name: string, newWorld: () => Promise<Snapsho
       expect(await textOf(await world.open(), 5, 1)).toBe('AB');
     });
 
+    it('returns spooled chunks in their order, and takes them for no snapshot', async () => {
+      world = await newWorld();
+      const spool = (await (await world.open()).openSpool(100))!;
+      const buffer = Buffer.alloc(3);
+      for (const text of ['abc', 'd', 'ef']) spool.add(buffer.subarray(0, buffer.write(text)));
+      const texts: string[] = [];
+      for await (const chunk of spool.read()) texts.push(Buffer.from(chunk).toString());
+      expect(texts).toEqual(['abc', 'd', 'ef']);
+      expect(await (await world.open()).latest()).toBeNull();
+      await spool.remove();
+    });
+
     it('refuses to read one it does not have', async () => {
       world = await newWorld();
       const snapshots = await world.open();

@@ -1,5 +1,5 @@
 /** The in-memory twin of LevelDbSnapshotStore. */
-import type { SnapshotStore, SnapshotWriter } from '../../../src/ports.js';
+import type { SnapshotSpool, SnapshotStore, SnapshotWriter } from '../../../src/ports.js';
 import type { SnapshotMeta } from '../../../src/raft/types.js';
 import type { MemoryDisk } from './memory-disk.js';
 
@@ -19,6 +19,17 @@ export class MemorySnapshotStore implements SnapshotStore {
       this.disk.sync();
     };
     return { write, commit, abort: async () => {} };
+  }
+
+  async openSpool(): Promise<SnapshotSpool> {
+    const chunks: Uint8Array[] = [];
+    return {
+      add: (chunk) => void chunks.push(new Uint8Array(chunk)),
+      async *read() {
+        yield* chunks;
+      },
+      remove: async () => void chunks.splice(0),
+    };
   }
 
   async latest(): Promise<SnapshotMeta | null> {

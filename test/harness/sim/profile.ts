@@ -115,7 +115,13 @@ function withTinyBudget(profile: Profile): Profile {
 export function budgetProfileOf(seed: number): Profile {
   const profile = withTinyBudget(profileOf(seed));
   const waiting = profile.workloads.filter((name) => name === 'queues' || name === 'once');
-  return { ...profile, workloads: [...waiting, 'bulk'] };
+  return {
+    ...profile,
+    workloads: [...waiting, 'bulk'],
+    // Snapshots have no memory either, and so are spooled.
+    settings: { ...profile.settings, maxmemory: '1gb' },
+    limits: { ...profile.limits, viewedShareMax: 0, viewChangedBytesMin: 100 },
+  };
 }
 
 const rushStream = 1_000_000;

@@ -6,7 +6,7 @@
 
 import { decodeEntry, encodeEntry } from '../../../src/codec/log-record.js';
 import { TgError } from '../../../src/errors.js';
-import type { LogStore, SnapshotStore, SnapshotWriter } from '../../../src/ports.js';
+import type { LogStore, SnapshotSpool, SnapshotStore, SnapshotWriter } from '../../../src/ports.js';
 import type { LogWrite } from '../../../src/raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../../../src/raft/types.js';
 import type { ChangeFiles } from '../../../src/storage/change-files.js';
@@ -247,6 +247,10 @@ export class SimSnapshotStore implements SnapshotStore {
         }),
       abort: () => disk.submit('snapshots', life, () => writer.abort()),
     };
+  }
+
+  openSpool(): Promise<SnapshotSpool> {
+    return this.disk.later(this.life, () => this.inner.openSpool());
   }
 
   latest(): Promise<SnapshotMeta | null> {

@@ -1,0 +1,34 @@
+/**
+ * A temporary file with chunks of a snapshot. It is never synced, so a write is a copy to the cache
+ * of the system. That is done in this thread, as those of the pool wait for the disk.
+ */
+import { closeSync, openSync, writeSync } from 'node:fs';
+import { crc32 } from 'node:zlib';
+import type { SnapshotSpool } from '../ports.js';
+import { encodeTable, readSnapshotFile, removeSnapshotFile } from './snapshot-file.js';
+
+export class SpoolFile implements SnapshotSpool {
+  private readonly fd: number;
+  private readonly table: number[] = [];
+
+  constructor(private readonly file: string) {
+    this.fd = openSync(file, 'w');
+  }
+
+  add(chunk: Uint8Array): void {
+    this.table.push(chunk.length, crc32(chunk));
+    for (let at = 0; at < chunk.length; ) at += writeSync(this.fd, chunk, at, chunk.length - at);
+  }
+
+  async *read(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of readSnapshotFile(this.file, encodeTable(this.table), true)) {
+      if (chunk === null) throw new Error(`${this.file} is damaged: check the disk`);
+      yield chunk;
+    }
+  }
+
+  remove(): Promise<void> {
+    closeSync(this.fd);
+    return removeSnapshotFile(this.file);
+  }
+}
