@@ -332,15 +332,22 @@ describe('subscribers that do not read', () => {
     await expectText(client!, messages(await published, 'message', 'news'));
   });
 
-  it('hold up a publisher for at most a second if they read a little', async () => {
+  it('hold up a publisher for a second without gain, and are then closed', async () => {
     const [client] = await subscribe(1, 'SUBSCRIBE', 'news');
-    const begunMs = now();
+    const {
+      stats,
+      budget: { pushes },
+    } = node.server;
     const published = publish('news', 300, 10_000);
-    while (node.server.stats.evictedClients === 0) {
+    let withoutGainMs = 0;
+    while (stats.evictedClients === 0) {
+      const before = pushes.bytes;
       client!.socket.read();
       await pass(100);
+      if (pushes.bytes >= before) withoutGainMs += 100;
     }
-    expect(now() - begunMs).toBeLessThan(1300);
+    expect(withoutGainMs).toBeGreaterThan(800);
+    expect(withoutGainMs).toBeLessThan(1300);
     await published;
   });
 
