@@ -3,6 +3,8 @@
  * at these levels, and their logs were applied with these values. A new value needs a new limit,
  * which applies from a new level on.
  */
+import { readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
 import { expect, it } from 'vitest';
 import { agreedLimits, FAR_DUE_MAX_MS } from '../../src/agreed-limits.js';
 import { newestLevel } from '../../src/levels.js';
@@ -115,4 +117,21 @@ it.each(Object.entries(pinned))('the limits of level %s never change', (level, v
 it('each agreed limit is pinned at one level', () => {
   const names = Object.values(pinned).flatMap((values) => Object.keys(values));
   expect(names.sort()).toEqual(Object.keys(actual).sort());
+});
+
+/**
+ * Bounds of layouts, of Lua and of single commands stand beside their code, and most of them decide
+ * the state too. Update the list with `vitest -u` only for new ones, or if no result changes.
+ */
+it('the bounds within the files of the state machine do not change unnoticed', async () => {
+  const folder = path.join(import.meta.dirname, '../../src/statemachine');
+  const bound = /^(?:export )?const (\w*(?:Max|MAX|Min|_MIN|Share|Steps)\w* = [^;\n]+);$/gm;
+  const lines = readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts'))
+    .flatMap((name) =>
+      [...readFileSync(path.join(folder, name), 'utf8').matchAll(bound)].map(
+        ([, text]) => `${path.basename(name)}: ${text}\n`,
+      ),
+    );
+  await expect(lines.sort().join('')).toMatchFileSnapshot('local-bounds.txt');
 });
