@@ -25,6 +25,8 @@ export const netLimits = {
   ioFramesBytes: 256 * KiB,
   ioWaitingBytesMax: 1 * MiB,
   ioOutputBytesMax: 1024 * MiB,
+  /** An I/O process collects its young objects each time that this much data has passed. */
+  ioGarbageBytesMax: 4 * MiB,
   /** Maximum size of the replies that count as sent before an I/O process reports it. */
   ioUnreportedBytes: 32 * KiB,
   /** Maximum time without a sign of life from an I/O process. After it, the process is replaced. */

@@ -27,6 +27,16 @@ const waiting = new Set<Connection>();
 const starting = new Map<number, Socket>();
 const clientBuffer = new ReadBuffer(limits.clientReadBytes);
 
+let uncollectedBytes = 0;
+
+/** Counts data that may have been copied. V8 alone would let 32 MiB of such copies pile up. */
+function passed(bytes: number): void {
+  uncollectedBytes += bytes;
+  if (uncollectedBytes < netLimits.ioGarbageBytesMax) return;
+  uncollectedBytes = 0;
+  globalThis.gc?.({ type: 'minor' });
+}
+
 class Connection {
   private unreported = 0;
   /** Number of bytes that wait for the client. */
@@ -52,6 +62,7 @@ class Connection {
 
   received(bytes: Buffer): void {
     frames.data(this.id, bytes, this.takeUnreported());
+    passed(bytes.length);
     this.credit -= bytes.length;
     if (channel.writableLength > netLimits.ioWaitingBytesMax) waiting.add(this);
     else if (this.credit > 0) return;
@@ -73,6 +84,7 @@ class Connection {
     this.sent(sent);
     if (sent === bytes.length) return;
     const rest = Buffer.from(bytes.subarray(sent));
+    passed(rest.length);
     this.unsent += rest.length;
     this.socket.write(rest, (error) => {
       // A socket that is closed calls this for the bytes that it discards too.

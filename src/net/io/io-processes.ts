@@ -217,7 +217,7 @@ export class IoProcesses {
       child = fork(this.options.program ?? ownProgram, [], {
         stdio: ['ignore', 'ignore', 'inherit', 'ipc', 'pipe'],
         // Otherwise the process would have the flags of the node, such as those for profiling.
-        execArgv: [],
+        execArgv: ['--expose-gc'],
       });
     } catch (error) {
       // For example because of a lack of memory.
