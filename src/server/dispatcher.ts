@@ -29,6 +29,7 @@ import type { LocalSpec, Outcome } from './local-spec.js';
 import type { UsageMeter } from './metrics/usage.js';
 import { alreadyOnce, attemptFault, noWrite, onlyExec, splitOnce } from './once.js';
 import type { Monitors } from './pushes/monitors.js';
+import type { PubSub } from './pushes/pubsub.js';
 
 /** The parts of the server that the dispatcher uses. */
 export interface DispatcherParts {
@@ -39,6 +40,7 @@ export interface DispatcherParts {
   readonly live: LiveSettings;
   readonly acl: Acl;
   readonly budget: { readonly eviction: { readonly holdsPublishers: boolean } };
+  readonly pubsub: Pick<PubSub, 'listeners' | 'reaches'>;
   readonly usage: UsageMeter;
   readonly monitors: Monitors;
   readonly pause: ClientPause;
@@ -57,7 +59,6 @@ const notQueued: ReadonlySet<string> = new Set([
   'quit',
   'reset',
 ]);
-const publishing: ReadonlySet<string> = new Set(['publish', 'spublish']);
 /** Refusals that usually end soon, so commands wait instead of failing. */
 const transientRefusals: ReadonlySet<Refusal> = new Set([
   ...(['loading', 'no-leader', 'overloaded', 'unknown-member'] as const),
@@ -164,12 +165,18 @@ export class Dispatcher {
     if (client.session.queued !== null && !notQueued.has(spec.name)) {
       return this.enqueue(client, spec, args);
     }
-    if (this.parts.budget.eviction.holdsPublishers && publishing.has(spec.name)) {
+    if (this.parts.budget.eviction.holdsPublishers && this.addsMessages(spec, args)) {
       this.parts.clientScheduler.park(client);
       return 'wait';
     }
     if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
     return this.execute(client, spec, args);
+  }
+
+  private addsMessages({ name }: AnySpec, args: Args): boolean {
+    const { pubsub } = this.parts;
+    if (name === 'spublish') return pubsub.listeners('shards', args.text(1)) > 0;
+    return name === 'publish' && pubsub.reaches(args.text(1));
   }
 
   /** Dispatches the command inside TGCACHE ONCE like any other, together with its attempt. */

@@ -203,6 +203,7 @@ function createParts(options: ServerOptions) {
     extensions,
     acl,
     budget,
+    pubsub,
     usage,
     monitors,
     pause,

@@ -90,6 +90,12 @@ export class PubSub {
     return this.tables.channels.size > 0 || this.tables.patterns.size > 0;
   }
 
+  /** Returns whether a client of this node gets the messages of the channel. */
+  reaches(channel: string): boolean {
+    const { channels, patterns } = this.tables;
+    return channels.has(channel) || [...patterns.keys()].some((each) => matchesGlob(each, channel));
+  }
+
   /** The names with subscribers at this node. */
   names(kind: SubscriptionKind): IterableIterator<string> {
     return this.tables[kind].keys();

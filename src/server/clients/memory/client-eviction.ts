@@ -33,7 +33,7 @@ export class ClientEviction {
    * only half of it, or when closing the clients that do not read was enough.
    */
   private excessChecks: number | null = null;
-  /** Length of the messages for clients that must not be closed. Others do not pay for them. */
+  /** The most that waits for a client that must not be closed. Others do not pay for that. */
   private exemptBytes = 0;
   /** The least size of the messages since they have exceeded their limit. */
   private leastBytes = 0;
@@ -68,7 +68,7 @@ export class ClientEviction {
     this.exemptBytes = 0;
     for (const { memory, replies, session } of this.parts.clients.values()) {
       streamedBytes += memory.streamedBytes;
-      if (session.noEvict) this.exemptBytes += replies.pushBytes;
+      if (session.noEvict) this.exemptBytes = Math.max(this.exemptBytes, replies.pushBytes);
     }
     if (streamedBytes > this.budget.size) this.checkReplies();
     this.checkPushes();
@@ -81,7 +81,11 @@ export class ClientEviction {
     if (gain < this.budget.size * budgetLimits.catchUpShareMin) this.excessChecks++;
     this.leastBytes = Math.min(this.leastBytes, this.pushBytes);
     if (this.hasTooManyPushes) {
-      this.evictSubscribers(budgetLimits.stalledChecksMin);
+      // Messages of scripts, of other nodes and about keys do not wait as PUBLISH does.
+      const isFarAbove = this.pushBytes > 2 * this.budget.size;
+      this.evictSubscribers(
+        isFarAbove ? budgetLimits.urgentChecksMin : budgetLimits.stalledChecksMin,
+      );
       if (!this.holdsPublishers) this.evictSubscribers(0);
       else if (!this.hasTooManyPushes) this.excessChecks = null;
     }

@@ -29,6 +29,8 @@ export const budgetLimits = {
    */
   stalledChecksMin: 5,
   catchUpChecksMax: 10,
+  /** Replaces `stalledChecksMin` above twice the budget. */
+  urgentChecksMin: 2,
   /** A check does not count if the messages have shrunk by this share of the budget. */
   catchUpShareMin: 0.01,
   /** Time without reading, and without writing, after which streamed replies can close a client. */

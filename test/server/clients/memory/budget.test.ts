@@ -328,6 +328,7 @@ describe('subscribers that do not read', () => {
     const published = publish('news', 300, 10_000);
     await pass(300);
     expect(node.server.budget.usedBytes).toBeLessThan(1.1 * budget);
+    expect(await node.command('PUBLISH', 'other', 'x')).toBe(0);
     client!.socket.resume();
     await expectText(client!, messages(await published, 'message', 'news'));
   });
