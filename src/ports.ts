@@ -78,8 +78,8 @@ export interface SnapshotStore {
   /** Deletes what a crash has left. Nothing is changed before this call or the first stage(). */
   accept?(): Promise<void>;
   close(): Promise<void>;
-  /** Opens the only spool. Returns null without space for it and a snapshot of this size. */
-  openSpool(aboutBytes: number): Promise<SnapshotSpool | null>;
+  /** Opens the only spool. Rejects without space for it and a snapshot of this size. */
+  openSpool(aboutBytes: number): Promise<SnapshotSpool>;
 }
 
 /** Holds chunks outside of the memory until a SnapshotWriter takes them. It is not durable. */

@@ -2,7 +2,7 @@
  * The data directory of one node. It contains the files `identity`, `durable-<group>`,
  * `journal-<group>`, `outline-<group>`, `lease` if release 0.4.0 used leases, and the two LevelDB
  * databases `log` and `snapshots`. With the layout `files` it also has `snapshot-<group>-<number>`.
- * The folder `changes` exists if
+ * `snapshot-<group>-spool` may exist while a snapshot is written. The folder `changes` exists if
  * other clusters copy keys from here, and the file `backup-place` if the node writes backups.
  * While its contents are being replaced, it also contains the mark of rebuild.ts. Only one process
  * can use it at a time, and the directory of another node is refused.

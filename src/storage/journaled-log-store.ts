@@ -245,9 +245,10 @@ export class JournaledLogStore implements LogStore {
 
   /** Whether the oldest record would take too much time or memory while LevelDB copies it. */
   private get beginsTooLong(): boolean {
-    const { oldestBytes, oldestEntryBytes } = this.journal!;
-    const { movedRecordBytesMax, movedEntryBytesMax } = storageLimits;
-    return oldestBytes > movedRecordBytesMax || oldestEntryBytes > movedEntryBytesMax;
+    const { oldestBytes, oldestEntryBytes, usedBytes } = this.journal!;
+    const { movedRecordBytesMax, movedEntryBytesMax, unmovedBytesMax } = storageLimits;
+    if (oldestBytes > movedRecordBytesMax) return true;
+    return oldestEntryBytes > movedEntryBytesMax && usedBytes < unmovedBytesMax;
   }
 
   /** Makes the entries of the journal overdue after some time. */

@@ -122,10 +122,10 @@ export class LevelDbSnapshotStore implements SnapshotStore {
   }
 
   /** After a crash, the file is deleted like any other without a manifest. */
-  async openSpool(aboutBytes: number): Promise<SnapshotSpool | null> {
+  async openSpool(aboutBytes: number): Promise<SnapshotSpool> {
     await this.accept();
-    const missing = await missingSpace(this.database.path, 2 * aboutBytes + spareBytes);
-    return missing === null ? new SpoolFile(`${this.filesStart}spool`) : null;
+    await this.checkSpace(2 * aboutBytes);
+    return new SpoolFile(`${this.filesStart}spool`);
   }
 
   async latest(): Promise<SnapshotMeta | null> {

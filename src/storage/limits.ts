@@ -14,6 +14,8 @@ export const storageLimits = {
   movedRecordBytesMax: 16 * MiB,
   /** So do longer entries, as each thread of LevelDB would keep the memory of several copies. */
   movedEntryBytesMax: 4 * MiB,
+  /** But these move on when the ring, which grows for them, holds this much. */
+  unmovedBytesMax: 512 * MiB,
 } as const;
 
 assert(storageLimits.journalBytesMax >= storageLimits.journalBytes, 'the ring only grows');

@@ -96,6 +96,20 @@ describe('entries go on to LevelDB', () => {
     expect(statSync(path.join(dir, 'journal-1')).size).toBeLessThanOrEqual(8 * blockBytes);
   });
 
+  it('from a long entry on only when much has gathered', async () => {
+    setLimits({
+      ...{ journalDelayMs: 1, journalBytes: 8 * blockBytes, journalMoveBytes: 2 * blockBytes },
+      ...{ movedEntryBytesMax: 2 * blockBytes, unmovedBytesMax: 12 * blockBytes },
+    });
+    await start();
+    const batches = watchBatches();
+    await write(1, 1);
+    for (const index of [2, 3]) await write(index, index, 3 * blockBytes);
+    await expect.poll(batches).toEqual([[1]]);
+    await write(4, 4, 3 * blockBytes);
+    await expect.poll(batches).toEqual([[1], [2]]);
+  });
+
   it('not the very long one, if a write needs room while the one before it is moved', async () => {
     setLimits({
       ...{ journalDelayMs: never, journalBytes: 8 * blockBytes },

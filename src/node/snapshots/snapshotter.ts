@@ -282,7 +282,7 @@ export class Snapshotter {
   }
 
   private openView(): SpooledView {
-    const { keyspace, stateBytes, snapshotStore, clock } = this.options;
+    const { keyspace, snapshotStore, clock, onError } = this.options;
     const { maxmemory, allocatedBytes, copiedBytes } = keyspace();
     const { viewedShareMax, viewReserveBytes, viewChangedBytesMin } = nodeLimits;
     const spaceBytes =
@@ -292,7 +292,11 @@ export class Snapshotter {
     return new SpooledView({
       view: this.options.openView(),
       clock,
-      openSpool: () => snapshotStore.openSpool(stateBytes()),
+      openSpool: () =>
+        snapshotStore.openSpool(allocatedBytes).catch((error: unknown) => {
+          onError('a snapshot gets no temporary file, and takes more memory instead', error);
+          return null;
+        }),
       // The view keeps long values without a copy, so only the log shows that they are replaced.
       changedBytes: () =>
         Math.max(keyspace().copiedBytes - copiedBytes, this.appliedBytes - appliedBytes),

@@ -17,7 +17,7 @@ export interface SpooledViewOptions {
 }
 
 export class SpooledView {
-  /** Resolves when the rest of the view is in the spool, or the disk has no space for it. */
+  /** Resolves when the rest of the view is in the spool, or if there is none. */
   private spooled: Promise<void> | null = null;
   private spool: SnapshotSpool | null = null;
   private isClosed = false;

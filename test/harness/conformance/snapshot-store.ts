@@ -122,7 +122,7 @@ export function snapshotStoreSuite(name: string, newWorld: () => Promise<Snapsho
 
     it('returns spooled chunks in their order, and takes them for no snapshot', async () => {
       world = await newWorld();
-      const spool = (await (await world.open()).openSpool(100))!;
+      const spool = await (await world.open()).openSpool(100);
       const buffer = Buffer.alloc(3);
       for (const text of ['abc', 'd', 'ef']) spool.add(buffer.subarray(0, buffer.write(text)));
       const texts: string[] = [];

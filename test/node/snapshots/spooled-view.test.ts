@@ -62,10 +62,11 @@ it('copies little, and has the state of its beginning', async () => {
 });
 
 it('stays in memory if the disk has no space for a spool', async () => {
-  vi.spyOn(SimSnapshotStore.prototype, 'openSpool').mockResolvedValue(null as never);
+  vi.spyOn(SimSnapshotStore.prototype, 'openSpool').mockRejectedValue(new Error('no space'));
   const { reply, copiedBytes } = await saveSlowly();
   expect(reply).toBe('OK');
   expect(copiedBytes).toBeGreaterThan(keys.length * valueBytes);
+  expect(JSON.stringify(node.log)).toContain('takes more memory');
   await expectWholeAfterCrash();
 });
 

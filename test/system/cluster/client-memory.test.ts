@@ -7,7 +7,7 @@ import { howMany } from '../../harness/full.js';
 
 const dist = fileURLToPath(new URL('../../../dist', import.meta.url));
 
-it.runIf(process.platform === 'linux').each([
+it.each([
   ['50x10mb', 1],
   ['60-readers', 0],
   ['50-subscribers', 1],
