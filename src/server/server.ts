@@ -40,6 +40,7 @@ import { NodeRequests } from './other-nodes.js';
 import { PeriodicChecks } from './periodic-checks.js';
 import { KeyEvents } from './pushes/key-events.js';
 import { KeyListeners } from './pushes/key-listeners.js';
+import { MissingWatches } from './pushes/missing-watches.js';
 import { Monitors } from './pushes/monitors.js';
 import { PubSub } from './pushes/pubsub.js';
 import { ServerScriptHost } from './pushes/server-script-host.js';
@@ -229,9 +230,7 @@ function createParts(options: ServerOptions) {
       clientScheduler,
       acl.confirmations,
       maintenance,
-      pubsub,
-      monitors,
-      tracking,
+      ...[pubsub, monitors, tracking, pushes.missingWatches],
       extensions,
     ],
   });
@@ -305,6 +304,7 @@ function createPushes(options: ServerOptions, { live, clients }: Basics) {
     /** Tells parts about the changes to keys that are applied here. */
     listeners,
     tracking: new Tracking({ group, clock, live, clients, listeners }),
+    missingWatches: new MissingWatches(group, listeners),
     monitors: new Monitors(clock),
   };
 }

@@ -108,6 +108,8 @@ export class Session {
   /** Keys of WATCH commands whose versions are not known (yet). */
   private readonly unwatched = new Set<string>();
   private watchBytes = 0;
+  /** Has a function for each watched key that was missing, which ends its observation. */
+  readonly missingWatches: (() => void)[] = [];
 
   constructor(
     login: Login,
@@ -188,7 +190,12 @@ export class Session {
     return this.unwatched.size > 0;
   }
 
+  endMissingWatches(): void {
+    while (this.missingWatches.length > 0) this.missingWatches.pop()!();
+  }
+
   unwatch(): void {
+    this.endMissingWatches();
     this.watchCount = 0;
     this.watchBytes = 0;
     this.unwatched.clear();

@@ -17,10 +17,12 @@ import type { Dispatcher } from '../dispatcher.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
 import type { UsageMeter } from '../metrics/usage.js';
+import type { MissingWatches } from '../pushes/missing-watches.js';
 import type { Monitors } from '../pushes/monitors.js';
 
 /** The parts of the server that these commands use. */
 export interface TransactionCommandParts {
+  readonly missingWatches: Pick<MissingWatches, 'add'>;
   readonly nodeId: string;
   readonly group: Group;
   readonly dispatcher: Dispatcher;
@@ -117,16 +119,17 @@ function watchSpec(parts: TransactionCommandParts): SessionReadSpec {
       if (!(origin instanceof Client)) return 'ERR WATCH needs a client';
       return origin.session.askWatch(args, parts.live.queryBytesMax);
     },
-    run: noteVersions,
+    run(origin: Origin, context: ReadContext, args: Args, reply: ReplySink): void {
+      assert(origin instanceof Client, 'begin() lets only clients watch');
+      for (let index = 1; index < args.count; index++) {
+        const key = new Uint8Array(args.view(index));
+        const version = watchVersion(context, args, index);
+        origin.session.watch(key, version);
+        if (version === 0 && !origin.closed) parts.missingWatches.add(origin.session, key);
+      }
+      reply.ok();
+    },
   };
-}
-
-function noteVersions(origin: Origin, context: ReadContext, args: Args, reply: ReplySink): void {
-  assert(origin instanceof Client, 'begin() lets only clients watch');
-  for (let index = 1; index < args.count; index++) {
-    origin.session.watch(new Uint8Array(args.view(index)), watchVersion(context, args, index));
-  }
-  reply.ok();
 }
 
 function exec(
@@ -245,11 +248,11 @@ function cannotUndo(name: string): string {
 }
 
 /**
- * Returns whether EXEC must wait for pending commands: a WATCH may be among them, or a local
- * command may depend on them.
+ * Returns whether EXEC must wait for pending commands: a WATCH may be among them, they may find
+ * a watched key that was missing, or a local command may depend on them.
  */
 function mustDrain(client: Client, queued: readonly QueuedCommand[]): boolean {
-  if (client.session.watchMissing) return true;
+  if (client.session.watchMissing || client.session.missingWatches.length > 0) return true;
   return queued.some(({ spec }) => spec.kind === 'local' && spec.anytime !== true);
 }
 

@@ -95,6 +95,8 @@ export class TransactionBuilder {
   private readonly watches = new Map<string, Watch>();
   private commands: Part[] = [];
   byteLength = 0;
+  /** True if a watched key is known to have changed, whatever its version is by now. */
+  hasChangedKey = false;
 
   get watchCount(): number {
     return this.watches.size;
@@ -169,6 +171,7 @@ export class TransactionBuilder {
 
   clear(): void {
     this.watches.clear();
+    this.hasChangedKey = false;
     this.clearCommands();
   }
 
@@ -178,12 +181,15 @@ export class TransactionBuilder {
   }
 
   private watchBytes(): Uint8Array {
+    const watches = [...this.watches.values()];
+    // No key has two versions, so such a transaction fails at the nodes of every release.
+    if (this.hasChangedKey) watches.push({ ...watches[0]!, version: watches[0]!.version + 1 });
     let total = 0;
-    for (const { key } of this.watches.values()) total += 8 + key.length;
+    for (const { key } of watches) total += 8 + key.length;
     const bytes = new Uint8Array(total);
     const view = new DataView(bytes.buffer);
     let at = 0;
-    for (const { key, version, database } of this.watches.values()) {
+    for (const { key, version, database } of watches) {
       view.setUint32(at, version >>> 0, true);
       view.setUint32(at + 4, keyWord(key.length, database) >>> 0, true);
       bytes.set(key, at + 8);

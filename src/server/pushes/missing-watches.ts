@@ -1,0 +1,76 @@
+/**
+ * Notices when a key is created that was missing at its WATCH. EXEC only compares versions, and a
+ * key that is deleted again has none, although the client may have read it in between. It can only
+ * have read what is applied at this node, so this needs nothing in the log.
+ */
+import type { Group } from '../../group/group.js';
+import { ABSENT, type KeyListener } from '../../statemachine/api/keys.js';
+import type { Session } from '../clients/session.js';
+import type { KeyListeners } from './key-listeners.js';
+
+interface MissingKey {
+  readonly key: Uint8Array;
+  readonly database: number;
+  readonly sessions: Set<Session>;
+}
+
+function nameOf(key: Uint8Array, database: number): string {
+  return `${database} ${Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1')}`;
+}
+
+export class MissingWatches implements KeyListener {
+  /** The watched keys of each client are bounded by client-query-buffer-limit. */
+  private readonly keys = new Map<string, MissingKey>();
+  private hasSwapped = false;
+
+  constructor(
+    private readonly group: Pick<Group, 'keyspace'>,
+    private readonly listeners: Pick<KeyListeners, 'use'>,
+  ) {}
+
+  add(session: Session, key: Uint8Array): void {
+    const { database } = session;
+    const name = nameOf(key, database);
+    const missing = this.keys.get(name) ?? { key, database, sessions: new Set() };
+    if (missing.sessions.has(session)) return;
+    missing.sessions.add(session);
+    this.keys.set(name, missing);
+    this.listeners.use(this, true);
+    session.missingWatches.push(() => {
+      missing.sessions.delete(session);
+      if (missing.sessions.size === 0) this.keys.delete(name);
+      this.listeners.use(this, this.keys.size > 0);
+    });
+  }
+
+  /** Called when the client is closed. */
+  forget({ session }: { readonly session: Session }): void {
+    session.endMissingWatches();
+  }
+
+  event(kind: string, _name: string, bytes: Uint8Array, start: number, end: number, of: number) {
+    if (kind === 'n') created(this.keys.get(nameOf(bytes.subarray(start, end), of)));
+  }
+
+  databases(event: string): void {
+    this.hasSwapped ||= event === 'swapdb';
+  }
+
+  settled(): void {
+    if (this.hasSwapped) this.replaced();
+  }
+
+  /** Looks up all keys, as they may have come without an event. */
+  replaced(): void {
+    this.hasSwapped = false;
+    const keyspace = this.group.keyspace();
+    for (const missing of this.keys.values()) {
+      const { key, database } = missing;
+      if (keyspace.find(key, 0, key.length, database) !== ABSENT) created(missing);
+    }
+  }
+}
+
+function created(missing: MissingKey | undefined): void {
+  for (const { transaction } of missing?.sessions ?? []) transaction.hasChangedKey = true;
+}
