@@ -64,8 +64,13 @@ const quick = (name: string, include: string[], exclude: string[] = []): Options
   include,
   exclude: [...exclude, ...notAgain],
   // Tests are too short to repay thorough optimization, and the buffers of their many nodes would
-  // have the whole heap marked several times a second.
-  execArgv: ['--no-turbo-inlining', '--heap-growing-percent=400', '--min-semi-space-size=16'],
+  // have the whole heap marked several times a second. Its helper threads would find no core.
+  execArgv: [
+    '--no-turbo-inlining',
+    '--heap-growing-percent=400',
+    '--min-semi-space-size=16',
+    '--single-threaded-gc',
+  ],
 });
 
 /** Returns the options of a tier whose files run one at a time, after those of earlier tiers. */
@@ -78,7 +83,7 @@ const usesBuild = form === 'quick' || form === 'system';
 
 function fromBuild(test: Options): Project {
   if (!usesBuild) return fromSource(test);
-  const server = { deps: { external: [/\/dist\/.*\.js$/] } };
+  const server = { deps: { external: [/\/(dist|bundle)\/.*\.js$/] } };
   return { extends: true, plugins: [compiledModules(root)], test: { ...test, server } };
 }
 

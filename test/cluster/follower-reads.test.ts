@@ -98,7 +98,7 @@ describe('reads at followers', () => {
     expect(cluster.leader).not.toBe(leader);
   });
 
-  it('replica-reads local: READONLY reads without a leader, for max-staleness-ms', async () => {
+  itLong('replica-reads local: READONLY reads without a leader, for max-staleness-ms', async () => {
     const set = { 'replica-reads': 'local', 'max-staleness-ms': '6000' };
     cluster = await startCluster({ set });
     const [alone] = cluster.followers as [ScenarioNode];

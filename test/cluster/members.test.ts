@@ -86,7 +86,7 @@ describe('members', () => {
     },
   );
 
-  it('requirement 54: a removed node stays out until it is wiped or added again', async () => {
+  itLong('requirement 54: a removed node stays out until it is wiped or added again', async () => {
     await cluster.leader.command('SET', 'k', 'v');
     const [out] = cluster.followers as [ScenarioNode];
     const others = cluster.nodes.filter((node) => node !== out);
@@ -132,7 +132,7 @@ describe('members', () => {
     await voters('n1', 'n2', 'n3', 'n4');
   });
 
-  it('requirement 55: joins in any order of steps; repeated calls change nothing', async () => {
+  itLong('requirement 55: joins in any order of steps; repeated calls change nothing', async () => {
     const three = [...cluster.nodes];
     const n4 = cluster.place();
     await n4.start();

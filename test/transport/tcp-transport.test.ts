@@ -54,7 +54,7 @@ describe('TcpTransport', () => {
     expect(a.handler.events).toEqual(['up b']);
   });
 
-  it('requirement 9: lets all but entries overtake a large one', async () => {
+  itLong('requirement 9: lets all but entries overtake a large one', async () => {
     const [a, b] = await world.pair();
     a.transport.send('b', [append('a', 'b', [entryOf(1, Buffer.alloc(100 * MiB))])]);
     await new Promise((resolve) => setImmediate(resolve));

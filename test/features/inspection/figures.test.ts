@@ -115,7 +115,7 @@ itLong('has a gap while the node was paused, and covers one hour', async () => {
   expect(hour.columns.reads).toEqual(new Array(720).fill(0));
 });
 
-it('adds the reads of all nodes, and names those that do not answer', async () => {
+itLong('adds the reads of all nodes, and names those that do not answer', async () => {
   const clients = await Promise.all(cluster.nodes.map(logIn));
   await pass(rowMs);
   for (const [at, client] of clients.entries())

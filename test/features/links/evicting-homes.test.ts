@@ -59,7 +59,7 @@ itLong('the new home has the keys of the old one, whichever of them has evicted 
   expect(await keysOf(eu)).toEqual(['k:job']);
 });
 
-it('copies nothing again if only keys outside of the links were evicted', async () => {
+itLong('copies nothing again if only keys outside of the links were evicted', async () => {
   for (const node of [eu, us]) await evictAll(node);
   await eu.command('SET', 'k:1', 'v');
   await move();

@@ -97,7 +97,7 @@ async function pointUsAtAp(): Promise<void> {
 }
 
 describe('a link from another line', () => {
-  it('copies nothing and says why, until it is added with REPLACE', async () => {
+  itLong('copies nothing and says why, until it is added with REPLACE', async () => {
     await pointUsAtAp();
     await says('eu', 'us', /different lines/);
     expect(await typed('eu', 'list')).toMatch(/us +waits.*different lines.* with --replace/s);

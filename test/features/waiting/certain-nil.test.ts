@@ -62,7 +62,7 @@ describe('in a cluster', () => {
     expect(await Promise.all(replies)).not.toContain(null);
   });
 
-  it('a worker gets no nil while too many jobs are on their way to others', async () => {
+  itLong('a worker gets no nil while too many jobs are on their way to others', async () => {
     await addJobs();
     const { handedOutMax } = agreedLimits;
     setLimits({ handedOutMax: 0 });

@@ -253,7 +253,7 @@ describe('a long reply', () => {
 describe('KEYS', () => {
   const found = (reply: string) => reply.split('\r\n').filter((line) => line.startsWith('key:'));
 
-  it('is answered in its place, and what follows behind it', async () => {
+  itLong('is answered in its place, and what follows behind it', async () => {
     await fill(30_000, 1);
     const client = await node.connect();
     client.send(encode('SET', 'key:a', '1') + encode('KEYS', '*') + encode('SET', 'key:b', '1'));

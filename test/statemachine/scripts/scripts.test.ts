@@ -38,7 +38,7 @@ describe('scripts in the state', () => {
     expect(machine.run('GET', 'k')).toBe('$1\r\n1\r\n');
   });
 
-  it('are stopped at the same step on all nodes if they take too long', () => {
+  itLong('are stopped at the same step on all nodes if they take too long', () => {
     const machine = new CommandMachine(level);
     const script = "while true do redis.call('INCR', KEYS[1]) end";
     expect(machine.run('EVAL', script, '1', 'n')).toMatch(/too many steps/);

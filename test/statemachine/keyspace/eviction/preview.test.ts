@@ -8,7 +8,7 @@ import { Keyspace } from '../../../../src/statemachine/keyspace/keyspace.js';
 import { hashBytes } from '../../../../src/statemachine/keyspace/records/key-hash.js';
 import type { PolicyName } from '../../../../src/statemachine/keyspace/state/policy-numbers.js';
 import { howMany } from '../../../harness/full.js';
-import { firstInQuick } from '../../../harness/quick.js';
+import { firstInQuick, itLong } from '../../../harness/quick.js';
 import { ascii, find, keyText, put, random, snapshot } from '../keyspace-helpers.js';
 
 const FAR = 10 ** 9;
@@ -80,7 +80,7 @@ const cases = (['allkeys-tlru', 'volatile-tlru', 'tlru-due'] as const).flatMap((
 describe.each(firstInQuick(1, cases))('under %s with %s', (policy, limit) => {
   const runs = { numRuns: howMany(10, 400), seed: 5 };
 
-  it('keys are evicted in the predicted order when a limit is lowered', () => {
+  itLong('keys are evicted in the predicted order when a limit is lowered', () => {
     let seen = 0;
     const lowered = fc.property(fc.nat(), fc.integer({ min: 1, max: 9 }), (seed, tenths) => {
       const keyspace = filled(seed, policy, limit);

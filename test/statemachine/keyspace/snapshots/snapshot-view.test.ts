@@ -196,32 +196,35 @@ describe('restore', () => {
     expect(keyspace.size).toBe(1);
   });
 
-  it('requirements 5, 43: refuses flipped bytes, missing, added, swapped and cut chunks', () => {
-    const chunks = snapshot(lived(51, 1500));
-    const next = random(13);
-    const refused = (damaged: readonly Uint8Array[]): void => {
-      let code = '';
-      try {
-        restore(damaged);
-      } catch (error) {
-        code = error instanceof TgError ? error.code : String(error);
+  itLong(
+    'requirements 5, 43: refuses flipped bytes, missing, added, swapped and cut chunks',
+    () => {
+      const chunks = snapshot(lived(51, 1500));
+      const next = random(13);
+      const refused = (damaged: readonly Uint8Array[]): void => {
+        let code = '';
+        try {
+          restore(damaged);
+        } catch (error) {
+          code = error instanceof TgError ? error.code : String(error);
+        }
+        expect(['CORRUPT', 'UNKNOWN_FORMAT']).toContain(code);
+      };
+      for (let round = 0; round < howMany(20, 200); round++) {
+        const at = next(chunks.length);
+        const bytes = chunks[at]!.slice();
+        const place = next(3) === 0 ? next(32) : next(bytes.length);
+        bytes[place] = bytes[place]! ^ (1 << next(8));
+        refused(chunks.map((chunk, index) => (index === at ? bytes : chunk)));
       }
-      expect(['CORRUPT', 'UNKNOWN_FORMAT']).toContain(code);
-    };
-    for (let round = 0; round < howMany(20, 200); round++) {
-      const at = next(chunks.length);
-      const bytes = chunks[at]!.slice();
-      const place = next(3) === 0 ? next(32) : next(bytes.length);
-      bytes[place] = bytes[place]! ^ (1 << next(8));
-      refused(chunks.map((chunk, index) => (index === at ? bytes : chunk)));
-    }
-    refused([]);
-    refused(chunks.slice(1));
-    refused(chunks.slice(0, -1));
-    refused([...chunks, chunks[0]!]);
-    refused([chunks[0]!, chunks[2]!, chunks[1]!, ...chunks.slice(3)]);
-    refused(chunks.map((chunk) => chunk.subarray(0, chunk.length - 4)));
-    refused([new Uint8Array(3)]);
-    expect(() => new KeyspaceRestorer().finish()).toThrow(TgError);
-  });
+      refused([]);
+      refused(chunks.slice(1));
+      refused(chunks.slice(0, -1));
+      refused([...chunks, chunks[0]!]);
+      refused([chunks[0]!, chunks[2]!, chunks[1]!, ...chunks.slice(3)]);
+      refused(chunks.map((chunk) => chunk.subarray(0, chunk.length - 4)));
+      refused([new Uint8Array(3)]);
+      expect(() => new KeyspaceRestorer().finish()).toThrow(TgError);
+    },
+  );
 });

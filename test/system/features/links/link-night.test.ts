@@ -4,9 +4,9 @@
  */
 
 import { expect, it } from 'vitest';
-import { call } from '../../cmd/call.js';
-import { hostApplications } from '../../harness/scenario/applications.js';
-import { type ScenarioNode, startNode, waitFor } from '../../harness/scenario/index.js';
+import { call } from '../../../cmd/call.js';
+import { hostApplications } from '../../../harness/scenario/applications.js';
+import { type ScenarioNode, startNode, waitFor } from '../../../harness/scenario/index.js';
 
 const names = ['eu', 'us', 'asia'] as const;
 type Name = (typeof names)[number];

@@ -4,11 +4,10 @@
  */
 import type { Redis } from 'ioredis';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { call } from '../../cmd/call.js';
-import { itLong } from '../../harness/quick.js';
-import { hostApplications } from '../../harness/scenario/applications.js';
-import { pass, type ScenarioNode, startNode, waitFor } from '../../harness/scenario/index.js';
-import { scenario } from '../../harness/scenario/scenario.js';
+import { call } from '../../../cmd/call.js';
+import { hostApplications } from '../../../harness/scenario/applications.js';
+import { pass, type ScenarioNode, startNode, waitFor } from '../../../harness/scenario/index.js';
+import { scenario } from '../../../harness/scenario/scenario.js';
 
 const names = ['eu', 'us', 'asia'] as const;
 type Name = (typeof names)[number];
@@ -133,7 +132,7 @@ describe('links in a ring', () => {
     await expect(run('pause', 'none')).rejects.toThrow(/there is no link 'none'/);
   });
 
-  itLong('continue after cuts and killed nodes, and after all keys were deleted', async () => {
+  it('continue after cuts and killed nodes, and after all keys were deleted', async () => {
     const eu = at('eu');
     let isOver = false;
     onTestFinished(() => {
@@ -169,7 +168,7 @@ describe('links in a ring', () => {
     expect(await equal()).toBe(1);
   });
 
-  itLong('let the home move, also without the old one, which then follows', async () => {
+  it('let the home move, also without the old one, which then follows', async () => {
     await at('us').call('TGCACHE', 'LINK', 'HOME', 'user:', 'us');
     await waitFor('the new home', () => isHome('us'));
     await at('us').set('user:us', '1');

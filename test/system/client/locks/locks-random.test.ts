@@ -6,11 +6,10 @@
 
 import { connect, locks } from 'tgcache';
 import { expect, it } from 'vitest';
-import { Prng } from '../../../src/statemachine/bytes/prng.js';
-import { howMany } from '../../harness/full.js';
-import { quickOr } from '../../harness/quick.js';
-import { hostApplications } from '../../harness/scenario/applications.js';
-import { pass, startNode, until } from '../../harness/scenario/index.js';
+import { Prng } from '../../../../src/statemachine/bytes/prng.js';
+import { howMany } from '../../../harness/full.js';
+import { hostApplications } from '../../../harness/scenario/applications.js';
+import { pass, startNode, until } from '../../../harness/scenario/index.js';
 
 it.each(Array.from({ length: howMany(1, 40) }, (_, at) => at + 1))(
   'one lock has one holder, and everybody gets it (seed %i)',
@@ -39,7 +38,7 @@ it.each(Array.from({ length: howMany(1, 40) }, (_, at) => at + 1))(
       if (signal.aborted) faults.push(`the lock was lost after ${served}`);
     };
     const work = async (at: number) => {
-      for (let round = 0; round < quickOr(5, 20) || served <= 100; round++) {
+      for (let round = 0; round < 20 || served <= 100; round++) {
         const deed = below(8);
         const manager = managers[at % 3]!;
         if (deed === 0) {

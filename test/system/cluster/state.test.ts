@@ -1,16 +1,15 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { RaftCore } from '../../src/raft/raft.js';
-import { howMany } from '../harness/full.js';
-import { itLong } from '../harness/quick.js';
+import { RaftCore } from '../../../src/raft/raft.js';
+import { howMany } from '../../harness/full.js';
 import {
   type Cluster,
   pass,
   type ScenarioNode,
   startCluster,
   waitFor,
-} from '../harness/scenario/index.js';
-import { useLimits } from '../harness/sim/profile.js';
-import { generator } from '../raft/support.js';
+} from '../../harness/scenario/index.js';
+import { useLimits } from '../../harness/sim/profile.js';
+import { generator } from '../../raft/support.js';
 
 let cluster: Cluster;
 
@@ -66,37 +65,34 @@ describe('replicated state', () => {
     expect(sizes()).toEqual([0, 0, 0]);
   });
 
-  itLong(
-    `requirement 44: a follower that missed ${missedMb} MB comes back by snapshot`,
-    async () => {
-      // The leader keeps less of its log than the follower misses.
-      onTestFinished(useLimits({ logTailBytes: 1e6, logWindowBytesMax: 1e6 }));
-      cluster = await startCluster({ set: { 'snapshot-threshold-bytes': `${howMany(3, 32)}mb` } });
-      const leader = cluster.leader;
-      const [away] = cluster.followers as [ScenarioNode, ScenarioNode];
-      away.crash();
-      const client = await leader.connect();
-      const value = 'x'.repeat(100_000);
-      for (let at = 0; at < missedMb * 10; at += 10) {
-        const some = Array.from({ length: 10 }, (_, more) => `big:${(at + more) % 500}`);
-        expect(await client.reply('MSET', ...some.flatMap((key) => [key, value]))).toBe('OK');
-      }
-      await waitFor(
-        'a snapshot',
-        async () => Number((await leader.info('raft')).get('snapshot_index')) > 0 || null,
-      );
-      const received = vi.spyOn(RaftCore.prototype, 'snapshotReceived');
-      onTestFinished(() => received.mockRestore());
-      await away.start();
-      let writes = 0;
-      await waitFor('the follower to catch up', async () => {
-        expect(await client.reply('SET', `more:${writes++}`, 'x')).toBe('OK');
-        const raft = await away.info('raft');
-        return raft.get('leader_id') !== '' && Number(raft.get('snapshot_index')) > 0 ? true : null;
-      });
-      client.close();
-      expect(received).toHaveBeenCalled();
-      await cluster.equalDigest();
-    },
-  );
+  it(`requirement 44: a follower that missed ${missedMb} MB comes back by snapshot`, async () => {
+    // The leader keeps less of its log than the follower misses.
+    onTestFinished(useLimits({ logTailBytes: 1e6, logWindowBytesMax: 1e6 }));
+    cluster = await startCluster({ set: { 'snapshot-threshold-bytes': `${howMany(3, 32)}mb` } });
+    const leader = cluster.leader;
+    const [away] = cluster.followers as [ScenarioNode, ScenarioNode];
+    away.crash();
+    const client = await leader.connect();
+    const value = 'x'.repeat(100_000);
+    for (let at = 0; at < missedMb * 10; at += 10) {
+      const some = Array.from({ length: 10 }, (_, more) => `big:${(at + more) % 500}`);
+      expect(await client.reply('MSET', ...some.flatMap((key) => [key, value]))).toBe('OK');
+    }
+    await waitFor(
+      'a snapshot',
+      async () => Number((await leader.info('raft')).get('snapshot_index')) > 0 || null,
+    );
+    const received = vi.spyOn(RaftCore.prototype, 'snapshotReceived');
+    onTestFinished(() => received.mockRestore());
+    await away.start();
+    let writes = 0;
+    await waitFor('the follower to catch up', async () => {
+      expect(await client.reply('SET', `more:${writes++}`, 'x')).toBe('OK');
+      const raft = await away.info('raft');
+      return raft.get('leader_id') !== '' && Number(raft.get('snapshot_index')) > 0 ? true : null;
+    });
+    client.close();
+    expect(received).toHaveBeenCalled();
+    await cluster.equalDigest();
+  });
 });

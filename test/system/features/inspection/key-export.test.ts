@@ -3,11 +3,10 @@
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { beforeAll, expect, it } from 'vitest';
-import { encodePart } from '../../../src/features/http/percent.js';
-import { limits } from '../../../src/limits.js';
-import { itLong } from '../../harness/quick.js';
-import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
-import { responseTo } from '../http/requests.js';
+import { encodePart } from '../../../../src/features/http/percent.js';
+import { limits } from '../../../../src/limits.js';
+import { responseTo } from '../../../features/http/requests.js';
+import { type ScenarioNode, startNode } from '../../../harness/scenario/index.js';
 
 let node: ScenarioNode;
 beforeAll(async () => {
@@ -98,7 +97,7 @@ it('contains only keys that the user may read', async () => {
   expect(await lines('/v1/export?match=*', headers)).toHaveLength(111);
 });
 
-itLong('is aborted when the user loses the permission to read', async () => {
+it('is aborted when the user loses the permission to read', async () => {
   const value = Buffer.alloc(1_000_000, 'x');
   for (let at = 0; at < 40; at++) await node.http('PUT', `/v1/keys/long${at}`, { body: value });
   const setUser = async (...rules: string[]) => {

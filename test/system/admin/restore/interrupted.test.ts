@@ -3,16 +3,16 @@
  * has its old state, or the new one, or a start refuses it and the command can be repeated.
  */
 import { describe, expect, it } from 'vitest';
-import { type RestoredDirectory, restoreInto } from '../../../src/admin/restore/restore.js';
-import { readSurvivor, recoverIn } from '../../../src/admin/restore/survivor.js';
-import { firstConfiguration, firstWrite } from '../../../src/node/members/formation.js';
-import { StateMachineRestorer } from '../../../src/statemachine/state-machine.js';
-import type { BackupHead } from '../../../src/storage/backup-format.js';
-import type { Rebuild } from '../../../src/storage/rebuild.js';
-import { MemoryDisk } from '../../harness/in-memory/memory-disk.js';
-import { MemoryLogStore } from '../../harness/in-memory/memory-log-store.js';
-import { MemorySnapshotStore } from '../../harness/in-memory/memory-snapshot-store.js';
-import { CommandMachine } from '../../statemachine/command-machine.js';
+import { type RestoredDirectory, restoreInto } from '../../../../src/admin/restore/restore.js';
+import { readSurvivor, recoverIn } from '../../../../src/admin/restore/survivor.js';
+import { firstConfiguration, firstWrite } from '../../../../src/node/members/formation.js';
+import { StateMachineRestorer } from '../../../../src/statemachine/state-machine.js';
+import type { BackupHead } from '../../../../src/storage/backup-format.js';
+import type { Rebuild } from '../../../../src/storage/rebuild.js';
+import { MemoryDisk } from '../../../harness/in-memory/memory-disk.js';
+import { MemoryLogStore } from '../../../harness/in-memory/memory-log-store.js';
+import { MemorySnapshotStore } from '../../../harness/in-memory/memory-snapshot-store.js';
+import { CommandMachine } from '../../../statemachine/command-machine.js';
 
 const members = ['n1', 'n2', 'n3'].map((id, at) => ({
   ...{ id, peerAddress: `127.0.0.1:${17001 + at}`, incarnation: `old ${id}` },

@@ -1,13 +1,12 @@
 /** Names of hundreds of kilobytes: lists are complete, in pages and pieces of limited size. */
 import { beforeAll, expect, it } from 'vitest';
-import { jsonOfRows } from '../../../src/features/http/long-json.js';
-import { decodePart } from '../../../src/features/http/percent.js';
-import type { Folders, KeyPage } from '../../../src/features/http/shapes/keys.js';
-import { inspectionLimits } from '../../../src/features/inspection/limits.js';
-import type { Eviction } from '../../../src/features/inspection/shapes/eviction.js';
-import { ByteRange } from '../../../src/statemachine/bytes/byte-ranges.js';
-import { firstInQuick } from '../../harness/quick.js';
-import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
+import { jsonOfRows } from '../../../../src/features/http/long-json.js';
+import { decodePart } from '../../../../src/features/http/percent.js';
+import type { Folders, KeyPage } from '../../../../src/features/http/shapes/keys.js';
+import { inspectionLimits } from '../../../../src/features/inspection/limits.js';
+import type { Eviction } from '../../../../src/features/inspection/shapes/eviction.js';
+import { ByteRange } from '../../../../src/statemachine/bytes/byte-ranges.js';
+import { type ScenarioNode, startNode } from '../../../harness/scenario/index.js';
 
 const length = 300_000;
 const beginning = Buffer.alloc(length, 'begin:% ');
@@ -30,25 +29,22 @@ async function get<T>(path: string): Promise<T> {
 
 const sorted = (found: readonly Buffer[]) => found.map(String).sort();
 
-it.each(firstInQuick(1, ['', '&order=key', '&order=-bytes']))(
-  'pages%s contain each name once',
-  async (order) => {
-    const found: Buffer[] = [];
-    let cursor = '0';
-    let path = `/v1/keys?count=100${order}`;
-    for (let pages = 0; cursor !== null; pages++) {
-      expect(pages).toBeLessThan(names.length);
-      const page = await get<KeyPage>(path);
-      const keys = page.keys.map(({ key }) => decodePart(key));
-      const bytes = keys.slice(1).reduce((sum, key) => sum + key.length, 0);
-      expect(bytes).toBeLessThan(inspectionLimits.httpPageNameBytesMax + length);
-      found.push(...keys);
-      cursor = page.cursor!;
-      path = `/v1/keys?count=100${order}&cursor=${encodeURIComponent(cursor)}`;
-    }
-    expect(sorted(found)).toEqual(sorted(names));
-  },
-);
+it.each(['', '&order=key', '&order=-bytes'])('pages%s contain each name once', async (order) => {
+  const found: Buffer[] = [];
+  let cursor = '0';
+  let path = `/v1/keys?count=100${order}`;
+  for (let pages = 0; cursor !== null; pages++) {
+    expect(pages).toBeLessThan(names.length);
+    const page = await get<KeyPage>(path);
+    const keys = page.keys.map(({ key }) => decodePart(key));
+    const bytes = keys.slice(1).reduce((sum, key) => sum + key.length, 0);
+    expect(bytes).toBeLessThan(inspectionLimits.httpPageNameBytesMax + length);
+    found.push(...keys);
+    cursor = page.cursor!;
+    path = `/v1/keys?count=100${order}&cursor=${encodeURIComponent(cursor)}`;
+  }
+  expect(sorted(found)).toEqual(sorted(names));
+});
 
 it('an export contains them whole', async () => {
   const { body } = await node.http('GET', '/v1/export');
