@@ -16,7 +16,7 @@ const writes: readonly [string, readonly string[]][] = [
 ];
 
 describe.each(writes)('%s at a follower', (_, words) => {
-  itLong('is executed while users change', async () => {
+  it('is executed while users change', async () => {
     const { leader, followers, scheduler, client } = await quietCluster();
     const [operator, writer] = [client(leader), client(followers[0]!)];
     const count = 60;

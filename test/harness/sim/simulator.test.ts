@@ -66,7 +66,7 @@ describe('the guard', () => {
 });
 
 describe('a failure', () => {
-  itLong('is reported in one line, without the faults that it does not need', async () => {
+  it('is reported in one line, without the faults that it does not need', async () => {
     const remove = bugs['vote not synced']();
     try {
       const verdict = await judge(1);
