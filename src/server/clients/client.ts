@@ -329,13 +329,13 @@ export class Client implements Origin, Subscriber {
     if (isCaching) session.caching = 'pending';
     const refusal =
       spec.kind === 'write' ? group.write(this, spec, args) : group.read(this, spec, args);
-    if (refusal === null) this.countPending(args.byteLength, mayReplyLong(spec));
+    if (refusal === null) this.countPending(args.byteLength, spec);
     else if (isCaching) session.caching = 'next';
     return refusal;
   }
 
-  private countPending(bytes: number, mayBeLong: boolean): void {
-    if (this.pending > 0) this.memory.submitted(bytes, this.pending, mayBeLong);
+  private countPending(bytes: number, spec: KeyspaceSpec | SessionReadSpec | null): void {
+    if (this.pending > 0) this.memory.submitted(bytes, this.pending, spec);
   }
 
   /** Records that the client is not idle, so that `timeout` does not close it. */
@@ -455,7 +455,7 @@ export class Client implements Origin, Subscriber {
     const bytes = this.replies.later.take();
     if (bytes !== null) {
       this.parts.group.defer(this, bytes);
-      this.countPending(bytes.length, false);
+      this.countPending(bytes.length, null);
     }
     // The reply to an EXEC may still have to come from the group.
     if (this.pending === 0 && this.session.execution === null) this.replies.end();
@@ -643,11 +643,6 @@ export class Client implements Origin, Subscriber {
     this.hadException = true;
     this.close();
   }
-}
-
-/** Other writes return a status, a string that can be streamed, or what they have removed. */
-function mayReplyLong(spec: KeyspaceSpec | SessionReadSpec): boolean {
-  return spec.kind !== 'write' || spec.group === 'scripting' || spec.group === 'transactions';
 }
 
 function shown(host: string | undefined, port: number | undefined): string {

@@ -6,10 +6,22 @@ import { Account, type AccountOwner, type Pool } from './pool.js';
 
 /** Approximate memory of a pending command in addition to its bytes. */
 const pendingOverheadBytes = 64;
+/** The pools learn of short commands only when these add up to this part of the allowance. */
+const unchargedShare = 1 / 8;
 /** The replies to one round of commands predict those of a round that is this much longer. */
 const roundGrowthMax = 4;
 /** A write waits for unread replies only if its own is probably longer than this. */
 const shortReplyBytesMax = 1024;
+
+interface SpecKind {
+  readonly kind: string;
+  readonly group: string;
+}
+
+/** Other writes return a status, a string that can be streamed, or what they have removed. */
+function mayReplyLong({ kind, group }: SpecKind): boolean {
+  return kind !== 'write' || group === 'scripting' || group === 'transactions';
+}
 
 export interface Pools {
   readonly input: Pool;
@@ -34,6 +46,11 @@ export class ClientMemory {
   /** Number of pending commands beyond those, whose replies may have any length. */
   private unknownCount = 0;
   private expectedBytes = 0;
+  /** What commands and their expected replies have added since the pools were charged. */
+  private unchargedBytes = 0;
+  private bufferBytes = 0;
+  /** True if the client held so little at that time that no pool can stop it before the next. */
+  private isSmall = true;
   /** The replies since the last flush, and the length of the output that it left. */
   private roundCount = 0;
   private leftLength = 0;
@@ -52,11 +69,15 @@ export class ClientMemory {
 
   /** Size of the commands that have run and are not answered. It may be up to twice too high. */
   get pendingBytes(): number {
-    return this.input.charged;
+    return this.olderBytes + this.newerBytes;
   }
 
   /** Whether another command may run while some are pending. */
   get hasSpace(): boolean {
+    return this.isSmall || this.fitsPools();
+  }
+
+  private fitsPools(): boolean {
     const { input, output } = this.pools;
     const bytes = this.input.charged;
     return (
@@ -85,17 +106,30 @@ export class ClientMemory {
 
   // Pending commands and their replies
 
-  /** Counts a command that has become the last of `pending` ones. */
-  submitted(bytes: number, pending: number, mayBeLong: boolean): void {
-    const { input, output } = this.pools;
-    this.newerBytes += bytes + pendingOverheadBytes;
+  /** Counts a command that has become the last of `pending` ones. A reply has no `spec`. */
+  submitted(bytes: number, pending: number, spec: SpecKind | null): void {
+    const own = bytes + pendingOverheadBytes;
+    const expected = pending > this.predictedMax ? this.expectBeyond(spec) : this.replyBytes;
+    this.newerBytes += own;
     this.newerCount++;
-    input.charge(this.input, this.olderBytes + this.newerBytes);
-    const isUnknown = mayBeLong && pending > this.predictedMax;
-    if (isUnknown) this.unknownCount++;
-    const expected = isUnknown ? this.unknownBytes : this.replyBytes;
     this.expectedBytes += expected;
-    output.charge(this.output, this.output.charged + expected);
+    this.unchargedBytes += own + expected;
+    if (this.unchargedBytes > budgetLimits.allowanceBytes * unchargedShare) this.charge();
+  }
+
+  /** Returns the length that is assumed for a reply beyond those that are predicted. */
+  private expectBeyond(spec: SpecKind | null): number {
+    if (spec === null || !mayReplyLong(spec)) return this.replyBytes;
+    this.unknownCount++;
+    return this.unknownBytes;
+  }
+
+  private charge(): void {
+    const { pendingBytes, expectedBytes, pools } = this;
+    pools.input.charge(this.input, pendingBytes);
+    pools.output.charge(this.output, expectedBytes + this.bufferBytes + this.streamedBytes);
+    this.unchargedBytes = 0;
+    this.isSmall = pendingBytes + expectedBytes < budgetLimits.allowanceBytes && !this.mustRepay;
   }
 
   private get unknownBytes(): number {
@@ -122,17 +156,16 @@ export class ClientMemory {
 
   /** Updates the accounts. `bufferBytes` is the memory of the replies that are not sent. */
   measure(pending: number, bufferBytes: number): void {
-    const { input, output } = this.pools;
     if (pending <= this.newerCount) {
       this.olderBytes = pending === 0 ? 0 : this.newerBytes;
       this.newerBytes = 0;
       this.newerCount = 0;
-      input.charge(this.input, this.olderBytes);
     }
     const unknown = Math.min(this.unknownCount, Math.max(0, pending - this.predictedMax));
     this.unknownCount = unknown;
     this.expectedBytes = (pending - unknown) * this.replyBytes + unknown * this.unknownBytes;
-    output.charge(this.output, this.expectedBytes + bufferBytes + this.streamedBytes);
+    this.bufferBytes = bufferBytes;
+    this.charge();
   }
 
   // Reservations. If one returns false, no more input may be read until memoryGranted().
@@ -151,7 +184,9 @@ export class ClientMemory {
 
   /** Called when a command outside of a transaction has run, or is pending. */
   releaseCommand(): void {
+    if (this.input.reserved === 0 && this.input.wanted === 0) return;
     this.pools.input.release(this.input, true);
+    this.charge();
   }
 
   /** Reserves for the commands that wait until the client has read its replies. */
