@@ -10,15 +10,13 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
-import ts from 'typescript';
+import { compiled } from '../../../../jepsen-lite/node-cluster.js';
 import { notInstalled } from '../../../harness/processes/tools.js';
 
 const commits = {
@@ -39,7 +37,8 @@ export const releases: readonly (readonly [Release, level: number])[] = [
   ['0.5.0', 6],
 ];
 
-const root = fileURLToPath(new URL('../../../../', import.meta.url));
+const root = compiled('..');
+const compiler = path.join(root, 'node_modules/@typescript/native/bin/tsc');
 const cache = path.join(root, 'node_modules', '.cache', 'tgcache');
 
 /** Returns the folder that holds `dist`. */
@@ -85,12 +84,15 @@ function installOthers(dir: string): void {
 
 /** Its types were checked when it was released. */
 function compile(dir: string): void {
-  const compilerOptions = { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 };
-  for (const name of readdirSync(dir, { recursive: true, encoding: 'utf8' })) {
-    if (!name.endsWith('.ts') || name.endsWith('.d.ts')) continue;
-    const source = readFileSync(path.join(dir, name), 'utf8');
-    const target = path.join(dir, 'dist', name.replace(/\.ts$/, '.js'));
-    mkdirSync(path.dirname(target), { recursive: true });
-    writeFileSync(target, ts.transpileModule(source, { compilerOptions }).outputText);
+  // With these files the compiler would write CommonJS, but all of this dist runs as ES modules.
+  for (const folder of ['client', 'testing']) {
+    rmSync(path.join(dir, 'src', folder, 'package.json'), { force: true });
   }
+  const compilerOptions = {
+    ...{ module: 'esnext', target: 'es2022', rootDir: '.', outDir: 'dist' },
+    ...{ noCheck: true, noResolve: true, isolatedModules: true, types: [] },
+  };
+  const project = { compilerOptions, include: ['src', 'cmd'] };
+  writeFileSync(path.join(dir, 'tsconfig.json'), JSON.stringify(project));
+  execFileSync(process.execPath, [compiler, '-p', dir], { stdio: 'inherit' });
 }
