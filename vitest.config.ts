@@ -36,7 +36,35 @@ const apart = [
 const core = ['test/{codec,raft,resp,statemachine}/**/*.test.ts'];
 /** They forbid the use of clocks and timers, so nothing else runs in the processes they share. */
 const simulations = ['test/{cluster/sim,harness/sim,harness/scenario}/**/*.test.ts'];
-const systemSimulations = ['test/system/cluster/sim/**/*.test.ts'];
+
+const inSystem = (...names: string[]) => names.map((name) => `test/system/${name}.test.ts`);
+const systemSimulations = inSystem('cluster/sim/**/*');
+/** They only compute, or run in virtual time, so their results are the same on a busy machine. */
+const computing = inSystem(
+  'client/locks/locks-random',
+  'cluster/state',
+  'cluster/upgrade/same-state',
+  'features/links/{link-failover,link-night,ring}',
+  'node/compaction',
+  'statemachine/{deleted-memory,determinism,large-sets,long-streams}',
+  'statemachine/keyspace/compaction/random-commands',
+  'storage/flipped-bits',
+);
+/**
+ * They run real programs, and another file may run beside them: they wait for conditions, reserve
+ * their ports, have a long election timeout, and measure no time or peak of memory.
+ */
+const patient = inSystem(
+  'client/package',
+  'cluster/peer-secret',
+  'cluster/clients/{changes,collections,script-senders,scripts}',
+  'cluster/upgrade/{compaction,links,public-names,rolling,scripts}',
+  'cmd/{disk-troubles,import-live}',
+  'features/compiler',
+  'move/{generated-moves,verdicts}',
+  'server/acl/acl-refusals',
+);
+const paired = [...systemSimulations, ...computing, ...patient];
 const system = ['test/system/**/*.test.ts'];
 const soak = ['test/soak/**/*.test.ts'];
 /**
@@ -97,7 +125,9 @@ if (process.env.IO_PROCESSES) process.env.TGCACHE_IO_PROCESSES = process.env.IO_
 
 const longTimeoutMs = 900_000;
 
-const systemTier = (order: number) => ({ ...oneAtATime(order), testTimeout: longTimeoutMs / 2 });
+const alone = { ...oneAtATime(2), testTimeout: longTimeoutMs / 2 };
+/** The long forms put more load on their nodes, and so run one at a time. */
+const inPairs = { ...alone, maxWorkers: form === 'system' ? 2 : 1, sequence: { groupOrder: 1 } };
 
 const elsewhere = [...mocking, ...apart, ...core, ...simulations, ...system, ...soak];
 
@@ -123,9 +153,11 @@ export default defineConfig({
       fromBuild({ ...quick('quick-simulations', simulations), ...shared }),
       fromBuild(quick('quick-apart', apart)),
       fromSource(quick('quick-mocking', mocking)),
+      fromBuild({ name: 'system-computing', include: computing, ...inPairs }),
+      fromBuild({ name: 'system-simulations', include: systemSimulations, ...inPairs }),
       // Their harnesses find programs and pages beside their source.
-      fromSource({ name: 'system', include: system, exclude: systemSimulations, ...systemTier(1) }),
-      fromBuild({ name: 'system-simulations', include: systemSimulations, ...systemTier(2) }),
+      fromSource({ name: 'system-patient', include: patient, ...inPairs }),
+      fromSource({ name: 'system', include: system, exclude: paired, ...alone }),
       fromSource({ name: 'soak', include: soak, ...oneAtATime(3), testTimeout: longTimeoutMs }),
     ],
   },
