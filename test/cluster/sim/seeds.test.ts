@@ -1,12 +1,12 @@
 /** Runs the first seeds. test/system/cluster/sim/seeds.test.ts runs others. */
 import { expect } from 'vitest';
 import { howMany } from '../../harness/full.js';
-import { itLong, quickOr } from '../../harness/quick.js';
+import { itLong } from '../../harness/quick.js';
 import { workloadNames } from '../../harness/sim/profile.js';
 import { testSeeds } from '../../harness/sim/test-seeds.js';
 import { simulateTrouble } from '../../harness/sim/troubles.js';
 
-testSeeds(1, howMany(quickOr(1, 5), 500));
+testSeeds(1, howMany(1, 500));
 
 itLong('each workload gets something to check', async () => {
   const report = await simulateTrouble(1, {

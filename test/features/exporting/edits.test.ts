@@ -7,6 +7,7 @@ import type { Reply } from '../../../src/resp/reply.js';
 import { CommandGenerator } from '../../harness/conformance/command-generator.js';
 import type { Command } from '../../harness/conformance/resp-pipe.js';
 import { expectSameKeys } from '../../harness/conformance/same-keys.js';
+import { howMany } from '../../harness/full.js';
 import { firstInQuick, itLong } from '../../harness/quick.js';
 import { startCluster, startNode } from '../../harness/scenario/index.js';
 import type { TestNode } from '../../harness/scenario/test-node.js';
@@ -73,27 +74,32 @@ async function expectSame(node: TestNode, copy: TestNode): Promise<void> {
   expect(await pending(copy)).toEqual(await pending(node));
 }
 
-itLong.each([1, 2])('sends no large value again for small changes (seed %i)', async (seed) => {
-  const cluster = await startCluster();
-  const copy = await startNode();
-  const follower = new Follower(copy);
-  const pick = random(seed);
-  await follower.step(cluster.followers[0]!);
-  const pipe = await cluster.leader.pipe();
-  await pipe.ask(largeValues(members));
-  await follower.catchUp(cluster.leader);
-  follower.whole.length = 0;
-  for (let round = 0; round < 12; round++) {
-    await pipe.ask(Array.from({ length: 100 }, () => smallChange(pick, members)).flat());
-    // A position is valid at every node.
-    await follower.step(cluster.nodes[pick(3)]!);
-  }
-  await follower.catchUp(cluster.leader);
-  await expectSame(cluster.leader, copy);
-  expect(largeKeys.filter((key) => follower.whole.includes(key))).toEqual([]);
-});
+const seedsFrom = (first: number) => [first, first + 1].slice(0, howMany(1, 2));
 
-itLong.each([3, 4])(
+itLong.each(seedsFrom(1))(
+  'sends no large value again for small changes (seed %i)',
+  async (seed) => {
+    const cluster = await startCluster();
+    const copy = await startNode();
+    const follower = new Follower(copy);
+    const pick = random(seed);
+    await follower.step(cluster.followers[0]!);
+    const pipe = await cluster.leader.pipe();
+    await pipe.ask(largeValues(members));
+    await follower.catchUp(cluster.leader);
+    follower.whole.length = 0;
+    for (let round = 0; round < 12; round++) {
+      await pipe.ask(Array.from({ length: 100 }, () => smallChange(pick, members)).flat());
+      // A position is valid at every node.
+      await follower.step(cluster.nodes[pick(3)]!);
+    }
+    await follower.catchUp(cluster.leader);
+    await expectSame(cluster.leader, copy);
+    expect(largeKeys.filter((key) => follower.whole.includes(key))).toEqual([]);
+  },
+);
+
+itLong.each(seedsFrom(3))(
   'runs each edit once while it lags behind other writes (seed %i)',
   async (seed) => {
     const [node, copy] = [await startNode(), await startNode()];

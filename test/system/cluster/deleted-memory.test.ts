@@ -11,16 +11,27 @@ import { largeChanges } from '../../statemachine/large-changes.js';
 const MiB = 1024 * 1024;
 const maxmemoryMb = 128;
 const roundsInAll = howMany(10, 200);
-/** The short form tries every fourth write. */
-const stride = 4 / howMany(1, 4);
+/** The short form tries only these: a slow write for each type, and the deletion of all keys. */
+const first = [
+  'getex',
+  'hpexpire',
+  'sinterstore',
+  'rpop',
+  'bzmpop',
+  'xdelex',
+  'json.mset',
+  'flushdb',
+];
 const roundsTogether = 5;
 /** Members of each value; all values together have about 20 MB. */
 const members = 16_000;
 
 describe('large values that are replaced again and again', () => {
   const { sources, rounds } = largeChanges(members);
-  // Writes that stand side by side in the list leave the same kinds of values.
-  const tried = Object.entries(rounds).filter((_, at) => at % stride === 0);
+  const names = [...new Set([...first, ...Object.keys(rounds)])];
+  const tried = names
+    .slice(0, howMany(first.length, names.length))
+    .map((name) => [name, rounds[name]!] as const);
   let cluster: TestCluster;
 
   beforeAll(async () => {
