@@ -223,6 +223,11 @@ export const agreedLimits = {
    * dropped.
    */
   touchSlotsMax: 32_768,
+  /** Maximum number of moves of slots that a shard remembers. The oldest ended ones go first. */
+  shardMovesMax: 64,
+  /** Records that one command checks for keys of other shards, and keys that it deletes. */
+  shardSweepRecordsMax: 32_768,
+  shardSweepKeysMax: 4096,
 } as const;
 
 assert(

@@ -76,7 +76,8 @@ export const levels: readonly Level[] = [
       'keys and fields that are written with a past time count as expired; ' +
       'the letters a, o, c, S, T, I and V of `notify-keyspace-events`; ' +
       'homes belong to lines; pending links; a batch is refused if the links have changed; ' +
-      'links write copies that a reader has linked by a longer or shorter prefix',
+      'links write copies that a reader has linked by a longer or shorter prefix; ' +
+      'shards',
   },
 ];
 

@@ -5,4 +5,5 @@ export { exporting } from './exporting/feature.js';
 export { http } from './http/feature.js';
 export { inspection } from './inspection/feature.js';
 export { links } from './links/feature.js';
+export { shards } from './shards/feature.js';
 export { waiting } from './waiting/feature.js';

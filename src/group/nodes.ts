@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import type { ClusterNode, Group, NodeAddress } from './group.js';
 
 /** The nodes and their addresses, and the present keys. */
-export type GroupView = Pick<Group, 'nodes' | 'leader' | 'isLeader' | 'keyspace'>;
+export type GroupView = Pick<Group, 'nodes' | 'leader' | 'isLeader' | 'keyspace'> & Partial<Caller>;
 
 /** A client, as far as it matters which port it can use. */
 interface Caller {
@@ -18,6 +18,7 @@ interface Caller {
 export function seenBy({ isEncrypted }: Caller, group: Group): GroupView {
   if (!isEncrypted) return group;
   return {
+    isEncrypted,
     isLeader: group.isLeader,
     keyspace: () => group.keyspace(),
     nodes: () => group.nodes().map(withTls),
@@ -51,6 +52,11 @@ export function canReach(
  */
 export function redisNodeId(nodeId: string): string {
   return createHash('sha1').update(nodeId).digest('hex');
+}
+
+/** Returns an id for a node that is unique among all shards. */
+export function nodeOfShard(shard: string, nodeId: string): string {
+  return `${shard} ${nodeId}`;
 }
 
 /** Returns the leader, or null if it is unknown or not a member. */

@@ -7,8 +7,8 @@ import {
   largerThanMemory,
 } from '../statemachine/api/admission.js';
 import type { StreamedView } from '../statemachine/api/keys.js';
+import { slotOf } from '../statemachine/api/shards.js';
 import { neededLevel, noKeys, type SpecBase } from '../statemachine/api/specs.js';
-import { slotOf } from './crc16.js';
 import type { Refusal, SettingOutcome } from './group.js';
 import type { GroupView } from './nodes.js';
 

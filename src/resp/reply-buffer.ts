@@ -205,7 +205,11 @@ export class ReplyBuffer implements ReplySink {
     this.latin1(`+${text}\r\n`);
   }
 
-  error(text: string): void {
+  /** Changes each error before it is written, if it is set. */
+  adaptError: ((text: string) => string) | null = null;
+
+  error(given: string): void {
+    const text = this.adaptError?.(given) ?? given;
     this.noteError(text);
     // A line end within the text would break the protocol (Redis: addReplyErrorFormat).
     this.latin1(`-${text.replace(/[\r\n]+$/, '').replace(/[\r\n]/g, ' ')}\r\n`);

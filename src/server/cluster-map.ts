@@ -3,20 +3,33 @@
  * nodes are its replicas. While no leader is known, the last one remains the master, as in Redis,
  * because some clients that find no master do not refresh their map.
  *
+ * With shards, the leader of each is the master of its slots.
+ *
  * Some clients know only masters, so they lose the connection to the cluster with the only master.
  * For them, each node can present itself as the master of a share of the slots (`cluster-masters
  * all`). This works where followers forward commands, because each node then serves every key.
  */
-import type { ClusterNode, Group } from '../group/group.js';
-import type { GroupView } from '../group/nodes.js';
-import type { LiveSettings } from './live-settings.js';
 
-export const slots = 16_384;
+import type { ClusterNode, Group } from '../group/group.js';
+import { type GroupView, nodeOfShard, withTls } from '../group/nodes.js';
+import {
+  HASH_SLOTS,
+  highestEpoch,
+  type Shard as KnownShard,
+  otherShards,
+  ownShard,
+  ownSlots,
+  type ShardState,
+  type SlotRanges,
+  slotsOf,
+} from '../statemachine/api/shards.js';
+import type { LiveSettings } from './live-settings.js';
 
 export interface Shard {
   readonly master: ClusterNode;
-  /** The first and the last slot; null if the master has none. */
-  readonly slots: readonly [number, number] | null;
+  readonly slots: SlotRanges;
+  /** The highest epoch of its slots. Absent unless the cluster is a shard. */
+  readonly epoch?: number;
   readonly replicas: readonly ClusterNode[];
 }
 
@@ -40,14 +53,23 @@ export class ClusterMap {
     this.check();
     const members = group.nodes();
     const leader = members.find(({ id }) => id === this.lastLeader);
-    if (leader === undefined) return members.map((node) => masterOf(node, null));
+    const { state } = this.group.state.shards;
+    if (state !== null) return allShards(state, group, members, leader);
+    if (leader === undefined) return members.map((node) => masterOf(node, []));
     if (this.live.spreadsMasters) return spread(members, leader);
     return [{ ...masterOf(leader, allSlots), replicas: members.filter((node) => node !== leader) }];
   }
 
+  /** Returns the id that a member has in the result of shards(). */
+  idOf(member: string): string {
+    const { state } = this.group.state.shards;
+    return state === null ? member : nodeOfShard(state.id, member);
+  }
+
   /** Returns whether this node was the last leader and no new leader is known. */
   hasFailed(node: ClusterNode): boolean {
-    return !node.self && node.id === this.lastLeader && this.group.leader() === null;
+    if (node.self || this.lastLeader === null) return false;
+    return node.id === this.idOf(this.lastLeader) && this.group.leader() === null;
   }
 
   private check(): void {
@@ -55,7 +77,35 @@ export class ClusterMap {
   }
 }
 
-const allSlots = [0, slots - 1] as const;
+const allSlots: SlotRanges = [[0, HASH_SLOTS - 1]];
+
+/** Returns this shard as it is now, and the others as they were last heard of. */
+function allShards(
+  state: ShardState,
+  { isEncrypted }: GroupView,
+  members: readonly ClusterNode[],
+  leader = members.find(({ id }) => id === ownShard(state).nodes[0]!.id) ?? members[0]!,
+): readonly Shard[] {
+  const described = (id: string, slots: SlotRanges, nodes: readonly ClusterNode[]): Shard => {
+    const [master, ...replicas] = nodes.map((node) => ({ ...node, id: nodeOfShard(id, node.id) }));
+    const epoch = highestEpoch(state.owners.filter((run) => run[3] === id));
+    return { master: master!, replicas, slots, epoch };
+  };
+  const nodesOf = ({ nodes }: KnownShard) =>
+    nodes.map(
+      (node, nth): ClusterNode => ({
+        ...(isEncrypted ? withTls(node) : node),
+        ...{ role: nth === 0 ? 'leader' : 'follower', self: false },
+        ...{ location: null, lostAt: null, level: null, offset: 1 },
+      }),
+    );
+  return [
+    described(state.id, ownSlots(state), [leader, ...members.filter((node) => node !== leader)]),
+    ...otherShards(state).map((shard) =>
+      described(shard.id, slotsOf(state.owners, shard.id), nodesOf(shard)),
+    ),
+  ];
+}
 
 function masterOf(master: ClusterNode, of: Shard['slots']): Shard {
   return { master, slots: of, replicas: [] };
@@ -71,10 +121,10 @@ function spread(members: readonly ClusterNode[], leader: ClusterNode): readonly 
   const learners = members.filter(({ role }) => role === 'learner');
   const reached = voters.filter(isReachable);
   const serving = 2 * reached.length > voters.length ? reached : voters;
-  const first = (at: number) => Math.floor((at * slots) / serving.length);
+  const first = (at: number) => Math.floor((at * HASH_SLOTS) / serving.length);
   return voters.map((node) => {
     const at = serving.indexOf(node);
-    const shard = masterOf(node, at < 0 ? null : [first(at), first(at + 1) - 1]);
+    const shard = masterOf(node, at < 0 ? [] : [[first(at), first(at + 1) - 1]]);
     return node === leader ? { ...shard, replicas: learners } : shard;
   });
 }

@@ -162,6 +162,8 @@ export class Dispatcher {
       client.finish();
       return null;
     }
+    const elsewhere = this.parts.extensions.router?.route(client, spec, args) ?? null;
+    if (elsewhere !== null) return this.redirect(client, spec, args, elsewhere);
     if (client.session.queued !== null && !notQueued.has(spec.name)) {
       return this.enqueue(client, spec, args);
     }
@@ -171,6 +173,22 @@ export class Dispatcher {
     }
     if (client.isBehind && !hasShortReply(client, spec, args)) return 'unread';
     return this.execute(client, spec, args);
+  }
+
+  /** Handles a command that the router has stopped. */
+  private redirect(client: Client, spec: AnySpec, args: Args, error: string): Stall | null {
+    const { session } = client;
+    if (error === 'wait') return 'wait';
+    if (spec.name === 'exec') {
+      if (session.watchMissing && client.pending > 0) return 'drain';
+      client.undoExecution();
+      session.endTransaction();
+      this.parts.usage.rejected(spec);
+      return this.replyError(client, error);
+    }
+    const isQueued = session.queued !== null && !notQueued.has(spec.name);
+    if (isQueued && error.startsWith('MOVED ')) return this.enqueue(client, spec, args, error);
+    return this.refuse(client, error, spec);
   }
 
   private addsMessages({ name }: AnySpec, args: Args): boolean {
@@ -319,14 +337,15 @@ export class Dispatcher {
     return outcome;
   }
 
-  private enqueue(client: Client, spec: AnySpec, args: Args): Stall | null {
+  /** `moved` is the reply instead of QUEUED (Session.isRedirected). */
+  private enqueue(client: Client, spec: AnySpec, args: Args, moved?: string): Stall | null {
     const { session } = client;
     const { group, live } = this.parts;
     if (args.attempt !== null) return this.refuse(client, onlyExec, spec);
     if (spec.flags.includes('no_multi')) {
       return this.refuse(client, 'ERR Command not allowed inside a transaction', spec);
     }
-    if (spec.kind !== 'local') {
+    if (spec.kind !== 'local' && moved === undefined) {
       const refusal = group.writeRefusal(spec, args, client);
       if (refusal !== null && refusesQueueing(refusal, spec, session)) {
         return this.refuse(client, this.textOf(refusal, client, spec, args), spec);
@@ -339,6 +358,10 @@ export class Dispatcher {
     }
     session.queuedBytes += bytes;
     session.queued!.push({ spec, args: args.keep() });
+    if (moved !== undefined) {
+      session.isRedirected = true;
+      return this.replyError(client, moved);
+    }
     client.beginLocalReply().simple('QUEUED');
     client.endLocalReply();
     return null;

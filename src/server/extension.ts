@@ -2,11 +2,13 @@
  * What code outside of the server can add to it. The server calls these members, and knows nothing
  * else about its extensions. All members are optional.
  */
+
 import type { SessionReadSpec } from '../group/group.js';
 import type { Args } from '../resp/args.js';
 import type { KeySpec, WriteSpec } from '../statemachine/api/specs.js';
 import type { Client } from './clients/client.js';
 import type { ClientListener } from './clients/connections.js';
+import type { ClientCommand } from './clients/session.js';
 import type { LocalSpec } from './local-spec.js';
 
 /** Another way to run an existing command, for some of its arguments. */
@@ -48,10 +50,22 @@ export interface BlockingWrites {
   settleAll(ms: number): Promise<void>;
 }
 
+/** Sends clients to the shards that have their keys. */
+export interface ShardRouter {
+  /**
+   * Called after the rights were checked. Returns null if the command may go on, `wait` if the
+   * client was parked, or else an error.
+   */
+  route(client: Client, spec: ClientCommand, args: Args): string | null;
+  /** Returns the error MOVED with the address for clients with TLS. */
+  movedWithTls(error: string): string;
+}
+
 export interface Extension {
   readonly commands?: readonly LocalSpec[];
   /** Subcommands of TGCACHE. */
   readonly subcommands?: readonly (LocalSpec | SessionReadSpec)[];
+  readonly clusterSubcommands?: readonly LocalSpec[];
   readonly variants?: readonly CommandVariant[];
   /** At most one extension has this. */
   readonly blockingWrites?: BlockingWrites;

@@ -2,11 +2,13 @@
 
 import { assert } from '../errors.js';
 import type { Client } from './clients/client.js';
-import type { BlockingWrites, Extension } from './extension.js';
+import type { BlockingWrites, Extension, ShardRouter } from './extension.js';
 
 export class Extensions {
   all: readonly Extension[] = [];
   blockingWrites: BlockingWrites | null = null;
+  /** An extension sets this while the cluster is a shard. */
+  router: ShardRouter | null = null;
 
   set(extensions: readonly Extension[]): void {
     const [first = null, second] = extensions.flatMap((each) => each.blockingWrites ?? []);

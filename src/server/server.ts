@@ -226,6 +226,7 @@ function createParts(options: ServerOptions) {
     senders,
     faults,
     checks,
+    extensions,
     states: [
       clientScheduler,
       acl.confirmations,

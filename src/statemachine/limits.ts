@@ -81,6 +81,12 @@ export const machineLimits = {
   snapshotCopiesStepBytes: 1 * MiB,
   /** Maximum number of open copy-on-write views, which serve snapshots, transfers and digests. */
   snapshotViewsMax: 4,
+  /**
+   * Maximum numbers of changed leaves, and of long items, that are remembered while trees are
+   * copied to another shard. Beyond these, unchanged items are sent again.
+   */
+  changedLeavesMax: 4096,
+  changedLongItemsMax: 250_000,
 } as const;
 
 assert(

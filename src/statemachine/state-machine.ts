@@ -43,10 +43,12 @@ import { AnswerRecorder, replayAnswer } from './parts/once/answers.js';
 import { isHeld, noSpaceToHold } from './parts/once/held-answers.js';
 import { Sessions } from './parts/once/sessions.js';
 import type { PartView } from './parts/part.js';
+import { Shards } from './parts/shards/shards.js';
 import { SharedSettingsMap } from './parts/shared-settings.js';
 import { Scripts } from './scripts/scripts.js';
 import { applyWrite, fullText } from './specs/apply-write.js';
 import type { KeyspaceSpec, ReadContext, WriteSpec } from './specs/command-spec.js';
+import { readServed, slotRefusal } from './specs/slot-guard.js';
 
 /** A snapshot as a sequence of chunks. The result of next() is valid until the next call. */
 export interface StateView {
@@ -77,6 +79,7 @@ export class StateMachine {
   readonly handedOut: HandedOut;
   /** Only entries of the log may change it while a cluster uses this state. */
   readonly links: LinkState;
+  readonly shards: Shards;
   private settingsEntries = 0;
   private readonly reader = new PayloadReader();
   private readonly args = new Args();
@@ -109,6 +112,7 @@ export class StateMachine {
     this.sessions = this.parts.get(Sessions);
     this.handedOut = this.parts.get(HandedOut);
     this.links = this.parts.get(LinkState);
+    this.shards = this.parts.get(Shards);
     this.applyContext = new LogApplyContext(keyspace, this.prng, this.scripts, this.parts);
     this.localContext = new LocalReadContext(keyspace, this.scripts);
     this.silentReadContext = new LocalReadContext(keyspace, this.scripts);
@@ -177,9 +181,9 @@ export class StateMachine {
     return this.keyspace.level;
   }
 
-  /** Increases with each change of shared settings, except for the positions of links. */
+  /** Increases with each change of shared settings and of shards, except for positions of links. */
   get settingsVersion(): number {
-    return this.settingsEntries + this.links.version;
+    return this.settingsEntries + this.links.version + this.shards.version;
   }
 
   /** The clusters in which keys are written. */
@@ -260,7 +264,7 @@ export class StateMachine {
    * arguments of a transaction before any of its commands runs.
    */
   apply(spec: KeyspaceSpec, reply: ReplySink, watcher: TransactionWatcher | null = null): void {
-    if (spec.kind === 'read') spec.read(this.applyContext, this.args, reply);
+    if (spec.kind === 'read') readServed(this.applyContext, spec, this.args, reply);
     else if (this.args.attempt === null) this.carryOut(spec, reply, watcher);
     else this.executeOnce(this.args.attempt, spec, reply, watcher);
     this.keyspace.settled();
@@ -283,7 +287,9 @@ export class StateMachine {
     // The leader could not know whether this attempt had already been executed, so it did not check
     // the memory.
     const isRefused =
-      mayGrow(spec, this.args) && !this.applyContext.hasRoomFor(this.args.byteLength);
+      mayGrow(spec, this.args) &&
+      !this.applyContext.hasRoomFor(this.args.byteLength) &&
+      slotRefusal(this.keyspace, spec, this.args) === null;
     if (isRefused) recorder.error(fullMemory(spec, fullText(this.keyspace)));
     else this.carryOut(spec, recorder, watcher);
     sessions.keep(recorder.shortAnswer);
@@ -491,4 +497,5 @@ export class StateMachineRestorer {
 /** The parts of the state that features read, in addition to the keys. */
 export type FeatureState = Readonly<Pick<StateMachine, 'command' | 'handedOut' | 'homes'>> & {
   readonly sessions: Pick<Sessions, 'isOpen'>;
+  readonly shards: Readonly<Pick<Shards, 'state' | 'keyspace' | 'facts'>>;
 };

@@ -8,13 +8,13 @@
 import type { Socket } from 'node:net';
 import { decodeHello, encodeHello, type HelloPurpose, type ReceivedHello } from '../codec/hello.js';
 import { TgError } from '../errors.js';
+import { PeerProof } from '../net/peer-proof.js';
 import { isEncrypted } from '../net/tls/is-encrypted.js';
 import type { Clock, PeerHello } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import { BulkLane } from './bulk-lane.js';
 import { frameType } from './frame.js';
 import { FrameSocket } from './frame-socket.js';
-import { PeerProof } from './peer-proof.js';
 import type { PeerTls } from './peer-tls.js';
 
 export interface PeerConnectionEvents {

@@ -8,6 +8,7 @@ import { exportLimits } from '../../src/features/exporting/limits.js';
 import { httpLimits } from '../../src/features/http/limits.js';
 import { inspectionLimits } from '../../src/features/inspection/limits.js';
 import { linkLimits } from '../../src/features/links/limits.js';
+import { shardLimits } from '../../src/features/shards/limits.js';
 import { waitingLimits } from '../../src/features/waiting/limits.js';
 import { groupLimits } from '../../src/group/limits.js';
 import { limits } from '../../src/limits.js';
@@ -30,6 +31,7 @@ export const limitTables = [
   httpLimits,
   inspectionLimits,
   linkLimits,
+  shardLimits,
   waitingLimits,
   groupLimits,
   moveLimits,

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { encodeHello } from '../../src/codec/hello.js';
+import { PeerProof } from '../../src/net/peer-proof.js';
 import { frameType } from '../../src/transport/frame.js';
-import { PeerProof } from '../../src/transport/peer-proof.js';
 import { heartbeat, helloOf, until } from './peer-fixtures.js';
 import { TcpWorld } from './tcp-world.js';
 

@@ -1,4 +1,5 @@
 /** XREAD with BLOCK. The client waits at its own node, which applies all changes to streams. */
+
 import type { Group } from '../../group/group.js';
 import { olderNodes, refusalText } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';
@@ -12,6 +13,7 @@ import {
 import type { Client } from '../../server/clients/client.js';
 import type { CommandVariant } from '../../server/extension.js';
 import { specByName } from '../../statemachine/api/commands.js';
+import { slotRefusal } from '../../statemachine/api/shards.js';
 import { keyPositions, neededLevel } from '../../statemachine/api/specs.js';
 import {
   isFeed,
@@ -77,8 +79,8 @@ async function waitForEntries(
     if (typeof ids === 'string') return client.reply.error(ids);
     const replied = (isOver: boolean): boolean => {
       const { reply } = client;
-      const denial = client.denied(spec, args);
       const keyspace = group.keyspace();
+      const denial = client.denied(spec, args) ?? slotRefusal(keyspace, spec, args);
       if (denial !== null) reply.error(denial);
       else if (!keyspace.isReleased && replyNews(keyspace, slotOf, args, options, ids, reply))
         return true;

@@ -101,6 +101,10 @@ export class KeyWaits implements KeyListener {
     this.checkSoon(this.streams.values());
   }
 
+  servedSlotsChanged(): void {
+    this.checkSoon(this.streams.values());
+  }
+
   settled(): void {}
 
   private checkSoon(streams: Iterable<WaitedStream>): void {
@@ -115,10 +119,11 @@ export class KeyWaits implements KeyListener {
     }, 'clients');
   }
 
-  /** Returns what to call for the clients that find new entries in this stream. */
+  /** Returns what to call for the clients that find new entries in this stream, or MOVED. */
   private servedBy(stream: WaitedStream): (() => void)[] {
     const { database, key, readers } = stream;
     const keyspace = this.parts.group.keyspace();
+    if (!keyspace.slots.serves(key, 0, key.length)) return [...readers.keys()];
     const newest = newestIdAt(keyspace, keyspace.find(key, 0, key.length, database));
     if (newest <= stream.lowestId) return [];
     const served: (() => void)[] = [];

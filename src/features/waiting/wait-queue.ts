@@ -14,6 +14,7 @@ import type { KeyListeners } from '../../server/pushes/key-listeners.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { ABSENT } from '../../statemachine/api/keys.js';
 import { homeRefusal } from '../../statemachine/api/links.js';
+import { slotRefusal } from '../../statemachine/api/shards.js';
 import type { SpecBase, WaitingRead, WriteSpec } from '../../statemachine/api/specs.js';
 import { typeOfCode } from '../../statemachine/api/values.js';
 import {
@@ -175,10 +176,15 @@ export class WaitQueue implements HandOutListener, WriteFollower {
     if (this.lostNodes.tick(this.owners)) this.databases();
     if (group.state.homes.elsewhere !== this.elsewhere) {
       this.elsewhere = group.state.homes.elsewhere;
-      for (const queued of this.waits.values()) if (this.isElsewhere(queued)) this.due.add(queued);
+      this.servedSlotsChanged();
     }
     for (const key of this.timed) this.ready.add(key);
     this.settled();
+  }
+
+  /** Clients whose keys are now written elsewhere get the error of their command. */
+  servedSlotsChanged(): void {
+    for (const queued of this.waits.values()) if (this.isElsewhere(queued)) this.due.add(queued);
   }
 
   // Messages of the nodes
@@ -276,9 +282,10 @@ export class WaitQueue implements HandOutListener, WriteFollower {
     return attempt[0] !== '' && !this.parts.group.state.sessions.isOpen(commandOfAll(attempt));
   }
 
-  /** Returns true if the command returns the error NOTHOME. */
+  /** Returns true if the command returns the error NOTHOME or MOVED. */
   private isElsewhere({ spec, args }: QueuedWait): boolean {
     const { state, level } = this.parts.group;
+    if (slotRefusal(this.parts.group.keyspace(), spec, args) !== null) return true;
     return homeRefusal(state.homes, spec, args, level) !== null;
   }
 

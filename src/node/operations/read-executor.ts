@@ -1,8 +1,10 @@
 /** Runs the reads of clients on the state of this node, and measures them. */
+
 import { assert } from '../../errors.js';
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
+import { slotRefusal } from '../../statemachine/api/shards.js';
 import { fullName, type KeyspaceSpec } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { LogClock } from '../time/log-clock.js';
@@ -41,7 +43,9 @@ export class ReadExecutor {
 
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
     // A read that was confirmed for the old state may have waited for other operations until now.
-    if (this.options.state.machine.keyspace.isReleased) return origin.reply.error(readText);
+    const { keyspace } = this.options.state.machine;
+    const refusal = keyspace.isReleased ? readText : slotRefusal(keyspace, spec, args);
+    if (refusal !== null) return origin.reply.error(refusal);
     const { hooks } = this.options;
     const { meter } = hooks;
     const begun = meter === null ? 0 : meter.begin(spec, args);

@@ -492,6 +492,13 @@ export class Acl {
     this.endLoggedOut();
   }
 
+  /** Returns a login with all rights for the nodes of other shards. No command lists its user. */
+  loginOfShards(): Login {
+    const user = storedUser('(shard)', defaultRules, this.commands);
+    user.unrestricted = true;
+    return { user, isOpen: false, holds: () => true };
+  }
+
   private replace(setting: string, rules: string): User {
     this.known.set(setting, rules);
     const name = userNameOf(setting);

@@ -113,6 +113,7 @@ export interface ClientParts {
     queuedRefusal(client: Client, args: Args): string | null;
   };
   readonly maintenance: { forwardsToLeader(client: Client): boolean };
+  readonly extensions: { readonly router: { movedWithTls(error: string): string } | null };
   readonly senders: { add(client: Client): number };
   readonly faults: Pick<Faults, 'report'>;
   readonly onClose: (client: Client) => void;
@@ -194,6 +195,11 @@ export class Client implements Origin, Subscriber {
       parts.stats.noteError(text);
     };
     this.replies = new ReplyQueue(noteError, link, parts.budget);
+    if (this.isEncrypted) {
+      // The state machine does not know which port its client uses.
+      const withTls = (error: string) => parts.extensions.router?.movedWithTls(error) ?? error;
+      this.replies.output.adaptError = this.replies.later.adaptError = withTls;
+    }
     this.memory = new ClientMemory(parts.budget, this);
     this.session = new Session(parts.acl.openLogin, link.endsWithLogin === true);
   }

@@ -95,6 +95,11 @@ export class Session {
   queued: QueuedCommand[] | null = null;
   /** True if a command could not be queued, so that EXEC aborts. */
   dirty = false;
+  /**
+   * True if a queued command got MOVED, so that EXEC aborts. With TGCACHE ONCE it is logged all the
+   * same, because this shard may have the answer of an earlier attempt.
+   */
+  isRedirected = false;
   /** Size of the queued commands in bytes. It counts towards client-query-buffer-limit. */
   queuedBytes = 0;
   /** Number of times that a key was watched. */
@@ -152,6 +157,7 @@ export class Session {
   endTransaction(): void {
     this.queued = null;
     this.dirty = false;
+    this.isRedirected = false;
     this.queuedBytes = 0;
     this.execution = null;
     this.unwatch();

@@ -1,13 +1,14 @@
 /** CLUSTER, which returns the map of the cluster (cluster-map.ts) in several formats. */
 
-import { slotOf } from '../../group/crc16.js';
 import type { ClusterNode, Group, GroupReport } from '../../group/group.js';
 import { type GroupView, leaderNode, redisNodeId, seenBy } from '../../group/nodes.js';
 import { noLeader } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
 import { type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { type ClusterMap, isReachable, type Shard, slots } from '../cluster-map.js';
+import { countSlots, HASH_SLOTS, slotOf } from '../../statemachine/api/shards.js';
+import { type ClusterMap, isReachable, type Shard } from '../cluster-map.js';
+import type { Extensions } from '../extensions.js';
 import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { isLoading } from './info.js';
@@ -18,6 +19,7 @@ export interface ClusterCommandParts extends SlotKeysParts {
   readonly nodeId: string;
   readonly group: Group;
   readonly report: GroupReport;
+  readonly extensions: Extensions;
   readonly clusterMap: ClusterMap;
   readonly live: Pick<LiveSettings, 'isStandalone'>;
 }
@@ -61,7 +63,8 @@ export function slotsForTools(parts: MapParts): LocalSpec {
 
 export function clusterCommands(parts: ClusterCommandParts): LocalSpec[] {
   const described = { ...shared, summary: 'A container for cluster commands.' };
-  const guarded = subcommands(parts).map((spec) => unlessStandalone(parts, spec));
+  const added = parts.extensions.all.flatMap(({ clusterSubcommands = [] }) => clusterSubcommands);
+  const guarded = [...subcommands(parts), ...added].map((spec) => unlessStandalone(parts, spec));
   return [container('cluster', described, guarded)];
 }
 
@@ -81,9 +84,11 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
     );
   return [
     plain('info', 'Returns the state of the cluster.', (reply) => info(parts, reply)),
-    plain('myid', 'Returns the id of this node.', (reply) => reply.text(redisNodeId(parts.nodeId))),
-    plain('myshardid', 'Returns the id of the only shard.', (reply) =>
-      reply.text(redisNodeId('shard 0')),
+    plain('myid', 'Returns the id of this node.', (reply) =>
+      reply.text(redisNodeId(parts.clusterMap.idOf(parts.nodeId))),
+    ),
+    plain('myshardid', 'Returns the id of this shard.', (reply) =>
+      reply.text(redisNodeId(`shard ${parts.group.state.shards.state?.id ?? 0}`)),
     ),
     local(
       'nodes',
@@ -121,24 +126,29 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
   ];
 }
 
-function epoch(parts: ClusterCommandParts): number {
-  return parts.report.raftNumbers().term;
+function epoch(parts: ClusterCommandParts, shard: Shard | undefined): number {
+  return shard?.epoch ?? parts.report.raftNumbers().term;
 }
 
+const nodesOf = ({ master, replicas }: Shard) => [master, ...replicas];
+
 function info(parts: ClusterCommandParts, reply: ReplySink): void {
-  const leads = leaderNode(parts.group) !== null;
-  const masters = parts.clusterMap.shards().filter((shard) => shard.slots !== null);
+  const { state } = parts.group.state.shards;
+  const serves = leaderNode(parts.group) !== null && state?.isRestored !== true;
+  const all = parts.clusterMap.shards();
+  const own = state === null ? HASH_SLOTS : countSlots(all[0]!.slots);
+  const failed = serves ? 0 : own;
   const fields: [string, string | number][] = [
     ['cluster_enabled', 1],
-    ['cluster_state', leads ? 'ok' : 'fail'],
-    ['cluster_slots_assigned', slots],
-    ['cluster_slots_ok', leads ? slots : 0],
+    ['cluster_state', serves ? 'ok' : 'fail'],
+    ['cluster_slots_assigned', HASH_SLOTS],
+    ['cluster_slots_ok', HASH_SLOTS - failed],
     ['cluster_slots_pfail', 0],
-    ['cluster_slots_fail', leads ? 0 : slots],
-    ['cluster_known_nodes', parts.group.nodes().length],
-    ['cluster_size', masters.length],
-    ['cluster_current_epoch', epoch(parts)],
-    ['cluster_my_epoch', epoch(parts)],
+    ['cluster_slots_fail', failed],
+    ['cluster_known_nodes', all.flatMap(nodesOf).length],
+    ['cluster_size', all.filter(({ slots }) => slots.length > 0).length],
+    ['cluster_current_epoch', Math.max(0, ...all.map((shard) => epoch(parts, shard)))],
+    ['cluster_my_epoch', epoch(parts, all[0])],
     ['cluster_stats_messages_sent', 0],
     ['cluster_stats_messages_received', 0],
   ];
@@ -146,7 +156,8 @@ function info(parts: ClusterCommandParts, reply: ReplySink): void {
 }
 
 /** Returns one line of CLUSTER NODES. */
-function nodeLine(parts: ClusterCommandParts, node: ClusterNode, { master, slots }: Shard): string {
+function nodeLine(parts: ClusterCommandParts, node: ClusterNode, shard: Shard): string {
+  const { master, slots } = shard;
   const leads = node === master;
   const flags = [node.self ? 'myself' : '', leads ? 'master' : 'slave'];
   if (parts.clusterMap.hasFailed(node)) flags.push('fail');
@@ -158,21 +169,22 @@ function nodeLine(parts: ClusterCommandParts, node: ClusterNode, { master, slots
     leads ? '-' : redisNodeId(master.id),
     0,
     0,
-    epoch(parts),
+    epoch(parts, shard),
     isReachable(node) ? 'connected' : 'disconnected',
   ];
-  return `${fields.join(' ')}${leads && slots !== null ? ` ${slots.join('-')}` : ''}`;
+  const ranges = slots.map(([first, last]) => (first === last ? first : `${first}-${last}`));
+  return [...fields, ...(leads ? ranges : [])].join(' ');
 }
 
 function nodes(parts: ClusterCommandParts, seen: GroupView, reply: ReplySink): void {
-  const lines = new Map<string, string>();
+  // The members come first, in the order of their ids.
+  const lines = new Map(parts.group.nodes().map(({ id }) => [parts.clusterMap.idOf(id), '']));
   for (const shard of parts.clusterMap.shards(seen)) {
-    for (const node of [shard.master, ...shard.replicas]) {
+    for (const node of nodesOf(shard)) {
       lines.set(node.id, `${nodeLine(parts, node, shard)}\n`);
     }
   }
-  const inOrder = parts.group.nodes().map(({ id }) => lines.get(id));
-  reply.verbatim('txt', inOrder.join(''));
+  reply.verbatim('txt', [...lines.values()].join(''));
 }
 
 function listReplicas(
@@ -183,7 +195,7 @@ function listReplicas(
 ): void {
   const asked = args.text(2).toLowerCase();
   const isAsked = (node: ClusterNode) => redisNodeId(node.id) === asked;
-  if (!parts.group.nodes().some(isAsked)) {
+  if (!parts.clusterMap.shards().flatMap(nodesOf).some(isAsked)) {
     return reply.error(`ERR Unknown node ${args.text(2)}`);
   }
   const shard = parts.clusterMap.shards(seen).find(({ master }) => isAsked(master));
@@ -197,7 +209,7 @@ function listReplicas(
 function shards(parts: ClusterCommandParts, seen: GroupView, reply: ReplySink): void {
   const all = parts.clusterMap.shards(seen).map(({ master, slots, replicas }) =>
     fieldsOf({
-      slots: slots ?? [],
+      slots: slots.flat(),
       nodes: [master, ...replicas].map((node) => shardNode(parts, node, node === master)),
     }),
   );
@@ -231,10 +243,13 @@ function shardNode(parts: ClusterCommandParts, node: ClusterNode, leads: boolean
  * then).
  */
 function slotMap(parts: MapParts, seen: GroupView, reply: ReplySink): void {
-  const served = parts.clusterMap.shards(seen).filter((shard) => shard.slots !== null);
+  const served = parts.clusterMap
+    .shards(seen)
+    .flatMap((shard) => shard.slots.map((range) => ({ ...shard, range })))
+    .sort((one, other) => one.range[0] - other.range[0]);
   if (served.length === 0) return reply.error(noLeader(parts.group));
-  const rows = served.map(({ master, slots, replicas }) => [
-    ...slots!,
+  const rows = served.map(({ master, range, replicas }) => [
+    ...range,
     ...[master, ...replicas.filter(isReachable)].map(({ host, port, id, zone }) => [
       ...[host, port, redisNodeId(id)],
       // As in Valkey 9.1, clients choose near nodes by this.

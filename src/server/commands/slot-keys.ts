@@ -4,10 +4,10 @@
  * The second one is executed by the group, like other reads.
  */
 
-import { slotOf } from '../../group/crc16.js';
 import type { Group, SessionReadSpec } from '../../group/group.js';
 import type { Args } from '../../resp/args.js';
 import type { StreamedView } from '../../statemachine/api/keys.js';
+import { slotOf } from '../../statemachine/api/shards.js';
 import { countKeys, type KeyTest, replyKeys } from '../../statemachine/api/values.js';
 import type { Dispatcher } from '../dispatcher.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';

@@ -143,7 +143,7 @@ function exec(
     parts.usage.failed(execSpec);
     return reply.error('ERR EXEC without MULTI');
   }
-  if (session.dirty) {
+  if (session.dirty || (session.isRedirected && args.attempt === null)) {
     // The pending WATCH would otherwise be recorded after the end of the transaction.
     if (session.watchMissing && client.pending > 0) return 'drain';
     const text = 'EXECABORT Transaction discarded because of previous errors.';

@@ -99,6 +99,9 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     databases(...about) {
       for (const listener of listeners) listener.databases?.(...about);
     },
+    servedSlotsChanged(left, arrived) {
+      for (const listener of listeners) listener.servedSlotsChanged?.(left, arrived);
+    },
     replaced() {
       for (const listener of listeners) listener.replaced?.();
     },

@@ -3,8 +3,10 @@
  * key that is deleted again has none, although the client may have read it in between. It can only
  * have read what is applied at this node, so this needs nothing in the log.
  */
+
 import type { Group } from '../../group/group.js';
 import { ABSENT, type KeyListener } from '../../statemachine/api/keys.js';
+import { slotOf } from '../../statemachine/api/shards.js';
 import type { Session } from '../clients/session.js';
 import type { KeyListeners } from './key-listeners.js';
 
@@ -58,6 +60,13 @@ export class MissingWatches implements KeyListener {
 
   settled(): void {
     if (this.hasSwapped) this.replaced();
+  }
+
+  /** In another shard the keys may come and go unnoticed. */
+  servedSlotsChanged(left: Uint8Array): void {
+    for (const missing of this.keys.values()) {
+      if (left[slotOf(missing.key, 0, missing.key.length)] === 1) created(missing);
+    }
   }
 
   /** Looks up all keys, as they may have come without an event. */

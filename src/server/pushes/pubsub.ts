@@ -20,6 +20,8 @@ export class PubSub {
     patterns: new Map(),
     shards: new Map(),
   };
+  /** Passes messages of channels to the other shards. Null unless the cluster is a shard. */
+  toOtherShards: ((message: PublishedMessage) => void) | null = null;
 
   constructor(
     private readonly broadcast: (message: PublishedMessage) => void,
@@ -44,6 +46,19 @@ export class PubSub {
     this.cluster.changed(kind, name);
   }
 
+  /** Ends the subscriptions of a shard channel, so that its clients look for the new owner. */
+  closeShardChannel(name: string): void {
+    for (const subscriber of [...(this.tables.shards.get(name) ?? [])]) {
+      this.unsubscribe(subscriber, 'shards', name);
+      const message = encodePush(subscriber.protocol, 3, (push) => {
+        push.text('sunsubscribe');
+        push.text(name);
+        push.integer(subscriber.subscriptions.shards.size);
+      });
+      subscriber.push(message);
+    }
+  }
+
   /** Called when the client is closed or has sent RESET. */
   forget(subscriber: Subscriber): void {
     for (const kind of subscriptionKinds) {
@@ -58,6 +73,11 @@ export class PubSub {
    * node knows those of others.
    */
   publish(message: PublishedMessage): number {
+    if (message.kind !== 'shard') this.toOtherShards?.(message);
+    return this.publishInShard(message);
+  }
+
+  publishInShard(message: PublishedMessage): number {
     const { kind, channel } = message;
     this.broadcast(message);
     const elsewhere =

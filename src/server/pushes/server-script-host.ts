@@ -1,7 +1,7 @@
 /**
  * Connects scripts with the parts of this node outside of the state. Messages that a script
  * publishes go only to the clients of this node, because each node runs the script itself. Only the
- * leader writes their log messages and shows them with MONITOR.
+ * leader passes them to other shards, writes their log messages and shows them with MONITOR.
  */
 
 import type { Group } from '../../group/group.js';
@@ -71,10 +71,13 @@ export class ServerScriptHost implements ScriptHost {
   }
 
   private readonly deliver = () => {
+    const { pubsub, group } = this.server;
     const messages = this.waiting;
     this.waiting = [];
     for (const { kind, channel, payload } of messages) {
-      this.server.pubsub.deliver({ kind, channel, payload: Buffer.from(payload, 'latin1') });
+      const message = { kind, channel, payload: Buffer.from(payload, 'latin1') };
+      pubsub.deliver(message);
+      if (kind === 'channel' && group.isLeader) pubsub.toOtherShards?.(message);
     }
   };
 

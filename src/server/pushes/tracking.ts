@@ -272,6 +272,11 @@ export class Tracking implements KeyListener {
     for (const client of this.clientsOf(this.tracked.keys())) this.notify(client, null, 'flushed');
   }
 
+  /** This node learns nothing more about keys that have left, and BCAST does not know which. */
+  servedSlotsChanged(left: Uint8Array): void {
+    if (left.includes(1)) this.flushed();
+  }
+
   settled(): void {
     if (this.waiting !== null) this.release(this.waiting);
     for (const { to, keys } of this.broadcasts.take()) this.broadcast(to, keys);

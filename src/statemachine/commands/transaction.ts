@@ -5,6 +5,7 @@
  * [empty, watches, command, command ...]. A command is a kind byte, then either code u16 (see
  * commandCode), count u32 and length-prefixed arguments, or a finished reply.
  */
+
 import { assert } from '../../errors.js';
 import { firstLevel } from '../../levels.js';
 import { limits } from '../../limits.js';
@@ -25,6 +26,7 @@ import {
   type ReadSpec,
   type WriteSpec,
 } from '../specs/command-spec.js';
+import { commonSlot, NO_SLOT, readServed, refusalOfSlot, slotOfKeys } from '../specs/slot-guard.js';
 import { noCheck, writeSpec } from '../specs/spec-helpers.js';
 
 const kindCommand = 1;
@@ -215,6 +217,8 @@ export function makeExecSpec(commandOf: (opcode: number) => KeyspaceSpec): Write
   } as const;
   const apply: WriteSpec['apply'] = (context, args, reply) => {
     if (!watchesHold(context, args)) return reply.nilArray();
+    const elsewhere = refusalOfShard(context, args, commandOf);
+    if (elsewhere !== null) return reply.error(elsewhere);
     const refusal = refusalOfParts(context, args, commandOf);
     if (refusal !== null)
       return reply.error(`EXECABORT Transaction discarded because of: ${refusal}`);
@@ -250,6 +254,8 @@ export function makeExecReadSpec(
     opcode,
     read(context, args, reply) {
       if (!watchesHold(context, args)) return reply.nilArray();
+      const elsewhere = refusalOfShard(context, args, commandOf);
+      if (elsewhere !== null) return reply.error(elsewhere);
       const queued = new Args();
       reply.array(args.count - 2);
       for (let index = 2; index < args.count; index++) {
@@ -258,7 +264,7 @@ export function makeExecReadSpec(
         const spec = commandOf(opcodeOf(code));
         assert(spec.kind === 'read', `${spec.name} is no read`);
         context.database = databaseOf(code);
-        spec.read(context, queued, reply);
+        readServed(context, spec, queued, reply);
       }
     },
   };
@@ -279,6 +285,21 @@ function refusalOfParts(
   return refusal;
 }
 
+/** All keys of a transaction must have one slot, which this shard serves. */
+function refusalOfShard(
+  { keyspace }: ReadContext,
+  args: Args,
+  commandOf: (opcode: number) => KeyspaceSpec,
+): string | null {
+  const { shard } = keyspace.slots;
+  if (shard === null) return null;
+  let slot = NO_SLOT;
+  forEachQueued(args, (opcode, queued) => {
+    slot = commonSlot(slot, slotOfKeys(commandOf(opcode), queued));
+  });
+  return refusalOfSlot(shard, slot);
+}
+
 function watchesHold(context: ReadContext, args: Args): boolean {
   const { bytes } = args;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -289,6 +310,7 @@ function watchesHold(context: ReadContext, args: Args): boolean {
     const keyEnd = keyStart + keyLengthOf(word);
     const slot = context.keyspace.find(bytes, keyStart, keyEnd, databaseOfKey(word));
     if (versionAt(context, slot) !== version) return false;
+    if (!context.keyspace.slots.serves(bytes, keyStart, keyEnd)) return false;
     at = keyEnd;
   }
   return true;
@@ -306,7 +328,7 @@ function applyQueued(
   const code = readQueued(args, index, queued);
   const spec = commandOf(opcodeOf(code));
   context.database = databaseOf(code);
-  if (spec.kind === 'read') spec.read(context, queued, reply);
+  if (spec.kind === 'read') readServed(context, spec, queued, reply);
   else applyWrite(context, spec, queued, reply);
 }
 

@@ -3,12 +3,14 @@
  * owns. A slot is the dense integer handle of an entry and stays the same as long as the key
  * exists. A position (buffer, start, length) is only valid until the next change.
  */
+
 import type { ByteRange } from '../bytes/byte-ranges.js';
 import type { EvictionPreview } from './eviction/eviction-preview.js';
 import type { KeptNames } from './eviction/kept-names.js';
 import type { KeyListener } from './records/key-listener.js';
 import type { Capacity } from './state/capacity.js';
 import type { PolicyName } from './state/policy-numbers.js';
+import type { ServedSlots } from './state/served-slots.js';
 import type { HeldValue, KeyWalk, VisitKey } from './state/streamed-reads.js';
 import type { Collection, CollectionClass } from './trees/collection.js';
 import type { HeldTree } from './trees/held-tree.js';
@@ -76,6 +78,8 @@ export interface KeyspaceView {
 export interface StreamedView extends KeyspaceView {
   /** True once a snapshot replaces the keys. Reading a key then throws, but the counters stay. */
   readonly isReleased: boolean;
+  /** The hash slots that this cluster serves. */
+  readonly slots: ServedSlots;
   /** Length of a string, or what the items of a tree count towards maxmemory. */
   valueSize(slot: number): number;
   /** Opens the tree that is the value of the slot. */

@@ -1,15 +1,23 @@
 /** Lists the parts of the state beside the keys, and holds their states for one state machine. */
+
 import { assert } from '../../errors.js';
 import type { Args } from '../../resp/args.js';
 import { handedOutPart } from '../parts/handed-out/handed-out-part.js';
 import { linksPart } from '../parts/links/links-part.js';
 import { sessionsPart } from '../parts/once/sessions-part.js';
 import type { Part, PartHost, PartView } from '../parts/part.js';
+import { shardsPart } from '../parts/shards/shards-part.js';
 import { waitedNamesPart } from '../parts/waited-names/waited-names-part.js';
 import type { DatabaseWatcher, KnownParts, WriteGuard, WriteSpec } from '../specs/command-spec.js';
 
 /** Snapshots have the parts in this order, so a new one comes last. */
-export const allParts: readonly Part[] = [sessionsPart, handedOutPart, waitedNamesPart, linksPart];
+export const allParts: readonly Part[] = [
+  sessionsPart,
+  handedOutPart,
+  waitedNamesPart,
+  linksPart,
+  shardsPart,
+];
 
 const marks = allParts.flatMap(({ stored }) => (stored ? [stored.name, stored.chunkKind] : []));
 assert(new Set(marks).size === marks.length, 'two parts have the same name or kind of chunks');

@@ -13,6 +13,7 @@ import {
 } from '../specs/command-spec.js';
 import { whyLacking } from '../specs/lacking-types.js';
 import { newerLevel } from '../specs/newer-options.js';
+import { slotRefusalInScript } from '../specs/slot-guard.js';
 import type { Rights, ScriptHost, ScriptMessage } from './host.js';
 import { noPush, noSuchSample, replySamples } from './reply-samples.js';
 import type { ScriptArgs } from './script-args.js';
@@ -265,7 +266,8 @@ function execute(
   if (!fitsArity(spec.arity, words.length)) return wrongCount;
   if (spec.flags.includes('noscript')) return 'ERR This Redis command is not allowed from script';
   const args = run.args.of(words);
-  const refusal = run.rights && refusalOf(run.rights, fullName(spec), args);
+  const denial = run.rights && refusalOf(run.rights, fullName(spec), args);
+  const refusal = denial ?? slotRefusalInScript(run.context.keyspace, spec, args);
   if (refusal !== null) return refusal;
   if (spec.kind === 'read') {
     if (run.host.isWatched) show(run, fullName(spec), args);

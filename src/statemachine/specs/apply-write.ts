@@ -2,6 +2,7 @@
  * Applies one write from the log. The same checks hold for a write alone and for one in a
  * transaction.
  */
+
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
@@ -11,6 +12,7 @@ import { CHARGE_OVERHEAD_BYTES, chargeFor } from '../keyspace/state/keyspace-sta
 import type { ApplyContext, ReadContext, SpecBase, WriteSpec } from './command-spec.js';
 import { heldBytes } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
+import { slotRefusal } from './slot-guard.js';
 import { applyWithinCapacity } from './within-capacity.js';
 
 /** The text of Redis; clients match it. */
@@ -86,7 +88,10 @@ export function applyWrite(
 ): void {
   let error = spec.check(args, context.level);
   // Elements that return were written here already.
-  if (!context.returnsElements) error ??= context.parts.refusal(spec, args, context.level);
+  if (!context.returnsElements) {
+    error ??= slotRefusal(context.keyspace, spec, args);
+    error ??= context.parts.refusal(spec, args, context.level);
+  }
   if (error !== null) return reply.error(error);
   const fits = context.level < refusedFromLevel || hasRoom(context, spec, args);
   if (!fits) return reply.error(largerThanMemory);

@@ -152,6 +152,13 @@ export interface TreeType extends AnyType {
   readonly isQueue: boolean;
   /** Missing unless the type has consumer groups. */
   progress?(keyspace: StreamedView, slot: number): StreamProgress;
+  /** True if the order of the items in its trees is not that of their bytes. */
+  readonly hasOwnOrder?: true;
+  /**
+   * Adds `ms` to the times of the log in an item, for a shard whose log has another time. `form` is
+   * that of the root. Missing if items contain no such times.
+   */
+  shiftTimes?(item: Uint8Array, ms: number, form: number): void;
   /** True if SORT refuses the type, although it has members. */
   readonly isUnsortable?: true;
   /** Missing if members have no names. Links then send the whole value. */

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { slotOf } from '../../../src/group/crc16.js';
+import { slotOf } from '../../../src/statemachine/api/shards.js';
 import { serverLimits } from '../../../src/server/limits.js';
 import { machineLimits } from '../../../src/statemachine/limits.js';
 import { howMany } from '../../harness/full.js';

@@ -1,7 +1,8 @@
 /** The type of hashes, with its encodings in Redis and its format in DUMP and RESTORE. */
+
 import type { ReplySink } from '../../../resp/reply-sink.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
-import { HashItems } from '../../keyspace/trees/hash-items.js';
+import { HashItems, shiftFieldDeadline } from '../../keyspace/trees/hash-items.js';
 import { dumpedString } from '../../payloads/dump-format.js';
 import { dumpOfMembers, entriesIn } from '../../values/json-members.js';
 import { changesOf } from '../../values/member-commands.js';
@@ -85,6 +86,7 @@ export const hashType: ValueType = {
   level: hashLevel,
   commands: [...hashWrites, ...hashReads, ...fieldExpiry, ...valuesWithExpiry],
   isQueue: false,
+  shiftTimes: shiftFieldDeadline,
   openMembers: (keyspace, slot) => {
     const hash = open(keyspace, slot);
     return { collection: hash, strings: new HashStrings(hash, 'both'), isOrdered: false };

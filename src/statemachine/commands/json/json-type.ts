@@ -115,6 +115,7 @@ export const jsonType: ValueType = {
   level: jsonLevel,
   commands: [...jsonWrites, ...jsonReads],
   isQueue: false,
+  hasOwnOrder: true,
   openMembers: null,
   json,
   memberCommands,

@@ -77,6 +77,7 @@ export const listType: ValueType = {
   level: listLevel,
   commands: [...listWrites, ...listReads, ...blockingListPops],
   isQueue: true,
+  hasOwnOrder: true,
   openMembers: (keyspace, slot) => ({
     collection: open(keyspace, slot),
     strings: elements,

@@ -3,7 +3,7 @@
 import { latin1Bytes, latin1Text } from '../../bytes/latin1.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import { StreamBlock } from '../../keyspace/trees/stream-block.js';
-import { noConsumer } from '../../keyspace/trees/stream-groups.js';
+import { noConsumer, shiftGroupTimes } from '../../keyspace/trees/stream-groups.js';
 import { type StreamId, textOfId } from '../../keyspace/trees/stream-ids.js';
 import { Reported, StreamItems } from '../../keyspace/trees/stream-items.js';
 import { dumpedLength, dumpOf } from '../../payloads/dump-format.js';
@@ -197,6 +197,7 @@ export const streamType: ValueType = {
   name: 'stream',
   level: streamLevel,
   isQueue: true,
+  shiftTimes: shiftGroupTimes,
   openMembers: (keyspace, slot) => ({
     collection: open(keyspace, slot),
     strings: new BlockNodes(),

@@ -75,6 +75,11 @@ export interface KeyListener {
    * SWAPDB.
    */
   databases?(event: DatabaseEvent, database: number, other: number): void;
+  /**
+   * A shard has stopped or begun to serve hash slots, whose keys go and come without events. Both
+   * arrays have a byte for each hash slot, which is 1 for these.
+   */
+  servedSlotsChanged?(left: Uint8Array, arrived: Uint8Array): void;
   /** The whole state was replaced by a snapshot. Called after flushed(). */
   replaced?(): void;
 }

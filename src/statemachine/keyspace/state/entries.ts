@@ -23,6 +23,7 @@ import {
 import { type Collection, chargeIn, HANDLE_BYTES } from '../trees/collection.js';
 import { chargeFor, type KeyspaceState } from './keyspace-state.js';
 import { TIMED_HANDLE_BYTES, TIMER_CHARGE } from './member-timers.js';
+import type { ServedSlots } from './served-slots.js';
 import type { SharedPrefixes } from './shared-prefixes.js';
 
 /** Blocks up to this size are kept even if the entry becomes much shorter. */
@@ -40,7 +41,20 @@ export class Entries {
     private readonly state: KeyspaceState,
     private readonly listener: KeyListener | null,
     private readonly shared: SharedPrefixes,
+    private readonly slots: ServedSlots,
   ) {}
+
+  /** Returns true if the key belongs to another shard. */
+  isHidden(slot: number): boolean {
+    if (!this.slots.mayHide) return false;
+    const start = this.keyStart(slot);
+    return this.slots.isForeign(this.buffer(slot), start, start + this.records.keyLength(slot));
+  }
+
+  /** Returns the listener for changes of this key. Keys of other shards cause no events. */
+  listenerOf(slot: number): KeyListener | null {
+    return this.listener === null || this.isHidden(slot) ? null : this.listener;
+  }
 
   /** Creates an entry without a due time and outside of all queues. The key must not exist yet. */
   create(key: ByteRange, hash: number, internal: number, valueLength: number): number {
@@ -82,7 +96,7 @@ export class Entries {
 
   private reportChange(slot: number, listener: KeyListener): void {
     listener.slotChanged?.(slot);
-    if (listener.changed === undefined) return;
+    if (listener.changed === undefined || this.isHidden(slot)) return;
     const start = this.keyStart(slot);
     listener.changed(this.buffer(slot), start, start + this.records.keyLength(slot));
   }
@@ -276,8 +290,9 @@ export class Entries {
     const start = this.keyStart(slot);
     const key = this.buffer(slot).slice(start, start + this.records.keyLength(slot));
     const database = databases.external(this.records.database(slot));
+    const listener = this.listenerOf(slot);
     this.drop(slot, 'deleted');
-    this.listener?.event?.('g', 'del', key, 0, key.length, database);
+    listener?.event?.('g', 'del', key, 0, key.length, database);
   }
 
   /** Moves an entry to another database, which must not hold the key. Only its version changes. */
@@ -303,7 +318,7 @@ export class Entries {
 
   private reportRemoval(slot: number, why: Removal): void {
     this.listener?.slotChanged?.(slot);
-    if (this.listener?.removed !== undefined) {
+    if (this.listener?.removed !== undefined && !this.isHidden(slot)) {
       const start = this.keyStart(slot);
       const end = start + this.records.keyLength(slot);
       const valueBytes = this.state.treeCharge(slot) || this.records.get(slot, Field.valueLength);
@@ -317,7 +332,7 @@ export class Entries {
     const start = this.keyStart(slot);
     const end = start + records.keyLength(slot);
     const database = databases.external(records.database(slot));
-    this.listener?.event?.(kind, name, this.buffer(slot), start, end, database);
+    this.listenerOf(slot)?.event?.(kind, name, this.buffer(slot), start, end, database);
   }
 
   get reportsFields(): boolean {
@@ -328,7 +343,12 @@ export class Entries {
     const { databases, records } = this.state;
     const start = this.keyStart(slot);
     const key = this.buffer(slot).subarray(start, start + records.keyLength(slot));
-    this.listener?.fieldEvent?.(name, key, databases.external(records.database(slot)), fields);
+    this.listenerOf(slot)?.fieldEvent?.(
+      name,
+      key,
+      databases.external(records.database(slot)),
+      fields,
+    );
   }
 
   /** The buffer that contains the key, followed by the value. */

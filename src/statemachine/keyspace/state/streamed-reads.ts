@@ -29,9 +29,10 @@ export class StreamedReads {
   private readonly values = new Map<number, HeldValue>();
   private readonly walks = new Set<KeyWalk>();
   private readonly trees = new Set<HeldTree>();
+  private readonly keepers = new Set<NodeKeeper>();
   private readonly treeKeeper: NodeKeeper = {
     keep: (address, large, length) => {
-      for (const held of this.trees) held.keep(address, large, length);
+      for (const keeper of this.keepers) keeper.keep(address, large, length);
     },
   };
 
@@ -61,11 +62,21 @@ export class StreamedReads {
   tree(tree: ItemTree, count: number, isReversed: boolean): HeldTree {
     const held = new HeldTree(tree, count, isReversed, (closed) => {
       this.trees.delete(closed);
-      if (this.trees.size === 0) this.state.nodes.keeper = null;
+      endWatch();
     });
     this.trees.add(held);
-    this.state.nodes.keeper = this.treeKeeper;
+    const endWatch = this.watchTrees(held);
     return held;
+  }
+
+  /** Calls `keeper` before any block of a tree changes. Returns a function that ends that. */
+  watchTrees(keeper: NodeKeeper): () => void {
+    this.keepers.add(keeper);
+    this.state.nodes.keeper = this.treeKeeper;
+    return () => {
+      this.keepers.delete(keeper);
+      if (this.keepers.size === 0) this.state.nodes.keeper = null;
+    };
   }
 
   /** Iterates over the keys that a database has now. Call close() on the result. */

@@ -60,6 +60,11 @@ export function hasPassed(bytes: Uint8Array, at: number, { logMs, wallMs }: Mome
   return timeAt(bytes, at) <= (isWallAt(bytes, at) ? wallMs : logMs);
 }
 
+/** Adds `ms` to a deadline, unless it follows the wall clock. */
+export function shiftDeadline(bytes: Uint8Array, at: number, ms: number): void {
+  if (!isWallAt(bytes, at)) writeTime(bytes, at, false, timeAt(bytes, at) + ms);
+}
+
 function isWallAt(bytes: Uint8Array, at: number): boolean {
   return (bytes[at]! & BY_WALL) !== 0;
 }

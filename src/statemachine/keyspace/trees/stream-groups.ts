@@ -693,6 +693,24 @@ function isDeliveredBy(bytes: Uint8Array, consumerAt: number, untilMs: number): 
   return first === noConsumer || readTime(bytes, consumerAt + lengthBytes(first)) <= untilMs;
 }
 
+/** Adds `ms` to the times of the log in any item of a stream. */
+export function shiftGroupTimes(item: Uint8Array, ms: number): void {
+  if (item[0] !== Mark.ofGroup || item[1] === 0) return;
+  const shift = (at: number) => {
+    const timeMs = readTime(item, at);
+    if (timeMs !== 0) writeTime(item, at, Math.max(1, timeMs + ms));
+  };
+  const partAt = 1 + lengthBytes(item[1]!);
+  const part = item[partAt];
+  if (part === Part.consumer) {
+    shift(item.length - CONSUMER_BYTES + 4);
+    shift(item.length - CONSUMER_BYTES + 10);
+  } else if (part === Part.pending) {
+    const consumerAt = idEnd(item, partAt + 1);
+    if (item[consumerAt] !== noConsumer) shift(consumerAt + lengthBytes(item[consumerAt]!));
+  } else if (part === Part.byTime && item[partAt + 1] !== 0) shift(partAt + 2);
+}
+
 function readTime(bytes: Uint8Array, from: number): number {
   const high = (bytes[from]! << 16) | (bytes[from + 1]! << 8) | bytes[from + 2]!;
   return high * 2 ** 24 + ((bytes[from + 3]! << 16) | (bytes[from + 4]! << 8) | bytes[from + 5]!);

@@ -22,6 +22,8 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import { nullSink, type ReplySink } from '../../../resp/reply-sink.js';
+import { slotOf, tagOfSlot } from '../../bytes/hash-slot.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
 import { specByName } from '../../commands/client-commands.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { KEY_BYTES_MAX } from '../../keyspace/records/record-table.js';
@@ -35,6 +37,7 @@ import {
   type WriteSpec,
 } from '../../specs/command-spec.js';
 import { keyPositions, withKeysOfLevel } from '../../specs/key-arguments.js';
+import { refusalOfSlot, slotRefusal } from '../../specs/slot-guard.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
 import { AnswerRecorder, isNil } from '../once/answers.js';
 import { isHeld, noSpaceToWait } from '../once/held-answers.js';
@@ -155,6 +158,8 @@ function wakesUp(context: ApplyContext, args: Args, spec: WriteSpec): boolean {
 function answerOf(context: ApplyContext, args: Args, spec: WriteSpec): string | null {
   const { keyspace } = context;
   const command = args.from(commandAt);
+  const refusal = slotRefusal(keyspace, spec, command);
+  if (refusal !== null) return `-${refusal}\r\n`;
   if (!wakesUp(context, args, spec)) return null;
   listenerOf(context)?.handingOut?.(args.text(1), Number(args.text(2)), spec.name);
   const recorder = new WholeAnswer(agreedLimits.handedAnswerBytesMax);
@@ -183,6 +188,20 @@ function scalarsIn(answer: string): string[] {
   return found;
 }
 
+const slotOfName = (name: string) => slotOf(latin1Bytes(name), 0, name.length);
+
+/** Returns the hash slot to which the elements in this reply would return. */
+export function slotOfElements(answer: string): number {
+  return slotOfName(scalarsIn(answer)[0]!);
+}
+
+/** In a shard the name gets a hash tag if that is needed to keep its slot. */
+function returnedName({ keyspace }: ApplyContext, name: string): string {
+  const isApart =
+    keyspace.slots.shard !== null && slotOfName(`returned:${name}`) !== slotOfName(name);
+  return `returned:${isApart ? tagOfSlot(slotOfName(name)) : ''}${name}`.slice(0, KEY_BYTES_MAX);
+}
+
 /**
  * Puts elements back to the end from which they were removed. If their key has another type now, or
  * is written in another cluster, they go to a key with `returned:` before its name. A key that is
@@ -199,7 +218,7 @@ function putBack(context: ApplyContext, handed: Handed): void {
   // A member that was added again meanwhile keeps its new score.
   if (undo === 'zadd') elements.unshift('NX');
   const argsWith = (name: string) => new ScriptArgs().of([undo, name, ...elements]);
-  const renamed = (name: string) => `returned:${name}`.slice(0, KEY_BYTES_MAX);
+  const renamed = (name: string) => returnedName(context, name);
   const isElsewhere = context.parts.refusal(spec, argsWith(key!), context.level) !== null;
   const recorder = new AnswerRecorder();
   context.database = database;
@@ -226,6 +245,9 @@ function settle(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (args.is(1, 'RESTORE')) {
     const [wait, database] = [Number(args.text(3)), Number(args.text(4))];
     if (handedOut.find(owner, wait) !== null) return;
+    // Once a slot is given away, the elements whose replies were sent count as delivered.
+    const { shard } = context.keyspace.slots;
+    if (shard !== null && refusalOfSlot(shard, slotOfElements(args.text(7))) !== null) return;
     return handedOut.add({
       owner,
       wait,

@@ -6,7 +6,7 @@
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 
-const nonceBytes = 32;
+export const nonceBytes = 32;
 const proofBytes = 32;
 type Part = 'dialer' | 'acceptor';
 
@@ -17,10 +17,10 @@ export class PeerProof {
   #theirs: Uint8Array | null = null;
   #proven = false;
 
-  constructor(secret: string, dialed: boolean) {
+  constructor(secret: string, dialed: boolean, nonce: Uint8Array = randomBytes(nonceBytes)) {
     this.#secret = secret;
     this.#own = dialed ? 'dialer' : 'acceptor';
-    this.#nonce = new Uint8Array(randomBytes(nonceBytes));
+    this.#nonce = new Uint8Array(nonce);
   }
 
   /** Whether the other side has proved that it knows the secret. */

@@ -2,6 +2,9 @@
  * The hash slot of a key in Redis Cluster: the CRC16 (XMODEM) of the key, or of its hash tag,
  * modulo 16384.
  */
+import { latin1Bytes } from './latin1.js';
+
+export const HASH_SLOTS = 16_384;
 
 const table = buildTable();
 
@@ -36,5 +39,13 @@ export function slotOf(bytes: Uint8Array, start: number, end: number): number {
   for (let at = from; at < to; at++) {
     crc = ((crc << 8) & 0xffff) ^ table[((crc >> 8) ^ bytes[at]!) & 255]!;
   }
-  return crc & 16383;
+  return crc & (HASH_SLOTS - 1);
+}
+
+/** Returns the lowest number in braces that puts a key into this slot. */
+export function tagOfSlot(slot: number): string {
+  for (let number = 0; ; number++) {
+    const digits = latin1Bytes(String(number));
+    if (slotOf(digits, 0, digits.length) === slot) return `{${number}}`;
+  }
 }

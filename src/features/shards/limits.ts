@@ -1,0 +1,47 @@
+/** The limits of shards. Nodes may differ in them. */
+const KiB = 1024;
+const MiB = 1024 * KiB;
+
+export const shardLimits = {
+  /** A leader exchanges news with each other shard after each change, and at this interval. */
+  newsIntervalMs: 1000,
+  /** Maximum time for the login at a node of another shard, and for the answer to a question. */
+  shardAnswerMs: 1500,
+  /** Maximum time for a write in the log of another shard, and what each MiB adds to it. */
+  shardWriteMs: 5000,
+  shardWriteMsPerMiB: 200,
+  /** Time after which something that has failed is tried again. */
+  shardRetryMs: 100,
+  /** A shard that has not answered for this time counts as not serving its slots. */
+  silentShardMs: 5000,
+  /** Maximum time that a command waits for slots that are being handed over. */
+  heldCommandMsMax: 30_000,
+  /** Maximum number of slots in one step. Each step reads the names of all keys. */
+  stepSlotsMax: 2048,
+  /** Size of a batch of keys, and the maximum number of batches without an answer. */
+  moveBatchBytes: 512 * KiB,
+  moveBatchesInFlight: 4,
+  /** Maximum number of records that are checked in one event loop iteration. */
+  moveRecordsAtOnce: 32_768,
+  /** Larger values are sent in pieces, and afterwards only their changes. */
+  wholeValueBytesMax: 256 * KiB,
+  /** The same holds from this size on for trees that change, up to a number of them. */
+  changingTreeBytesMin: 4 * KiB,
+  changingTreesMax: 2000,
+  /** Long strings are compared in pieces of this size, and at most this much at once. */
+  stringPieceBytes: 64 * KiB,
+  comparedBytesAtOnce: 4 * MiB,
+  /** Maximum size of the names of changed keys that wait. Above it, the step begins again. */
+  changedNamesBytesMax: 32 * MiB,
+  /**
+   * If writes outrun the copy, the slots are handed over after this number of batches with changes,
+   * in addition to as many as the keys themselves took.
+   */
+  catchUpBatchesMax: 64,
+  /** Maximum time that given slots wait for handed-out elements. Then the step begins again. */
+  handedOutWaitMsMax: 3000,
+  /** Maximum difference between the clocks of source and target, by which TTLs would change. */
+  clockDifferenceMsMax: 1000,
+  /** Maximum size of the published messages that wait for one shard. Further ones are dropped. */
+  relayedBytesMax: 8 * MiB,
+} as const;

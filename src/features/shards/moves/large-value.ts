@@ -1,0 +1,72 @@
+/** A value that goes to the target in pieces, and whose later changes are sent without the rest. */
+import { createHash } from 'node:crypto';
+import type { Keyspace } from '../../../statemachine/api/keys.js';
+import type { MovedKeys, TreeChanges, TreeCopy } from '../../../statemachine/api/shards.js';
+import { isTree } from '../../../statemachine/api/values.js';
+import { shardLimits } from '../limits.js';
+
+export interface CopyTools {
+  readonly keyspace: Keyspace;
+  readonly batch: MovedKeys;
+  readonly trees: TreeChanges;
+}
+
+export class LargeValue {
+  /** The type and form that the target has, or null if it has nothing yet. */
+  private shape: number | null = null;
+  private tree: TreeCopy = [];
+  /** The digest of each piece of a string at the target, and its length there. */
+  private digests: string[] = [];
+  private length = 0;
+  /** The next piece to compare, and the version of the key when the first one was compared. */
+  private nextPiece = 0;
+  private version = 0;
+
+  constructor(
+    readonly database: number,
+    readonly key: Buffer,
+  ) {}
+
+  /**
+   * Adds some of the differences to the batch. `changed` means that the end was reached, but that
+   * earlier pieces may have changed meanwhile.
+   */
+  update(tools: CopyTools, record: number): 'equal' | 'changed' | 'unfinished' {
+    const { keyspace, batch, trees } = tools;
+    const shape = batch.shapeOf(record);
+    if (shape !== this.shape) {
+      batch.open(record);
+      [this.shape, this.tree, this.digests, this.length, this.nextPiece] = [shape, [], [], 0, 0];
+    }
+    if (!isTree(keyspace.typeOf(record))) return this.updateString(tools, record);
+    const { copy, isEqual } = trees.update(
+      this.tree,
+      batch.rootOf(record),
+      batch.splicesOf(record),
+    );
+    this.tree = copy;
+    return isEqual ? 'equal' : 'unfinished';
+  }
+
+  private updateString({ keyspace, batch }: CopyTools, record: number) {
+    const { stringPieceBytes: size, comparedBytesAtOnce } = shardLimits;
+    const [start, length] = [keyspace.valueStart(record), keyspace.valueLength(record)];
+    const value = keyspace.valueBuffer(record).subarray(start, start + length);
+    if (this.nextPiece === 0) this.version = keyspace.version(record);
+    if (length !== this.length) {
+      batch.range(record, 0, value.subarray(0, 0));
+      this.digests.splice(Math.floor(Math.min(length, this.length) / size));
+      this.length = length;
+    }
+    for (let compared = 0; this.nextPiece * size < length; compared += size) {
+      if (batch.isFull || compared >= comparedBytesAtOnce) return 'unfinished';
+      const offset = this.nextPiece * size;
+      const piece = value.subarray(offset, offset + size);
+      const digest = createHash('sha256').update(piece).digest('base64');
+      if (digest !== this.digests[this.nextPiece]) batch.range(record, offset, piece);
+      this.digests[this.nextPiece++] = digest;
+    }
+    this.nextPiece = 0;
+    return this.version === keyspace.version(record) ? 'equal' : 'changed';
+  }
+}

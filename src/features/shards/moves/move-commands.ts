@@ -1,0 +1,168 @@
+/** CLUSTER MIGRATESLOTS, GETSLOTMIGRATIONS and CANCELSLOTMIGRATIONS, as in Valkey 9. */
+import { nodeOfShard, redisNodeId } from '../../../group/nodes.js';
+import type { Args } from '../../../resp/args.js';
+import { fieldsOf, writeValue } from '../../../resp/reply-fields.js';
+import type { Client } from '../../../server/clients/client.js';
+import { type LocalSpec, local } from '../../../server/local-spec.js';
+import type { Server } from '../../../server/server.js';
+import {
+  countSlots,
+  HASH_SLOTS,
+  type Order,
+  rangesText,
+  rules,
+  type ShardState,
+  type SlotRange,
+  type SlotRanges,
+  shardOf,
+  unite,
+} from '../../../statemachine/api/shards.js';
+import type { PeerConnections } from '../peers/peer-connections.js';
+import { replyLater } from '../replies.js';
+import { expected, ShardError, type ShardLog } from '../shard-log.js';
+import type { Mover } from './mover.js';
+import { measureSlots, type SlotSizes, sumOver } from './slot-sizes.js';
+import { checkTarget } from './target-check.js';
+
+interface MoveCommandParts extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'chance'> {
+  readonly log: ShardLog;
+  readonly peers: PeerConnections;
+  readonly mover: Mover;
+}
+
+const shared = {
+  group: 'cluster',
+  since: '7.2.4',
+  acl: ['admin', 'slow', 'dangerous'],
+  flags: ['admin', 'noscript', 'no_multi'],
+} as const;
+
+export function moveCommands(parts: MoveCommandParts): LocalSpec[] {
+  const cancel = async () => {
+    await parts.log.current();
+    return parts.log.apply('stop', { name: null, outcome: 'cancelled', message: '' });
+  };
+  return [
+    local(
+      'migrateslots',
+      -7,
+      {
+        ...shared,
+        summary: 'Begins to move slots from this shard to others.',
+        complexity: 'O(N) with N keys in the shard.',
+        syntax: 'SLOTSRANGE start-slot end-slot [start-slot end-slot ...] NODE node-id',
+      },
+      (client, args) => replyLater(client, async () => migrate(parts, requestsIn(args))),
+    ),
+    local(
+      'getslotmigrations',
+      2,
+      { ...shared, summary: 'Lists the moves from this shard.' },
+      (client) => listMoves(parts, client),
+    ),
+    local(
+      'cancelslotmigrations',
+      2,
+      { ...shared, summary: 'Cancels the moves from this shard.' },
+      (client) => replyLater(client, cancel),
+    ),
+  ];
+}
+
+interface Request {
+  readonly node: string;
+  readonly slots: SlotRanges;
+}
+
+export function requestsIn(args: Args): readonly Request[] {
+  const words = args.texts(2).map((word) => word.trim().toLowerCase());
+  const requests: Request[] = [];
+  for (let at = 0; at < words.length; ) {
+    const end = words.indexOf('node', at);
+    const isWhole = end >= at + 3 && (end - at) % 2 === 1 && end + 1 < words.length;
+    if (words[at] !== 'slotsrange' || !isWhole) throw new ShardError('ERR syntax error');
+    const ranges: SlotRange[] = [];
+    for (at++; at < end; at += 2) ranges.push(rangeOf(words[at]!, words[at + 1]!));
+    const slots = unite(ranges);
+    if (countSlots(slots) < countSlots(ranges)) throw new ShardError('ERR Slot ranges overlap');
+    requests.push({ node: words[end + 1]!, slots });
+    at = end + 2;
+  }
+  return requests;
+}
+
+function rangeOf(...words: readonly [string, string]): SlotRange {
+  if (!words.every((word) => /^\d{1,5}$/.test(word) && Number(word) < HASH_SLOTS)) {
+    throw new ShardError('ERR Invalid or out of range slot');
+  }
+  const [first, last] = [Number(words[0]), Number(words[1])];
+  if (first <= last) return [first, last];
+  throw new ShardError(`ERR Start slot number ${first} is greater than end slot number ${last}`);
+}
+
+async function migrate(parts: MoveCommandParts, requests: readonly Request[]): Promise<string> {
+  const { log, chance } = parts;
+  const state = await log.current();
+  const wanted = requests.map(({ node, slots }): Order => {
+    const target = state.shards.find((shard) =>
+      shard.nodes.some(({ id }) => redisNodeId(nodeOfShard(shard.id, id)) === node),
+    );
+    if (target === undefined) throw new ShardError(`ERR Unknown node name: ${node.slice(0, 64)}`);
+    return { name: chance.bytes(20).toString('hex'), to: target.id, slots, bytes: 0 };
+  });
+  const [planned, answer] = rules.plan(state, { orders: wanted }, parts.group.state.shards.facts);
+  if (planned === state) throw new ShardError(answer);
+  const sizes = await measureSlots(parts);
+  for (const to of new Set(wanted.map(({ to }) => to))) await checkFit(parts, planned, to, sizes);
+  const orders = wanted.map((order) => ({ ...order, bytes: sumOver(sizes.bytes, order.slots) }));
+  return log.apply('plan', { orders });
+}
+
+/** Throws unless the target can take all that is planned for it, without evicting. */
+async function checkFit(
+  parts: MoveCommandParts,
+  state: ShardState,
+  to: string,
+  sizes: SlotSizes,
+): Promise<void> {
+  const target = shardOf(state, to)!;
+  const facts = await parts.peers.using(target, (connection) => checkTarget(parts, connection));
+  const open = state.moves.filter((move) => move.outcome === null && move.to === to);
+  const slots = unite(...open.map(({ left }) => left));
+  for (const [unit, free, limit] of [
+    ['bytes', facts.freeBytes, 'maxmemory'],
+    ['keys', facts.freeKeys, 'maxkeys'],
+  ] as const) {
+    const needed = sumOver(sizes[unit], slots);
+    if (free === null || needed <= free) continue;
+    throw new ShardError(
+      `OOM the slots have ${needed} ${unit}, and the shard ${target.name} has space for ${free}: ` +
+        `raise its ${limit}, or move fewer slots`,
+    );
+  }
+}
+
+async function listMoves({ log, mover }: MoveCommandParts, client: Client): Promise<void> {
+  const failure = await log.catchUp().catch(expected);
+  if (failure) return client.reply.error(failure.message);
+  const { state } = log;
+  if (state === null) return client.reply.array(0);
+  const leaderOf = (id: string) => redisNodeId(nodeOfShard(id, shardOf(state, id)!.nodes[0]!.id));
+  const rows = mover.statuses(state).map((move, nth) =>
+    fieldsOf({
+      name: move.name,
+      operation: 'EXPORT',
+      slot_ranges: rangesText(state.moves[nth]!.slots),
+      target_node: leaderOf(state.moves[nth]!.to),
+      source_node: leaderOf(state.id),
+      create_time: Math.floor(move.createdMs / 1000),
+      last_update_time: Math.floor(move.updatedMs / 1000),
+      last_ack_time: Math.floor(move.updatedMs / 1000),
+      state: move.state,
+      message: move.message,
+      cow_size: 0,
+      remaining_repl_size: move.state === 'running' ? move.bytes - move.copiedBytes : 0,
+    }),
+  );
+  writeValue(client.reply, rows.reverse());
+}

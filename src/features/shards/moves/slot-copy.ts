@@ -1,0 +1,205 @@
+/**
+ * Reads the keys of some slots into batches while clients write them. It notes only the names of
+ * keys that change, and sends their present state. So scripts, expiry and eviction need no code.
+ */
+import type { KeyListeners } from '../../../server/pushes/key-listeners.js';
+import {
+  ABSENT,
+  DATABASES_MAX,
+  type KeyListener,
+  type Keyspace,
+} from '../../../statemachine/api/keys.js';
+import { MovedKeys, slotOf, TreeChanges } from '../../../statemachine/api/shards.js';
+import { isTree } from '../../../statemachine/api/values.js';
+import { shardLimits } from '../limits.js';
+import { ShardError } from '../shard-log.js';
+import { type CopyTools, LargeValue } from './large-value.js';
+
+/** Approximate memory of a name in a set, in addition to its bytes. */
+const nameOverheadBytes = 60;
+
+const textOf = (bytes: Uint8Array, start: number, end: number) =>
+  Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
+
+export class SlotCopy implements KeyListener, CopyTools {
+  readonly batch: MovedKeys;
+  readonly trees: TreeChanges;
+  /** What the keys that were found so far count towards maxmemory. */
+  foundBytes = 0;
+  private nextRecord = 0;
+  private readonly endRecord: number;
+  private readonly changedNames = new Set<string>();
+  private changedBytes = 0;
+  /** Has a bit for each database of which the target has got keys. */
+  private sentDatabases = 0;
+  /** The values in pieces by database and name, and those whose copy is not equal. */
+  private readonly large = new Map<string, LargeValue>();
+  private readonly unfinished = new Set<LargeValue>();
+  /** Why the copy cannot be completed, or null. */
+  private failure: string | null = null;
+  readonly close: () => void;
+
+  /** `isMoving` has a 1 for each hash slot. For `shiftMs` see MovedKeys. */
+  constructor(
+    readonly keyspace: Keyspace,
+    listeners: Pick<KeyListeners, 'use'>,
+    private readonly isMoving: Uint8Array,
+    shiftMs: number,
+  ) {
+    this.batch = new MovedKeys(keyspace, shiftMs);
+    this.trees = new TreeChanges(keyspace.nodes);
+    this.endRecord = keyspace.slotLimit;
+    listeners.use(this, true);
+    const endWatch = keyspace.watchTrees(this.trees);
+    this.close = () => {
+      listeners.use(this, false);
+      endWatch();
+    };
+  }
+
+  /** True once all keys were found that existed at the beginning. */
+  get isScanned(): boolean {
+    return this.nextRecord >= Math.min(this.endRecord, this.keyspace.slotLimit);
+  }
+
+  /** True if the target has the present state with the batch, except for the seals. */
+  get isEqual(): boolean {
+    return this.isScanned && this.changedNames.size + this.unfinished.size === 0;
+  }
+
+  /** True if so many changes wait that the writes should stop. */
+  get isFallingBehind(): boolean {
+    return 2 * this.changedBytes > shardLimits.changedNamesBytesMax;
+  }
+
+  /** Does a bounded amount of work. Returns true if it has come to the end of everything. */
+  fill(): boolean {
+    if (this.keyspace.isReleased) this.flushed();
+    if (this.failure !== null) throw new ShardError(`TRYAGAIN ${this.failure}`);
+    const { batch } = this;
+    const size = shardLimits.moveBatchBytes;
+    // Each kind of work gets a share, so that none starves the others.
+    batch.bytesMax = size;
+    this.addChanged();
+    const hasAllNames = this.changedNames.size === 0;
+    batch.bytesMax = Math.max(size, batch.length + size / 4);
+    if (this.unfinished.size < shardLimits.changingTreesMax) this.scan();
+    batch.bytesMax = Math.max(size, batch.length + size / 2);
+    this.addLarge();
+    return hasAllNames && this.isScanned && this.unfinished.size === 0;
+  }
+
+  /** Completes the values in pieces. Call it when the copy is equal, and nothing may change. */
+  seal(): void {
+    for (const value of this.large.values()) {
+      const record = this.recordOf(value);
+      if (record === ABSENT) this.batch.gone(value.database, value.key);
+      else this.batch.seal(record);
+    }
+  }
+
+  private scan(): void {
+    const { keyspace, batch } = this;
+    const limit = Math.min(this.endRecord, keyspace.slotLimit);
+    const end = Math.min(limit, this.nextRecord + shardLimits.moveRecordsAtOnce);
+    while (this.nextRecord < end && !batch.isFull) {
+      const record = this.nextRecord++;
+      const slot = keyspace.hashSlotAt(record);
+      if (slot < 0 || this.isMoving[slot] === 0 || !keyspace.isLive(record)) continue;
+      this.foundBytes += keyspace.charge(record);
+      this.add(record, shardLimits.wholeValueBytesMax);
+    }
+  }
+
+  /** A change does not name its database, so a name stands for the keys in all of them. */
+  private addChanged(): void {
+    const { keyspace, batch, large } = this;
+    const { changingTreesMax, changingTreeBytesMin, wholeValueBytesMax } = shardLimits;
+    const databases = Array.from({ length: DATABASES_MAX }, (_, number) => number).filter(
+      (number) => this.sentDatabases & (1 << number) || keyspace.sizeOf(number) > 0,
+    );
+    let left = shardLimits.moveRecordsAtOnce;
+    for (const name of this.changedNames) {
+      if (batch.isFull || left-- === 0) return;
+      this.changedNames.delete(name);
+      this.changedBytes -= name.length + nameOverheadBytes;
+      const key = Buffer.from(name, 'latin1');
+      for (const database of databases) {
+        const record = keyspace.find(key, 0, key.length, database);
+        if (record === ABSENT) this.addGone(database, key);
+        else {
+          const isFollowed = isTree(keyspace.typeOf(record)) && large.size < changingTreesMax;
+          this.add(record, isFollowed ? changingTreeBytesMin : wholeValueBytesMax);
+        }
+      }
+    }
+  }
+
+  private add(record: number, wholeBytesMax: number): void {
+    const { keyspace, large } = this;
+    const database = keyspace.databaseOf(record);
+    const isSmall = keyspace.valueSize(record) <= wholeBytesMax;
+    this.sentDatabases |= 1 << database;
+    if (isSmall && large.size === 0) return this.batch.whole(record);
+    const start = keyspace.keyStart(record);
+    const key = textOf(keyspace.keyBuffer(record), start, start + keyspace.keyLength(record));
+    const name = `${database} ${key}`;
+    if (!large.has(name)) {
+      if (isSmall) return this.batch.whole(record);
+      large.set(name, new LargeValue(database, Buffer.from(key, 'latin1')));
+    }
+    this.unfinished.add(large.get(name)!);
+  }
+
+  private addGone(database: number, key: Buffer): void {
+    this.batch.gone(database, key);
+    const name = `${database} ${key.toString('latin1')}`;
+    const value = this.large.get(name);
+    if (value === undefined) return;
+    this.large.delete(name);
+    this.unfinished.delete(value);
+  }
+
+  /** The values take turns. */
+  private addLarge(): void {
+    const { unfinished } = this;
+    for (const value of unfinished) {
+      if (this.batch.isFull) return;
+      unfinished.delete(value);
+      const record = this.recordOf(value);
+      if (record === ABSENT) {
+        this.addGone(value.database, value.key);
+        continue;
+      }
+      const result = value.update(this, record);
+      if (result === 'changed') this.changed(value.key, 0, value.key.length);
+      if (result === 'unfinished') return void unfinished.add(value);
+    }
+  }
+
+  private recordOf({ key, database }: LargeValue): number {
+    return this.keyspace.find(key, 0, key.length, database);
+  }
+
+  // KeyListener
+
+  changed(bytes: Uint8Array, start: number, end: number): void {
+    const { changedNames } = this;
+    if (this.failure !== null || this.isMoving[slotOf(bytes, start, end)] === 0) return;
+    const { size } = changedNames;
+    if (changedNames.add(textOf(bytes, start, end)).size === size) return;
+    this.changedBytes += end - start + nameOverheadBytes;
+    if (this.changedBytes <= shardLimits.changedNamesBytesMax) return;
+    this.failure = 'the keys change faster than the target stores them';
+  }
+
+  removed(bytes: Uint8Array, start: number, end: number): void {
+    this.changed(bytes, start, end);
+  }
+
+  flushed(): void {
+    this.failure = 'the keys of this node were replaced';
+  }
+
+  settled(): void {}
+}

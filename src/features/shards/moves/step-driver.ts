@@ -1,0 +1,211 @@
+/**
+ * Takes one step from its beginning to the answer of the target. Nothing here is resumed: after any
+ * failure the step is settled, and a new one copies the slots again.
+ */
+import type { Server } from '../../../server/server.js';
+import { jsonText } from '../../../statemachine/api/links.js';
+import {
+  Answer,
+  type BatchHead,
+  type Giving,
+  slotOf,
+  slotOfElements,
+  slotTable,
+} from '../../../statemachine/api/shards.js';
+import type { Handed } from '../../../statemachine/api/waiting.js';
+import { shardLimits } from '../limits.js';
+import type { PeerConnection } from '../peers/peer-connections.js';
+import { expected, ShardError, type ShardLog } from '../shard-log.js';
+import { SlotCopy } from './slot-copy.js';
+import { checkTarget, MoveFailure } from './target-check.js';
+
+export interface DriverParts
+  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'listeners'> {
+  readonly log: ShardLog;
+}
+
+const targetIsFull = 'OOM the keys do not fit into the target: raise its maxmemory or maxkeys';
+const unreadJobs = 'a client has not read the job that it was given';
+/** Interval at which given slots check whether their last changes have happened. */
+const pollMs = 2;
+
+export class StepDriver {
+  /** What the step waits for, or an empty text. */
+  waitsFor = '';
+  /** Unix time in ms at which the target last stored a batch, or 0. */
+  progressMs = 0;
+  private sentBytes = 0;
+  private batches = 0;
+  private copy: SlotCopy | null = null;
+  private readonly inFlight: Promise<string | ShardError>[] = [];
+  private readonly isMoving: Uint8Array;
+  private readonly wallAheadMs: number;
+
+  constructor(
+    private readonly parts: DriverParts,
+    private readonly target: PeerConnection,
+    readonly giving: Giving,
+  ) {
+    this.isMoving = slotTable(giving.slots);
+    this.wallAheadMs = parts.group.keyspace().wallAheadMs;
+  }
+
+  /** Approximate size of the keys that the target has got. */
+  get copiedBytes(): number {
+    return Math.min(this.copy?.foundBytes ?? 0, this.sentBytes);
+  }
+
+  private get place() {
+    return { from: this.parts.log.known().id, step: this.giving.step, batches: this.batches };
+  }
+
+  /** Resolves with the size of the keys when the target has taken them. */
+  async run(): Promise<number> {
+    const { group, listeners, log } = this.parts;
+    await this.announce();
+    const { wallAheadMs, behindMs } = await checkTarget(this.parts, this.target);
+    this.checkOpen();
+    const shiftMs = Math.round(this.wallAheadMs - wallAheadMs);
+    const copy = new SlotCopy(group.state.shards.keyspace, listeners, this.isMoving, shiftMs);
+    this.copy = copy;
+    try {
+      await this.catchUp(copy);
+      await this.awaitUnreadJobs(copy);
+      this.track(this.target.apply('ready', this.place));
+      await this.awaitAnswers(0);
+      await log.apply('give', { step: this.giving.step });
+      await this.sendLastChanges(copy, behindMs);
+      this.track(this.target.apply('take', this.place, this.waitedNames()));
+      if ((await this.awaitAnswers(0)) !== Answer.taken) throw this.failureOf(Answer.refused);
+      return copy.foundBytes;
+    } finally {
+      copy.close();
+    }
+  }
+
+  private async announce(): Promise<void> {
+    const { slots, epoch } = this.giving;
+    for (;;) {
+      const answer = await this.target.apply('expect', { ...this.place, slots, epoch });
+      this.waitsFor = answer === Answer.busy ? 'the target still has old keys of the slots' : '';
+      if (answer === Answer.ok) return;
+      if (answer !== Answer.busy) throw this.failureOf(answer);
+      await this.parts.log.nextChange(shardLimits.shardRetryMs);
+      this.checkOpen();
+    }
+  }
+
+  /** Copies until the changes during a round trip fit into a batch, or until that is hopeless. */
+  private async catchUp(copy: SlotCopy): Promise<void> {
+    const { catchUpBatchesMax, moveBatchBytes } = shardLimits;
+    for (let [hadAll, rounds] = [false, 0]; !copy.isFallingBehind; ) {
+      const hasAll = await this.sendSome(copy);
+      if (hasAll && hadAll) return;
+      if (hasAll) await this.awaitAnswers(0);
+      hadAll = hasAll;
+      const roundsMax = catchUpBatchesMax + (4 * copy.foundBytes) / moveBatchBytes;
+      if (copy.isScanned && ++rounds > roundsMax) return;
+    }
+  }
+
+  /** An element that has been handed out for long would hold up all given slots. */
+  private async awaitUnreadJobs(copy: SlotCopy): Promise<void> {
+    const old = new Set(this.handedOut());
+    for (let ms = pollMs; this.handedOut().some((handed) => old.has(handed)); ms *= 2) {
+      this.waitsFor = unreadJobs;
+      await this.parts.log.nextChange(Math.min(ms, shardLimits.shardRetryMs));
+      await this.catchUp(copy);
+      this.checkOpen();
+    }
+    this.waitsFor = '';
+  }
+
+  /**
+   * After GIVE, elements may still return to their keys. And what has expired here must be removed,
+   * or have expired by the clock of the target too, so that no client sees it again.
+   */
+  private async sendLastChanges(copy: SlotCopy, behindMs: number): Promise<void> {
+    const { clock, log } = this.parts;
+    const givenMs = clock.monotonicMs();
+    for (;;) {
+      this.checkOpen();
+      const passedMs = clock.monotonicMs() - givenMs;
+      const mayReturn = this.handedOut().length > 0;
+      if (mayReturn && passedMs > shardLimits.handedOutWaitMsMax) {
+        throw new ShardError(`TRYAGAIN ${unreadJobs}`);
+      }
+      const mayRevive = copy.keyspace.expiryOwed && passedMs <= behindMs;
+      copy.fill();
+      const isLast = copy.isEqual && !mayReturn && !mayRevive;
+      if (isLast) copy.seal();
+      this.sendBatch(copy);
+      if (isLast) return;
+      await (copy.isEqual ? log.nextChange(pollMs) : this.letOthersWork());
+    }
+  }
+
+  /** Returns true if nothing was left to send. */
+  private async sendSome(copy: SlotCopy): Promise<boolean> {
+    this.checkOpen();
+    const hasAll = copy.fill();
+    if (hasAll || copy.batch.length >= shardLimits.moveBatchBytes / 2) this.sendBatch(copy);
+    await this.letOthersWork();
+    return hasAll;
+  }
+
+  private async letOthersWork(): Promise<void> {
+    await new Promise<void>((resolve) => this.parts.clock.nextIteration(resolve));
+    await this.awaitAnswers(shardLimits.moveBatchesInFlight - 1);
+  }
+
+  private sendBatch({ batch }: SlotCopy): void {
+    if (batch.length === 0) return;
+    const head: BatchHead = { ...this.place, charge: batch.charge, keys: batch.keys };
+    this.batches++;
+    this.sentBytes += batch.charge;
+    this.track(this.target.write(['STORE', jsonText(head), batch.take()]));
+  }
+
+  private track(answer: Promise<string>): void {
+    this.inFlight.push(answer.catch(expected));
+  }
+
+  /** Waits until at most `left` messages lack their answers, and returns the last answer. */
+  private async awaitAnswers(left: number): Promise<string> {
+    let last: string = Answer.ok;
+    while (this.inFlight.length > left) {
+      const answer = await this.inFlight.shift()!;
+      if (answer !== Answer.ok && answer !== Answer.taken) throw this.failureOf(answer);
+      this.progressMs = this.parts.clock.wallMs();
+      last = answer;
+    }
+    return last;
+  }
+
+  private failureOf(answer: string | ShardError): ShardError {
+    const isError = answer instanceof ShardError;
+    const isFull = isError ? answer.message.startsWith('OOM ') : answer === Answer.full;
+    if (isFull) return new MoveFailure(targetIsFull);
+    return isError ? answer : new ShardError('TRYAGAIN the target has refused the step');
+  }
+
+  private checkOpen(): void {
+    const { log, group } = this.parts;
+    const isOpen = log.asLeader?.giving?.step === this.giving.step;
+    if (!isOpen) throw new ShardError('TRYAGAIN the step was ended');
+    if (group.keyspace().wallAheadMs === this.wallAheadMs) return;
+    throw new ShardError('TRYAGAIN the wall clock was corrected');
+  }
+
+  /** Returns the elements that may still return to keys of the slots. */
+  private handedOut(): readonly Handed[] {
+    const { all } = this.parts.group.state.handedOut;
+    return all.filter(({ undo, answer }) => undo && this.isMoving[slotOfElements(answer)] === 1);
+  }
+
+  private waitedNames(): readonly Buffer[] {
+    const { allWaitedFor } = this.parts.group.keyspace().names;
+    const names = allWaitedFor.map((name) => Buffer.from(name, 'latin1'));
+    return names.filter((name) => this.isMoving[slotOf(name, 0, name.length)] === 1);
+  }
+}

@@ -1,0 +1,83 @@
+/** The leader exchanges news with each other shard, and logs what it did not know. */
+import type { Clock } from '../../../ports.js';
+import {
+  newsOf,
+  otherShards,
+  rules,
+  type ShardNews,
+  type ShardState,
+  shardOf,
+} from '../../../statemachine/api/shards.js';
+import { LeaderTask, type TaskParts } from '../leader-task.js';
+import { shardLimits } from '../limits.js';
+import type { PeerConnection, PeerConnections } from './peer-connections.js';
+
+interface ExchangeParts extends TaskParts {
+  readonly clock: Clock;
+  readonly peers: PeerConnections;
+}
+
+interface Contact {
+  readonly task: LeaderTask;
+  connection: PeerConnection | null;
+  /** Monotonic time at which the shard last served, or at which this node began to ask. */
+  servedAtMs: number;
+}
+
+export class NewsExchange {
+  private readonly contacts = new Map<string, Contact>();
+
+  constructor(private readonly parts: ExchangeParts) {}
+
+  /** The ids of the shards that have not served for some time. Only the leader knows them. */
+  get silent(): readonly string[] {
+    const sinceMs = this.parts.clock.monotonicMs() - shardLimits.silentShardMs;
+    return [...this.contacts].flatMap(([id, { servedAtMs }]) => (servedAtMs < sinceMs ? [id] : []));
+  }
+
+  check(): void {
+    const state = this.parts.log.asLeader;
+    if (state === null || state.isRestored) return;
+    for (const { id } of otherShards(state)) if (!this.contacts.has(id)) this.begin(id);
+  }
+
+  async learn(news: ShardNews): Promise<void> {
+    const { log } = this.parts;
+    const state = log.known();
+    const [next] = rules.learn(state, { news });
+    if (JSON.stringify(next) !== JSON.stringify(state)) await log.apply('learn', { news });
+  }
+
+  private begin(id: string): void {
+    const task = new LeaderTask(this.parts, {
+      name: 'exchanging news with another shard',
+      isNeeded: (state) => shardOf(state, id)?.isRemoved === false,
+      run: (state) => this.exchange(state, id, contact),
+      end: () => {
+        contact.connection?.close();
+        this.contacts.delete(id);
+      },
+    });
+    const contact: Contact = { task, connection: null, servedAtMs: this.parts.clock.monotonicMs() };
+    this.contacts.set(id, contact);
+    task.check();
+  }
+
+  private async exchange(state: ShardState, id: string, contact: Contact): Promise<void> {
+    const { peers, log, clock } = this.parts;
+    if (contact.connection?.isClosed !== false) {
+      contact.connection = await peers.connect(shardOf(state, id)!);
+    }
+    const { connection } = contact;
+    const sent = log.known();
+    const news = await connection.ask('news', newsOf(sent)).catch((error: unknown) => {
+      connection.close();
+      throw error;
+    });
+    if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
+    await this.learn(news);
+    const { owners, shards } = log.known();
+    const hasNews = owners !== sent.owners || shards !== sent.shards;
+    if (!hasNews) await log.nextChange(shardLimits.newsIntervalMs);
+  }
+}

@@ -1,0 +1,113 @@
+/** TGCACHE SHARD-LOGIN and SHARD-PEER, which only the nodes of other shards can use. */
+import { noLeader } from '../../../group/refusals.js';
+import type { PeerProof } from '../../../net/peer-proof.js';
+import type { Args } from '../../../resp/args.js';
+import type { ReplySink } from '../../../resp/reply-sink.js';
+import type { Login } from '../../../server/acl/login.js';
+import type { Client } from '../../../server/clients/client.js';
+import { type LocalSpec, local, type Outcome } from '../../../server/local-spec.js';
+import type { Server } from '../../../server/server.js';
+import { noShardError, shardRuleSpec, shardStoreSpec } from '../../../statemachine/api/shards.js';
+import { replyLater } from '../replies.js';
+import type { ShardLog } from '../shard-log.js';
+import type { PeerConnections } from './peer-connections.js';
+import { type Answers, targetRules } from './questions.js';
+
+interface PeerCommandParts extends Pick<Server, 'acl' | 'dispatcher' | 'pubsub' | 'group'> {
+  readonly log: ShardLog;
+  readonly peers: PeerConnections;
+  readonly answers: Answers;
+}
+
+const described = {
+  group: 'cluster',
+  since: '7.2.4',
+  acl: ['admin', 'slow', 'dangerous'],
+  flags: ['admin', 'noscript', 'no_multi', 'skip_monitor', 'skip_slowlog'],
+  isSecret: () => true,
+} as const;
+const onlyShards = 'NOPERM only the nodes of other shards can send this command';
+
+export class PeerCommands {
+  private login: Login | null = null;
+  private readonly proofs = new WeakMap<Client, PeerProof>();
+
+  readonly specs: readonly LocalSpec[] = [
+    local(
+      'shard-login',
+      3,
+      {
+        ...described,
+        flags: [...described.flags, 'no_auth'],
+        summary: 'Proves that the client is a node of another shard.',
+        syntax: 'proof',
+      },
+      (client, args, reply) => this.prove(client, args.view(2), reply),
+    ),
+    local(
+      'shard-peer',
+      -5,
+      {
+        ...described,
+        anytime: true,
+        delegates: true,
+        summary: 'Takes news, keys and published messages from another shard.',
+        syntax: '<ASK | RULE | STORE | PUBLISH> argument argument [argument ...]',
+      },
+      (client, args, reply) => this.run(client, args, reply),
+    ),
+  ];
+
+  constructor(private readonly parts: PeerCommandParts) {}
+
+  /** The first call has the challenge of the client, and the second one its proof. */
+  private prove(client: Client, bytes: Uint8Array, reply: ReplySink): Outcome {
+    const { log, peers, acl } = this.parts;
+    if (log.state === null) return reply.error(noShardError);
+    const begun = this.proofs.get(client);
+    if (begun === undefined) {
+      const proof = peers.proof(log.state.key, false);
+      const answer = Buffer.concat(proof.answer(bytes) ?? []);
+      if (answer.length === 0) return reply.error(onlyShards);
+      this.proofs.set(client, proof);
+      return reply.bulk(answer, 0, answer.length);
+    }
+    this.proofs.delete(client);
+    if (!begun.verify(bytes)) return reply.error(onlyShards);
+    const { session } = client;
+    this.login ??= acl.loginOfShards();
+    session.begin(this.login);
+    session.confirmed();
+    session.goesToLeader = true;
+    // A node without a leader refuses, so that the other shard tries the next one.
+    return replyLater(client, async () => (await log.current()).id);
+  }
+
+  private run(client: Client, args: Args, reply: ReplySink): Outcome {
+    const { dispatcher, pubsub, answers, log, group } = this.parts;
+    if (client.session.login !== this.login) return reply.error(onlyShards);
+    const name = args.text(3);
+    if (args.is(2, 'PUBLISH')) {
+      for (let at = 3; at + 1 < args.count; at += 2) {
+        const payload = Buffer.from(args.view(at + 1));
+        pubsub.publishInShard({ kind: 'channel', channel: args.text(at), payload });
+      }
+      // A node that is cut off does not reach the subscribers, so the sender tries another one.
+      return group.leader() === null ? reply.error(noLeader(group)) : reply.ok();
+    }
+    const isRule = args.is(2, 'RULE') && targetRules.some((rule) => rule === name);
+    if (isRule || args.is(2, 'STORE')) {
+      const spec = isRule ? shardRuleSpec : shardStoreSpec;
+      return dispatcher.execute(client, spec, args.from(2)) ?? undefined;
+    }
+    if (!args.is(2, 'ASK') || !Object.hasOwn(answers, name)) {
+      return reply.error('ERR this node runs a version that does not know the request');
+    }
+    if (client.pending > 0) return 'drain';
+    const details = args.text(4);
+    return replyLater(client, async () => {
+      await log.current();
+      return answers[name as keyof Answers](JSON.parse(details));
+    });
+  }
+}

@@ -1,0 +1,158 @@
+/**
+ * Connections to the nodes of other shards, on their ports for clients. Both sides prove that they
+ * know the key of the shards and the cluster secret, in the same way as members do.
+ */
+import { formatHostPort, type HostPort } from '../../../net/host-port.js';
+import { nonceBytes, PeerProof } from '../../../net/peer-proof.js';
+import { RespClient } from '../../../net/resp-client.js';
+import { serverProblem } from '../../../net/tls/causes.js';
+import { connectWithTls } from '../../../net/tls/client-tls.js';
+import type { Chance, Clock } from '../../../ports.js';
+import { encodeCommand, type Word } from '../../../resp/words.js';
+import { jsonText } from '../../../statemachine/api/links.js';
+import type { DetailsOf, ShardNode } from '../../../statemachine/api/shards.js';
+import type { Machine } from '../../feature.js';
+import { shardLimits } from '../limits.js';
+import { expected, ShardError, type ShardLog } from '../shard-log.js';
+import type { Questions, TargetRule } from './questions.js';
+
+/** Where a shard is found. Without an id, any shard is accepted. */
+export interface Destination {
+  readonly id: string | null;
+  readonly name: string;
+  readonly nodes: readonly Pick<ShardNode, 'host' | 'port' | 'tls'>[];
+}
+
+interface PeerParts {
+  readonly log: ShardLog;
+  readonly clock: Clock;
+  readonly chance: Chance;
+  readonly machine: Machine;
+  readonly clusterSecret: string;
+}
+
+/** All methods reject with a ShardError, also if the other node replies with an error. */
+export class PeerConnection {
+  constructor(private readonly client: RespClient) {}
+
+  get isClosed(): boolean {
+    return this.client.isClosed;
+  }
+
+  async ask<Name extends keyof Questions>(
+    name: Name,
+    details: Questions[Name]['details'],
+  ): Promise<Questions[Name]['answer']> {
+    const words = ['SHARD-PEER', 'ASK', name, jsonText(details)];
+    return JSON.parse(String(await this.send(words, shardLimits.shardAnswerMs)));
+  }
+
+  /** Has the other shard apply a rule, and returns its answer. */
+  apply<Name extends TargetRule>(name: Name, details: DetailsOf<Name>, more: readonly Word[] = []) {
+    return this.write(['RULE', name, jsonText(details), ...more]);
+  }
+
+  /** Copies the words before it returns. */
+  async write(words: readonly Word[]): Promise<string> {
+    const mebibytes = words.reduce((sum, { length }) => sum + length, 0) / 2 ** 20;
+    const ms = shardLimits.shardWriteMs + Math.ceil(mebibytes * shardLimits.shardWriteMsPerMiB);
+    return String(await this.send(['SHARD-PEER', ...words], ms));
+  }
+
+  async send(words: readonly Word[], ms: number): Promise<Buffer> {
+    const [reply] = await this.client.send(encodeCommand(['TGCACHE', ...words]), 1, ms);
+    if (reply instanceof Error) throw new ShardError(reply.message);
+    return reply as Buffer;
+  }
+
+  close(): void {
+    this.client.close();
+  }
+}
+
+export class PeerConnections {
+  private readonly open = new Set<RespClient>();
+  /** For each shard, the addresses that have failed since one has worked. They are tried last. */
+  private readonly failed = new Map<string | null, ReadonlySet<string>>();
+
+  constructor(private readonly parts: PeerParts) {}
+
+  proof(key: string, isDialer: boolean): PeerProof {
+    const { clusterSecret, chance } = this.parts;
+    return new PeerProof(`${key} ${clusterSecret}`, isDialer, chance.bytes(nonceBytes));
+  }
+
+  /** Connects to a node of the shard that has a leader, if possible to the leader itself. */
+  async connect(shard: Destination, key = this.parts.log.known().key): Promise<PeerConnection> {
+    const before = this.failed.get(shard.id);
+    const rank = (node: HostPort) => Number(before?.has(formatHostPort(node)) ?? false);
+    const reasons = new Map<string, string>();
+    for (const node of [...shard.nodes].sort((one, other) => rank(one) - rank(other))) {
+      try {
+        const connection = await this.login(node, shard.id, key);
+        this.failed.set(shard.id, new Set(reasons.keys()));
+        return connection;
+      } catch (error) {
+        reasons.set(formatHostPort(node), expected(error).reason);
+      }
+    }
+    const list = [...reasons].map(([address, reason]) => `${address}: ${reason}`).join('; ');
+    throw new ShardError(`CLUSTERDOWN the shard ${shard.name} does not answer (${list})`);
+  }
+
+  /** Runs `use` with a connection of its own. */
+  async using<Result>(
+    shard: Destination,
+    use: (connection: PeerConnection) => Promise<Result>,
+    key?: string,
+  ): Promise<Result> {
+    const connection = await this.connect(shard, key);
+    try {
+      return await use(connection);
+    } finally {
+      connection.close();
+    }
+  }
+
+  private async login(node: Destination['nodes'][number], id: string | null, key: string) {
+    const connection = new PeerConnection(await this.dial(node));
+    const send = (bytes: Uint8Array) =>
+      connection.send(['SHARD-LOGIN', bytes], shardLimits.shardAnswerMs);
+    try {
+      const proof = this.proof(key, true);
+      const answer = await send(proof.challenge);
+      const own = answer instanceof Uint8Array ? proof.conclude(answer) : null;
+      if (own === null) {
+        throw new ShardError('ERR it belongs to other shards, or has another cluster-secret');
+      }
+      const found = String(await send(own));
+      if (id !== null && found !== id) throw new ShardError('ERR another shard has this address');
+      return connection;
+    } catch (error) {
+      connection.close();
+      throw error;
+    }
+  }
+
+  private async dial(node: Destination['nodes'][number]): Promise<RespClient> {
+    const { machine, clock, log } = this.parts;
+    const explain = (cause: Error) =>
+      new ShardError(`CLUSTERDOWN ${serverProblem(cause) ?? cause.message}`, { cause });
+    const credentials =
+      node.tls &&
+      (await machine.loadCredentials().catch((error) => Promise.reject(explain(error))));
+    if (log.isStopped) throw new ShardError('TRYAGAIN this node is stopping');
+    const connect = credentials
+      ? connectWithTls(credentials.outgoing, credentials)
+      : machine.network.connect;
+    const { host, port } = node.tls ?? node;
+    const client = new RespClient({ host, port }, { clock, connect, explain });
+    this.open.add(client);
+    void client.ended.then(() => this.open.delete(client));
+    return client;
+  }
+
+  stop(): void {
+    for (const client of this.open) client.close();
+  }
+}

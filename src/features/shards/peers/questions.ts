@@ -1,0 +1,39 @@
+/** What shards send each other. It is JSON, which two releases must both understand. */
+import type { SettingPairs } from '../../../group/group.js';
+import type { ShardNews } from '../../../statemachine/api/shards.js';
+import type { ShardReport } from '../shapes/shards.js';
+
+/** What a source must know about the target of a move. */
+export interface TargetFacts {
+  readonly freeBytes: number | null;
+  readonly freeKeys: number | null;
+  readonly level: number;
+  /** The time in its log by the wall clock, and how far that is ahead of the log's time. */
+  readonly unixMs: number;
+  readonly wallAheadMs: number;
+  /** The settings that must be equal, because keys would be treated differently. */
+  readonly settings: SettingPairs;
+}
+
+export interface Questions {
+  /** Sends the own news, unless it is null, and gets that of the other shard. */
+  readonly news: { details: ShardNews | null; answer: ShardNews };
+  /** `users` has a digest for each name. */
+  readonly report: { details: null; answer: { report: ShardReport; users: SettingPairs } };
+  readonly target: { details: null; answer: TargetFacts };
+  /** What a new shard copies: shared settings with the users, and the sources of functions. */
+  readonly setup: {
+    details: null;
+    answer: { settings: SettingPairs; libraries: readonly string[] };
+  };
+}
+
+export type Answers = {
+  readonly [Name in keyof Questions]: (
+    details: Questions[Name]['details'],
+  ) => Questions[Name]['answer'] | Promise<Questions[Name]['answer']>;
+};
+
+/** The rules that a source may have its target apply. */
+export const targetRules = ['expect', 'ready', 'take', 'settle'] as const;
+export type TargetRule = (typeof targetRules)[number];

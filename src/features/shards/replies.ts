@@ -1,0 +1,19 @@
+/** Replies of the commands of shards, most of which wait for a log or for another shard. */
+import type { Client } from '../../server/clients/client.js';
+import { jsonText } from '../../statemachine/api/links.js';
+import { Answer } from '../../statemachine/api/shards.js';
+import { expected } from './shard-log.js';
+
+/** Replies with OK, another text, an object as JSON, or the message of a ShardError. */
+export async function replyLater(
+  client: Client,
+  run: () => Promise<string | object>,
+): Promise<void> {
+  try {
+    const result = await run();
+    if (result === Answer.ok) client.reply.ok();
+    else client.reply.text(typeof result === 'string' ? result : jsonText(result));
+  } catch (error) {
+    client.reply.error(expected(error).message);
+  }
+}

@@ -1,0 +1,113 @@
+/** Reads the state of this shard as it is applied here, and changes it through the log. */
+import type { Group, SharedSettings } from '../../group/group.js';
+import { LogWriter } from '../../group/log-writer.js';
+import { noLeader, refusalText } from '../../group/refusals.js';
+import type { Clock } from '../../ports.js';
+import { commandOf, type Word } from '../../resp/words.js';
+import { jsonText } from '../../statemachine/api/links.js';
+import {
+  type DetailsOf,
+  noShardError,
+  type RuleName,
+  type ShardState,
+  shardRuleSpec,
+} from '../../statemachine/api/shards.js';
+import type { WriteSpec } from '../../statemachine/api/specs.js';
+
+/** An expected failure. Its message is an error for clients, which begins with its code. */
+export class ShardError extends Error {
+  /** The message without its code. */
+  get reason(): string {
+    return this.message.replace(/^[A-Z]+ /, '');
+  }
+}
+
+/** Returns an expected failure, and throws any other exception again. */
+export function expected(error: unknown): ShardError {
+  if (error instanceof ShardError) return error;
+  throw error;
+}
+
+interface ShardLogParts {
+  readonly group: Group;
+  readonly sharedSettings: SharedSettings;
+  readonly clock: Clock;
+}
+
+export class ShardLog {
+  isStopped = false;
+  private readonly writer: LogWriter;
+  private readonly waiting = new Set<() => void>();
+
+  constructor(private readonly parts: ShardLogParts) {
+    this.writer = new LogWriter(parts.group, parts.clock);
+    parts.sharedSettings.onSettings(() => this.wake());
+  }
+
+  /** Null unless the cluster is a shard. */
+  get state(): ShardState | null {
+    return this.parts.group.state.shards.state;
+  }
+
+  /** The state while this node does the work of a leader, and otherwise null. */
+  get asLeader(): ShardState | null {
+    const { group, sharedSettings } = this.parts;
+    const works = group.isLeader && !this.isStopped && sharedSettings.settingsKnown === 'current';
+    return works ? this.state : null;
+  }
+
+  /** Returns the state, which may be old. */
+  known(): ShardState {
+    const { state } = this;
+    if (state === null) throw new ShardError(noShardError);
+    return state;
+  }
+
+  async catchUp(): Promise<void> {
+    const { group } = this.parts;
+    if (!(await group.catchUp())) throw new ShardError(noLeader(group));
+  }
+
+  /** Returns the state with all that was acknowledged before the call. */
+  async current(): Promise<ShardState> {
+    await this.catchUp();
+    return this.known();
+  }
+
+  /** Resolves with the answer of a rule when it is applied here. */
+  apply<Name extends RuleName>(name: Name, details: DetailsOf<Name>): Promise<string> {
+    return this.write(shardRuleSpec, name, jsonText(details ?? null));
+  }
+
+  async write(spec: WriteSpec, ...words: readonly Word[]): Promise<string> {
+    const outcome = await this.writer.write(spec, words);
+    if ('refusal' in outcome) {
+      const args = commandOf(spec.name, ...words);
+      throw new ShardError(refusalText(outcome.refusal, this.parts.group, spec, args));
+    }
+    if (outcome.reply instanceof Error) throw new ShardError(outcome.reply.message);
+    return String(outcome.reply);
+  }
+
+  /** Resolves when the state may have changed, and at the latest after `ms`. */
+  nextChange(ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      const end = () => {
+        cancel();
+        this.waiting.delete(end);
+        resolve();
+      };
+      const cancel = this.parts.clock.after(this.isStopped ? 0 : ms, end);
+      this.waiting.add(end);
+    });
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.wake();
+  }
+
+  private wake(): void {
+    for (const end of [...this.waiting]) end();
+  }
+}

@@ -1,0 +1,54 @@
+/** For shards: the owners of hash slots, their rules, and keys that move. */
+export { HASH_SLOTS, slotOf } from '../bytes/hash-slot.js';
+export { SlotUse } from '../keyspace/state/served-slots.js';
+export { TreeChanges, type TreeCopy } from '../keyspace/trees/tree-changes.js';
+export { slotOfElements } from '../parts/handed-out/hand-out-commands.js';
+export type { Order } from '../parts/shards/giving.js';
+export type { Beginning } from '../parts/shards/membership.js';
+export { MovedKeys } from '../parts/shards/moved-keys.js';
+export { highestEpoch, runOf, slotsOf } from '../parts/shards/owners.js';
+export { type DetailsOf, type RuleName, rules } from '../parts/shards/rules.js';
+export {
+  type BatchHead,
+  beginError,
+  noShardError,
+  shardBeginSpec,
+  shardEndSpec,
+  shardRuleSpec,
+  shardStoreSpec,
+  shardSweepSpec,
+} from '../parts/shards/shard-commands.js';
+export {
+  Answer,
+  type Giving,
+  isOpen,
+  type Move,
+  newsOf,
+  openTakings,
+  otherShards,
+  ownShard,
+  ownSlots,
+  restoredError,
+  type Shard,
+  type ShardFacts,
+  type ShardNews,
+  type ShardNode,
+  type ShardState,
+  shardOf,
+} from '../parts/shards/shard-state.js';
+export { slotTable } from '../parts/shards/shards.js';
+export {
+  countSlots,
+  rangesText,
+  type SlotRange,
+  type SlotRanges,
+  subtract,
+  unite,
+} from '../parts/shards/slot-ranges.js';
+export {
+  commonSlot,
+  NO_SLOT,
+  refusalOfSlot,
+  slotOfKeys,
+  slotRefusal,
+} from '../specs/slot-guard.js';

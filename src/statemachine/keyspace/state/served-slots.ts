@@ -1,0 +1,42 @@
+/**
+ * Which hash slots a shard serves. This is derived from its state (parts/shards/). Keys of other
+ * shards are here while they arrive, and until they are deleted. No reader or listener sees them.
+ */
+import { slotOf } from '../../bytes/hash-slot.js';
+
+/** The keys of a paused slot still belong here, but commands on them are refused. */
+export const SlotUse = { served: 0, paused: 1, foreign: 2 } as const;
+
+export interface SlotUses {
+  /** Has a SlotUse for each slot. */
+  readonly uses: Uint8Array;
+  readonly hasForeignKeys: boolean;
+  /** True while slots are being moved from or to this shard. */
+  readonly isMoving: boolean;
+  /** Returns the error for a slot that is not served, which is usually MOVED. */
+  refusalFor(slot: number): string;
+}
+
+export class ServedSlots {
+  /** Null unless the cluster is a shard. Each change replaces the object. */
+  shard: SlotUses | null = null;
+  /** False if no key is hidden. */
+  mayHide = false;
+
+  use(shard: SlotUses | null): void {
+    this.shard = shard;
+    this.mayHide = shard?.hasForeignKeys === true;
+  }
+
+  serves(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.shard === null || this.shard.uses[slotOf(bytes, start, end)] === SlotUse.served;
+  }
+
+  isForeign(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.shard?.uses[slotOf(bytes, start, end)] === SlotUse.foreign;
+  }
+
+  hides(bytes: Uint8Array, start: number, end: number): boolean {
+    return this.mayHide && this.isForeign(bytes, start, end);
+  }
+}

@@ -1,0 +1,201 @@
+/**
+ * Keeps copies of trees current, by the items that differ, whatever has changed them. It remembers
+ * which leaves a copy has. Like a streamed reply it is called before a block changes, and then
+ * notes the items of that leaf. This is local to the node and no part of the state.
+ */
+import { textOfBytes } from '../../bytes/latin1.js';
+import { machineLimits } from '../../limits.js';
+import { LONG_HEAD_BYTES, type NodeKeeper, Nodes } from './nodes.js';
+
+/** Receives the changes for a copy. Positions are those after all earlier calls. */
+export interface Splices {
+  /** Returns true if further insertions should wait for the next update. */
+  isFull(): boolean;
+  remove(at: number, count: number): void;
+  /** Inserts the item at this place of a leaf. */
+  insert(at: number, leaf: number, place: number): void;
+}
+
+/** The text of a short item, or a number that a long one keeps while its block exists. */
+type Item = string | number;
+
+/** Consecutive items of a copy. */
+interface Piece {
+  /** The leaf with exactly these items, or null if it has changed. */
+  leaf: number | null;
+  readonly count: number;
+  /** The items if there is no such leaf. Null if they are unknown, so that none can be kept. */
+  items: readonly Item[] | null;
+}
+
+/** What a copy contains. A new copy is empty. */
+export type TreeCopy = readonly Piece[];
+
+/** An update in progress: the pieces so far, and the number of their items. */
+interface Update {
+  readonly pieces: Piece[];
+  readonly splices: Splices;
+  at: number;
+  isEqual: boolean;
+}
+
+export function leavesOf(nodes: Nodes, node: number, leaves: number[] = []): number[] {
+  const level = nodes.level(node);
+  if (level === 0) leaves.push(node);
+  for (let place = 0, count = level > 0 ? nodes.count(node) : 0; place < count; place++) {
+    const child = nodes.child(node, place);
+    if (level === 1) leaves.push(child);
+    else leavesOf(nodes, child, leaves);
+  }
+  return leaves;
+}
+
+const nameOf = (address: number, large: boolean) => (large ? address + 0.5 : address | 0);
+
+export class TreeChanges implements NodeKeeper {
+  /** A reader of its own, because a command may be using the item of the other one. */
+  private readonly nodes: Nodes;
+  private readonly unchanged = new Map<number, Piece>();
+  private readonly longItems = new Map<number, number>();
+  private nextLongItem = 0;
+  /** The pieces that have noted their items, from the oldest on. */
+  private readonly noted = new Set<Piece>();
+
+  constructor({ blocks, bytesMax }: Nodes) {
+    this.nodes = new Nodes(blocks, bytesMax);
+  }
+
+  keep(address: number, large: boolean): void {
+    const name = nameOf(address, large);
+    this.longItems.delete(name);
+    const piece = this.unchanged.get(name);
+    if (piece === undefined) return;
+    this.unchanged.delete(name);
+    piece.leaf = null;
+    piece.items = this.itemsOf(address);
+    this.noted.add(piece);
+    if (this.noted.size <= machineLimits.changedLeavesMax) return;
+    const [oldest] = this.noted;
+    oldest!.items = null;
+    this.noted.delete(oldest!);
+  }
+
+  /** Brings a copy closer to the tree. Call it between entries, until the copy is equal. */
+  update(copy: TreeCopy, root: number, splices: Splices): { copy: TreeCopy; isEqual: boolean } {
+    if (this.longItems.size > machineLimits.changedLongItemsMax) this.longItems.clear();
+    const update: Update = { pieces: [], splices, at: 0, isEqual: true };
+    const leaves = leavesOf(this.nodes, root);
+    let [from, firstNew] = [0, 0];
+    for (let nth = 0; nth < leaves.length && from < copy.length; nth++) {
+      const leaf = leaves[nth]!;
+      const piece = copy[from]!.leaf === leaf ? copy[from] : this.unchanged.get(leaf);
+      const found = piece === undefined ? -1 : copy.indexOf(piece, from);
+      if (found < 0) continue;
+      if (found > from || nth > firstNew) {
+        this.replace(update, copy.slice(from, found), leaves.slice(firstNew, nth));
+      }
+      add(update, piece!);
+      from = found + 1;
+      firstNew = nth + 1;
+    }
+    this.replace(update, copy.slice(from), leaves.slice(firstNew));
+    return { copy: update.pieces, isEqual: update.isEqual };
+  }
+
+  /** Removals come first, so a sorted copy stays sorted, and never has a member twice. */
+  private replace(update: Update, old: TreeCopy, leaves: readonly number[]): void {
+    if (update.splices.isFull() && old.length + leaves.length > 0) {
+      for (const piece of old) add(update, piece);
+      update.isEqual = false;
+      return;
+    }
+    const kept = this.removeOthers(update, old, leaves);
+    for (const [nth, leaf] of leaves.entries()) {
+      if (nth >= kept.length && update.splices.isFull()) {
+        update.isEqual = false;
+        return;
+      }
+      this.fill(update, leaf, kept[nth] ?? []);
+    }
+  }
+
+  /** Removes the old items that the leaves lack. Returns which items of the first leaves stay. */
+  private removeOthers(update: Update, old: TreeCopy, leaves: readonly number[]): boolean[][] {
+    const [places, repeated] = [new Map<Item, number>(), new Map<number, Item>()];
+    // A leaf is unchanged and yet replaced if a write has copied it, or has cut it off.
+    const readsUnchanged =
+      old.length <= Math.min(4 * leaves.length, machineLimits.changedLeavesMax);
+    let [count, knownPieces] = [0, 0];
+    for (const piece of old) {
+      const { leaf } = piece;
+      const items = leaf !== null && readsUnchanged ? this.itemsOf(leaf) : piece.items;
+      this.noted.delete(piece);
+      if (items !== null) knownPieces++;
+      items?.forEach((item, place) => {
+        if (places.has(item)) repeated.set(count + place, item);
+        else places.set(item, count + place);
+      });
+      count += piece.count;
+    }
+    let [next, at] = [0, update.at];
+    const stays = (item: Item): boolean => {
+      const place = repeated.get(next) === item ? next : (places.get(item) ?? -1);
+      if (place < next) return false;
+      if (place > next) update.splices.remove(at, place - next);
+      next = place + 1;
+      at++;
+      return true;
+    };
+    const kept = leaves.slice(0, 4 * knownPieces).map((leaf) => this.itemsOf(leaf).map(stays));
+    if (count > next) update.splices.remove(at, count - next);
+    return kept;
+  }
+
+  /** Inserts the items of a leaf that the copy lacks. Long ones may be left for later. */
+  private fill(update: Update, leaf: number, has: boolean[]): void {
+    const { nodes, unchanged } = this;
+    const { splices } = update;
+    const count = nodes.count(leaf);
+    let [present, isStopped] = [0, splices.isFull()];
+    for (let place = 0; place < count; place++) {
+      if (!has[place]) {
+        isStopped ||= nodes.isLong(leaf, place) && splices.isFull();
+        if (isStopped) continue;
+        splices.insert(update.at + present, leaf, place);
+        has[place] = true;
+      }
+      present++;
+    }
+    if (present === count) {
+      if (!unchanged.has(leaf)) unchanged.set(leaf, { leaf, count, items: null });
+      return add(update, unchanged.get(leaf)!);
+    }
+    const items = this.itemsOf(leaf).filter((_, place) => has[place]);
+    add(update, { leaf: null, count: present, items });
+    update.isEqual = false;
+  }
+
+  private itemsOf(leaf: number): Item[] {
+    const { nodes, longItems } = this;
+    const start = nodes.blocks.start(leaf, false);
+    const text = textOfBytes(nodes.blocks.buffer(leaf, false), start, start + nodes.needed(leaf));
+    const items: Item[] = [];
+    for (let place = 0, count = nodes.count(leaf); place < count; place++) {
+      if (nodes.isLong(leaf, place)) {
+        const { address, length } = nodes.longItem(leaf, place);
+        const name = nameOf(address, nodes.blocks.isLarge(LONG_HEAD_BYTES + length));
+        if (!longItems.has(name)) longItems.set(name, this.nextLongItem++);
+        items.push(longItems.get(name)!);
+      } else {
+        nodes.read(leaf, place);
+        items.push(text.slice(nodes.start - start, nodes.end - start));
+      }
+    }
+    return items;
+  }
+}
+
+function add(update: Update, piece: Piece): void {
+  update.pieces.push(piece);
+  update.at += piece.count;
+}

@@ -1,0 +1,154 @@
+/** The rules of the source of a move. It never takes given slots back without the target. */
+import { agreedLimits } from '../../../agreed-limits.js';
+import { highestEpoch, withOwner } from './owners.js';
+import {
+  Answer,
+  type Move,
+  otherShards,
+  ownShard,
+  ownSlots,
+  type RuleFacts,
+  type Ruling,
+  restoredError,
+  type ShardState,
+} from './shard-state.js';
+import {
+  firstSlots,
+  intersect,
+  overlaps,
+  rangesText,
+  type SlotRanges,
+  subtract,
+  unite,
+} from './slot-ranges.js';
+
+export type Order = Pick<Move, 'name' | 'to' | 'slots' | 'bytes'>;
+
+/** Returns the slots whose commands this shard runs. */
+export function servedSlots(state: ShardState): SlotRanges {
+  if (state.isRestored || ownShard(state).isRemoved) return [];
+  return subtract(ownSlots(state), state.giving?.isGiven ? state.giving.slots : []);
+}
+
+/** Adds all of these moves, or none. */
+export function plan(
+  state: ShardState,
+  { orders }: { readonly orders: readonly Order[] },
+  { unixMs }: RuleFacts,
+): Ruling {
+  if (state.isRestored) return [state, restoredError];
+  const moves = [...state.moves];
+  for (const order of orders) {
+    const error = orderError({ ...state, moves }, order);
+    if (error !== null) return [state, error];
+    const times = { createdMs: unixMs, updatedMs: unixMs };
+    const begun = { outcome: null, isOver: false, message: '', movedBytes: 0 };
+    moves.push({ ...order, ...times, ...begun, left: order.slots });
+    if (moves.length <= agreedLimits.shardMovesMax) continue;
+    const oldest = moves.findIndex(({ isOver }) => isOver);
+    if (oldest < 0) return [state, `ERR at most ${agreedLimits.shardMovesMax} moves can be open`];
+    moves.splice(oldest, 1);
+  }
+  return [{ ...state, moves }, Answer.ok];
+}
+
+function orderError(state: ShardState, { to, slots }: Order): string | null {
+  if (to === state.id) return 'ERR the target is a node of this shard';
+  if (!otherShards(state).some(({ id }) => id === to)) return 'ERR the target is no shard';
+  const foreign = subtract(slots, ownShard(state).isRemoved ? [] : ownSlots(state));
+  if (foreign.length > 0) return `ERR this shard does not own the slots ${rangesText(foreign)}`;
+  const planned = unite(...state.moves.flatMap(({ isOver, left }) => (isOver ? [] : [left])));
+  const twice = intersect(slots, planned);
+  return twice.length > 0 ? `ERR the slots ${rangesText(twice)} are being moved already` : null;
+}
+
+/**
+ * Opens the next step. The answer is OK only once for each number, so a step has one driver.
+ */
+export function begin(
+  state: ShardState,
+  { step, slotsMax }: { readonly step: number; readonly slotsMax: number },
+): Ruling {
+  const move = state.moves.find(({ outcome }) => outcome === null);
+  if (move === undefined || state.giving !== null || step <= state.steps) {
+    return [state, Answer.outdated];
+  }
+  const [slots, epoch] = [firstSlots(move.left, slotsMax), highestEpoch(state.owners) + 1];
+  const giving = { step, slots, epoch, move: move.name, to: move.to, isGiven: false };
+  return [{ ...state, steps: step, giving }, Answer.ok];
+}
+
+/** Stops serving the slots of the step. */
+export function give(state: ShardState, { step }: { readonly step: number }): Ruling {
+  if (state.giving?.step !== step) return [state, Answer.outdated];
+  return [{ ...state, giving: { ...state.giving, isGiven: true } }, Answer.ok];
+}
+
+/** Closes a step without the target, which is possible until it is given. */
+export function abandon(state: ShardState, { step }: { readonly step: number }): Ruling {
+  if (state.giving?.step !== step || state.giving.isGiven) return [state, Answer.outdated];
+  return [withEndedMoves({ ...state, giving: null }), Answer.ok];
+}
+
+interface Closing {
+  readonly step: number;
+  /** The final answer of the target. */
+  readonly isTaken: boolean;
+  readonly bytes: number;
+}
+
+export function close(
+  state: ShardState,
+  { step, isTaken, bytes }: Closing,
+  { unixMs }: RuleFacts,
+): Ruling {
+  const { giving } = state;
+  if (giving?.step !== step) return [state, Answer.outdated];
+  if (!isTaken) return [withEndedMoves({ ...state, giving: null }), Answer.ok];
+  const moves = state.moves.map((move): Move => {
+    if (move.name !== giving.move) return move;
+    const left = subtract(move.left, giving.slots);
+    const moved = { ...move, left, movedBytes: move.movedBytes + bytes, updatedMs: unixMs };
+    return left.length > 0 ? moved : { ...moved, outcome: 'success', message: '' };
+  });
+  const owners = withOwner(state.owners, giving.slots, giving.epoch, giving.to);
+  const leftovers = unite(state.leftovers, giving.slots);
+  return [{ ...state, giving: null, moves, owners, leftovers }, Answer.ok];
+}
+
+interface Stop {
+  /** Null stands for all moves. */
+  readonly name: string | null;
+  readonly outcome: 'cancelled' | 'failed';
+  readonly message: string;
+}
+
+/** Ends moves. Slots that were taken stay at the target, and a given step comes to its own end. */
+export function stop(
+  state: ShardState,
+  { name, outcome, message }: Stop,
+  { unixMs }: RuleFacts,
+): Ruling {
+  const stopped = state.moves.filter(
+    (move) => move.outcome === null && (name === null || move.name === name),
+  );
+  if (stopped.length === 0) return [state, 'ERR No migrations ongoing'];
+  const moves = state.moves.map((move) =>
+    stopped.includes(move) ? { ...move, outcome, message, updatedMs: unixMs } : move,
+  );
+  const { giving } = state;
+  const isAbandoned = giving?.isGiven === false && stopped.some((m) => m.name === giving.move);
+  return [withEndedMoves({ ...state, moves, giving: isAbandoned ? null : giving }), Answer.ok];
+}
+
+/** Records that no key of these slots is left. */
+export function swept(state: ShardState, slots: SlotRanges): ShardState {
+  return withEndedMoves({ ...state, sweep: null, leftovers: subtract(state.leftovers, slots) });
+}
+
+function withEndedMoves(state: ShardState): ShardState {
+  const hasEnded = ({ isOver, outcome, name, slots }: Move) =>
+    !isOver && outcome !== null && state.giving?.move !== name && !overlaps(slots, state.leftovers);
+  const moves = state.moves.map((move) => (hasEnded(move) ? { ...move, isOver: true } : move));
+  return { ...state, moves };
+}

@@ -1,0 +1,16 @@
+/** All rules that the log can apply to the state of a shard. The log contains their names. */
+import { abandon, begin, close, give, plan, stop } from './giving.js';
+import { describe, learn, leave } from './membership.js';
+import { giveUp, inherit, repair } from './repair.js';
+import type { RuleFacts, Ruling, ShardState } from './shard-state.js';
+import { expect, ready, settle, take } from './taking.js';
+
+export const rules = {
+  ...{ plan, begin, give, abandon, close, stop },
+  ...{ expect, ready, take, settle },
+  ...{ describe, learn, leave },
+  ...{ repair, giveUp, inherit },
+} satisfies Record<string, (state: ShardState, details: never, facts: RuleFacts) => Ruling>;
+
+export type RuleName = keyof typeof rules;
+export type DetailsOf<Name extends RuleName> = Parameters<(typeof rules)[Name]>[1];

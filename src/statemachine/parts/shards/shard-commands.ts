@@ -1,0 +1,148 @@
+/**
+ * The commands with which shards write to the log. Clients cannot send them (features/shards/).
+ *
+ * - SHARD-BEGIN has a Beginning as JSON, and makes the cluster a shard. SHARD-END undoes that.
+ * - SHARD-RULE has the name of a rule, and its details as JSON. After those of `take` follow the
+ *   names in the slots that clients have waited for.
+ * - SHARD-STORE has an InStep as JSON, and a batch of keys (moved-keys.ts).
+ * - SHARD-SWEEP deletes some of the keys that belong to other shards.
+ */
+import { agreedLimits } from '../../../agreed-limits.js';
+import { TgError } from '../../../errors.js';
+import type { Args } from '../../../resp/args.js';
+import type { ApplyContext, CommandFlag, WriteSpec } from '../../specs/command-spec.js';
+import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
+import { LinkState } from '../links/link-state.js';
+import { swept } from './giving.js';
+import { type Beginning, disableError, firstState } from './membership.js';
+import { type RuleName, rules } from './rules.js';
+import { Answer, ownSlots, type ShardState } from './shard-state.js';
+import { Shards, slotTable } from './shards.js';
+import { storeMovedKeys } from './store-moved-keys.js';
+import { type InStep, settle, store } from './taking.js';
+
+/** Members below this level know no shards (levels.ts). */
+export const shardsLevel = 7;
+export const noShardError = "ERR this cluster is no shard: see 'tgcache-node shard enable'";
+
+/** Returns why the cluster cannot become a shard, or null. Only the first may have keys. */
+export function beginError(
+  { state, keyspace }: Pick<Shards, 'state' | 'keyspace'>,
+  { here, elsewhere }: LinkState['homes'],
+  isFirst: boolean,
+): string | null {
+  if (state !== null) return 'ERR this cluster is a shard already';
+  if (here.length + elsewhere.length > 0) return 'ERR shards cannot have links: remove them first';
+  if (isFirst || keyspace.size === 0) return null;
+  return `ERR only an empty cluster can be added, and this one has ${keyspace.size} keys`;
+}
+
+function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
+  const state = firstState(JSON.parse(args.text(1)) as Beginning);
+  const error = beginError(shards, parts.get(LinkState).homes, ownSlots(state).length > 0);
+  if (error === null) shards.use(state);
+  return error ?? Answer.ok;
+}
+
+function end(shards: Shards, state: ShardState): string {
+  const error = disableError(state);
+  if (error === null) shards.use(null);
+  return error ?? Answer.ok;
+}
+
+function applyRule(shards: Shards, state: ShardState, args: Args): string {
+  const name = args.text(1);
+  if (!Object.hasOwn(rules, name)) {
+    throw new TgError('UNKNOWN_FORMAT', `the log holds a rule of shards (${name}) that is newer`);
+  }
+  const details = JSON.parse(args.text(2)) as never;
+  const [next, answer] = rules[name as RuleName](state, details, shards.facts);
+  shards.use(next);
+  if (answer !== Answer.taken) return answer;
+  for (let key = 3; key < args.count; key++) shards.keyspace.keepWaitedFor(args.view(key));
+  return answer;
+}
+
+/** `charge` and `keys` are at least what the batch adds. */
+export type BatchHead = InStep & { readonly charge: number; readonly keys: number };
+
+function storeBatch(shards: Shards, state: ShardState, args: Args): string {
+  const head = JSON.parse(args.text(1)) as BatchHead;
+  const [next, answer] = store(state, head, shards.facts);
+  if (answer !== Answer.ok) {
+    shards.use(next);
+    return answer;
+  }
+  const { keyspace } = shards;
+  const { maxmemory, usedBytes, maxkeys, size } = keyspace;
+  const isFull =
+    (maxmemory > 0 && usedBytes + head.charge > maxmemory) ||
+    (maxkeys > 0 && size + head.keys > maxkeys);
+  // The state changes last, because a capacity may interrupt the batch and undo its keys.
+  if (isFull || !storeMovedKeys(keyspace, args.view(2))) {
+    shards.use(settle(next, head)[0]);
+    return Answer.full;
+  }
+  shards.state = next;
+  return answer;
+}
+
+/** A key keeps its record, and these slots get no new keys, so one pass finds them all. */
+function sweep(shards: Shards, state: ShardState): string {
+  const { keyspace } = shards;
+  const { slots, at: from } = state.sweep ?? { slots: state.leftovers, at: 0 };
+  if (slots.length === 0) return Answer.ok;
+  const isSwept = slotTable(slots);
+  const last = Math.min(keyspace.slotLimit, from + agreedLimits.shardSweepRecordsMax);
+  let at = from;
+  for (let removed = 0; at < last && removed < agreedLimits.shardSweepKeysMax; at++) {
+    const slot = keyspace.hashSlotAt(at);
+    if (slot < 0 || isSwept[slot] === 0) continue;
+    keyspace.remove(at);
+    removed++;
+  }
+  if (at >= keyspace.slotLimit) shards.use(swept(state, slots));
+  else shards.state = { ...state, sweep: { slots, at } };
+  return Answer.ok;
+}
+
+type Run = (shards: Shards, args: Args, context: ApplyContext) => string;
+
+function ofShard(run: (shards: Shards, state: ShardState, args: Args) => string): Run {
+  return (shards, args) => (shards.state === null ? noShardError : run(shards, shards.state, args));
+}
+
+/** An entry with more bytes may take long to apply. */
+const quickBytesMax = 1024 * 1024;
+
+function command(opcode: number, name: string, run: Run, ...flags: CommandFlag[]): WriteSpec {
+  const described = {
+    keys: noKeys,
+    group: 'cluster',
+    since: '7.2.4',
+    level: shardsLevel,
+    flags: ['noscript', 'no_multi', 'skip_monitor', 'skip_slowlog', ...flags],
+    summary: 'Changes the state of a shard.',
+    isQuick: (args: Args) => args.byteLength <= quickBytesMax,
+  } as const;
+  const spec = writeSpec(opcode, name, -1, described, noCheck, (context, args, reply) => {
+    const answer = run(context.parts.get(Shards), args, context);
+    if (answer.includes(' ')) reply.error(answer);
+    else reply.simple(answer);
+  });
+  return { ...spec, container: 'tgcache', isSecret: () => true };
+}
+
+export const shardBeginSpec = command(475, 'shard-begin', begin);
+export const shardEndSpec = command(476, 'shard-end', ofShard(end));
+export const shardRuleSpec = command(477, 'shard-rule', ofShard(applyRule));
+export const shardStoreSpec = command(478, 'shard-store', ofShard(storeBatch), 'denyoom');
+export const shardSweepSpec = command(479, 'shard-sweep', ofShard(sweep));
+
+export const shardCommands = [
+  shardBeginSpec,
+  shardEndSpec,
+  shardRuleSpec,
+  shardStoreSpec,
+  shardSweepSpec,
+];

@@ -1,0 +1,38 @@
+/** The owners of slots as a part of the state. A snapshot has it as JSON. */
+import { corrupt } from '../../keyspace/snapshots/snapshot-format.js';
+import { jsonText } from '../links/stored-texts.js';
+import type { Part, PartHost } from '../part.js';
+import { ChunkedText, tableView } from '../text-chunks.js';
+import { restored } from './repair.js';
+import { shardCommands } from './shard-commands.js';
+import type { ShardState } from './shard-state.js';
+import { Shards } from './shards.js';
+
+const chunkKind = 103;
+
+class ShardsRestorer extends ChunkedText {
+  finish(length: string | null, { keyspace }: PartHost): Shards {
+    const { text } = this;
+    if (text.length !== Number(length ?? 0)) throw corrupt('state of the shard');
+    const shards = new Shards(keyspace);
+    if (text !== '') shards.use(JSON.parse(text) as ShardState);
+    return shards;
+  }
+}
+
+export const shardsPart: Part<Shards> = {
+  commands: shardCommands,
+  create: ({ keyspace }) => new Shards(keyspace),
+  stored: {
+    name: 'shard-state',
+    chunkKind,
+    openView({ state }) {
+      const text = state === null ? '' : jsonText(state);
+      return tableView(chunkKind, text.length, [text]);
+    },
+    restorer: () => new ShardsRestorer(chunkKind),
+  },
+  beginLog(shards) {
+    if (shards.state !== null) shards.use(restored(shards.state, shards.facts));
+  },
+};

@@ -1,0 +1,67 @@
+/** Holds the state of a shard, and tells the keyspace which slots it serves. */
+import { HASH_SLOTS } from '../../bytes/hash-slot.js';
+import type { Keyspace } from '../../keyspace/keyspace.js';
+import { SlotUse } from '../../keyspace/state/served-slots.js';
+import { servedSlots } from './giving.js';
+import { runOf } from './owners.js';
+import { openTakings, ownSlots, type RuleFacts, type ShardState, shardOf } from './shard-state.js';
+import { overlaps, type SlotRanges, subtract } from './slot-ranges.js';
+
+export const allSlots: SlotRanges = [[0, HASH_SLOTS - 1]];
+
+/** Returns a byte for each slot, which is 1 for those in the set. */
+export function slotTable(slots: SlotRanges): Uint8Array {
+  const table = new Uint8Array(HASH_SLOTS);
+  for (const [first, last] of slots) table.fill(1, first, last + 1);
+  return table;
+}
+
+export class Shards {
+  /** Null unless the cluster is a shard. */
+  state: ShardState | null = null;
+  /** Number of changes, without those that only count batches and records. */
+  version = 0;
+  private served = allSlots;
+
+  constructor(readonly keyspace: Keyspace) {}
+
+  get facts(): RuleFacts {
+    const { unixMs, evicted, wallAheadMs } = this.keyspace;
+    return { unixMs: Math.floor(unixMs), evicted, wallAheadMs };
+  }
+
+  use(state: ShardState | null): void {
+    if (state === this.state) return;
+    const { keyspace, served: before } = this;
+    this.state = state;
+    this.version++;
+    this.served = state === null ? allSlots : servedSlots(state);
+    if (state === null) keyspace.slots.use(null);
+    else {
+      const uses = new Uint8Array(HASH_SLOTS).fill(SlotUse.foreign);
+      for (const [first, last] of ownSlots(state)) uses.fill(SlotUse.paused, first, last + 1);
+      for (const [first, last] of this.served) uses.fill(SlotUse.served, first, last + 1);
+      const isTaking = openTakings(state).length > 0;
+      keyspace.slots.use({
+        uses,
+        hasForeignKeys: isTaking || state.leftovers.length > 0,
+        isMoving: isTaking || state.giving !== null || state.moves.some(({ outcome }) => !outcome),
+        refusalFor: (slot) => refusalFor(state, slot),
+      });
+    }
+    const [left, arrived] = [subtract(before, this.served), subtract(this.served, before)];
+    if (left.length + arrived.length === 0) return;
+    keyspace.listener?.servedSlotsChanged?.(slotTable(left), slotTable(arrived));
+  }
+}
+
+function refusalFor(state: ShardState, slot: number): string {
+  const down = 'CLUSTERDOWN Hash slot not served:';
+  if (state.isRestored) return `${down} this shard was restored; run 'tgcache-node shard repair'`;
+  const { giving, owners } = state;
+  const isGiven = giving?.isGiven === true && overlaps(giving.slots, [[slot, slot]]);
+  const owner = isGiven ? giving.to : runOf(owners, slot)[3];
+  if (owner === state.id) return `${down} the other shards have given up this one`;
+  const { host, port } = shardOf(state, owner)!.nodes[0]!;
+  return `MOVED ${slot} ${host}:${port}`;
+}

@@ -1,0 +1,194 @@
+/** Stores a batch of keys from another shard (moved-keys.ts). No client sees them yet. */
+import { TgError } from '../../../errors.js';
+import { ByteRange, viewOf } from '../../bytes/byte-ranges.js';
+import { typeOfCode } from '../../commands/value-types.js';
+import type { Keyspace } from '../../keyspace/keyspace.js';
+import { ABSENT } from '../../keyspace/keyspace-view.js';
+import { Collection, HANDLE_BYTES, isTree, setRootIn } from '../../keyspace/trees/collection.js';
+import type { ItemTree } from '../../keyspace/trees/item-tree.js';
+import { lengthBytes, readLength } from '../../keyspace/trees/lengths.js';
+import { handleOf } from '../../values/tree-access.js';
+import { KeyMark, RecordKind } from './moved-keys.js';
+
+/** The items of a value of any type, without their meaning. */
+class BareItems extends Collection {}
+
+/** Returns false if a value in pieces is missing, because it was evicted. */
+export function storeMovedKeys(keyspace: Keyspace, bytes: Uint8Array): boolean {
+  const reader = new BatchReader(keyspace, bytes);
+  while (reader.at < bytes.length) if (!reader.storeNext()) return false;
+  return true;
+}
+
+class BatchReader {
+  at = 0;
+  private readonly view: DataView;
+  private readonly key = new ByteRange();
+  private readonly value = new ByteRange();
+  private readonly handle = new Uint8Array(HANDLE_BYTES);
+  private database = 0;
+  private marks = 0;
+  private readonly sorted: BareItems;
+  private readonly unsorted: BareItems;
+
+  constructor(
+    private readonly keyspace: Keyspace,
+    private readonly bytes: Uint8Array,
+  ) {
+    this.view = viewOf(bytes, 0, bytes.length);
+    this.sorted = new BareItems(keyspace.nodes, true);
+    this.unsorted = new BareItems(keyspace.nodes, false);
+  }
+
+  storeNext(): boolean {
+    const kind = this.byte();
+    this.database = this.byte();
+    this.text(this.key);
+    if (kind === RecordKind.whole) this.whole();
+    else if (kind === RecordKind.open) this.open();
+    else if (kind === RecordKind.gone) this.remove();
+    else {
+      const record = this.keyspace.findStored(this.key, this.database);
+      if (record === ABSENT) return false;
+      if (kind === RecordKind.range) this.range(record);
+      else if (kind === RecordKind.splice) this.splice(record);
+      else if (kind === RecordKind.seal) this.seal(record);
+      else throw new TgError('UNKNOWN_FORMAT', `a moved key of kind ${kind}`);
+    }
+    return true;
+  }
+
+  private remove(): void {
+    const record = this.keyspace.findStored(this.key, this.database);
+    if (record !== ABSENT) this.keyspace.remove(record);
+  }
+
+  private whole(): void {
+    const type = this.byte();
+    if (!isTree(type)) {
+      this.text(this.value);
+      return this.put(type, this.deadline());
+    }
+    const { tree } = this.itemsOf(type);
+    tree.open(this.keyspace.nodes.create(0, this.number(), this.number()), 0);
+    this.insertItems(tree, 0);
+    this.putTree(type, tree.root);
+  }
+
+  private open(): void {
+    const [type, form] = [this.byte(), this.byte()];
+    this.value.set(this.bytes, 0, 0);
+    if (isTree(type)) {
+      const items = this.itemsOf(type);
+      items.create(form);
+      this.value.set(handleOf(items), 0, HANDLE_BYTES);
+    }
+    this.keyspace.put(this.key, this.value, 0, this.database, type);
+  }
+
+  private range(record: number): void {
+    const { keyspace, value } = this;
+    const [length, offset] = [this.number(), this.number()];
+    this.text(value);
+    const piece = this.bytes.subarray(value.start, value.end);
+    keyspace.resizeValue(record, length, offset, offset + piece.length);
+    keyspace.valueBuffer(record).set(piece, keyspace.valueStart(record) + offset);
+  }
+
+  private splice(record: number): void {
+    const { keyspace } = this;
+    const items = this.itemsOf(keyspace.typeOf(record));
+    keyspace.openTree(record, items);
+    const at = this.number();
+    items.tree.removeRange(at, this.number(), (root, charge) => keyspace.dropNodes(root, charge));
+    this.insertItems(items.tree, at);
+    keyspace.saveTree(record, items);
+  }
+
+  private insertItems(tree: ItemTree, position: number): void {
+    const { bytes } = this;
+    // Between two leaves of a sorted tree, only the bytes of an item tell where it belongs.
+    const isInside = tree.isSorted && position < tree.size;
+    tree.seekAt(position);
+    for (let isFirst = true, length = this.number(); length > 0; length = this.number()) {
+      const start = this.at;
+      this.at += length - 1;
+      const isSought = isInside && tree.height > 0;
+      if (isSought) tree.seek(bytes, start, this.at);
+      if (isSought || isFirst) tree.insert(bytes, start, this.at);
+      else tree.insertNext(bytes, start, this.at);
+      isFirst = false;
+    }
+  }
+
+  private seal(record: number): void {
+    const { keyspace } = this;
+    const type = keyspace.typeOf(record);
+    if (isTree(type)) {
+      const items = this.itemsOf(type);
+      keyspace.openTree(record, items);
+      // A new key gets the timer of its members, and its place in the order of eviction.
+      const root = items.tree.share();
+      keyspace.remove(record);
+      return this.putTree(type, root);
+    }
+    const deadline = this.deadline();
+    if (this.hasPassed(deadline)) return keyspace.remove(record);
+    keyspace.setDue(record, deadline);
+    this.mark(record);
+  }
+
+  /** Reads the facts of a tree, and stores it. Equal items have an equal charge. */
+  private putTree(type: number, root: number): void {
+    const { handle, value } = this;
+    const deadline = this.deadline();
+    this.text(value);
+    handle.set(this.bytes.subarray(value.start, value.end));
+    setRootIn(handle, 0, root);
+    value.set(handle, 0, HANDLE_BYTES);
+    if (this.hasPassed(deadline)) this.keyspace.dropTree(handle);
+    this.put(type, deadline);
+  }
+
+  private put(type: number, deadline: number): void {
+    if (this.hasPassed(deadline)) this.remove();
+    else this.mark(this.keyspace.put(this.key, this.value, deadline, this.database, type));
+  }
+
+  private hasPassed(deadline: number): boolean {
+    return deadline !== 0 && Math.ceil(deadline) <= this.keyspace.nowMs;
+  }
+
+  private mark(record: number): void {
+    if (this.marks & KeyMark.kept) this.keyspace.keepKey(record);
+    if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
+  }
+
+  /** Reads the marks, and returns the deadline or 0. */
+  private deadline(): number {
+    this.marks = this.byte();
+    if ((this.marks & KeyMark.due) === 0) return 0;
+    this.at += 8;
+    return this.view.getFloat64(this.at - 8, true);
+  }
+
+  private itemsOf(type: number): BareItems {
+    return typeOfCode(type).hasOwnOrder ? this.unsorted : this.sorted;
+  }
+
+  private byte(): number {
+    return this.bytes[this.at++]!;
+  }
+
+  private number(): number {
+    const value = readLength(this.bytes, this.at);
+    this.at += lengthBytes(this.bytes[this.at]!);
+    return value;
+  }
+
+  private text(range: ByteRange): void {
+    const length = this.number();
+    range.set(this.bytes, this.at, this.at + length);
+    this.at += length;
+  }
+}

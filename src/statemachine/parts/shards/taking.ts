@@ -1,0 +1,123 @@
+/**
+ * The rules of the target of a move. Its log decides whether a step is taken or refused, and it
+ * remembers that until the same source begins a later step.
+ */
+import { withOwner } from './owners.js';
+import {
+  Answer,
+  isOpen,
+  openTakings,
+  ownShard,
+  ownSlots,
+  type RuleFacts,
+  type Ruling,
+  restoredError,
+  type ShardState,
+  type Step,
+  shardOf,
+  type Taking,
+} from './shard-state.js';
+import { overlaps, unite } from './slot-ranges.js';
+
+/** Names a step of another shard. */
+export interface StepName {
+  readonly from: string;
+  readonly step: number;
+}
+
+/** `batches` is the number of batches that the source has sent before this message. */
+export type InStep = StepName & { readonly batches: number };
+
+function withTaking(state: ShardState, from: string, taking: Taking): ShardState {
+  return { ...state, taking: { ...state.taking, [from]: taking } };
+}
+
+/** Refuses the open step of a source, if it has one. */
+export function withoutOpenStep(state: ShardState, from: string): ShardState {
+  const taking = state.taking[from];
+  if (taking === undefined || !isOpen(taking)) return state;
+  const leftovers = taking.batches > 0 ? unite(state.leftovers, taking.slots) : state.leftovers;
+  return withTaking({ ...state, leftovers }, from, { ...taking, phase: 'refused' });
+}
+
+/** Records the end of a step that is not open here. */
+export function withOutcome(
+  state: ShardState,
+  { from, step }: StepName,
+  phase: 'taken' | 'refused',
+): ShardState {
+  const unused = { slots: [], epoch: 0, batches: 0, evicted: 0, wallAheadMs: 0 };
+  return withTaking(withoutOpenStep(state, from), from, { ...unused, step, phase });
+}
+
+/** Returns the answer for a step about which nothing can be decided any more, or null. */
+function finalAnswer(state: ShardState, { from, step }: StepName): string | null {
+  if (state.isRestored) return restoredError;
+  const known = state.taking[from];
+  if (known === undefined || known.step < step) return null;
+  if (known.step > step) return Answer.outdated;
+  if (isOpen(known)) return null;
+  return known.phase === 'taken' ? Answer.taken : Answer.refused;
+}
+
+/** Opens a step, unless keys of its slots are still here. */
+export function expect(before: ShardState, wanted: StepName & Step, facts: RuleFacts): Ruling {
+  const { from, step, slots, epoch } = wanted;
+  const final = finalAnswer(before, wanted);
+  if (final !== null) return [before, final];
+  if (before.taking[from]?.step === step) return [before, Answer.ok];
+  if (ownShard(before).isRemoved || shardOf(before, from)?.isRemoved) return settle(before, wanted);
+  const state = withoutOpenStep(before, from);
+  const arriving = openTakings(state).map((taking) => taking.slots);
+  const used = unite(ownSlots(state), state.leftovers, ...arriving);
+  if (overlaps(slots, used)) return [state, Answer.busy];
+  const { evicted, wallAheadMs } = facts;
+  const taking: Taking = { step, slots, epoch, phase: 'copying', batches: 0, evicted, wallAheadMs };
+  return [withTaking(state, from, taking), Answer.ok];
+}
+
+/** Returns the outcome of a step. One that is not taken by now is refused for good. */
+export function settle(state: ShardState, name: StepName): Ruling {
+  const final = finalAnswer(state, name);
+  return final === null ? [withOutcome(state, name, 'refused'), Answer.refused] : [state, final];
+}
+
+/** Continues an open step whose copy lacks nothing so far, and settles any other. */
+function advance(
+  state: ShardState,
+  message: InStep,
+  facts: RuleFacts,
+  next: (taking: Taking) => Ruling,
+): Ruling {
+  const taking = state.taking[message.from];
+  const isNext = taking?.step === message.step && taking.batches === message.batches;
+  if (!isNext || !isOpen(taking) || taking.wallAheadMs !== facts.wallAheadMs) {
+    return settle(state, message);
+  }
+  return taking.evicted === facts.evicted ? next(taking) : [settle(state, message)[0], Answer.full];
+}
+
+/** Counts a batch of keys. They may be stored only if the answer is OK. */
+export function store(state: ShardState, message: InStep, facts: RuleFacts): Ruling {
+  return advance(state, message, facts, (taking) => [
+    withTaking(state, message.from, { ...taking, batches: taking.batches + 1 }),
+    Answer.ok,
+  ]);
+}
+
+/** The source is about to give the slots, and to send clients here. */
+export function ready(state: ShardState, message: InStep, facts: RuleFacts): Ruling {
+  return advance(state, message, facts, (taking) => [
+    withTaking(state, message.from, { ...taking, phase: 'ready' }),
+    Answer.ok,
+  ]);
+}
+
+/** Makes this shard the owner. The source has given the slots, and has sent all their changes. */
+export function take(state: ShardState, message: InStep, facts: RuleFacts): Ruling {
+  return advance(state, message, facts, (taking) => {
+    const owners = withOwner(state.owners, taking.slots, taking.epoch, state.id);
+    const taken = withTaking({ ...state, owners }, message.from, { ...taking, phase: 'taken' });
+    return [taken, Answer.taken];
+  });
+}
