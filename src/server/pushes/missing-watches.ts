@@ -5,6 +5,7 @@
  */
 
 import type { Group } from '../../group/group.js';
+import { watchName } from '../../statemachine/api/commands.js';
 import { ABSENT, type KeyListener } from '../../statemachine/api/keys.js';
 import { slotOf } from '../../statemachine/api/shards.js';
 import type { Session } from '../clients/session.js';
@@ -14,10 +15,6 @@ interface MissingKey {
   readonly key: Uint8Array;
   readonly database: number;
   readonly sessions: Set<Session>;
-}
-
-function nameOf(key: Uint8Array, database: number): string {
-  return `${database} ${Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1')}`;
 }
 
 export class MissingWatches implements KeyListener {
@@ -32,7 +29,7 @@ export class MissingWatches implements KeyListener {
 
   add(session: Session, key: Uint8Array): void {
     const { database } = session;
-    const name = nameOf(key, database);
+    const name = watchName(key, database);
     const missing = this.keys.get(name) ?? { key, database, sessions: new Set() };
     if (missing.sessions.has(session)) return;
     missing.sessions.add(session);
@@ -51,7 +48,7 @@ export class MissingWatches implements KeyListener {
   }
 
   event(kind: string, _name: string, bytes: Uint8Array, start: number, end: number, of: number) {
-    if (kind === 'n') created(this.keys.get(nameOf(bytes.subarray(start, end), of)));
+    if (kind === 'n') created(this.keys.get(watchName(bytes.subarray(start, end), of)));
   }
 
   databases(event: string): void {

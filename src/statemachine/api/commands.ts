@@ -11,6 +11,7 @@ export {
   execOpcode,
   forEachQueued,
   TransactionBuilder,
+  watchName,
   watchVersion,
 } from '../commands/transaction.js';
 export {

@@ -87,7 +87,7 @@ function writeCommand(
   }
 }
 
-function watchName(key: Uint8Array, database: number): string {
+export function watchName(key: Uint8Array, database: number): string {
   return `${database} ${textOfBytes(key, 0, key.length)}`;
 }
 
