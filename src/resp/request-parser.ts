@@ -21,6 +21,8 @@ const noBulk = -1;
  * The buffer grows to at most this many times the received bytes, whatever length was announced.
  */
 const growthMax = 16;
+/** Space for the incomplete command with which a later read may end. */
+const spareBytesMin = 16 * 1024;
 const nothing = Buffer.alloc(0);
 
 type Begun = 'command' | 'more' | 'again';
@@ -145,7 +147,11 @@ export class RequestParser implements ArgsOwner {
       return;
     }
     if (!this.owned || this.end + chunk.length > this.buffer.length) {
-      this.move(this.roomFor(needed));
+      // A pipeline would otherwise leave a buffer as garbage with each read.
+      const { length } = this.buffer;
+      const fits = this.owned && needed <= length && length < limits.takenBytesMin;
+      if (fits) this.moveTo(this.buffer, 0);
+      else this.move(this.roomFor(needed));
     }
     chunk.copy(this.buffer, this.end);
     this.end += chunk.length;
@@ -155,15 +161,18 @@ export class RequestParser implements ArgsOwner {
     // A long command becomes a log entry without a copy (BatchWriter), which needs free space
     // before it.
     const front = room < limits.takenBytesMin ? 0 : limits.takenRoomBytes;
-    const wider = Buffer.allocUnsafe(front + room);
-    this.buffer.copy(wider, front, this.from, this.end);
+    this.moveTo(Buffer.allocUnsafe(front + room), front);
+  }
+
+  private moveTo(target: Buffer, front: number): void {
+    this.buffer.copy(target, front, this.from, this.end);
     const moved = front - this.from;
-    if (this.args.bytes === this.buffer) this.args.rebase(wider, moved);
+    if (this.args.bytes === this.buffer) this.args.rebase(target, moved);
     this.at += moved;
     this.scanned += moved;
     this.end += moved;
     this.from = front;
-    this.buffer = wider;
+    this.buffer = target;
     this.owned = true;
   }
 
@@ -175,7 +184,7 @@ export class RequestParser implements ArgsOwner {
     if (needed < limits.wholeRoomFromBytes) {
       return announced > needed
         ? Math.min(Math.max(announced + behind, needed * 2), most)
-        : needed * 2;
+        : needed + Math.min(needed, Math.max(2 * this.held, spareBytesMin));
     }
     // Further copies would take long, and unused space costs nothing.
     const isSecond = this.buffer.length >= limits.wholeRoomFromBytes * growthMax;

@@ -268,3 +268,19 @@ describe('malformed input', () => {
     expect(parsers.every((parser) => parser.error === null)).toBe(true);
   });
 });
+
+it('parses a pipeline in one buffer that is little longer than a read', () => {
+  const values = Array.from({ length: 200 }, (_, nth) => String(nth).padEnd(10_000, '.'));
+  const input = Buffer.from(values.map((value) => `*1\r\n$10000\r\n${value}\r\n`).join(''));
+  const parser = new RequestParser();
+  const buffers = new Set<Uint8Array>();
+  const found: string[] = [];
+  for (let at = 0; at < input.length; at += 65_536) {
+    parser.feed(input.subarray(at, at + 65_536));
+    if (at > 0) buffers.add(parser.args.bytes);
+    found.push(...drain(parser).flat());
+    parser.keep();
+  }
+  expect(found).toEqual(values);
+  expect([...buffers].map(({ length }) => length < 100_000)).toEqual([true]);
+});

@@ -210,7 +210,9 @@ export class RespConnection implements ClientLink {
     if (stall === 'unread') isFull = !this.hasInputRoom || !memory.reserveBacklog(bytes);
     else {
       memory.shrinkBacklog(bytes);
-      isFull = memory.isWaiting || bytes >= serverLimits.connectionHeldBytesMax;
+      // To read ahead of commands that wait for memory would only take more of it.
+      const isAhead = stall === null && !memory.hasSpace && this.inputBytes > 0;
+      isFull = isAhead || memory.isWaiting || bytes >= serverLimits.connectionHeldBytesMax;
     }
     if (isFull === this.inputPaused) return;
     this.inputPaused = isFull;
