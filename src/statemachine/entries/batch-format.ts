@@ -309,10 +309,11 @@ function writeHeader(
 const peekedBytesMax = 256;
 /** The command that PayloadReader.countCommands() passes on. */
 const counted = new Args();
+const noBytes = new Uint8Array(0);
 
 /** Decodes a payload without copying it. */
 export class PayloadReader {
-  private bytes: Uint8Array = new Uint8Array(0);
+  private bytes: Uint8Array = noBytes;
   private at = 0;
   kind = 0;
   stampMs = 0;
@@ -460,6 +461,9 @@ export class PayloadReader {
       } else this.skipArguments(parts);
     }
     if (this.at > commands.length) throw tooShort();
+    // A long message must not stay in memory until the next one.
+    this.bytes = noBytes;
+    counted.reset(noBytes);
     return count;
   }
 

@@ -117,7 +117,8 @@ export class Preparation {
     let shortBytes = 0;
     for (let index = first + 1; index < args.count; index++) {
       const length = args.length(index);
-      if (length <= BLOCK_BYTES_MAX) {
+      // A document is stored in short pieces.
+      if (length <= BLOCK_BYTES_MAX || spec.group === 'json') {
         shortBytes += length;
         continue;
       }
