@@ -33,7 +33,7 @@ function* runsOf(row: Row, options: ClientMemoryOptions): Generator<Run> {
   const common = { loadMs: 1000 * Number(options.seconds), set: options.set };
   for (const layout of options.layouts) {
     for (const ioProcesses of layout === 'redis' ? [0] : options.ioProcesses.map(Number)) {
-      for (const factor of row.hasFixedClients ? [1] : options.factors.map(Number)) {
+      for (const factor of row.count === 0 ? [1] : options.factors.map(Number)) {
         yield { ...common, layout, ioProcesses, factor };
       }
     }
@@ -42,13 +42,14 @@ function* runsOf(row: Row, options: ClientMemoryOptions): Generator<Run> {
 
 function print(row: Row, { layout, ioProcesses, factor }: Run, result: Result | null): void {
   const io = ioProcesses > 0 ? `, io-processes ${ioProcesses}` : '';
-  const name = `  ${layout}${io}${factor === 1 ? '' : `, ${factor} times the clients`}`;
+  const more = factor === 1 ? '' : `, ${factor} times the clients, bound ${boundOf(row, factor)}`;
+  const name = `  ${layout}${io}${more}`;
   if (result === null) {
     console.log(`${name}: has no ${row.needs}`);
     return;
   }
   const { peaks, endedBy, load, gets, longestGetMs, acknowledged, lost } = result;
-  const bound = layout === 'redis' ? Number.POSITIVE_INFINITY : boundOf(row);
+  const bound = layout === 'redis' ? Number.POSITIVE_INFINITY : boundOf(row, factor);
   const writes = endedBy === null ? `${lost} of ${acknowledged} writes lost` : `ENDED: ${endedBy}`;
   console.log(`${name}: ${peaks.map((peak) => describePeak(peak, bound)).join(', ')}`);
   console.log(`      load: ${describeTally(load)}; ${writes}`);

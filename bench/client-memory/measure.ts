@@ -29,8 +29,12 @@ const guardMegabytes = 4096;
 const guardMs = 120_000;
 const probeMs = 10;
 
-/** The memory that the manual promises for a node, in MB. */
-export const boundOf = (row: Row) => 2 * row.megabytes + 200;
+const connectionMegabytes = 1 / 4;
+
+/** The memory that the manual promises, in MB. Only clients that the factor adds get their cost. */
+export function boundOf({ megabytes, count }: Row, factor = 1): number {
+  return 2 * megabytes + 200 + Math.floor((factor - 1) * count * connectionMegabytes);
+}
 
 /** Returns null if the servers of the layout cannot run the row. */
 export async function measure(row: Row, run: Run): Promise<Result | null> {

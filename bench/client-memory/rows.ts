@@ -24,10 +24,12 @@ export interface Row {
   /** The value of `maxmemory`. */
   readonly megabytes: number;
   readonly needs?: 'followers' | 'JSON';
-  /** Set if the factor does not change the load. */
-  readonly hasFixedClients?: true;
+  /** The number of clients that the factor multiplies; 0 if it does not change the load. */
+  readonly count: number;
   run(scene: Scene): Promise<void>;
 }
+
+type Load = Pick<Row, 'count' | 'run'>;
 
 const valueBytes = 10_000;
 /** A pipeline is handed to the system in parts of this number of commands. */
@@ -49,8 +51,8 @@ export async function fill(client: Client, ledger: Ledger, megabytes: number): P
   await Promise.all(Array.from({ length: 64 }, write));
 }
 
-function writers(count: number, bytes: number, pipeline: number): Row['run'] {
-  return async ({ clients, ledger, factor, loadMs }) => {
+function writers(count: number, bytes: number, pipeline: number): Load {
+  const run: Row['run'] = async ({ clients, ledger, factor, loadMs }) => {
     const value = randomBytes(bytes);
     const all = await clients.connectMany(count * factor);
     const endMs = performance.now() + loadMs;
@@ -65,10 +67,11 @@ function writers(count: number, bytes: number, pipeline: number): Row['run'] {
     };
     await atMost(3 * loadMs, all.map(write));
   };
+  return { count, run };
 }
 
-function slowReaders(count: number): Row['run'] {
-  return async ({ clients, factor, loadMs }) => {
+function slowReaders(count: number): Load {
+  const run: Row['run'] = async ({ clients, factor, loadMs }) => {
     const keys = (await clients.connect().demand('KEYS', `k:${valueBytes}:*`)) as Buffer[];
     const gets = keys.slice(-2000).map((key) => encodeWords(['GET', String(key)]));
     const commands = Buffer.concat(gets);
@@ -82,10 +85,11 @@ function slowReaders(count: number): Row['run'] {
     for (const { socket } of all) socket.resume();
     await atMost(loadMs, replies);
   };
+  return { count, run };
 }
 
-function stalledSubscribers(count: number): Row['run'] {
-  return async ({ clients, factor, loadMs }) => {
+function stalledSubscribers(count: number): Load {
+  const run: Row['run'] = async ({ clients, factor, loadMs }) => {
     const all = await clients.connectMany(count * factor);
     await Promise.all(all.map((client) => client.call('SUBSCRIBE', 'news')));
     for (const { socket } of all) socket.pause();
@@ -100,6 +104,7 @@ function stalledSubscribers(count: number): Row['run'] {
     const pongs = all.map((client) => client.call('PING'));
     await atMost(loadMs, pongs);
   };
+  return { count, run };
 }
 
 /** One large object takes more memory than an array, because its members are sorted. */
@@ -134,8 +139,10 @@ async function pauseFollower({ clients, ledger, servers }: Scene): Promise<void>
   }
 }
 
-function row(name: string, title: string, run: Row['run'], more: Partial<Row> = {}): Row {
-  return { name, title, run, megabytes: 128, ...more };
+const fixed = (run: Row['run']): Load => ({ count: 0, run });
+
+function row(name: string, title: string, load: Load, more: Partial<Row> = {}): Row {
+  return { name, title, ...load, megabytes: 128, ...more };
 }
 
 export const rows: readonly Row[] = [
@@ -148,13 +155,11 @@ export const rows: readonly Row[] = [
   row('200-readers', '200 clients pipeline GETs of 10 KB and read slowly', slowReaders(200)),
   row('20-subscribers', '20 subscribers stall while 60 MB are published', stalledSubscribers(20)),
   row('50-subscribers', '50 subscribers stall while 60 MB are published', stalledSubscribers(50)),
-  row('document', 'one JSON document of 23 MB is written and read', writeDocument, {
+  row('document', 'one JSON document of 23 MB is written and read', fixed(writeDocument), {
     needs: 'JSON',
-    hasFixedClients: true,
   }),
-  row('snapshots', 'a follower is paused twice and gets two snapshots', pauseFollower, {
+  row('snapshots', 'a follower is paused twice and gets two snapshots', fixed(pauseFollower), {
     megabytes: 256,
     needs: 'followers',
-    hasFixedClients: true,
   }),
 ];
