@@ -4,8 +4,9 @@
  * much data, that would be hundreds of megabytes more than `maxmemory` lets users expect. And it
  * may collect nothing for a long time after the keyspace has shrunk.
  */
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { measureMemory, runInNewContext } from 'node:vm';
+import { nearBoundBytes, tightBytes } from '../src/node/memory/memory-bound.js';
 import type { KeyspaceMemory } from '../src/node/node-host.js';
 import { residentBytes } from '../src/server/metrics/memory.js';
 import { HeavyLoad, keepReleasedMemory } from './released-memory.js';
@@ -36,12 +37,10 @@ const youngBytesMax = 6 * 1024 * 1024;
 /** After such a collection the buffers are checked at a shorter interval, for three seconds. */
 const quickCheckMs = 10;
 const quickChecksMax = 300;
-/**
- * A node may take twice `maxmemory` plus 200 MB. From twice `maxmemory` plus the first size on, old
- * buffers too are collected after little growth: it must rather be slow than be killed.
- */
-const nearBoundBytes = 100 * 1024 * 1024;
-const nearBoundGrowthBytes = 20 * 1024 * 1024;
+/** Near the bound of its memory a node collects old buffers too, after this growth. */
+const nearBoundGrowthBytes = 16 * 1024 * 1024;
+/** V8 would double its space for young objects once more, which takes 30 MB for little speed. */
+const tightYoungSpaceBytes = 16 * 1024 * 1024;
 const shrinkBytesMin = 4 * 1024 * 1024;
 /**
  * Another thread frees the buffers that a collection has found, in about a ms per 10 MiB. But V8
@@ -122,6 +121,50 @@ export class BufferLimit {
   }
 }
 
+export interface BoundedProcess {
+  residentBytes(): number;
+  bufferBytes(): number;
+  youngSpaceBytes(): number;
+  collect(options?: { type: 'minor' }): void;
+  letYoungSpaceGrow(mayGrow: boolean): void;
+}
+
+/** Saves memory near the bound of the process, where a node must rather be slow than be killed. */
+export class NearBound {
+  private readonly limits: readonly BufferLimit[];
+  private timer: NodeJS.Timeout | null = null;
+  private mayYoungGrow = true;
+
+  constructor(private readonly own: BoundedProcess) {
+    this.limits = [
+      new BufferLimit(own.bufferBytes, () => own.collect({ type: 'minor' })),
+      new BufferLimit(own.bufferBytes, () => own.collect(), nearBoundGrowthBytes),
+    ];
+  }
+
+  check(maxmemory: number, isIdle: boolean): void {
+    const { own } = this;
+    const bytes = maxmemory === 0 || isIdle ? 0 : own.residentBytes();
+    this.collectEarly(bytes > nearBoundBytes(maxmemory));
+    if (isIdle) return;
+    const isTight = maxmemory > 0 && bytes > tightBytes(maxmemory);
+    const mayGrow = !isTight || own.youngSpaceBytes() < tightYoungSpaceBytes;
+    if (mayGrow !== this.mayYoungGrow) own.letYoungSpaceGrow(mayGrow);
+    this.mayYoungGrow = mayGrow;
+  }
+
+  private collectEarly(isWanted: boolean): void {
+    if (isWanted) {
+      this.timer ??= setInterval(() => {
+        for (const limit of this.limits) limit.check();
+      }, quickCheckMs).unref();
+    } else if (this.timer !== null) {
+      clearInterval(this.timer);
+      this.timer = null;
+    }
+  }
+}
+
 /** Decides when the keyspace has let go of so much memory that it must go back to the system. */
 export class ShrinkLimit {
   /** The most that the keyspace has held since the last collection, and what it held last. */
@@ -155,6 +198,15 @@ function usedBytes(): number {
   return heap + buffers;
 }
 
+function youngSpaceBytes(): number {
+  return getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')!.space_size;
+}
+
+/** The maximum size is fixed at the start of the process, but V8 reads this factor each time. */
+function letYoungSpaceGrow(mayGrow: boolean): void {
+  setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
+}
+
 /**
  * Starts a collection whose marking runs between other work. Measuring the memory is the only
  * function of Node.js that does so. Its warning that it is experimental says nothing to operators.
@@ -185,11 +237,13 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
   const used = () => usedBytes() - keyspace().untouchedBytes;
   const limit = new GrowthLimit(used, collect, collectInSteps);
   const shrinking = new ShrinkLimit(() => keyspace().allocatedBytes, collectInSteps);
-  const old = new BufferLimit(
-    () => getHeapStatistics().external_memory - keyspace().untouchedBytes,
+  const nearBound = new NearBound({
+    residentBytes,
+    bufferBytes: () => getHeapStatistics().external_memory - keyspace().untouchedBytes,
+    youngSpaceBytes,
     collect,
-    nearBoundGrowthBytes,
-  );
+    letYoungSpaceGrow,
+  });
   const load = new HeavyLoad(keepReleasedMemory);
   let before = performance.eventLoopUtilization();
   setInterval(() => {
@@ -198,9 +252,7 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
     load.check(utilization > busyUtilization, process.resourceUsage().minorPageFault);
     limit.check(utilization < idleUtilization);
     shrinking.check();
-    const { maxmemory } = keyspace();
-    const mayGrow = maxmemory > 0 && utilization >= idleUtilization;
-    if (mayGrow && residentBytes() > 2 * maxmemory + nearBoundBytes) old.check();
+    nearBound.check(keyspace().maxmemory, utilization < idleUtilization);
     before = now;
   }, checkMs).unref();
   const young = new BufferLimit(

@@ -214,7 +214,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     ...['src/certificates/', 'src/server/acl/user-settings', 'src/storage/backup-file'],
     ...['src/statemachine/state-machine', 'src/statemachine/api/keys'],
     // The size of the process decides when garbage is collected.
-    'src/server/metrics/memory',
+    ...['src/server/metrics/memory', 'src/node/memory/memory-bound'],
   ],
   // It looks at the program from outside: what it takes from src are words on the wire (a relay
   // reads who calls), names of types, and the generator of random numbers.

@@ -186,6 +186,8 @@ export interface SnapshotInfo {
   readonly lastMs: number;
   readonly currentMs: number;
   readonly taken: number;
+  /** True while the log is more than half of `maxmemory` ahead of the snapshot in progress. */
+  readonly isOvertaken: boolean;
   /** Number of writes since the last snapshot that changed a key. */
   readonly changes: number;
   readonly failed: boolean;

@@ -55,12 +55,13 @@ export const nodeLimits = {
    */
   snapshotRestShare: 3,
   snapshotRestMsMax: 50,
-  /**
-   * The keys and the view of a snapshot may together take this multiple of `maxmemory`, less what
-   * buffers and garbage need. Above that, and above the minimum, the view is spooled.
-   */
-  viewedShareMax: 1.75,
-  viewReserveBytes: 100 * MiB,
+  /** Long commands that have overtaken a snapshot continue at this share of its speed. */
+  snapshotLeadShare: 0.75,
+  /** Garbage is collected early when less than this is left of the bound (memory-bound.ts). */
+  garbageReserveBytes: 128 * MiB,
+  /** What the program, its buffers and its garbage may need of that bound under load. */
+  ownReserveBytes: 300 * MiB,
+  /** The view of a snapshot is spooled if it does not fit beside that, and has this size. */
   viewChangedBytesMin: 8 * MiB,
   /** A view is spooled this many times as fast as data changes, in steps of at most this time. */
   spoolSpeedMin: 8,

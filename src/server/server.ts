@@ -275,11 +275,11 @@ function createBasics(options: ServerOptions) {
 
 /** What measures the clients and their commands. */
 function createMetrics(options: ServerOptions, { live, clients }: Basics) {
-  const { group, clock, readDisk, onWarning } = options;
+  const { group, report, clock, readDisk, onWarning } = options;
   const stats = new ServerStats(clock);
   const slowLog = new SlowLog(live);
   const latency = new LatencyEvents();
-  const budget = new ClientsBudget({ clock, group, clients, live, stats, onWarning });
+  const budget = new ClientsBudget({ clock, group, report, clients, live, stats, onWarning });
   live.onRefresh(() => budget.divide());
   return {
     stats,

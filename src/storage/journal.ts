@@ -226,9 +226,10 @@ export class Journal {
 
   /**
    * Extends the file for a long record. Returns false if the record is not long, or if records wrap
-   * around the end of the ring and the oldest ones must be moved first.
+   * around the end of the ring and the oldest ones must be moved first. So a ring for records that
+   * should stay gets at least `leastBytes`.
    */
-  async extendFor(entries: readonly Entry[]): Promise<boolean> {
+  async extendFor(entries: readonly Entry[], leastBytes = 0): Promise<boolean> {
     this.growthWaits = true;
     await this.growing;
     await this.shortening;
@@ -238,7 +239,7 @@ export class Journal {
     if (this.kept.length === 0) this.head = 0;
     // Half of the space stays free for further records. Unwritten parts of the file use no disk
     // space.
-    this.extended = 2 * (this.head + bytes);
+    this.extended = Math.max(2 * (this.head + bytes), leastBytes);
     this.isFileExtended = true;
     return true;
   }

@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
 import { assert } from '../errors.js';
+import { limits } from '../limits.js';
 import type { LogStore } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../raft/types.js';
@@ -246,9 +247,9 @@ export class JournaledLogStore implements LogStore {
   /** Whether the oldest record would take too much time or memory while LevelDB copies it. */
   private get beginsTooLong(): boolean {
     const { oldestBytes, oldestEntryBytes, usedBytes } = this.journal!;
-    const { movedRecordBytesMax, movedEntryBytesMax, unmovedBytesMax } = storageLimits;
+    const { movedRecordBytesMax, unmovedBytesMax } = storageLimits;
     if (oldestBytes > movedRecordBytesMax) return true;
-    return oldestEntryBytes > movedEntryBytesMax && usedBytes < unmovedBytesMax;
+    return oldestEntryBytes > limits.movedEntryBytesMax && usedBytes < unmovedBytesMax;
   }
 
   /** Makes the entries of the journal overdue after some time. */
@@ -299,8 +300,9 @@ export class JournaledLogStore implements LogStore {
     }
     while (!journal.hasRoom(entries)) {
       const { usedBytes } = journal;
+      const leastBytes = this.isBuffer && this.beginsTooLong ? storageLimits.unmovedBytesMax : 0;
       // After a move that is in progress, the oldest record may be a long one, which should stay.
-      if (!(await journal.extendFor(entries)))
+      if (!(await journal.extendFor(entries, leastBytes)))
         await this.move(() => journal.usedBytes === usedBytes);
     }
     return this.append({ ...write, hardState });

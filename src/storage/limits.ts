@@ -12,9 +12,7 @@ export const storageLimits = {
   journalDelayMs: 1000,
   /** Longer records stay in the ring while it has space, as their copy would block the node. */
   movedRecordBytesMax: 16 * MiB,
-  /** So do longer entries, as each thread of LevelDB would keep the memory of several copies. */
-  movedEntryBytesMax: 4 * MiB,
-  /** But these move on when the ring, which grows for them, holds this much. */
+  /** Entries above `limits.movedEntryBytesMax` move on when the ring has grown to hold this. */
   unmovedBytesMax: 512 * MiB,
 } as const;
 

@@ -110,6 +110,19 @@ describe('entries go on to LevelDB', () => {
     await expect.poll(batches).toEqual([[1], [2]]);
   });
 
+  it('not long entries that a snapshot has left, when more of them follow', async () => {
+    setLimits({
+      ...{ journalDelayMs: never, journalBytes: 8 * blockBytes, journalMoveBytes: 2 * blockBytes },
+      ...{ movedEntryBytesMax: 2 * blockBytes, unmovedBytesMax: 100 * blockBytes },
+    });
+    await start();
+    const batches = watchBatches();
+    await write(1, 4, 3 * blockBytes);
+    await log.compact(3, metaAt(3, 1));
+    await write(5, 20, 3 * blockBytes);
+    expect(batches()).toEqual([]);
+  });
+
   it('not the very long one, if a write needs room while the one before it is moved', async () => {
     setLimits({
       ...{ journalDelayMs: never, journalBytes: 8 * blockBytes },

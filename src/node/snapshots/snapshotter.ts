@@ -11,6 +11,7 @@ import type { Keyspace } from '../../statemachine/api/keys.js';
 import type { StateView } from '../../statemachine/state-machine.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { nodeLimits } from '../limits.js';
+import { viewedBytesMax } from '../memory/memory-bound.js';
 import { SnapshotScheduler } from './snapshot-scheduler.js';
 import { SpooledView } from './spooled-view.js';
 
@@ -51,6 +52,7 @@ export const noSnapshots: SnapshotInfo = {
   taken: 0,
   changes: 0,
   failed: false,
+  isOvertaken: false,
 };
 
 /** A snapshot that stays on the disk while it is read. */
@@ -78,6 +80,8 @@ export class Snapshotter {
   /** The part of it that is the keyspace, or all of it if the snapshot was not written here. */
   private lastKeyspaceBytes: number;
   private saving = false;
+  /** Size of the chunks of the snapshot in progress so far. */
+  private writtenBytes = 0;
   private view: SpooledView | null = null;
   private saved: Promise<void> = Promise.resolve();
   private readonly sendingTo = new Set<NodeId>();
@@ -128,7 +132,15 @@ export class Snapshotter {
       taken: this.snapshotsTaken,
       changes: this.options.changes() - this.changesAtSnapshot,
       failed: this.lastFailed,
+      isOvertaken: this.saving && this.appliedBytes - this.bytesAtSnapshot > this.leadBytesMax,
     };
+  }
+
+  /** How far the log may get ahead. It grows with each chunk, so that writers wait only briefly. */
+  private get leadBytesMax(): number {
+    const { maxmemory } = this.options.keyspace();
+    if (maxmemory === 0) return Number.POSITIVE_INFINITY;
+    return Math.max(maxmemory / 2, this.due) + this.writtenBytes * nodeLimits.snapshotLeadShare;
   }
 
   /**
@@ -217,6 +229,7 @@ export class Snapshotter {
   private start(): Promise<void> {
     if (this.saving || this.stopped) return this.saved;
     this.saving = true;
+    this.writtenBytes = 0;
     this.savingSinceMs = this.options.clock.monotonicMs();
     this.bytesAtSnapshot = this.appliedBytes;
     // Waits for the end of this iteration, so that the view has the state of exactly one index.
@@ -248,7 +261,6 @@ export class Snapshotter {
     this.view = view;
     const changes = this.options.changes();
     const keyspaceBytes = this.options.keyspace().snapshotBytes;
-    let bytes = 0;
     try {
       const { stateBytes, level } = this.options;
       const writer = await snapshotStore.stage(meta, stateBytes(), level());
@@ -259,7 +271,7 @@ export class Snapshotter {
             await writer.abort();
             return this.succeeded();
           }
-          bytes += chunk.length;
+          this.writtenBytes += chunk.length;
           const fromMs = clock.monotonicMs();
           await writer.write(chunk);
           await this.rest(clock.monotonicMs() - fromMs);
@@ -274,7 +286,7 @@ export class Snapshotter {
       this.view = null;
       await view.close();
     }
-    this.lastSnapshotBytes = bytes;
+    this.lastSnapshotBytes = this.writtenBytes;
     this.lastKeyspaceBytes = keyspaceBytes;
     this.changesAtSnapshot = changes;
     this.succeeded();
@@ -284,10 +296,8 @@ export class Snapshotter {
   private openView(): SpooledView {
     const { keyspace, snapshotStore, clock, onError } = this.options;
     const { maxmemory, allocatedBytes, copiedBytes } = keyspace();
-    const { viewedShareMax, viewReserveBytes, viewChangedBytesMin } = nodeLimits;
-    const spaceBytes =
-      viewedShareMax * maxmemory - viewReserveBytes - Math.max(allocatedBytes, maxmemory);
-    const most = Math.max(viewChangedBytesMin, spaceBytes);
+    const spaceBytes = viewedBytesMax(maxmemory) - Math.max(allocatedBytes, maxmemory);
+    const most = Math.max(nodeLimits.viewChangedBytesMin, spaceBytes);
     const { appliedBytes } = this;
     return new SpooledView({
       view: this.options.openView(),

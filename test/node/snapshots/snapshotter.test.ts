@@ -23,6 +23,7 @@ class World extends DriverWorld {
   loading = false;
 
   changes = 0;
+  maxmemory = 0;
 
   /** `loadedBytes` is the size of the snapshot with which the node started. */
   constructor(private readonly loadedBytes = 0) {
@@ -45,7 +46,7 @@ class World extends DriverWorld {
       keyspace: () => ({
         snapshotBytes: 0,
         workOwed: false,
-        maxmemory: 0,
+        maxmemory: this.maxmemory,
         allocatedBytes: 0,
         copiedBytes: 0,
       }),
@@ -199,4 +200,19 @@ describe('Snapshotter', () => {
     await stopped;
     expect([world.viewsOpen, await world.store.latest()]).toEqual([0, null]);
   });
+});
+
+it('a snapshot is overtaken after half of maxmemory, until it is written', async () => {
+  const world = new World();
+  const { snapshotter } = world;
+  const isOvertakenWith = (mebibytes: number) => {
+    world.maxmemory = mebibytes * mib;
+    return snapshotter.info().isOvertaken;
+  };
+  const taken = snapshotter.takeNow();
+  snapshotter.applied(1, 100 * mib);
+  expect([0, 200, 199].map(isOvertakenWith)).toEqual([false, false, true]);
+  world.clock.turn();
+  await taken;
+  expect(isOvertakenWith(199)).toBe(false);
 });

@@ -1,6 +1,7 @@
 /** The memory of all clients of a node (`maxmemory-clients`), divided between input and output. */
-import type { Group } from '../../../group/group.js';
+import type { Group, GroupReport } from '../../../group/group.js';
 import type { LargeClient } from '../../../group/node-reports.js';
+import { limits } from '../../../limits.js';
 import type { Clock } from '../../../ports.js';
 import { ClientEviction, type EvictableClient, type EvictionParts } from './client-eviction.js';
 import { budgetLimits } from './limits.js';
@@ -21,6 +22,7 @@ interface BudgetedClient extends EvictableClient {
 export interface BudgetParts extends EvictionParts {
   readonly clock: Pick<Clock, 'endOfIteration' | 'wallMs'>;
   readonly group: Pick<Group, 'isLeader' | 'nodes' | 'forwardedBytes'>;
+  readonly report: Pick<GroupReport, 'snapshotInfo'>;
   readonly clients: ReadonlyMap<number, BudgetedClient>;
   readonly live: { readonly clientsBytesMax: number };
 }
@@ -33,9 +35,17 @@ export class ClientsBudget {
 
   constructor(private readonly parts: BudgetParts) {
     const soon = (run: () => void) => parts.clock.endOfIteration(run);
-    this.input = new Pool(budgetLimits.commandIdleChecksMax, soon);
+    this.input = new Pool(budgetLimits.commandIdleChecksMax, soon, (bytes) =>
+      this.waitsForSnapshot(bytes),
+    );
     this.output = new Pool(budgetLimits.backlogIdleChecksMax, soon);
     this.eviction = new ClientEviction(parts, this);
+  }
+
+  /** Only a snapshot frees the journal of long entries without taking much memory. */
+  private waitsForSnapshot(commandBytes: number): boolean {
+    const isLong = commandBytes > limits.movedEntryBytesMax;
+    return isLong && this.bytesMax > 0 && this.parts.report.snapshotInfo().isOvertaken;
   }
 
   /** The size of the budget; 0 if there is none. */

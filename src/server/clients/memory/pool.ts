@@ -43,10 +43,14 @@ export class Pool {
   private overdraftBytes = 0;
   private isGrantDue = false;
 
-  /** `soon` runs a function after its caller has returned. */
+  /**
+   * `soon` runs a function after its caller has returned. `mustWait` holds back reservations of a
+   * size, for a reason that ends without the help of any client.
+   */
   constructor(
     private readonly idleChecksMax: number,
     private readonly soon: (run: () => void) => void,
+    private readonly mustWait: (bytes: number) => boolean = () => false,
   ) {}
 
   get free(): number {
@@ -86,16 +90,24 @@ export class Pool {
    */
   reserve(account: Account, bytes: number, filled: number): boolean {
     account.filled = filled;
+    if (this.isHeldBack(account, bytes)) return this.wait(account, bytes);
     if (!this.fits(account, bytes) && account !== this.overdrawn) {
-      if (this.overdrawn !== null || this.waiting.size > 0) {
-        account.wanted = bytes;
-        this.waiting.add(account);
-        return false;
-      }
+      if (this.overdrawn !== null || this.waiting.size > 0) return this.wait(account, bytes);
       this.overdrawn = account;
     }
     this.grant(account, bytes);
     return true;
+  }
+
+  private wait(account: Account, bytes: number): false {
+    account.wanted = bytes;
+    this.waiting.add(account);
+    return false;
+  }
+
+  /** An account that has its turn is never held back, as others may wait for it. */
+  private isHeldBack(account: Account, bytes: number): boolean {
+    return account.reserved === 0 && account !== this.overdrawn && this.mustWait(bytes);
   }
 
   /**
@@ -169,6 +181,7 @@ export class Pool {
     this.isGrantDue = false;
     const granted: Account[] = [];
     for (const account of this.waiting) {
+      if (this.isHeldBack(account, account.wanted)) continue;
       if (!this.fits(account, account.wanted)) {
         if (this.overdrawn !== null) continue;
         this.overdrawn = account;

@@ -1,5 +1,5 @@
 /** The budget of all clients, at the edges of what the manual promises. */
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { KiB, MiB } from '../../../../src/limits.js';
 import { firstInQuick } from '../../../harness/quick.js';
 import {
@@ -101,6 +101,31 @@ describe('writers', () => {
     expect(await node.command('PING')).toBe('PONG');
     node.disk.release();
     for (const client of clients) await expectText(client, replies);
+  });
+
+  it('of very long commands wait for a snapshot that they have overtaken', async () => {
+    const { report } = node.parts;
+    const overtaken = { ...report.snapshotInfo(), isOvertaken: true };
+    const snapshots = vi.spyOn(report, 'snapshotInfo').mockReturnValue(overtaken);
+    const [longer, shorter] = await connect(2);
+    longer!.send(encode('SET', 'b', 'v'.repeat(4 * MiB)));
+    await pass(500);
+    shorter!.send(longSet);
+    await expectText(shorter!, '+OK\r\n');
+    expect(await info('mem_clients_waiting')).toBe('1');
+    snapshots.mockRestore();
+    await expectText(longer!, '+OK\r\n');
+  });
+
+  it('of pipelines are not read ahead while they wait', async () => {
+    node.disk.hold();
+    const clients = await connect(3);
+    for (const client of clients) client.send(shortSet.repeat(100));
+    await pass(500);
+    for (const each of node.server.clients.values())
+      expect(each.queryBytes).toBeLessThanOrEqual(64 * KiB);
+    node.disk.release();
+    for (const client of clients) await expectText(client, '+OK\r\n'.repeat(100));
   });
 
   it('wait with their HTTP bodies', async () => {

@@ -4,9 +4,10 @@
  * this by itself, with pauses: the state does not change.
  */
 
-import type { Clock } from '../ports.js';
-import type { Keyspace } from '../statemachine/api/keys.js';
-import { nodeLimits } from './limits.js';
+import type { Clock } from '../../ports.js';
+import type { Keyspace } from '../../statemachine/api/keys.js';
+import { nodeLimits } from '../limits.js';
+import { allocatedBytesMax } from './memory-bound.js';
 
 /** The pause after each step, which takes about a ms. */
 const pauseMs = 3;
@@ -15,8 +16,6 @@ const pauseMs = 3;
  * and the node may have to wait for that, so it must find only an arena or two each time.
  */
 const returnedBytesPerMs = 128 * 1024;
-/** Above this multiple of `maxmemory`, unused pages are returned without the wait. */
-const excessiveShare = 1.25;
 
 type Memory = Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory' | 'allocatedBytes' | 'maxmemory'>;
 
@@ -40,7 +39,7 @@ export class SurplusMemory {
   check(): void {
     const keyspace = this.keyspace();
     if (!this.isWaiting || keyspace.maxmemory === 0) return;
-    const isExcessive = keyspace.allocatedBytes > excessiveShare * keyspace.maxmemory;
+    const isExcessive = keyspace.allocatedBytes > allocatedBytesMax(keyspace.maxmemory);
     if (!isExcessive || !keyspace.hasSurplusMemory) return;
     this.stop();
     this.cancel = this.clock.after(pauseMs, () => this.step());

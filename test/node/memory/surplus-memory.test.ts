@@ -1,8 +1,8 @@
 /** Memory goes back so slowly that a garbage collection never has to free much of it at once. */
 import { expect, it } from 'vitest';
-import { nodeLimits } from '../../src/node/limits.js';
-import { SurplusMemory } from '../../src/node/surplus-memory.js';
-import { machineLimits } from '../../src/statemachine/limits.js';
+import { nodeLimits } from '../../../src/node/limits.js';
+import { SurplusMemory } from '../../../src/node/memory/surplus-memory.js';
+import { machineLimits } from '../../../src/statemachine/limits.js';
 
 it('pauses briefly after a page that was moved, and for long after an arena', () => {
   const releasedBySteps = [0, machineLimits.pageArenaBytes, 0, machineLimits.pageArenaBytes];
