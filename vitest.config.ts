@@ -59,7 +59,7 @@ const patient = inSystem(
   'cluster/peer-secret',
   'cluster/clients/{changes,collections,script-senders,scripts}',
   'cluster/upgrade/{compaction,links,public-names,rolling,scripts}',
-  'cmd/{disk-troubles,import-live}',
+  'cmd/{disk-troubles,import-live,shards}',
   'features/compiler',
   'move/{generated-moves,verdicts}',
   'server/acl/acl-refusals',

@@ -8,6 +8,7 @@ import { takeBackup } from '../src/admin/backup/take-backup.js';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { sizeText } from '../src/admin/operator.js';
 import { readBackup } from '../src/admin/restore/restore.js';
+import { oneShardNote, shardNameAt } from '../src/admin/shards/one-shard.js';
 import { checkBackupTarget } from '../src/storage/backup-file.js';
 import { nodesOf } from './connection-options.js';
 import { checkOutput, inputOf, outputOf } from './data-files.js';
@@ -39,4 +40,6 @@ export async function backup(file: string, options: NodesOptions): Promise<void>
   if (file === '-') checkOutput();
   else await checkBackupTarget(file);
   await takeBackup(nodesOf(options), outputOf(file), terminal());
+  const shard = await shardNameAt(nodesOf(options));
+  if (shard !== null) say(oneShardNote(shard));
 }

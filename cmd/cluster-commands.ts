@@ -1,4 +1,5 @@
 /** Defines the commands `tgcache-node cluster ...`, which manage a cluster on this machine. */
+
 import path from 'node:path';
 import type { Command } from 'commander';
 import { type LoginOptions, loginOf } from '../src/admin/client/login.js';
@@ -11,6 +12,12 @@ import {
   readClusterFile,
 } from '../src/admin/local-cluster/cluster-file.js';
 import { LocalCluster } from '../src/admin/local-cluster/local-cluster.js';
+import {
+  localShardsMax,
+  sayFor,
+  shardDirs,
+  wipeShards,
+} from '../src/admin/local-cluster/local-shards.js';
 import { scaleCluster } from '../src/admin/local-cluster/scale.js';
 import {
   killNode,
@@ -44,9 +51,7 @@ export function addClusterCommands(program: Command): void {
     .action(showStatus);
   withDir(cluster.command('stop').description('stop all nodes'))
     .option('--wipe', 'then delete the cluster and its data')
-    .action((options: ClusterOptions & { wipe?: true }) =>
-      stopCluster(open(options), options.wipe === true),
-    );
+    .action(stop);
   withDir(cluster.command('restart').description('stop and start one node, or all'))
     .argument('[NODE]', `${nodeNames} (default: all nodes)`)
     .option('--rolling', 'one after another, the leader last, without an outage')
@@ -76,6 +81,11 @@ function addStart(cluster: Command): void {
   withUser(dirOption(start))
     .option('--nodes <N>', 'how many nodes (default: 3)', wholeNumber(1, nodesMax))
     .option(
+      '--shards <N>',
+      'how many shards of that size (default: none)',
+      wholeNumber(1, localShardsMax),
+    )
+    .option(
       '--base-port <PORT>',
       'client port of the first node (default: 7001)',
       wholeNumber(1, 65535),
@@ -91,6 +101,18 @@ function addStart(cluster: Command): void {
 
 function open(options: ClusterOptions): LocalCluster {
   return LocalCluster.open(path.resolve(options.dir), { login: options, say: print });
+}
+
+/** Returns each shard in the directory, or else its one cluster. */
+function openAll(options: ClusterOptions): LocalCluster[] {
+  const shard = (dir: string) =>
+    LocalCluster.open(dir, { login: options, say: sayFor(dir, print) });
+  return shardDirs(options.dir)?.map(shard) ?? [open(options)];
+}
+
+async function stop(options: ClusterOptions & { wipe?: true }): Promise<void> {
+  for (const cluster of openAll(options)) await stopCluster(cluster, options.wipe === true);
+  if (options.wipe && shardDirs(options.dir) !== null) wipeShards(path.resolve(options.dir));
 }
 
 type NodeAction = (cluster: LocalCluster, place: NodePlace) => Promise<void> | void;
@@ -109,9 +131,10 @@ function onNode(run: NodeAction) {
 }
 
 async function scale(nodes: number, options: ClusterOptions): Promise<void> {
-  const cluster = open(options);
-  await scaleCluster(cluster, nodes);
-  cluster.say(`\n${statusTable(await cluster.status())}`);
+  for (const cluster of openAll(options)) {
+    await scaleCluster(cluster, nodes);
+    cluster.say(`\n${statusTable(await cluster.status())}`);
+  }
 }
 
 async function restart(
@@ -122,10 +145,11 @@ async function restart(
     if (rolling) throw new CommandError('--rolling restarts all nodes: name no node with it', 2);
     return onNode(restartNode)(node, options);
   }
-  const cluster = open(options);
-  if (rolling) await restartRolling(cluster);
-  else await restartAll(cluster);
-  cluster.say(`\n${statusTable(await cluster.status())}`);
+  for (const cluster of openAll(options)) {
+    if (rolling) await restartRolling(cluster);
+    else await restartAll(cluster);
+    cluster.say(`\n${statusTable(await cluster.status())}`);
+  }
 }
 
 interface StatusOptions extends ClusterOptions {
@@ -134,6 +158,7 @@ interface StatusOptions extends ClusterOptions {
 }
 
 async function showStatus(options: StatusOptions): Promise<void> {
+  if (options.connect === undefined && shardDirs(options.dir) !== null) return showShards(options);
   const local = options.connect === undefined ? localCluster(options) : null;
   const nodes = await (local?.status() ??
     statusOfMembers(parseConnect(options.connect!), loginOf(options)));
@@ -144,6 +169,18 @@ async function showStatus(options: StatusOptions): Promise<void> {
   local?.awake();
   // A node that refused the connection may be the leader.
   throw new CommandError(refusalIn(nodes) ?? 'there is no leader now');
+}
+
+async function showShards(options: StatusOptions): Promise<void> {
+  const shards = [];
+  for (const cluster of openAll(options)) {
+    const nodes = await cluster.status();
+    if (!options.json) cluster.say(statusTable(nodes));
+    shards.push({ name: path.basename(cluster.dir), leader: leaderOf(nodes)?.node ?? null, nodes });
+  }
+  if (options.json) print(JSON.stringify({ shards }, null, 2));
+  const down = shards.find(({ leader }) => leader === null);
+  if (down) throw new CommandError(refusalIn(down.nodes) ?? `${down.name} has no leader now`);
 }
 
 function localCluster(options: StatusOptions): LocalCluster {

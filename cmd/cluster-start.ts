@@ -2,28 +2,49 @@
  * Runs `tgcache-node cluster start`: creates or resumes a cluster in a directory, waits until it is
  * ready, and monitors it until Ctrl-C. If this process is killed, the nodes keep running.
  */
-import { prepareCluster, type StartOptions } from '../src/admin/local-cluster/start.js';
+
+import {
+  clusterHints,
+  connectionHelp,
+  tlsConnectionHelp,
+} from '../src/admin/local-cluster/connection-help.js';
+import {
+  formShards,
+  prepareShards,
+  type ShardsOptions,
+} from '../src/admin/local-cluster/local-shards.js';
+import { prepareCluster } from '../src/admin/local-cluster/start.js';
 import { startNodes, supervise } from '../src/admin/local-cluster/supervise.js';
-import { clusterHints, connectionHelp, tlsConnectionHelp } from './connection-help.js';
+import { shardStatus } from '../src/admin/shards/shards.js';
+import { shardsTable } from './shards-table.js';
 import { statusTable } from './status-table.js';
 import { StopSignals } from './stop-signals.js';
 import { print } from './terminal.js';
 
 export async function startCluster(
-  options: StartOptions & { readonly detach: boolean },
+  options: ShardsOptions & { readonly detach: boolean },
 ): Promise<void> {
-  const cluster = await prepareCluster(options, print);
+  const shards = await prepareShards(options, print);
+  const clusters = shards ?? [await prepareCluster(options, print)];
   const interrupt = new StopSignals();
   // With --detach, a closed terminal ends only this process.
   if (!options.detach) interrupt.endWithTerminal();
-  const { watch, nodes, tookMs } = await startNodes(cluster, interrupt);
+  const beganMs = performance.now();
+  const started = await startNodes(clusters, interrupt, async () => {
+    if (shards !== null) await formShards(options.dir, shards, print);
+  });
+  const tookMs = performance.now() - beganMs;
+  const { cluster, nodes } = started[0]!;
+  const table = shards
+    ? shardsTable((await shardStatus(cluster.nodes)).shards)
+    : statusTable(nodes);
   const { client, http } = cluster.places[0]!;
   const hasPassword = cluster.login.password !== '';
   const help = cluster.usesTls
     ? tlsConnectionHelp(cluster.dir, client, http, hasPassword)
     : connectionHelp(nodes, http, hasPassword);
-  print(`Ready after ${(tookMs / 1000).toFixed(1)} s\n\n${statusTable(nodes)}\n\n${help}`);
+  print(`Ready after ${(tookMs / 1000).toFixed(1)} s\n\n${table}\n\n${help}`);
   if (options.detach) return;
   print(`\n${clusterHints(cluster)}\n\nCtrl-C stops the cluster.`);
-  await supervise(cluster, watch, interrupt);
+  await Promise.all(started.map((each) => supervise(each, interrupt)));
 }

@@ -18,6 +18,11 @@ export function nodesOf(options: NodesOptions): NodeFinder {
   return new NamedNodes(options, print);
 }
 
+/** Like nodesOf(), for commands that find all shards through any of them. */
+export function anyShardOf(options: NodesOptions): NodeFinder {
+  return new NamedNodes(options, print, true);
+}
+
 /** Adds the options that name the nodes, and --json. */
 export function withNodesAndJson(command: Command): Command {
   return withNodes(command).option('--json', 'as JSON');

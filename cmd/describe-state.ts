@@ -11,7 +11,10 @@ export function describeState(machine: StateMachine): [name: string, value: stri
   const used = databases.filter((database) => keyspace.sizeOf(database) > 0);
   const keys = used.map((database) => `db${database}: ${keyspace.sizeOf(database)}`);
   const users = machine.clusterSettings(userPrefix).map(([name]) => userNameOf(name));
+  const { state } = machine.shards;
+  const own = state?.shards.filter(({ id }) => id === state.id) ?? [];
   return [
+    ...own.map(({ name }): [string, string] => ['shard', `only ${name}`]),
     ['newest write', time],
     ['keys', keys.length === 0 ? 'none' : keys.join(', ')],
     ['keys with TTL', String(keyspace.keysWithTtl)],

@@ -1,6 +1,7 @@
 /** Runs `tgcache-node export file` and `export serve`. */
 
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
+import { oneShardNote, shardNameAt } from '../src/admin/shards/one-shard.js';
 import { exportLive } from '../src/move/export/live-export.js';
 import { lostKeysText, readRdb } from '../src/move/export/read-rdb.js';
 import type { TargetName } from '../src/move/rdb/targets.js';
@@ -27,6 +28,8 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   const verdict = new Verdict(say);
   const { index, keys } = await readRdb(order, verdict, outputOf(file).write);
   say(`Wrote ${keys} keys, as they were at log index ${index}, for ${target}`);
+  const shard = await shardNameAt(nodesOf(options));
+  if (shard !== null) say(oneShardNote(shard));
   verdict.check(`${lostKeysText(verdict)}, as listed`, { isListed: true });
 }
 

@@ -58,8 +58,10 @@ async function addOperatorCommands(program: Command): Promise<void> {
   const { addMemberCommands } = await import('./member-commands.js');
   const { addDataCommands } = await import('./data-commands.js');
   const { addMoveCommands } = await import('./move-commands.js');
+  const { addShardCommands } = await import('./shard-commands.js');
   addClusterCommands(program);
   addMemberCommands(program);
+  addShardCommands(program);
   addDataCommands(program);
   addMoveCommands(program);
   addLinkCommands(program);

@@ -5,6 +5,7 @@
 
 import { CommandError } from '../src/admin/command-error.js';
 import { type OpenSurvivor, openSurvivor } from '../src/admin/restore/data-directories.js';
+import { repairNote } from '../src/admin/shards/one-shard.js';
 import { loneTransport } from '../src/assembly/lone-transport.js';
 import type { NodeConfig } from '../src/settings/node-config.js';
 import { confirm } from './confirm.js';
@@ -24,6 +25,7 @@ export async function recover(options: OfflineOptions): Promise<void> {
     await refuseLiving(survivor, config);
     await survivor.recover();
     say(nextSteps(config));
+    if (survivor.machine.shards.state !== null) say(repairNote);
     if (names !== '') {
       say(`Delete the data directories of the former members (${names}) before they start again`);
     }

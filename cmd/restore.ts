@@ -13,6 +13,7 @@ import {
   nodeIn,
 } from '../src/admin/restore/data-directories.js';
 import { readBackup, restoreInto } from '../src/admin/restore/restore.js';
+import { repairNote } from '../src/admin/shards/one-shard.js';
 import { formatHostPort } from '../src/net/host-port.js';
 import type { NodeConfig } from '../src/settings/node-config.js';
 import { confirm } from './confirm.js';
@@ -37,6 +38,7 @@ export async function restore(file: string, options: OfflineOptions): Promise<vo
   const time = new Date(takenAtMs).toISOString();
   say(`Restored the state at log index ${index} of ${time}, ${sizeText(bytes)}, to ${dataDir}`);
   say(nextSteps(config));
+  if (backup.machine.shards.state !== null) say(repairNote);
   if (pausedLinks.length > 0) {
     say(
       `The links from ${pausedLinks.join(', ')} are paused. If this cluster replaces the old ` +

@@ -124,7 +124,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/admin/': [
     ...['src/admin/', 'src/certificates/', 'src/net/', 'src/resp/', 'src/settings/'],
-    ...['src/storage/backup-format', 'zod', 'node:', ...shared],
+    ...['src/storage/backup-format', 'src/statemachine/api/slots', 'zod', 'node:', ...shared],
   ],
   // It works on the data directory of a node that does not run.
   'src/admin/restore/': [

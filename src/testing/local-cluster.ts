@@ -43,8 +43,12 @@ export class LocalCluster implements AsyncDisposable {
 
   /** Deletes all keys. */
   async flush(): Promise<void> {
+    for (const shard of this.shards) await this.flushShard(shard);
+  }
+
+  private async flushShard(shard: string): Promise<void> {
     const answer = await this.until('an answer to FLUSHALL', async () => {
-      for (const node of this.active) {
+      for (const node of this.active(shard)) {
         const response = await node.ask('/', this.password, ['FLUSHALL']);
         if (response !== null && response.status < 500) return response;
       }
@@ -53,11 +57,14 @@ export class LocalCluster implements AsyncDisposable {
     if (answer.status !== 200) throw new Error(`FLUSHALL: ${answer.body}`);
   }
 
-  /** Returns the name of the leader. Waits until there is one. */
-  leader(): Promise<string> {
+  /** Returns the name of the leader, by default of the first shard. Waits until there is one. */
+  async leader(shard = 's1'): Promise<string> {
+    if (!this.shards.includes(shard)) {
+      throw new Error(`there is no shard '${shard}': use one of ${this.shards.join(', ')}`);
+    }
     return this.until('a leader', async () => {
       const answers = await Promise.all(
-        this.active.map(async (node) => {
+        this.active(shard).map(async (node) => {
           const answer = await node.ask('/readyz?role=leader');
           return answer?.status === 200 ? node.config.name : null;
         }),
@@ -115,8 +122,13 @@ export class LocalCluster implements AsyncDisposable {
     });
   }
 
-  private get active(): readonly LocalNode[] {
-    return this.members.filter(({ isRunning, isPaused }) => isRunning && !isPaused);
+  private get shards(): readonly string[] {
+    return [...new Set(this.members.map(({ config }) => config.shard))];
+  }
+
+  private active(shard: string): readonly LocalNode[] {
+    const nodes = this.members.filter(({ config }) => config.shard === shard);
+    return nodes.filter(({ isRunning, isPaused }) => isRunning && !isPaused);
   }
 
   private async find(name: string): Promise<LocalNode> {

@@ -11,6 +11,8 @@ const answerMsMax = 5000;
 
 export interface NodeConfig {
   readonly name: string;
+  /** The name of its shard. An ordinary cluster counts as the first shard. */
+  readonly shard: string;
   readonly dir: string;
   readonly clientPort: number;
   readonly peerPort: number;

@@ -41,3 +41,9 @@ export function tlsFlags(dir: string, id: string, clientPort: number): string[] 
   };
   return Object.entries(settings).flatMap(([name, value]) => ['--set', `${name}=${value}`]);
 }
+
+/** Returns the flags with which commands of `tgcache-node` connect. */
+export function clientFlags(dir: string): string[] {
+  const files = { cacert: 'ca.crt', cert: 'client.crt', key: 'client.key' };
+  return Object.entries(files).flatMap(([flag, name]) => [`--${flag}`, fileIn(dir, name)]);
+}

@@ -118,12 +118,13 @@ export async function freePorts(count: number): Promise<number[]> {
 
 /**
  * Returns a port from which the client, HTTP and peer ports of `nodes` nodes are free, at their
- * usual distances.
+ * usual distances. `shards` has the distance of each shard's ports from that port.
  */
-export async function freeBasePort(nodes: number): Promise<number> {
+export async function freeBasePort(nodes: number, shards = [0]): Promise<number> {
   for (;;) {
     const base = randomPort();
-    const ports = [0, 1000, 10_000].flatMap((offset) =>
+    const offsets = shards.flatMap((first) => [first, first + 1000, first + 10_000]);
+    const ports = offsets.flatMap((offset) =>
       Array.from({ length: nodes }, (_, at) => base + offset + at),
     );
     const free = await Promise.all(ports.map(isFree));

@@ -3,19 +3,26 @@
  * ports and with its data in a temporary directory. Each cluster has a keeper process, which ends
  * it when the test process ends.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { EndedError, LocalCluster } from './local-cluster.js';
 import { LocalNode } from './local-node.js';
-import { createCertificates, tlsFlags } from './local-tls.js';
+import { formShards } from './local-shards.js';
+import { clientFlags, createCertificates, tlsFlags } from './local-tls.js';
 import { freePorts } from './ports.js';
 
 /** Options of `startLocal()`. */
 export interface LocalOptions {
   /** The number of nodes, from 1 to 16. The default is 1. */
   readonly nodes?: number;
+  /**
+   * The number of shards, from 1 to 16. They are called `s1`, `s2` and so on, and each has `nodes`
+   * nodes and an equal part of the slots. By default the cluster has no shards.
+   */
+  readonly shards?: number;
   /**
    * The settings of all nodes by name, such as `{ maxmemory: '64mb', 'default-ttl': 60 }`. By
    * default nodes use their own defaults, except for `durability`, which is `os`.
@@ -34,13 +41,14 @@ export interface LocalOptions {
 
 const optionNames = [
   'nodes',
+  'shards',
   'settings',
   'zones',
   'tls',
   'waitMsMax',
 ] as const satisfies (keyof LocalOptions)[];
 const waitMsMax = 60_000;
-const nodesMax = 16;
+const countMax = 16;
 /**
  * Maximum number of attempts. Another program may take a port after it was checked and before the
  * node uses it.
@@ -57,14 +65,18 @@ export async function startLocal(options: LocalOptions = {}): Promise<LocalClust
   if (unknown !== undefined) {
     throw new TypeError(`startLocal(): unknown option ${unknown}: use ${optionNames.join(', ')}`);
   }
-  const { nodes = 1 } = options;
-  if (!Number.isInteger(nodes) || nodes < 1 || nodes > nodesMax) {
-    throw new RangeError(`nodes: ${nodes} is not a number from 1 to ${nodesMax}`);
+  const { nodes = 1, shards = 1 } = options;
+  for (const [name, count] of Object.entries({ nodes, shards })) {
+    if (Number.isInteger(count) && count >= 1 && count <= countMax) continue;
+    throw new RangeError(`${name}: ${count} is not a number from 1 to ${countMax}`);
   }
   for (let start = 1; ; start++) {
-    const cluster = await launch(nodes, options);
+    const { cluster, dir } = await launch(nodes, shards, options);
     try {
       await cluster.ready();
+      if (options.shards === undefined) return cluster;
+      const firstNodes = cluster.urls.filter((_, at) => at % nodes === 0);
+      await formShards(firstNodes, options.tls === true ? clientFlags(dir) : []);
       return cluster;
     } catch (error) {
       await cluster.stop();
@@ -74,31 +86,35 @@ export async function startLocal(options: LocalOptions = {}): Promise<LocalClust
   }
 }
 
-async function launch(count: number, options: LocalOptions): Promise<LocalCluster> {
+async function launch(nodes: number, shards: number, options: LocalOptions) {
+  const count = nodes * shards;
   const ports = await freePorts(count * portsPerNode);
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-local-'));
   const keeper = spawnKeeper(dir);
   const reportProcess = (pid: number): void => void keeper.stdin!.write(`${pid}\n`);
   const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const portOf = (at: number, kind: number): number => ports[at * portsPerNode + kind]!;
-  const initialCluster = names.map((name, at) => `${name}=127.0.0.1:${portOf(at, 1)}`).join(',');
+  const peers = names.map((name, at) => `${name}=127.0.0.1:${portOf(at, 1)}`);
   // Test data need not survive a power failure, and the disks of test machines are slow.
   const settings = { durability: 'os', ...options.settings };
   const tls = options.tls === true ? await createCertificates(dir, names) : undefined;
   const members = names.map((name, at) => {
     const zone = options.zones?.[at];
+    const nth = Math.floor(at / nodes);
     const flags = [
-      ...['--initial-cluster', initialCluster],
+      ...['--initial-cluster', peers.slice(nth * nodes, (nth + 1) * nodes).join(',')],
       ...(tls === undefined ? [] : tlsFlags(dir, name, portOf(at, 0))),
       ...(zone === undefined ? [] : ['--zone', zone]),
       ...Object.entries(settings).flatMap(([setting, value]) => ['--set', `${setting}=${value}`]),
     ];
     const [clientPort, peerPort, httpPort] = [portOf(at, 0), portOf(at, 1), portOf(at, 2)];
-    return new LocalNode({ name, dir, clientPort, peerPort, httpPort, flags }, reportProcess);
+    const config = { name, shard: `s${nth + 1}`, dir, clientPort, peerPort, httpPort, flags };
+    return new LocalNode(config, reportProcess);
   });
   for (const member of members) member.start();
   const password = String(options.settings?.requirepass ?? '');
-  return new LocalCluster(members, keeper, password, options.waitMsMax ?? waitMsMax, tls);
+  const cluster = new LocalCluster(members, keeper, password, options.waitMsMax ?? waitMsMax, tls);
+  return { cluster, dir };
 }
 
 function spawnKeeper(dir: string): ChildProcess {

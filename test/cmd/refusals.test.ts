@@ -49,7 +49,7 @@ describe('refusals: one line, exit code 2', () => {
     ['cluster stat', 'cluster status'],
     ['cluster re', 'cluster restart or cluster resume'],
     ['stop', 'cluster stop'],
-    ['statsu', 'cluster status'],
+    ['statsu', 'cluster status or shard status'],
     ['clutser start', 'cluster'],
     ['member lst', 'member list'],
     ['start --maxmemory 1gb', '--set maxmemory=VALUE'],

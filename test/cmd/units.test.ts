@@ -7,8 +7,8 @@ import path from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { confirm } from '../../cmd/confirm.js';
-import { connectionHelp } from '../../cmd/connection-help.js';
 import { statusTable } from '../../cmd/status-table.js';
+import { connectionHelp } from '../../src/admin/local-cluster/connection-help.js';
 import { clusterCommand, ownCommand } from '../../src/admin/own-command.js';
 import { down, follower, leader } from '../admin/client/statuses.js';
 

@@ -25,6 +25,7 @@ export interface LeaderQuestion extends Nodes {
  * transferred.
  */
 const answerMs = 12_000;
+const anyAnswerMs = 3000;
 const pauseMs = 200;
 
 /** Returns the reply, which may be an error reply. Returns the last error if no node answers. */
@@ -45,6 +46,16 @@ export async function askLeader(question: LeaderQuestion): Promise<unknown> {
     address = leader ?? addresses[tries % addresses.length]!;
     if (leader === null) await sleep(pauseMs);
   }
+}
+
+/** Asks all nodes at once. Returns the first reply that is no error, or else an error. */
+export function askAny({ addresses, ...login }: Nodes, command: string[]): Promise<unknown> {
+  const answers = addresses.map(async (address) => {
+    const [reply] = await ask({ ...login, address, commands: [command], timeoutMs: anyAnswerMs });
+    if (reply instanceof Error) throw reply;
+    return reply;
+  });
+  return Promise.any(answers).catch(({ errors }: AggregateError) => errors[0]);
 }
 
 export class Unreachable extends Error {

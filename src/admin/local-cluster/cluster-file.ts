@@ -2,6 +2,7 @@
  * Reads and writes `DIR/cluster.json`, which describes the cluster that `cluster start` created.
  * Later commands find the nodes with it, and another start resumes them.
  */
+
 import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { z } from 'zod';
@@ -11,6 +12,7 @@ import { replaceFile } from '../../settings/replace-file.js';
 import { CommandError } from '../command-error.js';
 import { clusterCommand } from '../own-command.js';
 import { tlsSettings } from './cluster-tls.js';
+import { refuseShards } from './shards-file.js';
 
 /** Maximum number of nodes that a cluster may have had. */
 export const nodesMax = 64;
@@ -80,6 +82,7 @@ export function readClusterFile(dir: string): ClusterFile | null {
 export function clusterIn(dir: string): ClusterFile {
   const cluster = readClusterFile(dir);
   if (cluster !== null) return cluster;
+  refuseShards(dir);
   throw new CommandError(
     `${dir} contains no cluster; to start one: ${clusterCommand(dir, 'start')}`,
   );

@@ -11,6 +11,7 @@ import { formatHostPort } from '../../net/host-port.js';
 import { Settings } from '../../settings/settings.js';
 import { gatherSettings } from '../../settings/sources.js';
 import { type Login, type LoginOptions, loginOf } from '../client/login.js';
+import type { NodeFinder } from '../client/nodes.js';
 import {
   clusterStatus,
   isCaughtUp,
@@ -155,6 +156,12 @@ export class LocalCluster {
     const own = this.usesTls ? clientTls(this.dir, this.givenLogin) : {};
     this.knownLogin ??= loginOf({ ...this.givenLogin, ...own }, this.passwordForNodes());
     return this.knownLogin;
+  }
+
+  /** The running nodes, for commands that talk to them. */
+  get nodes(): NodeFinder {
+    const find = () => ({ addresses: this.awake().map(({ client }) => client), ...this.login });
+    return { find, isGuess: false };
   }
 
   get usesTls(): boolean {

@@ -1,10 +1,13 @@
 /** Finds the nodes that options name: by their addresses, or as a cluster on this machine. */
+
 import path from 'node:path';
 import { defaultClientPort } from '../../settings/node-config.js';
 import { type LoginOptions, loginOf } from '../client/login.js';
 import { type NodeFinder, type Nodes, parseConnect } from '../client/nodes.js';
 import { readClusterFile } from './cluster-file.js';
 import { LocalCluster } from './local-cluster.js';
+import { shardDirs } from './local-shards.js';
+import { refuseShards } from './shards-file.js';
 
 export interface NodesOptions extends LoginOptions {
   readonly dir: string;
@@ -16,6 +19,8 @@ export class NamedNodes implements NodeFinder {
   constructor(
     private readonly options: NodesOptions,
     private readonly say: (line: string) => void,
+    /** Whether a directory of shards stands for one that runs. Otherwise it is refused. */
+    private readonly takesAnyShard = false,
   ) {}
 
   find(): Nodes {
@@ -24,7 +29,7 @@ export class NamedNodes implements NodeFinder {
     if (cluster === null) {
       return { addresses: parseConnect(options.connect ?? usualAddress), ...loginOf(options) };
     }
-    return { addresses: cluster.awake().map(({ client }) => client), ...cluster.login };
+    return cluster.nodes.find();
   }
 
   get isGuess(): boolean {
@@ -35,7 +40,10 @@ export class NamedNodes implements NodeFinder {
   private localCluster(): LocalCluster | null {
     const { options, say } = this;
     const dir = path.resolve(options.dir);
-    const isThere = options.connect === undefined && readClusterFile(dir) !== null;
-    return isThere ? LocalCluster.open(dir, { login: options, say }) : null;
+    if (options.connect !== undefined) return null;
+    if (!this.takesAnyShard) refuseShards(dir);
+    const dirs = shardDirs(dir) ?? (readClusterFile(dir) === null ? [] : [dir]);
+    const clusters = dirs.map((each) => LocalCluster.open(each, { login: options, say }));
+    return clusters.find((cluster) => cluster.running().length > 0) ?? clusters[0] ?? null;
   }
 }

@@ -23,7 +23,7 @@ export interface StartOptions extends Pick<LoginOptions, 'user' | 'password'> {
 }
 
 const defaultNodes = 3;
-const defaultBasePort = 7001;
+export const defaultBasePort = 7001;
 
 /** Checks and stores the description of the cluster. Its nodes can be started afterwards. */
 export async function prepareCluster(

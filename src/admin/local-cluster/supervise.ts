@@ -15,32 +15,45 @@ export interface StopRequest {
   onSecond: () => void;
 }
 
-/** Resolves when all nodes follow one leader. If they do not, they are stopped again. */
-export async function startNodes(
-  cluster: LocalCluster,
-  interrupt: StopRequest,
-): Promise<{
+export interface Started {
+  readonly cluster: LocalCluster;
   readonly watch: Watch;
   readonly nodes: readonly NodeStatus[];
-  readonly tookMs: number;
-}> {
-  const watch = new Watch(cluster);
-  for (const place of cluster.places) watch.owns(place, cluster.startNode(place));
-  const startedAt = performance.now();
+}
+
+/**
+ * Resolves when the nodes of each cluster follow one leader, and `finish` has run. Otherwise all
+ * are stopped again.
+ */
+export async function startNodes(
+  clusters: readonly LocalCluster[],
+  interrupt: StopRequest,
+  finish: () => Promise<void>,
+): Promise<Started[]> {
+  const watches = clusters.map((cluster) => {
+    const watch = new Watch(cluster);
+    for (const place of cluster.places) watch.owns(place, cluster.startNode(place));
+    return { cluster, watch };
+  });
   try {
-    const nodes = await cluster.becomeReady(() => interrupt.isAsked);
-    return { watch, nodes, tookMs: performance.now() - startedAt };
+    const started: Started[] = [];
+    for (const { cluster, watch } of watches) {
+      started.push({ cluster, watch, nodes: await cluster.becomeReady(() => interrupt.isAsked) });
+    }
+    await finish();
+    return started;
   } catch (error) {
-    cluster.markState('stopped');
-    await cluster.stopAll();
+    for (const cluster of clusters) {
+      cluster.markState('stopped');
+      await cluster.stopAll();
+    }
     throw error;
   }
 }
 
 /** Reports what happens to the nodes, and stops them at the request. */
 export async function supervise(
-  cluster: LocalCluster,
-  watch: Watch,
+  { cluster, watch }: Started,
   interrupt: StopRequest,
 ): Promise<void> {
   watch.start(await cluster.status());
@@ -51,7 +64,11 @@ export async function supervise(
     await Promise.race([sleep(watchEveryMs), interrupt.promise]);
   }
   cluster.say('\nStopping the nodes. Press Ctrl-C again to kill them.');
-  interrupt.onSecond = () => void cluster.killAll();
+  const killOthers = interrupt.onSecond;
+  interrupt.onSecond = () => {
+    killOthers();
+    void cluster.killAll();
+  };
   cluster.markState('stopped');
   await cluster.stopAll();
   cluster.say('Stopped. The data was kept. Run the same command to resume the cluster.');

@@ -5,6 +5,7 @@
 
 import { CommandError } from '../../admin/command-error.js';
 import { type Operator, reportEveryMs, sizeText } from '../../admin/operator.js';
+import { shardNameAt } from '../../admin/shards/one-shard.js';
 import { formatHostPort, type HostPort } from '../../net/host-port.js';
 import { parseHostPort } from '../../settings/node-config.js';
 import { moveLimits } from '../limits.js';
@@ -28,6 +29,11 @@ export async function exportLive(
 ): Promise<void> {
   const { say } = options.operator;
   const address = listenAddress(options.listen);
+  if ((await shardNameAt(options.nodes)) !== null) {
+    throw new CommandError(
+      "a server cannot replicate a shard, whose keys may move away: use 'export file' for each",
+    );
+  }
   const changes = new ClusterChanges(options);
   await changes.check();
   const { password } = options.nodes.find();

@@ -8,6 +8,7 @@ import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { bytesOfSetting, type SettingsAccess } from '../../settings/settings-access.js';
+import { ownShard } from '../../statemachine/api/shards.js';
 import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
@@ -75,7 +76,11 @@ const ownSections: readonly Section[] = [
   section('Commandstats', commandstats, false),
   section('Errorstats', errorstats),
   section('Latencystats', latencystats, false),
-  section('Cluster', ({ live }) => [['cluster_enabled', live.isStandalone ? 0 : 1]]),
+  section('Cluster', ({ live, group }) => {
+    const { state } = group.state.shards;
+    const shard = state === null ? [] : [['shard_name', ownShard(state).name] as const];
+    return [['cluster_enabled', live.isStandalone ? 0 : 1], ...shard];
+  }),
   section('Keyspace', keyspace),
   section('TLS', tls),
   section('Raft', ({ report }) => [...report.raftInfo(), ...leaseFields(report.leases())]),

@@ -1,13 +1,13 @@
 /**
- * Prints the next steps after a start: the web console, connection strings for clients, and how to
+ * Words the next steps after a start: the web console, connection strings for clients, and how to
  * test a failover.
  */
 import path from 'node:path';
-import type { NodeStatus } from '../src/admin/client/status.js';
-import { clientName, tlsFileIn } from '../src/admin/local-cluster/cluster-tls.js';
-import type { LocalCluster } from '../src/admin/local-cluster/local-cluster.js';
-import { clusterCommand, quoted } from '../src/admin/own-command.js';
-import { formatHostPort, type HostPort, readHostPort } from '../src/net/host-port.js';
+import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
+import type { NodeStatus } from '../client/status.js';
+import { clusterCommand, quoted } from '../own-command.js';
+import { clientName, tlsFileIn } from './cluster-tls.js';
+import type { LocalCluster } from './local-cluster.js';
 
 export function connectionHelp(
   nodes: readonly NodeStatus[],

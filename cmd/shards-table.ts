@@ -1,0 +1,34 @@
+/** Formats the table of `shard status`, and the moves below it. */
+import { sizeText } from '../src/admin/operator.js';
+import { progressText } from '../src/admin/shards/moves.js';
+import { runningMoves, type ShardRow, troubleOf } from '../src/admin/shards/shards.js';
+import { eachSlot, slotsText } from '../src/admin/shards/slot-lists.js';
+import { type Columns, layTable } from './table.js';
+
+const columns: Columns<ShardRow> = [
+  ['shard', ({ name }) => name],
+  ['state', stateOf],
+  ['slots', ({ slots }) => String(eachSlot(slots).length)],
+  ['keys', ({ report }) => String(report?.keys ?? '-')],
+  ['memory', ({ report }) => (report ? sizeText(report.usedBytes) : '-')],
+  ['maxmemory', ({ report }) => (report?.maxmemory ? sizeText(report.maxmemory) : '-')],
+  ['nodes', ({ nodes }) => String(nodes.length)],
+  ['leader', ({ nodes }) => nodes[0]!.address],
+  ['ranges', ({ slots }) => slotsText(slots, 4)],
+];
+
+function stateOf({ report, isRemoved }: ShardRow): string {
+  if (report === null) return 'down';
+  return report.isRestored ? 'restored' : isRemoved ? 'removed' : 'ok';
+}
+
+export function shardsTable(shards: readonly ShardRow[]): string {
+  const left = ['shard', 'state', 'leader', 'ranges'];
+  const newest = shards.flatMap(({ report }) => report?.moves.slice(-1) ?? []);
+  const failed = newest.filter(({ state }) => state === 'failed');
+  return [
+    layTable(columns, shards, left, (shard) => (troubleOf([shard]) === null ? null : 'red')),
+    ...runningMoves(shards).map((move) => `Moving ${progressText(move)}`),
+    ...failed.map((move) => `Failed to move ${progressText(move)}`),
+  ].join('\n');
+}

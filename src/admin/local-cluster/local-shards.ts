@@ -1,0 +1,108 @@
+/** Shards on this machine. Each is a cluster of its own in DIR/s1, DIR/s2 and so on. */
+import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { formatHostPort } from '../../net/host-port.js';
+import { CommandError } from '../command-error.js';
+import { addShard, enableShards, shardName } from '../shards/membership.js';
+import { planMoves, runMoves } from '../shards/moves.js';
+import { readClusterFile } from './cluster-file.js';
+import type { LocalCluster } from './local-cluster.js';
+import { readShardsFile, shardsFileIn, writeShardsFile } from './shards-file.js';
+import { defaultBasePort, prepareCluster, type StartOptions } from './start.js';
+
+/** Distance between the base ports of shards, which leaves ports for `cluster scale`. */
+const portsPerShard = 100;
+/** More shards would reach the HTTP ports of the first one. */
+export const localShardsMax = 10;
+
+export interface ShardsOptions extends StartOptions {
+  readonly shards?: number;
+}
+
+/** Returns the directory of each shard that was not deleted, or null if DIR has no shards. */
+export function shardDirs(dir: string): string[] | null {
+  const dirs = readShardsFile(dir)?.names.map((name) => path.resolve(dir, name));
+  return dirs?.filter((each) => readClusterFile(each) !== null) ?? null;
+}
+
+/** Returns a function that begins each line with the name of the shard. */
+export function sayFor(dir: string, say: (line: string) => void): (text: string) => void {
+  return (text) => say(text.replace(/^(?=.)/gm, `${path.basename(dir)}: `));
+}
+
+/** Like prepareCluster(), for each shard. Returns null if there are to be no shards. */
+export async function prepareShards(
+  options: ShardsOptions,
+  say: (line: string) => void,
+): Promise<LocalCluster[] | null> {
+  const root = path.resolve(options.dir);
+  const before = readShardsFile(root);
+  const count = options.shards ?? before?.names.length;
+  if (count === undefined) return null;
+  if (readClusterFile(root) !== null || count !== (before?.names.length ?? count)) {
+    throw new CommandError(
+      `${root} contains another cluster: start it without --shards, or choose another --dir; ` +
+        "'shard enable' and 'shard add' give it more shards",
+      2,
+    );
+  }
+  const names = Array.from({ length: count }, (_, at) => shardName(at + 1));
+  const clusters: LocalCluster[] = [];
+  for (const [at, name] of names.entries()) {
+    const dir = path.join(root, name);
+    const isNew = readClusterFile(dir) === null;
+    if (isNew && before?.isFormed) continue;
+    if (!isNew && before === null) throw new CommandError(`${dir} contains a cluster already`, 2);
+    const first = options.basePort ?? (isNew ? defaultBasePort : undefined);
+    const basePort = first && first + at * portsPerShard;
+    if (options.tls === true) shareCertificates(dir);
+    try {
+      clusters.push(await prepareCluster({ ...options, dir, basePort }, sayFor(dir, say)));
+    } catch (error) {
+      // No node has run yet, and the next attempt may have other ports.
+      if (before === null) for (const cluster of clusters) cluster.wipe();
+      throw error;
+    }
+  }
+  if (clusters.length === 0) {
+    throw new CommandError(`all shards in ${root} were deleted: run 'cluster stop --wipe' there`);
+  }
+  if (before === null) writeShardsFile(root, { names, isFormed: false });
+  return clusters;
+}
+
+/** Shards and their clients must trust one CA, so all use the certificates in DIR/tls. */
+function shareCertificates(dir: string): void {
+  const [own, shared] = [path.join(dir, 'tls'), path.join('..', 'tls')];
+  mkdirSync(dir, { recursive: true });
+  mkdirSync(path.join(dir, shared), { recursive: true, mode: 0o700 });
+  if (!existsSync(own)) symlinkSync(shared, own, 'junction');
+}
+
+/** Joins the running clusters and divides the slots, unless an earlier start has done that. */
+export async function formShards(
+  dir: string,
+  [first, ...others]: readonly LocalCluster[],
+  say: (line: string) => void,
+): Promise<void> {
+  const { names, isFormed } = readShardsFile(dir)!;
+  if (isFormed) return;
+  const { nodes } = first!;
+  await enableShards(nodes, names[0]!);
+  for (const [at, other] of others.entries()) {
+    await addShard(
+      nodes,
+      other.nodes.find().addresses.map(formatHostPort).join(','),
+      names[at + 1],
+    );
+  }
+  await runMoves(nodes, await planMoves(nodes, null, say), say);
+  writeShardsFile(dir, { names, isFormed: true });
+}
+
+/** Deletes what is left after each shard was wiped. */
+export function wipeShards(dir: string): void {
+  rmSync(path.join(dir, 'tls'), { recursive: true, force: true });
+  rmSync(shardsFileIn(dir));
+  if (readdirSync(dir).length === 0) rmdirSync(dir);
+}

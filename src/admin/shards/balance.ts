@@ -1,0 +1,111 @@
+/** Plans which slots go where. A shard either gives or takes, so no key moves twice. */
+import { type SlotRanges, unite } from '../../statemachine/api/slots.js';
+import { eachSlot } from './slot-lists.js';
+
+export interface MeasuredShard {
+  readonly name: string;
+  readonly slots: SlotRanges;
+  /** The size of each of the 16,384 slots in this shard. */
+  readonly bytes: readonly number[];
+  /** 0 means no limit. */
+  readonly maxmemory: number;
+}
+
+export interface PlannedMove {
+  readonly from: string;
+  readonly to: string;
+  readonly slots: SlotRanges;
+  readonly bytes: number;
+}
+
+/** Each slot counts as this much larger, so shards with few keys get equal numbers of slots. */
+const emptySlotBytes = 64;
+/** A shard that differs from its goal by at most this part of it is balanced. */
+const tolerance = 0.02;
+
+const sum = (numbers: readonly number[]) => numbers.reduce((all, each) => all + each, 0);
+
+class Account {
+  /** The slots that it can still give, from the highest down. */
+  slots: number[];
+  load: number;
+  goal = 0;
+
+  constructor(readonly shard: MeasuredShard) {
+    this.slots = eachSlot(shard.slots).reverse();
+    this.load = sum(this.slots.map(this.weightOf));
+  }
+
+  readonly weightOf = (slot: number) => this.shard.bytes[slot]! + emptySlotBytes;
+
+  get surplus(): number {
+    return this.load - this.goal;
+  }
+}
+
+/** Returns the moves after which all shards are equally full. */
+export function planBalance(shards: readonly MeasuredShard[]): PlannedMove[] {
+  const accounts = shards.map((shard) => new Account(shard));
+  const largestSlot = ({ slots, weightOf }: Account) => Math.max(0, ...slots.map(weightOf));
+  setGoals(accounts, sum(accounts.map(({ load }) => load)), largestSlot);
+  if (accounts.every(({ surplus, goal }) => Math.abs(surplus) <= tolerance * goal)) return [];
+  const takers = accounts.filter(({ surplus }) => surplus < 0).reverse();
+  const givers = accounts.filter(({ surplus }) => surplus > 0);
+  return givers.flatMap((giver) =>
+    takers.flatMap((taker) => moveOf(giver, taker, give(giver, taker))),
+  );
+}
+
+/** Returns the moves that give all slots of one shard to the emptiest of the others. */
+export function planEmptying(shards: readonly MeasuredShard[], name: string): PlannedMove[] {
+  const accounts = shards.map((shard) => new Account(shard));
+  const giver = accounts.find(({ shard }) => shard.name === name)!;
+  const takers = accounts.filter((account) => account !== giver).reverse();
+  setGoals(takers, sum(accounts.map(({ load }) => load)), ({ load }) => load);
+  const given = new Map(takers.map((taker) => [taker, give(giver, taker)]));
+  for (const slot of giver.slots) {
+    const taker = takers.reduce((one, other) => (one.surplus < other.surplus ? one : other));
+    taker.load += giver.weightOf(slot);
+    given.get(taker)!.push(slot);
+  }
+  return [...given].flatMap(([taker, slots]) => moveOf(giver, taker, slots));
+}
+
+/**
+ * Divides the total in proportion to maxmemory, or equally if a shard has no limit. No goal is less
+ * than what its shard must keep.
+ */
+function setGoals(accounts: readonly Account[], total: number, kept: (of: Account) => number) {
+  const hasLimits = accounts.every(({ shard }) => shard.maxmemory > 0);
+  const shareOf = ({ shard }: Account) => (hasLimits ? shard.maxmemory : 1);
+  const shares = sum(accounts.map(shareOf));
+  for (const account of accounts) account.goal = (total * shareOf(account)) / shares;
+  const full = accounts.find((account) => kept(account) > account.goal);
+  if (full === undefined) return;
+  full.goal = kept(full);
+  const others = accounts.filter((account) => account !== full);
+  setGoals(others, total - full.goal, kept);
+}
+
+/** Takes neighbouring slots, and skips only those that are too large to bring both closer. */
+function give(giver: Account, taker: Account): number[] {
+  const given = new Set<number>();
+  for (const slot of giver.slots) {
+    const wanted = Math.min(giver.surplus, -taker.surplus);
+    const weight = giver.weightOf(slot);
+    if (weight < 2 * wanted) {
+      given.add(slot);
+      giver.load -= weight;
+      taker.load += weight;
+    } else if (wanted < (tolerance / 4) * taker.goal) break;
+  }
+  giver.slots = giver.slots.filter((slot) => !given.has(slot));
+  return [...given];
+}
+
+function moveOf({ shard }: Account, taker: Account, given: readonly number[]): PlannedMove[] {
+  if (given.length === 0) return [];
+  const slots = unite(given.map((slot) => [slot, slot]));
+  const bytes = sum(given.map((slot) => shard.bytes[slot]!));
+  return [{ from: shard.name, to: taker.shard.name, slots, bytes }];
+}

@@ -1,0 +1,176 @@
+/** Orders moves of slots, and watches them. Their sources finish them without this process. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  countSlots,
+  intersect,
+  overlaps,
+  type SlotRanges,
+  subtract,
+  unite,
+} from '../../statemachine/api/slots.js';
+import type { NodeFinder } from '../client/nodes.js';
+import { CommandError } from '../command-error.js';
+import { type Operator, reportEveryMs, sizeText } from '../operator.js';
+import { type MeasuredShard, type PlannedMove, planBalance, planEmptying } from './balance.js';
+import {
+  type MoveRow,
+  nodesOfShards,
+  order,
+  pollMs,
+  runningMoves,
+  type ShardRow,
+  type ShardsReport,
+  shardNamed,
+  shardOrder,
+  shardStatus,
+  statusWhen,
+  troubleOf,
+} from './shards.js';
+import { slotsText } from './slot-lists.js';
+
+type Wanted = Omit<PlannedMove, 'bytes'>;
+type Say = Operator['say'];
+
+const rangesShown = 4;
+
+export function moveText({ from, to, slots }: Wanted): string {
+  return `${countSlots(slots)} slots (${slotsText(slots, rangesShown)}) from ${from} to ${to}`;
+}
+
+export function progressText(move: MoveRow): string {
+  const { left, bytes, copiedBytes, message } = move;
+  const done = `${sizeText(copiedBytes)} of ${sizeText(bytes)}, ${countSlots(left)} slots left`;
+  return `${moveText(move)}: ${done}${message && `; ${message}`}`;
+}
+
+/** Moves the slots from wherever they are. If they are on their way already, it only watches. */
+export async function moveSlots(nodes: NodeFinder, slots: SlotRanges, to: string, say: Say) {
+  const status = await statusWhen(nodes, (found) => {
+    const owners = found.shards.filter((shard) => overlaps(shard.slots, slots));
+    const unowned = subtract(slots, unite(...owners.map((shard) => shard.slots)));
+    if (unowned.length > 0) return `no shard owns the slots ${slotsText(unowned)}`;
+    return troubleOf([shardNamed(found, to), ...owners]);
+  });
+  const moves = status.shards
+    .filter((shard) => shard.name !== to && overlaps(shard.slots, slots))
+    .map((shard): Wanted => ({ from: shard.name, to, slots: intersect(shard.slots, slots) }));
+  await runMoves(nodes, moves, say);
+  return moves;
+}
+
+/** Returns the moves that balance all shards, or that empty the named one. */
+export async function planMoves(nodes: NodeFinder, emptied: string | null, say: Say) {
+  // An earlier run may have been interrupted.
+  const { shards } = await watch(nodes, say, (status) => runningMoves(status.shards)).then(() =>
+    statusWhen(nodes, (status) => troubleOf(status.shards)),
+  );
+  const members = shards.filter(({ isRemoved }) => !isRemoved);
+  const measured = await Promise.all(members.map((shard) => measure(nodes, shard)));
+  const moves = emptied === null ? planBalance(measured) : planEmptying(measured, emptied);
+  for (const shard of members) checkFit(shard, moves);
+  return moves;
+}
+
+async function measure(nodes: NodeFinder, shard: ShardRow): Promise<MeasuredShard> {
+  const { bytes } = JSON.parse(await shardOrder(nodesOfShards(nodes, shard), 'SIZES'));
+  return { ...shard, bytes, maxmemory: shard.report!.maxmemory };
+}
+
+/** A source checks only its own moves, and those of other sources would have begun by then. */
+function checkFit({ name, report }: ShardRow, moves: readonly PlannedMove[]): void {
+  const needed = moves.reduce((sum, { to, bytes }) => sum + (to === name ? bytes : 0), 0);
+  const free = Math.max(0, report!.maxmemory - report!.usedBytes);
+  if (report!.maxmemory === 0 || needed <= free) return;
+  throw new CommandError(
+    `nothing was moved: the shard ${name} would get ${sizeText(needed)}, and has space for ` +
+      `${sizeText(free)}; raise its maxmemory`,
+  );
+}
+
+/** Resolves when all slots have arrived. Throws CommandError if a move ends before that. */
+export async function runMoves(nodes: NodeFinder, moves: readonly Wanted[], say: Say) {
+  if (moves.length === 0) return;
+  const all = nodesOfShards(nodes, ...(await shardStatus(nodes)).shards);
+  for (const move of moves) {
+    await begin(all, move);
+    say(`Moving ${moveText(move)}`);
+  }
+  const sourcesIn = ({ shards }: ShardsReport) =>
+    shards.filter(({ name }) => moves.some(({ from }) => from === name));
+  const status = await watch(all, say, (found) => {
+    const sources = sourcesIn(found);
+    const isOwn = (row: MoveRow) => moves.some((move) => isPartOf(row, move));
+    return troubleOf(sources) ?? runningMoves(sources).filter(isOwn);
+  });
+  for (const move of moves) {
+    const { slots, report } = shardNamed(status, move.from);
+    const left = { ...move, slots: intersect(slots, move.slots) };
+    if (left.slots.length === 0) continue;
+    const last = report!.moves.filter((row) => isPartOf(row, left)).at(-1);
+    throw new CommandError(`${moveText(left)} were not moved: ${last?.message || 'cancelled'}`);
+  }
+}
+
+function isPartOf(row: MoveRow, { from, to, slots }: Wanted): boolean {
+  return row.from === from && row.to === to && overlaps(row.slots, slots);
+}
+
+async function begin(nodes: NodeFinder, move: Wanted): Promise<void> {
+  const source = nodesOfShards(nodes, shardNamed(await shardStatus(nodes), move.from));
+  const unplanned = async () => {
+    const status = await statusWhen(source, (found) => troubleOf([shardNamed(found, move.from)]));
+    const from = shardNamed(status, move.from);
+    const planned = runningMoves([from]).flatMap((row) => (isPartOf(row, move) ? row.left : []));
+    const slots = subtract(intersect(move.slots, from.slots), unite(planned));
+    return { slots, node: shardNamed(status, move.to).nodes[0]!.redisId };
+  };
+  const { slots, node } = await unplanned();
+  if (slots.length === 0) return;
+  try {
+    const ranges = slots.flat().map(String);
+    await order(source, 'CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', ...ranges, 'NODE', node);
+  } catch (error) {
+    // The repetition of an order whose answer was lost is refused.
+    if ((await unplanned()).slots.length > 0) throw error;
+  }
+}
+
+/** Reports what `open` returns, which is moves or why they are unknown, until there are none. */
+async function watch(
+  nodes: NodeFinder,
+  say: Say,
+  open: (status: ShardsReport) => readonly MoveRow[] | string,
+): Promise<ShardsReport> {
+  const beganMs = performance.now();
+  for (let reports = 0; ; await sleep(reports === 0 ? pollMs : 5 * pollMs)) {
+    const status = await shardStatus(nodes);
+    const found = open(status);
+    if (found.length === 0) return status;
+    const due = Math.floor((performance.now() - beganMs) / reportEveryMs);
+    if (due === reports) continue;
+    if (reports === 0) say("Moves continue after Ctrl-C. 'tgcache-node shard cancel' ends them.");
+    reports = due;
+    for (const line of typeof found === 'string' ? [found] : found.map(progressText)) {
+      say(`  ${line}`);
+    }
+  }
+}
+
+/** Ends all moves, and returns how they have ended. Slots that have arrived stay there. */
+export async function cancelMoves(nodes: NodeFinder): Promise<MoveRow[]> {
+  const { shards } = await shardStatus(nodes);
+  const names = runningMoves(shards).map(({ name }) => name);
+  for (const shard of shards.filter((each) => runningMoves([each]).length > 0)) {
+    await order(nodesOfShards(nodes, shard), 'CLUSTER', 'CANCELSLOTMIGRATIONS').catch((error) => {
+      if (error.message !== 'No migrations ongoing') throw error;
+    });
+  }
+  const status = await statusWhen(nodes, (found) => {
+    const [open] = runningMoves(found.shards);
+    if (open !== undefined) return `a move has not ended yet: ${progressText(open)}`;
+    const silent = troubleOf(found.shards.filter(({ report }) => report === null));
+    return silent && `${silent}. Only the moves from the other shards are cancelled`;
+  });
+  const moves = status.shards.flatMap(({ report }) => report!.moves);
+  return moves.filter(({ name }) => names.includes(name));
+}

@@ -1,0 +1,132 @@
+/** Finds all shards through any node, and sends commands to each of them. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type HostPort, readHostPort } from '../../net/host-port.js';
+import type { SlotRanges } from '../../statemachine/api/slots.js';
+import { askLeader, failure, question } from '../client/leader-client.js';
+import type { NodeFinder } from '../client/nodes.js';
+import { CommandError } from '../command-error.js';
+import { slotsText } from './slot-lists.js';
+
+/** These types have what the commands need of the reply to TGCACHE SHARD STATUS. */
+export interface MoveRow {
+  readonly name: string;
+  readonly from: string;
+  readonly to: string;
+  readonly slots: SlotRanges;
+  readonly left: SlotRanges;
+  readonly state: 'running' | 'success' | 'cancelled' | 'failed';
+  readonly message: string;
+  readonly bytes: number;
+  readonly copiedBytes: number;
+}
+
+export interface ShardRow {
+  readonly id: string;
+  readonly name: string;
+  readonly slots: SlotRanges;
+  readonly nodes: readonly {
+    readonly redisId: string;
+    readonly address: string;
+    readonly tlsAddress: string | null;
+    readonly connected: boolean;
+  }[];
+  readonly isRemoved: boolean;
+  readonly report: {
+    readonly keys: number;
+    readonly usedBytes: number;
+    readonly maxmemory: number;
+    readonly isRestored: boolean;
+    readonly knows: readonly string[];
+    readonly moves: readonly MoveRow[];
+  } | null;
+  readonly error: string | null;
+}
+
+export interface ShardsReport {
+  readonly self: string;
+  readonly shards: readonly ShardRow[];
+  readonly unservedSlots: SlotRanges;
+  readonly differentUsers: readonly string[];
+}
+
+/** Some commands read the names of all keys, or wait for shards that do not answer. */
+const patienceMs = 120_000;
+/** Maximum time for an election, and for news to reach all shards. */
+export const settleMs = 15_000;
+export const pollMs = 100;
+
+/** Sends a command that may run twice to one of these nodes. Throws CommandError if it fails. */
+export async function order(nodes: NodeFinder, ...command: readonly string[]): Promise<string> {
+  const reply = await askLeader({ ...question(nodes, []), command, patienceMs });
+  if (reply instanceof Error) throw failure(reply, nodes);
+  return String(reply);
+}
+
+export function shardOrder(nodes: NodeFinder, ...words: readonly string[]): Promise<string> {
+  return order(nodes, 'TGCACHE', 'SHARD', ...words);
+}
+
+export async function shardStatus(nodes: NodeFinder): Promise<ShardsReport> {
+  return JSON.parse(await shardOrder(nodes, 'STATUS'));
+}
+
+/** Returns the status once `missing` returns null. After some time its text becomes the error. */
+export async function statusWhen(
+  nodes: NodeFinder,
+  missing: (status: ShardsReport) => string | null,
+): Promise<ShardsReport> {
+  const untilMs = performance.now() + settleMs;
+  for (; ; await sleep(pollMs)) {
+    const status = await shardStatus(nodes);
+    const text = missing(status);
+    if (text === null) return status;
+    if (performance.now() > untilMs) throw new CommandError(text);
+  }
+}
+
+/** Returns why one of these shards cannot be used now, or null. */
+export function troubleOf(shards: readonly ShardRow[]): string | null {
+  const shard = shards.find(({ report }) => report === null || report.isRestored);
+  if (shard === undefined) return null;
+  const why = shard.error ?? "it was restored, and needs 'tgcache-node shard repair'";
+  return `the shard ${shard.name} does not serve: ${why}`;
+}
+
+export function problemsIn({ shards, unservedSlots, differentUsers }: ShardsReport): string[] {
+  return [
+    unservedSlots.length > 0 && `no shard serves the slots ${slotsText(unservedSlots)}`,
+    ...shards.map((shard) => troubleOf([shard])),
+    differentUsers.length > 0 && `these users differ between shards: ${differentUsers.join(', ')}`,
+  ].filter((problem) => typeof problem === 'string');
+}
+
+/** Returns other addresses with the same login. */
+export function nodesAt(nodes: NodeFinder, addresses: readonly HostPort[]): NodeFinder {
+  const found = { ...nodes.find(), addresses };
+  return { find: () => found, isGuess: false };
+}
+
+export function nodesOfShards(nodes: NodeFinder, ...shards: readonly ShardRow[]): NodeFinder {
+  const hasTls = nodes.find().tls != null;
+  const addresses = shards
+    .flatMap((shard) => shard.nodes)
+    .map(({ address, tlsAddress }) => readHostPort((hasTls ? tlsAddress : null) ?? address)!);
+  return nodesAt(nodes, addresses);
+}
+
+export function shardNamed({ shards }: ShardsReport, name: string): ShardRow {
+  const found = shards.find((shard) => shard.name === name);
+  if (found !== undefined) return found;
+  const names = shards.map((shard) => shard.name).join(', ');
+  throw new CommandError(`there is no shard called '${name}': use one of ${names}`, 2);
+}
+
+export function askedShard({ self, shards }: ShardsReport): ShardRow {
+  return shards.find(({ id }) => id === self)!;
+}
+
+export function runningMoves(shards: readonly ShardRow[]): MoveRow[] {
+  const moves = shards.flatMap(({ report }) => report?.moves ?? []);
+  return moves.filter(({ state }) => state === 'running');
+}

@@ -1,0 +1,11 @@
+/** Hash slots and their ranges, for tools that need nothing else of the state machine. */
+export { HASH_SLOTS, slotOf } from '../bytes/hash-slot.js';
+export {
+  countSlots,
+  intersect,
+  overlaps,
+  type SlotRange,
+  type SlotRanges,
+  subtract,
+  unite,
+} from '../parts/shards/slot-ranges.js';
