@@ -75,6 +75,7 @@ export const levels: readonly Level[] = [
       'metatables that mark arrays for cjson; ' +
       'keys and fields that are written with a past time count as expired; ' +
       'the letters a, o, c, S, T, I and V of `notify-keyspace-events`; ' +
+      'search indexes, which a flush deletes and whose size counts towards maxmemory; ' +
       'homes belong to lines; pending links; a batch is refused if the links have changed; ' +
       'links write copies that a reader has linked by a longer or shorter prefix; ' +
       'shards',

@@ -167,7 +167,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/features/': [
     ...['src/features/', 'src/server/', 'src/group/', 'src/statemachine/', 'src/move/'],
     ...['src/resp/', 'src/net/', 'src/settings/', 'src/storage/', 'src/node/node-ports'],
-    ...['prom-client/', 'node:', ...shared],
+    ...['prom-client/', 'porter2', 'node:', ...shared],
   ],
   'src/group/': ['src/group/', 'src/resp/', 'src/statemachine/', 'node:crypto', ...shared],
   'src/server/': [
@@ -417,6 +417,8 @@ describe('imports', () => {
     const needType = ['changes/placed-get', 'changes/xread', 'waiting/blocking-xread'].map(
       (name) => `src/features/${name}.ts`,
     );
+    // Search reads the fields of hashes and documents.
+    needType.push('src/features/search/documents.ts');
     // SORT stores a list.
     needType.push(`${commands}/sort.ts`);
     const entry = 'src/statemachine/api/typed-reads';

@@ -63,6 +63,8 @@ export interface ShardRouter {
 
 export interface Extension {
   readonly commands?: readonly LocalSpec[];
+  /** The module of Redis that has these commands, if clients look for it in MODULE LIST. */
+  readonly module?: string;
   /** Subcommands of TGCACHE. */
   readonly subcommands?: readonly (LocalSpec | SessionReadSpec)[];
   readonly clusterSubcommands?: readonly LocalSpec[];
@@ -76,6 +78,8 @@ export interface Extension {
   readonly listeners?: readonly ClientListener[];
   /** Periodic work (periodic-checks.ts). An exception ends the node, unless Faults guards it. */
   readonly checks?: readonly (() => void)[];
+  /** Returns the size of what it derives from the keys, which is a part of `used_memory`. */
+  usedBytes?(): number;
   /** Called when a client is closed. */
   forget?(client: Client): void;
   /** Called before clients can connect. */

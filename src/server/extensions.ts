@@ -17,6 +17,10 @@ export class Extensions {
     this.blockingWrites = first;
   }
 
+  get usedBytes(): number {
+    return this.all.reduce((sum, extension) => sum + (extension.usedBytes?.() ?? 0), 0);
+  }
+
   forget(client: Client): void {
     for (const extension of this.all) extension.forget?.(client);
   }

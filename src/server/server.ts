@@ -151,7 +151,8 @@ function ownChecks(server: Server): readonly (() => void)[] {
     () => live.refresh(),
     faults.guarded('sampling the statistics', () => {
       const { usedBytes, unfreedBytes, untouchedBytes } = report.keyspaceInfo();
-      stats.sample(clock.monotonicMs(), usedBytes + unfreedBytes, untouchedBytes);
+      const used = usedBytes + unfreedBytes + server.extensions.usedBytes;
+      stats.sample(clock.monotonicMs(), used, untouchedBytes);
     }),
     faults.guarded('measuring the machine', () => machineUsage.sample(clock.monotonicMs())),
     () => server.budget.check(),

@@ -37,6 +37,7 @@ import { NamedKeys } from './machine/named-keys.js';
 import { type PartSource, Parts, PartsRestorer } from './machine/parts.js';
 import { Preparation } from './machine/preparation.js';
 import { HandedOut } from './parts/handed-out/handed-out.js';
+import { IndexDefinitions } from './parts/indexes/indexes-part.js';
 import type { Homes } from './parts/links/homes.js';
 import { LinkState } from './parts/links/link-state.js';
 import { AnswerRecorder, replayAnswer } from './parts/once/answers.js';
@@ -80,6 +81,7 @@ export class StateMachine {
   /** Only entries of the log may change it while a cluster uses this state. */
   readonly links: LinkState;
   readonly shards: Shards;
+  private readonly indexes: IndexDefinitions;
   private settingsEntries = 0;
   private readonly reader = new PayloadReader();
   private readonly args = new Args();
@@ -113,6 +115,7 @@ export class StateMachine {
     this.handedOut = this.parts.get(HandedOut);
     this.links = this.parts.get(LinkState);
     this.shards = this.parts.get(Shards);
+    this.indexes = this.parts.get(IndexDefinitions);
     this.applyContext = new LogApplyContext(keyspace, this.prng, this.scripts, this.parts);
     this.localContext = new LocalReadContext(keyspace, this.scripts);
     this.silentReadContext = new LocalReadContext(keyspace, this.scripts);
@@ -183,7 +186,7 @@ export class StateMachine {
 
   /** Increases with each change of shared settings and of shards, except for positions of links. */
   get settingsVersion(): number {
-    return this.settingsEntries + this.links.version + this.shards.version;
+    return this.settingsEntries + this.links.version + this.indexes.version + this.shards.version;
   }
 
   /** The clusters in which keys are written. */
@@ -426,7 +429,7 @@ export class StateMachine {
       throw new TgError('UNKNOWN_FORMAT', `the log asks for the policy ${policy}`);
     }
     this.keyspace.configure({
-      maxmemory: number('maxmemory'),
+      maxmemory: this.indexes.limitOfKeys(number('maxmemory')),
       maxkeys: number('maxkeys'),
       policy,
     });

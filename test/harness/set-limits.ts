@@ -8,6 +8,7 @@ import { exportLimits } from '../../src/features/exporting/limits.js';
 import { httpLimits } from '../../src/features/http/limits.js';
 import { inspectionLimits } from '../../src/features/inspection/limits.js';
 import { linkLimits } from '../../src/features/links/limits.js';
+import { searchLimits } from '../../src/features/search/limits.js';
 import { shardLimits } from '../../src/features/shards/limits.js';
 import { waitingLimits } from '../../src/features/waiting/limits.js';
 import { groupLimits } from '../../src/group/limits.js';
@@ -32,6 +33,7 @@ export const limitTables = [
   inspectionLimits,
   linkLimits,
   shardLimits,
+  searchLimits,
   waitingLimits,
   groupLimits,
   moveLimits,

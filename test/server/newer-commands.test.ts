@@ -66,7 +66,7 @@ describe('types that tgcache lacks', () => {
     const node = await startNode();
     for (const [command, type] of [
       ...[
-        ['FT.SEARCH', 'search'],
+        ['TOPK.ADD', 'top-k lists'],
         ['vadd', 'vector sets'],
         ['ARGET', 'arrays'],
       ],

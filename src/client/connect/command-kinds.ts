@@ -20,8 +20,12 @@ const blockingWrites = new Set([
   ...['blpop', 'brpop', 'blmove', 'brpoplpush', 'blmpop', 'bzpopmin', 'bzpopmax', 'bzmpop'],
   'xreadgroup',
 ]);
-const unnumbered = new Set(['publish', 'spublish', 'acl', 'tgcache']);
-const reads = new Set(['exists', 'get', 'getrange', 'mget', 'pttl', 'scan', 'strlen', 'ttl']);
+const indexWrites = ['ft.create', 'ft.dropindex'];
+const unnumbered = new Set(['publish', 'spublish', 'acl', 'tgcache', ...indexWrites]);
+const reads = new Set([
+  ...['exists', 'get', 'getrange', 'mget', 'pttl', 'scan', 'strlen', 'ttl'],
+  ...['ft.search', 'ft.aggregate', 'ft.info', 'ft._list'],
+]);
 
 export class CommandKinds {
   /** Kinds by lower-case name, with `container|subcommand` for subcommands. */
@@ -37,7 +41,7 @@ export class CommandKinds {
     const entry = command as readonly unknown[];
     const name = String(entry[0]).toLowerCase();
     const flags = new Set([...(entry[2] as Iterable<unknown>)].map(String));
-    const repeat = repeatOf(container ?? name, flags);
+    const repeat = indexWrites.includes(name) ? 'never' : repeatOf(container ?? name, flags);
     this.kinds.set(name, { name, repeat, mayBlock: flags.has('blocking') });
     const subcommands = (entry[9] ?? []) as readonly unknown[];
     if (subcommands.length > 0) this.containers.add(name);

@@ -31,6 +31,7 @@ export const aclCategories: readonly AclCategory[] = [
   'scripting',
   'json',
   'bloom',
+  'search',
 ];
 
 /** A command that a rule can name. */

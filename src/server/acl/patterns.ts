@@ -58,6 +58,18 @@ export class KeyPatterns {
     );
   }
 
+  /**
+   * Returns whether one pattern allows all keys with this prefix. That is certain if it matches the
+   * prefix and ends with a star, which no backslash or bracket may turn into a plain character.
+   */
+  allowPrefix(prefix: string, use: 'read' | 'write'): boolean {
+    const key = Buffer.from(prefix, 'latin1');
+    const covers = ({ text, bytes }: KeyPattern) =>
+      text === '*' ||
+      (/^(?:\\.|[^\\[])*\*$/s.test(text) && globMatchesRange(bytes, key, 0, key.length));
+    return this.all || this.patterns.some((pattern) => pattern[use] && covers(pattern));
+  }
+
   /** True if every key may be read. */
   get allowsReadingAll(): boolean {
     return this.all || this.patterns.some(({ text, read }) => read && text === '*');

@@ -202,6 +202,14 @@ export class User implements Passwords {
     );
   }
 
+  /** Returns whether the user may run this command on all keys that can have this prefix. */
+  mayUsePrefix(spec: CheckedSpec, prefix: string, use: 'read' | 'write'): boolean {
+    if (this.deleted) return false;
+    return this.selectors.some(
+      ({ commands, keys }) => keys.allowPrefix(prefix, use) && commands.allows(spec, () => null),
+    );
+  }
+
   mayHear(channel: string, isPattern: boolean): boolean {
     return !this.deleted && this.selectors.some((each) => each.channels.allow(channel, isPattern));
   }

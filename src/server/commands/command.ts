@@ -24,6 +24,7 @@ import {
   usesOf,
 } from '../../statemachine/api/specs.js';
 import { type AnySpec, arityFits, type CommandTable, subcommandsOf } from '../command-table.js';
+import type { Extensions } from '../extensions.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
 import { withoutAttempt } from '../once.js';
 import { type DocArgument, parseSyntax } from './command-syntax.js';
@@ -32,6 +33,7 @@ import { commandsOfModule } from './modules.js';
 
 /** The parts of the server that these commands use. */
 export interface CommandCommandParts {
+  readonly extensions: Extensions;
   readonly table: CommandTable;
 }
 
@@ -243,7 +245,7 @@ function list(parts: CommandCommandParts, args: Args, reply: ReplySink): void {
     if (args.count !== 5 || !args.is(2, 'FILTERBY')) return reply.error('ERR syntax error');
     const wanted = args.text(4).toLowerCase();
     if (args.is(3, 'MODULE')) {
-      const names = commandsOfModule(wanted);
+      const names = commandsOfModule(parts.extensions, wanted);
       chosen = chosen.filter((spec) => names.includes(spec.container ?? spec.name));
     } else if (args.is(3, 'ACLCAT')) {
       chosen = chosen.filter((spec) => (spec.acl as readonly string[]).includes(wanted));

@@ -14,6 +14,7 @@ import type { Client } from '../clients/client.js';
 import type { Maintenance } from '../clients/maintenance.js';
 import { shownMax } from '../command-checks.js';
 import type { Dispatcher } from '../dispatcher.js';
+import type { Extensions } from '../extensions.js';
 import { serverLimits } from '../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
@@ -26,6 +27,7 @@ import { moduleList } from './modules.js';
 
 /** The parts of the server that these commands use. */
 export interface ConnectionCommandParts {
+  readonly extensions: Extensions;
   readonly group: Group;
   readonly report: Pick<GroupReport, 'loadingInfo'>;
   readonly sharedSettings: SharedSettings;
@@ -274,7 +276,7 @@ function hello(
     id: client.id,
     mode: parts.live.isStandalone ? 'standalone' : 'cluster',
     role: parts.shownRole.isMasterFor(client) ? 'master' : 'replica',
-    modules: moduleList,
+    modules: moduleList(parts.extensions),
     availability_zone: zone,
   });
 }

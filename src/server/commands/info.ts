@@ -72,7 +72,7 @@ const ownSections: readonly Section[] = [
   section('Stats', stats),
   section('Replication', replication),
   section('CPU', cpu),
-  section('Modules', () => moduleInfo),
+  section('Modules', ({ extensions }) => moduleInfo(extensions)),
   section('Commandstats', commandstats, false),
   section('Errorstats', errorstats),
   section('Latencystats', latencystats, false),
@@ -249,13 +249,13 @@ function scripting({ report }: InfoCommandParts): Fields {
 }
 
 /**
- * used_memory is the value that maxmemory limits (keys, values and 56 bytes per key), and what was
- * deleted and is not freed yet, as in Redis.
+ * used_memory is the value that maxmemory limits (keys, values, 56 bytes per key, and indexes), and
+ * what was deleted and is not freed yet, as in Redis.
  */
 function memory(parts: InfoCommandParts): Fields {
   const measured = memoryStats(parts);
   const { usedBytes, unfreedBytes, allocatedBytes, keptBytes, keys } = parts.report.keyspaceInfo();
-  const used = usedBytes + unfreedBytes;
+  const used = usedBytes + unfreedBytes + parts.extensions.usedBytes;
   const setting = (name: string) =>
     parts.sharedSettings.clusterSetting(name) ?? parts.settings.redisValue(name) ?? '';
   // Without a limit nothing is ever evicted. Job queues check for this policy by name.

@@ -91,7 +91,7 @@ export function serverCommands(parts: ServerCommandParts): LocalSpec[] {
           'list',
           2,
           { ...server, since: '4.0.0', summary: 'Returns the modules that are built in.' },
-          (_client, _args, reply) => writeValue(reply, moduleList),
+          (_client, _args, reply) => writeValue(reply, moduleList(parts.extensions)),
         ),
       ],
     ),

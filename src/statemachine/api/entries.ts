@@ -19,3 +19,5 @@ export {
   stampPlace,
 } from '../entries/batch-format.js';
 export { decodeTouches, encodeTouches, TouchCollector } from '../entries/touches.js';
+export { indexBytesSetting, indexPrefix } from '../parts/indexes/indexes-part.js';
+export { indexesLevel } from '../specs/lacking-types.js';

@@ -1,4 +1,16 @@
-/** For commands outside of the log that extend the reads of strings and of streams. */
+/** For commands outside of the log that read strings, streams, hashes or JSON documents. */
+
+export { HashStrings, hashCode } from '../commands/hashes/hash-values.js';
+export { ByteBuffer } from '../commands/json/byte-buffer.js';
+export { jsonCode } from '../commands/json/json-call.js';
+export { compact, TextWriter } from '../commands/json/json-text.js';
+export { numberAt } from '../commands/json/packed.js';
+export { Document, Page, type Place, placeOf } from '../commands/json/pages.js';
+export { Path } from '../commands/json/path-syntax.js';
+export { Reader } from '../commands/json/reader.js';
+export { Selection } from '../commands/json/selection.js';
+export { textOf } from '../commands/json/text-reply.js';
+export { Refusal, Work } from '../commands/json/work.js';
 export {
   feedOf,
   isFeed,
@@ -7,3 +19,4 @@ export {
 } from '../commands/streams/read-options.js';
 export { replyNews, startOfRead } from '../commands/streams/stream-reads.js';
 export { giveStrings } from '../commands/strings/strings.js';
+export { HashItems } from '../keyspace/trees/hash-items.js';

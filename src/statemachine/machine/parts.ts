@@ -3,6 +3,7 @@
 import { assert } from '../../errors.js';
 import type { Args } from '../../resp/args.js';
 import { handedOutPart } from '../parts/handed-out/handed-out-part.js';
+import { indexesPart } from '../parts/indexes/indexes-part.js';
 import { linksPart } from '../parts/links/links-part.js';
 import { sessionsPart } from '../parts/once/sessions-part.js';
 import type { Part, PartHost, PartView } from '../parts/part.js';
@@ -17,6 +18,7 @@ export const allParts: readonly Part[] = [
   waitedNamesPart,
   linksPart,
   shardsPart,
+  indexesPart,
 ];
 
 const marks = allParts.flatMap(({ stored }) => (stored ? [stored.name, stored.chunkKind] : []));

@@ -248,7 +248,7 @@ export function callCommand(
   }
   const spec = commands.specOf(words);
   if (spec !== null) return execute(run, spec, words, reply);
-  const why = commands.level >= newerLevel ? whyLacking(name) : null;
+  const why = commands.level >= newerLevel ? whyLacking(name, commands.level) : null;
   if (why !== null) return `${unknown}: ${why}`;
   // XREAD has this error until all members know streams.
   return isForbidden(name, commands.level) || name === 'xread'

@@ -63,8 +63,9 @@ export type AclCategory =
   | 'scripting'
   | 'json'
   | 'bloom'
+  | 'search'
   // Rules may name these, although no command has them (specs/lacking-types.ts).
-  | ('search' | 'array' | 'timeseries' | 'cuckoo' | 'cms' | 'topk' | 'tdigest');
+  | ('array' | 'timeseries' | 'cuckoo' | 'cms' | 'topk' | 'tdigest');
 
 /**
  * What a command does with a key, as in the flags of key specifications in COMMAND INFO of Redis.
@@ -157,6 +158,7 @@ export type CommandGroup =
   | 'geo'
   | 'json'
   | 'bf'
+  | 'search'
   | 'generic'
   | 'transactions'
   | 'connection'

@@ -14,11 +14,16 @@ export interface LackingType {
   /** The rest of the names of its commands, separated by spaces. */
   readonly reads: string;
   readonly writes: string;
+  /** The level from which nodes have some of its commands, although scripts have none. */
+  readonly partlyFrom?: number;
 }
+
+/** Members below this level know no search indexes (levels.ts). */
+export const indexesLevel = 7;
 
 export const lackingTypes: readonly LackingType[] = [
   {
-    ...{ name: 'search', category: 'search', prefix: 'ft.' },
+    ...{ name: 'search', category: 'search', prefix: 'ft.', partlyFrom: indexesLevel },
     reads:
       '_list aggregate cursor dictdump explain explaincli hybrid info profile search spellcheck ' +
       'sugget suglen syndump tagvals',
@@ -63,13 +68,20 @@ export const lackingTypes: readonly LackingType[] = [
   },
 ];
 
-/** Returns why there is no command with this name, or null if it is not one of these types. */
-export function whyLacking(command: string): string | null {
+/**
+ * Returns why there is no command with this name, or null if it is not one of these types. Only a
+ * script passes its level.
+ */
+export function whyLacking(command: string, scriptLevel?: number): string | null {
   const name = command.toLowerCase();
   const type = lackingTypes.find(
     ({ prefix, reads, writes }) =>
       name.startsWith(prefix) &&
       (prefix.endsWith('.') || `${reads} ${writes}`.split(' ').includes(name.slice(prefix.length))),
   );
-  return type === undefined ? null : `tgcache does not support ${type.name}`;
+  if (type === undefined) return null;
+  const whole = `tgcache does not support ${type.name}`;
+  if (type.partlyFrom === undefined) return whole;
+  if (scriptLevel === undefined) return `tgcache does not support this command of ${type.name}`;
+  return scriptLevel < type.partlyFrom ? whole : `${whole} in scripts`;
 }

@@ -42,6 +42,11 @@ export const sections: readonly Section[] = [
     intro: 'Filters follow Redis 8, with [differences](../compatibility.md#bloom-filters).',
   },
   {
+    title: 'Search',
+    group: 'search',
+    intro: '[Search](../search.md) describes indexes, queries, and the differences from Redis.',
+  },
+  {
     title: 'Transactions',
     group: 'transactions',
     intro: 'A transaction [cannot contain](../compatibility.md#transactions) some commands.',

@@ -75,8 +75,9 @@ function refusedTable(commands: CommandTable): string {
     const names = missing.filter((name) => familyOf(name) === family);
     families.set(family, names.map((name) => code(shown(name))).join(', '));
   }
-  for (const { name, prefix, reads, writes } of lackingTypes) {
-    const ends = prefix.endsWith('.') ? ['*'] : `${reads} ${writes}`.split(' ').sort();
+  for (const { name, prefix, reads, writes, partlyFrom } of lackingTypes) {
+    const lacking = `${reads} ${writes}`.split(' ').filter((end) => !commands.named(prefix + end));
+    const ends = prefix.endsWith('.') && partlyFrom === undefined ? ['*'] : lacking.sort();
     families.set(prefix, `${name}: ${ends.map((end) => code(shown(prefix + end))).join(', ')}`);
   }
   const instead = new Map(

@@ -326,7 +326,7 @@ describe('OBJECT and MEMORY', () => {
     expect(Number(share)).toBeGreaterThan(0);
     expect(await call('MEMORY', 'DOCTOR')).toMatch(/^Hi Sam, this instance is empty/);
     expect(await call('MEMORY', 'PURGE')).toBe('OK');
-    const modules = moduleNames.map((name) => [
+    const modules = ['search', ...moduleNames].map((name) => [
       'name',
       name,
       'ver',

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { slotOf } from '../../../src/statemachine/api/shards.js';
 import { serverLimits } from '../../../src/server/limits.js';
+import { slotOf } from '../../../src/statemachine/api/shards.js';
 import { machineLimits } from '../../../src/statemachine/limits.js';
 import { howMany } from '../../harness/full.js';
 import { itLong } from '../../harness/quick.js';

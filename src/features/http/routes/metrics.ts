@@ -139,7 +139,11 @@ const families: readonly Family[] = [
     ),
   ),
   gauge('keys_with_ttl', 'Keys with a TTL.', keyspace('keysWithTtl')),
-  gauge('memory_used_bytes', 'Memory that counts towards maxmemory.', keyspace('usedBytes')),
+  gauge(
+    'memory_used_bytes',
+    'Memory that counts towards maxmemory.',
+    ofState(({ report, extensions }) => report.keyspaceInfo().usedBytes + extensions.usedBytes),
+  ),
   gauge(
     'memory_allocated_bytes',
     'Memory that the node holds for keys and values, used or not.',
@@ -156,10 +160,8 @@ const families: readonly Family[] = [
     keyspace('keptBytes'),
   ),
   gauge('kept_keys', 'Keys that are never evicted.', keyspace('keptKeys')),
-  gauge(
-    'memory_max_bytes',
-    'The setting maxmemory. 0 means no limit.',
-    ({ group }) => group.keyspace().maxmemory,
+  gauge('memory_max_bytes', 'The setting maxmemory. 0 means no limit.', ({ sharedSettings }) =>
+    Number(sharedSettings.clusterSetting('maxmemory')),
   ),
   counter('expired_keys', 'Keys that expired.', keyspace('expired')),
   counter('expired_fields', 'Fields of hashes that expired.', keyspace('expiredMembers')),

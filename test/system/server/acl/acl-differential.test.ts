@@ -146,7 +146,12 @@ describe('beside redis-server', () => {
   it('ACL CAT begins with the categories of Redis 7', async () => {
     const command = ['ACL', 'CAT'];
     const [[them], [us]] = await Promise.all([theirs.ask([command]), ours.ask([command])]);
-    expect(us!.elements!.map(text)).toEqual([...them!.elements!.map(text), 'json', 'bloom']);
+    expect(us!.elements!.map(text)).toEqual([
+      ...them!.elements!.map(text),
+      'json',
+      'bloom',
+      'search',
+    ]);
   });
 
   it('random rules make the same users with the same rights', async () => {

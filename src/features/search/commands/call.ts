@@ -1,0 +1,154 @@
+/** What all commands of search share: they wait like a read, check rights, and reply once. */
+import type { Origin, Refusal, SessionReadSpec } from '../../../group/group.js';
+import { seenBy } from '../../../group/nodes.js';
+import { refusalText } from '../../../group/refusals.js';
+import type { Args } from '../../../resp/args.js';
+import { ReplyBuffer } from '../../../resp/reply-buffer.js';
+import type { ReplySink } from '../../../resp/reply-sink.js';
+import { commandOf } from '../../../resp/words.js';
+import type { Client } from '../../../server/clients/client.js';
+import { type LocalSpec, local } from '../../../server/local-spec.js';
+import type { Server } from '../../../server/server.js';
+import { indexesLevel } from '../../../statemachine/api/entries.js';
+import type { Indexes, NamedIndex } from '../index/indexes.js';
+import { searchLimits } from '../limits.js';
+import { SearchError, shown } from '../search-error.js';
+import type { Definition } from '../syntax/definition.js';
+
+export interface CommandParts
+  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'dispatcher'> {
+  readonly indexes: Indexes;
+}
+
+export type Answer = (reply: ReplySink) => void;
+
+export interface SearchCommand {
+  readonly name: string;
+  readonly arity: number;
+  readonly access: 'read' | 'write';
+  readonly syntax: string;
+  readonly summary: string;
+  run(call: Call): Answer | Promise<Answer>;
+}
+
+/** The arguments for code that needs none of the real ones. */
+export const noArguments = commandOf('ft');
+
+export class Call {
+  /** The name of the index, and the arguments after it. */
+  readonly name: string;
+  readonly words: readonly string[];
+
+  constructor(
+    readonly parts: CommandParts,
+    readonly client: Client,
+    private readonly spec: LocalSpec,
+    args: Args,
+  ) {
+    const all = Array.from({ length: args.count }, (_, at) => args.text(at));
+    this.name = all[1] ?? '';
+    this.words = all.slice(2);
+  }
+
+  may(use: 'read' | 'write', { prefixes }: Definition): boolean {
+    return prefixes.every((prefix) => this.client.user.mayUsePrefix(this.spec, prefix, use));
+  }
+
+  /** The error names no prefix, because that would tell something about the keys. */
+  checkRights(use: 'read' | 'write', definition: Definition): void {
+    if (this.may(use, definition)) return;
+    const user = shown(this.client.user.name);
+    throw new SearchError(`NOPERM User ${user} may not ${use} all keys that the index can contain`);
+  }
+
+  /** Returns the index if the user may read its keys. */
+  open(errorIfMissing: string): NamedIndex {
+    const named = this.parts.indexes.find(this.name);
+    if (named === null) throw new SearchError(errorIfMissing);
+    this.checkRights('read', named.index.definition);
+    return named;
+  }
+
+  refusalText(refusal: Refusal): string {
+    const spec = { ...this.spec, level: indexesLevel };
+    return refusalText(refusal, seenBy(this.client, this.parts.group), spec, noArguments);
+  }
+}
+
+/**
+ * Takes the path of a read without keys for a client, so that leases and local reads work as for
+ * DBSIZE. After it, every state of this node is new enough for the reply.
+ */
+class ReadBarrier implements Origin {
+  pending = 0;
+  lastWrite: number;
+  seenIndex: number;
+  readonly stale: boolean;
+  readonly protocol = 2;
+  readonly tracker = null;
+  readonly database = 0;
+  /** The command itself is counted already, so this read must not change the metrics. */
+  readonly isOfConsole = true;
+  readonly noTouch = true;
+  /** It stays empty unless the read fails. */
+  readonly reply = new ReplyBuffer();
+  answered = () => {};
+
+  constructor(client: Client) {
+    this.lastWrite = client.lastWrite;
+    this.seenIndex = client.seenIndex;
+    this.stale = client.stale;
+  }
+
+  async passed(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      if (this.pending === 0) resolve();
+      else this.answered = resolve;
+    });
+    const failure = this.reply.take();
+    if (failure !== null) throw new SearchError(failure.toString('latin1', 1).trimEnd());
+  }
+}
+
+export function specOf(parts: CommandParts, command: SearchCommand): LocalSpec {
+  const { name, arity, access, syntax, summary } = command;
+  const described = {
+    ...{ syntax, summary, complexity: 'O(N)' },
+    group: 'search',
+    acl: [access, 'search'],
+    flags: [access === 'read' ? 'readonly' : 'write', 'noscript', 'no_multi'],
+  } as const;
+  const spec: LocalSpec = local(name, arity, described, (client, args, reply) => {
+    const { searchArgumentsMax: count, searchCommandBytesMax: bytes } = searchLimits;
+    if (args.count > count || args.byteLength > bytes) {
+      return reply.error(`ERR a command of search has at most ${count} arguments, ${bytes} bytes`);
+    }
+    const call = new Call(parts, client, spec, args);
+    const barrier = new ReadBarrier(client);
+    const refusal = parts.group.read(barrier, read, noArguments);
+    if (refusal === null) {
+      client.parkedUntilMs = 0;
+      return answer(command, call, barrier);
+    }
+    if (parts.dispatcher.mayWait(client, refusal)) return 'wait';
+    return reply.error(call.refusalText(refusal));
+  });
+  const read: SessionReadSpec = {
+    ...spec,
+    ...(access === 'write' && { isAlwaysConfirmed: true }),
+    kind: 'session-read',
+    run() {},
+  };
+  return spec;
+}
+
+async function answer(command: SearchCommand, call: Call, barrier: ReadBarrier): Promise<void> {
+  try {
+    await barrier.passed();
+    const write = await command.run(call);
+    write(call.client.reply);
+  } catch (error) {
+    if (!(error instanceof SearchError)) throw error;
+    call.client.reply.error(error.message);
+  }
+}

@@ -1,0 +1,115 @@
+/** FT.CREATE and FT.DROPINDEX, which change the stored definitions. */
+import { LogWriter } from '../../../group/log-writer.js';
+import { seenBy } from '../../../group/nodes.js';
+import { changeRefusal } from '../../../group/refusals.js';
+import type { Word } from '../../../resp/words.js';
+import { keyspaceSpecs, raiseLevelSpec } from '../../../statemachine/api/commands.js';
+import { indexesLevel } from '../../../statemachine/api/entries.js';
+import type { KeyspaceSpec } from '../../../statemachine/api/specs.js';
+import { keyName } from '../documents.js';
+import type { NamedIndex } from '../index/indexes.js';
+import type { SearchIndex } from '../index/search-index.js';
+import { settingOf, storedText } from '../index/stored-definitions.js';
+import { searchLimits } from '../limits.js';
+import { SearchError, unsupported } from '../search-error.js';
+import { endsBatch, type Steps } from '../steps.js';
+import { Arguments } from '../syntax/arguments.js';
+import { parseDefinition } from '../syntax/definition.js';
+import { type Answer, type Call, noArguments, type SearchCommand } from './call.js';
+
+const NAME_BYTES_MAX = 1024;
+/** One DEL has about this size, with 64 bytes for each key in addition to its name. */
+const DELETED_BYTES = 32 * 1024;
+const deleteSpec = keyspaceSpecs.find(({ name }) => name === 'del')!;
+
+export const ftCreate: SearchCommand = {
+  name: 'ft.create',
+  arity: -2,
+  access: 'write',
+  syntax: 'index [option ...] SCHEMA field type [argument ...]',
+  summary: 'Creates an index of the hashes or JSON documents under some prefixes.',
+  async run(call) {
+    const { name, words, client } = call;
+    const { group, indexes } = call.parts;
+    if (client.database !== 0) throw new SearchError('Cannot create index on db != 0');
+    if (name.length > NAME_BYTES_MAX) throw unsupported(`names above ${NAME_BYTES_MAX} bytes`);
+    const definition = parseDefinition(words);
+    const check = () => {
+      call.checkRights('read', definition);
+      if (indexes.find(name) !== null) throw new SearchError('Index already exists');
+      const most = searchLimits.searchIndexesMax;
+      if (indexes.all.length >= most) throw unsupported(`more than ${most} indexes`);
+    };
+    check();
+    if (group.level < indexesLevel) await write(call, raiseLevelSpec, ['raise-level']);
+    return store(call, storedText(words), check);
+  },
+};
+
+export const ftDropIndex: SearchCommand = {
+  name: 'ft.dropindex',
+  arity: -2,
+  access: 'write',
+  syntax: 'index [DD]',
+  summary: 'Deletes an index, and with DD its keys too.',
+  async run(call) {
+    const open = () => call.open('Unknown Index name');
+    // Some releases of redis-py send an empty argument in place of DD.
+    const args = new Arguments(call.words.filter((word) => word !== ''));
+    const deletesKeys = args.takes('DD');
+    if (args.hasMore) throw args.unknown('FT.DROPINDEX');
+    // The definition goes last, so that the command can be repeated after an error.
+    if (deletesKeys) await deleteKeys(call, open());
+    return store(call, '', open);
+  },
+};
+
+/** Changes the definition, unless another client does so after `check` has passed. */
+async function store(call: Call, text: string, check: () => void): Promise<Answer> {
+  const { sharedSettings, group } = call.parts;
+  check();
+  const outcome = await sharedSettings.changeSettings([[settingOf(call.name), text]], true);
+  if (outcome === null) return (reply) => reply.ok();
+  if (outcome === 'outdated' && (await group.catchUp())) check();
+  throw new SearchError(changeRefusal(outcome, seenBy(call.client, group), noArguments));
+}
+
+async function write(call: Call, spec: KeyspaceSpec, words: readonly Word[]): Promise<void> {
+  const outcome = await new LogWriter(call.parts.group, call.parts.clock).write(spec, words);
+  if ('refusal' in outcome) throw new SearchError(call.refusalText(outcome.refusal));
+  if (outcome.reply instanceof Error) throw new SearchError(outcome.reply.message);
+}
+
+async function deleteKeys(call: Call, named: NamedIndex): Promise<void> {
+  const { index } = named;
+  const cursor = { slot: 0, end: index.keyspace().slotLimit };
+  let hasDeleted = false;
+  try {
+    do {
+      const keys = await call.parts.indexes.run(named, call.client, nextKeys(index, cursor));
+      call.checkRights('write', index.definition);
+      if (keys.length > 0) await write(call, deleteSpec, keys);
+      hasDeleted ||= keys.length > 0;
+    } while (cursor.slot < cursor.end);
+  } catch (error) {
+    if (!hasDeleted || !(error instanceof SearchError)) throw error;
+    const [code] = error.message.split(' ');
+    throw new SearchError(`UNCERTAIN only some keys were deleted (${code}); repeat the command`);
+  }
+}
+
+function* nextKeys(index: SearchIndex, cursor: { slot: number; end: number }): Steps<Word[]> {
+  const keys: Uint8Array[] = [];
+  yield* index.catchUp();
+  for (let bytes = 0; cursor.slot < cursor.end && bytes < DELETED_BYTES; cursor.slot++) {
+    if (endsBatch(cursor.slot)) {
+      yield;
+      yield* index.catchUp();
+    }
+    if (index.slots.rowOf(cursor.slot) < 0) continue;
+    const key = Buffer.from(keyName(index.keyspace(), cursor.slot), 'latin1');
+    keys.push(key);
+    bytes += key.length + 64;
+  }
+  return keys;
+}

@@ -1,0 +1,96 @@
+/** FT.INFO and FT._LIST. Libraries rebuild a schema from the reply, so it is that of Redis. */
+import { MiB } from '../../../limits.js';
+import {
+  doubleOf,
+  type FieldValue,
+  fieldsOf,
+  setOf,
+  writeFields,
+} from '../../../resp/reply-fields.js';
+import type { SearchIndex } from '../index/search-index.js';
+import { SearchError } from '../search-error.js';
+import type { Steps } from '../steps.js';
+import type { Field } from '../syntax/definition.js';
+import { defaultStopWords } from '../syntax/words.js';
+import type { Answer, Call, SearchCommand } from './call.js';
+
+/** Maximum time for which FT.INFO waits for the index to be current, before it shows progress. */
+const waitMsMax = 100;
+
+export const ftList: SearchCommand = {
+  name: 'ft._list',
+  arity: 1,
+  access: 'read',
+  syntax: '',
+  summary: 'Returns the names of the indexes whose keys the user may read.',
+  run(call) {
+    const allowed = call.parts.indexes.all.filter(({ index }) =>
+      call.may('read', index.definition),
+    );
+    return setOf(allowed.map(({ name }) => name));
+  },
+};
+
+export const ftInfo: SearchCommand = {
+  name: 'ft.info',
+  arity: 2,
+  access: 'read',
+  syntax: 'index',
+  summary: 'Returns the definition of an index, its size and its progress at this node.',
+  async run(call) {
+    const open = () => call.open('Unknown index name');
+    const named = open();
+    function* whenCurrent(): Steps<Answer> {
+      yield* named.index.catchUp();
+      return describe(call, open().index);
+    }
+    try {
+      return await call.parts.indexes.run(named, call.client, whenCurrent(), waitMsMax);
+    } catch (error) {
+      if (!(error instanceof SearchError)) throw error;
+      return describe(call, open().index);
+    }
+  },
+};
+
+function describe({ name, client }: Call, index: SearchIndex): Answer {
+  const { keyType, prefixes, fields, stopWords } = index.definition;
+  const { count, postings } = index.rows;
+  const all = {
+    index_name: name,
+    index_options: [],
+    index_definition: fieldsOf({ key_type: keyType, prefixes, default_score: doubleOf(1) }),
+    attributes: [...fields.values()].map((field) => describeField(field, client.protocol)),
+    num_docs: count,
+    num_terms: postings.dictionary.size,
+    num_records: postings.size,
+    total_index_memory_sz_mb: doubleOf(index.meter.bytes / MiB),
+    hash_indexing_failures: index.failures,
+    indexing: Number(index.isBehind),
+    percent_indexed: doubleOf(index.progress),
+    stopwords_list: stopWords === defaultStopWords ? undefined : [...stopWords],
+  };
+  return (reply) => writeFields(reply, all);
+}
+
+function describeField(field: Field, protocol: 2 | 3): FieldValue {
+  const { type, vector, flags } = field;
+  const all: Record<string, FieldValue> = {
+    identifier: field.path,
+    attribute: field.name,
+    type,
+    ...(type === 'TEXT' && { WEIGHT: doubleOf(field.weight) }),
+    ...(type === 'TAG' && { SEPARATOR: field.separator }),
+    ...(vector !== null && {
+      algorithm: vector.algorithm,
+      data_type: 'FLOAT32',
+      dim: vector.dimensions,
+      distance_metric: vector.metric,
+    }),
+    ...(vector?.algorithm === 'HNSW' && {
+      M: (vector.tuning.get('M') ?? 16) >>> 0,
+      ef_construction: (vector.tuning.get('EF_CONSTRUCTION') ?? 200) >>> 0,
+    }),
+  };
+  return protocol === 3 ? fieldsOf({ ...all, flags }) : [...Object.entries(all).flat(), ...flags];
+}

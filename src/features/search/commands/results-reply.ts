@@ -1,0 +1,125 @@
+/** Writes the results of FT.SEARCH and FT.AGGREGATE, in pieces if they are long. */
+import { agreedLimits } from '../../../agreed-limits.js';
+import { pieceBytesOf, type ReplySink, type StreamedReply } from '../../../resp/reply-sink.js';
+import type { Pieces } from '../documents.js';
+import type { Steps } from '../steps.js';
+
+/** The reply leaves out what is null. */
+export interface Entry {
+  readonly key: string | null;
+  readonly score: number | null;
+  readonly content: readonly (readonly [name: Pieces, value: Pieces | null])[] | null;
+}
+
+export interface Results {
+  readonly total: number;
+  readonly count: number;
+  /** All entries have the same parts. */
+  readonly entryAt: (nth: number) => Entry;
+  /** Approximate memory of the entries. */
+  readonly bytes: number;
+}
+
+/** What a text counts towards the size of a piece, in addition to its bytes. */
+const TEXT_COST_BYTES = 64;
+
+/** Returns a number with the 12 digits that Redis shows. */
+export function numberText(number: number): string {
+  if (Number.isNaN(number)) return 'nan';
+  if (!Number.isFinite(number)) return number < 0 ? '-inf' : 'inf';
+  return String(Number.isInteger(number) ? number : Number(number.toPrecision(12)));
+}
+
+export function replyResults(results: Results, reply: ReplySink, protocol: 2 | 3): void {
+  const streamed = new ResultsReply(results, protocol);
+  if (reply.defers(results.bytes)) reply.late(streamed);
+  else while (!streamed.next(reply));
+}
+
+class ResultsReply implements StreamedReply {
+  readonly length = 0;
+  readonly heldBytes: number;
+  private readonly steps: Steps;
+  private reply!: ReplySink;
+  private leftBytes = 0;
+
+  constructor(results: Results, protocol: 2 | 3) {
+    this.heldBytes = results.bytes;
+    this.steps = protocol === 2 ? this.asArray(results) : this.asMap(results);
+  }
+
+  next(reply: ReplySink): boolean {
+    this.reply = reply;
+    this.leftBytes = pieceBytesOf(reply, agreedLimits.streamedPieceBytes);
+    do {
+      if (this.steps.next().done) return true;
+      this.leftBytes -= TEXT_COST_BYTES;
+    } while (this.leftBytes > 0);
+    return false;
+  }
+
+  close(): void {
+    this.steps.return();
+  }
+
+  private *asArray({ total, count, entryAt }: Results): Steps {
+    this.reply.array(1 + (count === 0 ? 0 : count * countParts(entryAt(0))));
+    this.reply.integer(total);
+    for (let nth = 0; nth < count; nth++) yield* this.entry(entryAt(nth), () => {});
+  }
+
+  private *asMap({ total, count, entryAt }: Results): Steps {
+    const name = (text: string) => this.reply.simple(text);
+    this.reply.map(5);
+    name('attributes');
+    this.reply.array(0);
+    name('total_results');
+    this.reply.integer(total);
+    for (const text of ['format', 'STRING', 'results']) name(text);
+    this.reply.array(count);
+    for (let nth = 0; nth < count; nth++) {
+      const entry = entryAt(nth);
+      this.reply.map(countParts(entry) + 1);
+      yield* this.entry(entry, name);
+      name('values');
+      this.reply.array(0);
+    }
+    name('warning');
+    this.reply.array(0);
+  }
+
+  private *entry({ key, score, content }: Entry, name: (text: string) => void): Steps {
+    if (key !== null) {
+      name('id');
+      yield* this.text([key]);
+    }
+    if (score !== null) {
+      name('score');
+      this.reply.double(score);
+    }
+    if (content === null) return;
+    name('extra_attributes');
+    this.reply.map(content.length);
+    for (const [field, value] of content) {
+      yield* this.text(field);
+      if (value === null) this.reply.nil();
+      else yield* this.text(value);
+    }
+    yield;
+  }
+
+  private *text(pieces: Pieces): Steps {
+    const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
+    const isWhole = pieces.length === 1;
+    for (const piece of isWhole ? pieces : [`$${length}\r\n`, ...pieces, '\r\n']) {
+      if (isWhole) this.reply.text(piece);
+      else this.reply.raw(Buffer.from(piece, 'latin1'));
+      this.leftBytes -= piece.length;
+      yield;
+    }
+  }
+}
+
+function countParts({ key, score, content }: Entry): number {
+  return Number(key !== null) + Number(score !== null) + Number(content !== null);
+}

@@ -1,0 +1,297 @@
+/** Reads the fields of a hash or a JSON document. No other file of search knows these types. */
+import { agreedLimits } from '../../agreed-limits.js';
+import type { StreamedView } from '../../statemachine/api/keys.js';
+import {
+  ByteBuffer,
+  compact,
+  Document,
+  HashItems,
+  HashStrings,
+  hashCode,
+  jsonCode,
+  numberAt,
+  Page,
+  Path,
+  type Place,
+  placeOf,
+  Reader,
+  Refusal,
+  Selection,
+  TextWriter,
+  textOf,
+  Work,
+} from '../../statemachine/api/typed-reads.js';
+import { SearchError, shown } from './search-error.js';
+import type { Steps } from './steps.js';
+
+export const typeCodes = { HASH: hashCode, JSON: jsonCode } as const;
+export type KeyType = keyof typeof typeCodes;
+
+/** A key is in no result if its indexed fields are larger, or their paths take more steps. */
+const INDEXED_BYTES_MAX = 1024 * 1024;
+const PATH_STEPS_MAX = 100_000;
+const PIECE_BYTES = 64 * 1024;
+
+/** A text of any length, in pieces that are each copied in one step. */
+export type Pieces = readonly string[];
+export type Content = (readonly [name: Pieces, value: Pieces])[];
+/** Is told the size of each piece before it is kept, and throws if that is too much. */
+export type Charge = (bytes: number) => void;
+
+/** The name of a field or a path, prepared for use with many keys. */
+export class Locator {
+  readonly bytes: Uint8Array;
+  readonly path: Path;
+
+  constructor(text: string) {
+    this.bytes = Buffer.from(text, 'latin1');
+    this.path = new Path(text);
+  }
+}
+
+/** The steps of its methods may only continue while the key has not changed. */
+export interface KeyReader {
+  /** True after a value was read that does not suit its field, or too much was read. */
+  readonly isWrong: boolean;
+  /** The log's time at which a field expires, or 0 if none does. */
+  readonly fieldDueMs: number;
+  values(at: Locator, type: 'TEXT' | 'TAG' | 'NUMERIC'): string[];
+  /** Returns false if there is no vector of this length. */
+  readVector(at: Locator, into: Float32Array): boolean;
+  /** Returns a field as replies have it, or null if there is none. */
+  copy(at: Locator, charge: Charge): Steps<Pieces | null>;
+  copyAll(charge: Charge): Steps<Content>;
+}
+
+export function openKey(keyspace: StreamedView, slot: number): KeyReader {
+  const isHash = keyspace.typeOf(slot) === hashCode;
+  return isHash ? new HashReader(keyspace, slot) : new JsonReader(keyspace, slot);
+}
+
+export function keyName(keyspace: StreamedView, slot: number): string {
+  const start = keyspace.keyStart(slot);
+  return latin1(keyspace.keyBuffer(slot).subarray(start, start + keyspace.keyLength(slot)));
+}
+
+/** Throws if a path is wrong. `isSingle` is true if it selects at most one value. */
+export function checkPath(text: string): { readonly isSingle: boolean } {
+  try {
+    if (text.length > agreedLimits.jsonPathBytesMax) throw new Refusal();
+    const isSingle = new Path(text).segments.every(
+      (segment) =>
+        (segment.is === 'names' && segment.names.length === 1) ||
+        (segment.is === 'indexes' && segment.indexes.length === 1),
+    );
+    return { isSingle };
+  } catch (error) {
+    throw error instanceof Refusal ? new SearchError(`Invalid JSONPath '${shown(text)}'`) : error;
+  }
+}
+
+/** Returns false if the length is wrong, or a number is not finite. */
+export function vectorOfBytes(bytes: Uint8Array, into: Float32Array): boolean {
+  if (bytes.length !== into.byteLength) return false;
+  new Uint8Array(into.buffer).set(bytes);
+  return isFiniteVector(into);
+}
+
+function isFiniteVector(vector: Float32Array): boolean {
+  let sum = 0;
+  for (let nth = 0; nth < vector.length; nth++) sum += vector[nth]!;
+  return Number.isFinite(sum);
+}
+
+function latin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+}
+
+/** Calls `find` again after each pause, because compaction may have moved the bytes. */
+function* copyPieces(find: () => Uint8Array | null, charge: Charge): Steps<Pieces | null> {
+  const pieces: string[] = [];
+  for (let at = 0, bytes = find(); bytes !== null; at += PIECE_BYTES, bytes = find()) {
+    if (at === 0) charge(bytes.length);
+    pieces.push(latin1(bytes.subarray(at, at + PIECE_BYTES)));
+    if (at + PIECE_BYTES >= bytes.length) return pieces;
+    yield;
+  }
+  return null;
+}
+
+class BoundedReader {
+  isWrong = false;
+  private readBytes = 0;
+
+  constructor(
+    protected readonly keyspace: StreamedView,
+    protected readonly slot: number,
+  ) {}
+
+  protected mayRead(bytes: number): boolean {
+    this.readBytes += bytes;
+    this.isWrong ||= this.readBytes > INDEXED_BYTES_MAX;
+    return !this.isWrong;
+  }
+}
+
+class HashReader extends BoundedReader implements KeyReader {
+  get fieldDueMs(): number {
+    return this.open().nextDueMs;
+  }
+
+  values(at: Locator): string[] {
+    const bytes = this.find(at);
+    return bytes !== null && this.mayRead(bytes.length) ? [latin1(bytes)] : [];
+  }
+
+  readVector(at: Locator, into: Float32Array): boolean {
+    const bytes = this.find(at);
+    if (bytes === null || !this.mayRead(bytes.length)) return false;
+    this.isWrong = !vectorOfBytes(bytes, into);
+    return !this.isWrong;
+  }
+
+  copy(at: Locator, charge: Charge): Steps<Pieces | null> {
+    return copyPieces(() => this.find(at), charge);
+  }
+
+  *copyAll(charge: Charge): Steps<Content> {
+    const content: Content = [];
+    const strings = new HashStrings(this.open(), 'both');
+    for (let place = 0, { count } = this.open(); place < count; place++) {
+      const name = yield* copyPieces(() => this.itemAt(place, strings, 0), charge);
+      const value = yield* copyPieces(() => this.itemAt(place, strings, 1), charge);
+      if (name !== null && value !== null) content.push([name, value]);
+      yield;
+    }
+    return content;
+  }
+
+  private open(): HashItems {
+    const hash = this.keyspace.collection(HashItems);
+    this.keyspace.openTree(this.slot, hash);
+    return hash;
+  }
+
+  private find({ bytes: name }: Locator): Uint8Array | null {
+    const hash = this.open();
+    if (!hash.find(name, 0, name.length)) return null;
+    hash.readValue();
+    const { bytes, start, end } = hash.tree.nodes;
+    return bytes.subarray(start, end);
+  }
+
+  private itemAt(place: number, strings: HashStrings, half: 0 | 1): Uint8Array | null {
+    const { tree } = this.open();
+    tree.seekAt(place);
+    tree.read();
+    const { bytes, start, end } = tree.nodes;
+    if (strings.isExpired?.(bytes, start)) return null;
+    strings.locate(half, bytes, start, end);
+    return bytes.subarray(strings.start, strings.end);
+  }
+}
+
+const root = new Locator('$');
+const kindsByType = {
+  TEXT: ['string'],
+  TAG: ['string', 'boolean'],
+  NUMERIC: ['integer', 'number'],
+};
+
+class JsonReader extends BoundedReader implements KeyReader {
+  readonly fieldDueMs = 0;
+  private readonly reader = new Reader(this, new Work(PATH_STEPS_MAX));
+
+  page(rank: number): Page {
+    const document = this.keyspace.collection(Document);
+    this.keyspace.openTree(this.slot, document);
+    return document.page(rank);
+  }
+
+  values(at: Locator, type: keyof typeof kindsByType): string[] {
+    const { reader } = this;
+    const values: string[] = [];
+    this.eachValue(at, (place) => {
+      const { kind } = place;
+      if (kind === 'null') return;
+      if (!kindsByType[type].includes(kind)) this.isWrong = true;
+      else if (type === 'NUMERIC') values.push(String(numberAt(place.bytes, place.at)));
+      else {
+        const bytes = kind === 'string' ? reader.string(place) : textOf(reader, place, compact);
+        if (this.mayRead(bytes.length)) values.push(latin1(bytes));
+      }
+      reader.work.add(4);
+    });
+    return values;
+  }
+
+  readVector(at: Locator, into: Float32Array): boolean {
+    let count = 0;
+    this.eachValue(at, ({ kind, bytes, at: start }) => {
+      const isNumber = kind === 'number' || kind === 'integer';
+      into[count++] = isNumber ? Number(numberAt(bytes, start)) : Number.NaN;
+    });
+    if (count === 0) return false;
+    this.isWrong ||= count !== into.length || !isFiniteVector(into);
+    return !this.isWrong;
+  }
+
+  *copy({ path }: Locator, charge: Charge): Steps<Pieces | null> {
+    // The writer keeps pages across pauses, in which compaction may move them. Only a string has a
+    // long page, which is not kept.
+    const page = (rank: number) => {
+      const found = this.page(rank);
+      const { bytes, start, end } = found;
+      if (end - start > PIECE_BYTES && isStringPage(found)) return found;
+      return new Page(rank, Buffer.from(bytes.subarray(start, end)), 0, end - start);
+    };
+    const reader = new Reader({ page }, new Work(PATH_STEPS_MAX));
+    try {
+      const [place] = new Selection(reader, reader.root()).select(path.segments);
+      if (place === undefined) return null;
+      reader.work.stepsMax = Number.POSITIVE_INFINITY;
+      const isBare = place.kind === 'string' && !path.isRoot;
+      if (isBare) return yield* copyPieces(() => reader.string(place), charge);
+      return yield* copyJson(reader, place, charge);
+    } catch (error) {
+      throw error instanceof Refusal ? new SearchError(error.message) : error;
+    }
+  }
+
+  *copyAll(charge: Charge): Steps<Content> {
+    return [[['$'], (yield* this.copy(root, charge))!]];
+  }
+
+  /** Visits the values that a path selects, and the elements in place of an array. */
+  private eachValue({ path }: Locator, visit: (place: Place) => void): void {
+    const { reader } = this;
+    try {
+      for (const place of new Selection(reader, reader.root()).select(path.segments)) {
+        if (place.kind === 'array') reader.forEach(place, visit);
+        else if (place.kind !== 'null') visit(place);
+      }
+    } catch (error) {
+      if (!(error instanceof Refusal)) throw error;
+      this.isWrong = true;
+    }
+  }
+}
+
+/** The page of a member with a long name is long too, but has more than one value. */
+function isStringPage({ bytes, start, end }: Page): boolean {
+  const place = placeOf(bytes, start);
+  return place.kind === 'string' && place.end === end;
+}
+
+function* copyJson(reader: Reader, place: Place, charge: Charge): Steps<Pieces> {
+  const pieces: string[] = [];
+  const out = new ByteBuffer();
+  const steps = new TextWriter(reader, out, compact).write(place);
+  for (;;) {
+    const { done } = steps.next();
+    pieces.push(...(yield* copyPieces(() => out.view(), charge))!);
+    if (done) return pieces;
+    out.clear();
+    yield;
+  }
+}

@@ -1,0 +1,38 @@
+/** Search in hashes and JSON documents: the commands FT.*, and the indexes behind them. */
+import type { Extension } from '../../server/extension.js';
+import type { FeatureHost } from '../feature.js';
+import type { HttpFeature } from '../http/http-feature.js';
+import { specOf } from './commands/call.js';
+import { ftCreate, ftDropIndex } from './commands/definitions.js';
+import { ftAggregate } from './commands/ft-aggregate.js';
+import { ftInfo, ftList } from './commands/ft-info.js';
+import { ftSearch } from './commands/ft-search.js';
+import { Indexes } from './index/indexes.js';
+
+export interface Search extends Extension {
+  readonly indexes: Indexes;
+}
+
+export const search: HttpFeature<Search> = { create };
+
+function create({ server }: FeatureHost): Search {
+  const { group, sharedSettings, clock, dispatcher } = server;
+  const indexes = new Indexes(server);
+  const parts = { group, sharedSettings, clock, dispatcher, indexes };
+  const commands = [ftCreate, ftDropIndex, ftSearch, ftAggregate, ftInfo, ftList];
+  const fields = () =>
+    [
+      ['search_number_of_indexes', indexes.all.length],
+      ['search_used_memory_indexes', indexes.bytes],
+    ] as const;
+  return {
+    indexes,
+    module: 'search',
+    commands: commands.map((command) => specOf(parts, command)),
+    info: [{ section: 'Modules', fields }],
+    usedBytes: () => indexes.bytes,
+    checks: [() => indexes.check()],
+    start: () => indexes.followDefinitions(),
+    stop: () => indexes.stop(),
+  };
+}

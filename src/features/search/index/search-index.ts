@@ -1,0 +1,187 @@
+/**
+ * Keeps the rows of one index equal to the keys. A write only marks its slot, and a later step
+ * reads what the slot holds then. So eviction, renaming and undone scripts need no code here.
+ */
+import { equalBytes } from '../../../statemachine/api/bytes.js';
+import type { StreamedView } from '../../../statemachine/api/keys.js';
+import { type KeyReader, openKey, typeCodes } from '../documents.js';
+import { BATCH, type Steps } from '../steps.js';
+import { NEVER } from '../store/deadlines.js';
+import { Meter } from '../store/pages.js';
+import type { RowSet } from '../store/row-set.js';
+import { FAILED, NO_ROW, SlotTable } from '../store/slot-table.js';
+import type { Definition } from '../syntax/definition.js';
+import { Rows } from './rows.js';
+
+export class SearchIndex {
+  readonly meter = new Meter();
+  readonly slots = new SlotTable(this.meter);
+  readonly rows: Rows;
+  /** Number of keys that are left out because of a wrong value. */
+  failures = 0;
+  /** Number of walks that have begun. A search that sees another number begins again. */
+  walks = 0;
+  /** Collects the rows that change, for the search that runs. */
+  changed: RowSet | null = null;
+  /** The next slot of the walk, or null if there is no walk. */
+  private walkAt: number | null = 0;
+  /** The change in progress. It always runs to its end, also if the search that began it ends. */
+  private change: Steps | null = null;
+  private wallAheadMs: number;
+  private readonly prefixes: readonly Uint8Array[];
+
+  constructor(
+    readonly definition: Definition,
+    readonly keyspace: () => StreamedView,
+    seed: number,
+  ) {
+    this.rows = new Rows(definition, this.meter, seed);
+    this.prefixes = definition.prefixes.map((prefix) => Buffer.from(prefix, 'latin1'));
+    this.wallAheadMs = keyspace().wallAheadMs;
+  }
+
+  get isWalking(): boolean {
+    return this.walkAt !== null;
+  }
+
+  /** The share of all slots that the walk has visited. */
+  get progress(): number {
+    return this.walkAt === null ? 1 : this.walkAt / Math.max(this.walkEnd, this.walkAt + 1);
+  }
+
+  private get walkEnd(): number {
+    return Math.max(this.keyspace().slotLimit, this.slots.limit);
+  }
+
+  /** True if the index knows of changes that it does not contain yet. */
+  get isBehind(): boolean {
+    return this.change !== null || this.slots.markedCount > 0 || this.isWalking;
+  }
+
+  /** True if the rows say exactly what a read of all keys would find now. */
+  get isCurrent(): boolean {
+    const { nowMs, wallAheadMs } = this.keyspace();
+    const hasSameTime = nowMs < this.rows.deadlines.earliestMs && wallAheadMs === this.wallAheadMs;
+    return hasSameTime && !this.isBehind;
+  }
+
+  hasPrefixOf(keyspace: StreamedView, slot: number): boolean {
+    const bytes = keyspace.keyBuffer(slot);
+    const start = keyspace.keyStart(slot);
+    const length = keyspace.keyLength(slot);
+    for (const prefix of this.prefixes) {
+      if (prefix.length <= length && equalBytes(bytes, start, prefix, 0, prefix.length))
+        return true;
+    }
+    return false;
+  }
+
+  /** Compares all slots with their rows. Call it when keys have changed without a report. */
+  beginWalk(): void {
+    this.walkAt = 0;
+    this.walks++;
+  }
+
+  /** Does a small part of what the index needs to become current. */
+  step(): void {
+    this.change ??= this.nextChange();
+    if (this.change?.next().done) this.change = null;
+  }
+
+  /** There is no pause between the moment at which the index is current and the return. */
+  *catchUp(): Steps {
+    while (!this.isCurrent) {
+      this.step();
+      if (!this.isCurrent) yield;
+    }
+  }
+
+  /** Returns false if the key has changed. Then its row will change too, or a walk has begun. */
+  isReadable(row: number): boolean {
+    const slot = this.rows.slots.get(row);
+    if (this.isWalking || this.slots.isMarked(slot)) return false;
+    if (this.keyspace().isLive(slot)) return true;
+    this.slots.mark(slot);
+    return false;
+  }
+
+  /** Returns null unless the row is readable. */
+  open(row: number): KeyReader | null {
+    return this.isReadable(row) ? openKey(this.keyspace(), this.rows.slots.get(row)) : null;
+  }
+
+  private nextChange(): Steps | null {
+    const { slots, rows } = this;
+    const { nowMs, wallAheadMs } = this.keyspace();
+    if (slots.markedCount > 0) return this.refresh(slots.takeMarked());
+    // A correction of the wall clock moves deadlines.
+    if (wallAheadMs !== this.wallAheadMs) this.beginWalk();
+    this.wallAheadMs = wallAheadMs;
+    if (this.walkAt !== null) return this.walk(this.walkAt);
+    return rows.deadlines.takeDue(rows.count, nowMs, (row) => slots.mark(rows.slots.get(row)));
+  }
+
+  /** Visits some slots, up to the first one that differs from its row. */
+  private walk(from: number): Steps | null {
+    const end = Math.min(this.walkEnd, from + BATCH);
+    const keyspace = this.keyspace();
+    const { versions, deadlines } = this.rows;
+    for (let slot = from; slot < end; slot++) {
+      const row = this.slots.rowOf(slot);
+      const isSame = this.covers(keyspace, slot)
+        ? row >= 0 &&
+          versions.get(row) === (keyspace.version(slot) | 0) &&
+          deadlines.get(row) === dueMsOf(keyspace, slot, openKey(keyspace, slot))
+        : row === NO_ROW;
+      this.walkAt = slot + 1;
+      if (!isSame) return this.refresh(slot);
+    }
+    if (end === this.walkEnd) this.walkAt = null;
+    return null;
+  }
+
+  private covers(keyspace: StreamedView, slot: number): boolean {
+    return (
+      slot < keyspace.slotLimit &&
+      keyspace.isLiveIn(slot, 0) &&
+      keyspace.typeOf(slot) === typeCodes[this.definition.keyType] &&
+      this.hasPrefixOf(keyspace, slot)
+    );
+  }
+
+  /** Reads the key in its first step, so the key may change during the others. */
+  private *refresh(slot: number): Steps {
+    const { slots, rows } = this;
+    const keyspace = this.keyspace();
+    const key = this.covers(keyspace, slot) ? openKey(keyspace, slot) : null;
+    const values = key && rows.read(key);
+    const before = slots.rowOf(slot);
+    if (before === FAILED) this.failures--;
+    if (key === null || values === null) {
+      if (key !== null) this.failures++;
+      slots.setRow(slot, key === null ? NO_ROW : FAILED);
+      if (before >= 0) yield* this.remove(before);
+      return;
+    }
+    const row = before >= 0 ? before : rows.create(slot);
+    slots.setRow(slot, row);
+    this.changed?.add(row);
+    rows.versions.set(row, keyspace.version(slot));
+    rows.deadlines.set(row, dueMsOf(keyspace, slot, key));
+    yield* rows.write(row, values);
+  }
+
+  private *remove(row: number): Steps {
+    const { rows } = this;
+    yield* rows.remove(row);
+    this.changed?.add(row);
+    this.changed?.add(rows.count);
+    if (row < rows.count) this.slots.setRow(rows.slots.get(row), row);
+  }
+}
+
+/** An expired field hides the next deadline until it is removed, so its key stays due. */
+function dueMsOf(keyspace: StreamedView, slot: number, key: KeyReader): number {
+  const dueMs = Math.min(keyspace.dueMs(slot) || NEVER, key.fieldDueMs || NEVER);
+  return Math.max(dueMs, keyspace.nowMs + 1);
+}

@@ -1,0 +1,77 @@
+/** The searches of one index. They take turns, because the rows must not change during a scan. */
+import { searchLimits } from '../limits.js';
+import { SearchError } from '../search-error.js';
+import type { Steps } from '../steps.js';
+import type { SearchIndex } from './search-index.js';
+
+export interface Task {
+  readonly steps: Steps<unknown>;
+  /** The monotonic time at which it ends with an error. */
+  readonly untilMs: number;
+  readonly client: { readonly closed: boolean };
+  resolve(result: unknown): void;
+  reject(error: unknown): void;
+}
+
+export class TaskQueue {
+  private tasks: Task[] = [];
+
+  constructor(readonly index: SearchIndex) {}
+
+  get hasWork(): boolean {
+    return this.tasks.length > 0 || this.index.isBehind;
+  }
+
+  get isAwaited(): boolean {
+    return this.tasks.some(({ client }) => !client.closed);
+  }
+
+  add(task: Task): void {
+    if (this.tasks.length < searchLimits.searchesWaitingMax) this.tasks.push(task);
+    else task.reject(new SearchError('TRYAGAIN too many searches wait for this index'));
+  }
+
+  /** Throws only after a bug, which may have damaged the index. */
+  step(): void {
+    const task = this.tasks[0];
+    if (task === undefined) return this.index.step();
+    try {
+      const { done, value } = task.steps.next();
+      if (!done) return;
+      task.resolve(value);
+    } catch (error) {
+      if (!(error instanceof SearchError)) throw error;
+      task.reject(error);
+    }
+    this.tasks.shift();
+  }
+
+  /** Ends the tasks whose time is over, or whose client has gone. Returns the first number. */
+  endLate(nowMs: number): number {
+    this.end(({ client }) => client.closed, 'ERR the client has gone');
+    return this.end(({ untilMs }) => nowMs >= untilMs, this.whyLate);
+  }
+
+  endAll(error: string): void {
+    this.end(() => true, error);
+  }
+
+  private get whyLate(): string {
+    if (this.index.isWalking) return 'LOADING the index is being built';
+    return this.index.isBehind
+      ? 'TRYAGAIN the search did not catch up with the writes in time'
+      : 'Timeout limit was reached';
+  }
+
+  private end(isEnded: (task: Task) => boolean, error: string): number {
+    const ended = this.tasks.filter(isEnded);
+    if (ended.length === 0) return 0;
+    this.tasks = this.tasks.filter((task) => !isEnded(task));
+    const reason = new SearchError(error);
+    for (const task of ended) {
+      task.steps.return(undefined);
+      task.reject(reason);
+    }
+    return ended.length;
+  }
+}

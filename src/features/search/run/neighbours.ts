@@ -1,0 +1,78 @@
+/** Finds the rows whose vectors may be near enough, and reads their exact distances. */
+import type { SearchIndex } from '../index/search-index.js';
+import { endsBatch, type Steps } from '../steps.js';
+import { RowSet } from '../store/row-set.js';
+import { type BoundsReceiver, distance, type Probe, type Vectors } from '../store/vectors.js';
+import type { Nearness } from '../syntax/query.js';
+
+const PAGES_PER_STEP = 16;
+/** Further candidates are read from their keys, also if the final radius would exclude them. */
+const DOUBTFUL_MAX = 200_000;
+
+export class Neighbours implements BoundsReceiver {
+  /** Rows that are further away are left out. The first scan of KNN lowers it. */
+  radius: number;
+  private readonly vectors: Vectors;
+  private readonly probe: Probe;
+  private readonly read: Float32Array;
+  /** The lowest upper bounds, as a heap with the highest of them first. Null if not needed. */
+  private heap: Float64Array | null;
+  private found = new RowSet(0);
+  /** Rows and their lower bounds, in turns, which a smaller radius may still exclude. */
+  private doubtful: number[] = [];
+
+  /** At least `count` rows stay within the radius, unless that is null. */
+  constructor(
+    private readonly index: SearchIndex,
+    private readonly near: Nearness,
+    count: number | null,
+  ) {
+    this.radius = near.radius;
+    this.vectors = index.rows.vectors.get(near.field)!;
+    this.probe = this.vectors.probe(near.vector);
+    this.read = new Float32Array(near.vector.length);
+    const isAll = count === null || count >= index.rows.count;
+    this.heap = isAll ? null : new Float64Array(count).fill(Number.POSITIVE_INFINITY);
+  }
+
+  *candidates(among: RowSet): Steps<RowSet> {
+    this.found = new RowSet(this.index.rows.count);
+    for (const batch of among.batches(PAGES_PER_STEP * this.vectors.rowsPerPage)) {
+      this.vectors.scan(this.probe, batch, this);
+      yield;
+    }
+    const { doubtful, found } = this;
+    for (let nth = 0; 2 * nth < doubtful.length; nth++) {
+      if (doubtful[2 * nth + 1]! > this.radius) found.delete(doubtful[2 * nth]!);
+      if (endsBatch(nth)) yield;
+    }
+    this.doubtful = [];
+    this.heap = null;
+    return found;
+  }
+
+  /** Returns null if the row is outside of the radius, or its key has changed. */
+  distanceOf(row: number): number | null {
+    const { index, read } = this;
+    const { field, vector } = this.near;
+    if (!index.open(row)?.readVector(index.rows.locators.get(field)!, read)) return null;
+    const exact = distance(field.vector!.metric, vector, read);
+    return exact <= this.radius ? exact : null;
+  }
+
+  take(row: number, least: number, most: number): void {
+    const { heap } = this;
+    this.found.add(row);
+    if (heap === null) return;
+    if (this.doubtful.length < 2 * DOUBTFUL_MAX) this.doubtful.push(row, least);
+    if (most >= this.radius) return;
+    let at = 0;
+    for (let child = 1; child < heap.length; at = child, child = 2 * at + 1) {
+      if (child + 1 < heap.length && heap[child + 1]! > heap[child]!) child++;
+      if (heap[child]! <= most) break;
+      heap[at] = heap[child]!;
+    }
+    heap[at] = most;
+    this.radius = heap[0]!;
+  }
+}

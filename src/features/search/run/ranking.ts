@@ -1,0 +1,57 @@
+/**
+ * Keeps the best matches of a search. It always has exactly those that come before its bar, so it
+ * stays right when matches are removed and added, as long as enough are left.
+ */
+import { searchLimits } from '../limits.js';
+import { SearchError } from '../search-error.js';
+import { merged, type Order, type Steps, sorted } from '../steps.js';
+import type { RowSet } from '../store/row-set.js';
+import type { Value } from '../syntax/filter-parser.js';
+
+/** Missing values come last in both directions. */
+export function compareValues(one: Value, other: Value, isDescending: boolean): number {
+  if (one === other) return 0;
+  if (one === null || other === null) return one === null ? 1 : -1;
+  return one < other === isDescending ? 1 : -1;
+}
+
+export class Ranking<Hit extends { readonly row: number }> {
+  /** In order. It is complete after settle(). */
+  best: Hit[] = [];
+  /** The best match that was left out, or null if none was. */
+  bar: Hit | null = null;
+  private offered: Hit[] = [];
+
+  constructor(
+    private readonly order: Order<Hit>,
+    private readonly capacity: number,
+  ) {}
+
+  /** True if it is time to call settle(), which raises the bar. */
+  get isCrowded(): boolean {
+    return this.offered.length > Math.max(128, this.capacity);
+  }
+
+  offer(hit: Hit): void {
+    if (this.bar === null || this.order(hit, this.bar) < 0) this.offered.push(hit);
+  }
+
+  remove(rows: RowSet): void {
+    this.best = this.best.filter(({ row }) => !rows.has(row));
+  }
+
+  *settle(): Steps {
+    const { order, capacity, offered } = this;
+    if (offered.length === 0) return;
+    this.offered = [];
+    const added = yield* sorted(offered, order, capacity + 1);
+    this.best = yield* merged(this.best, added, order, capacity + 1);
+    if (this.best.length > capacity) this.bar = this.best.pop()!;
+  }
+}
+
+export function tooManyHits(): SearchError {
+  return new SearchError(
+    `ERR a search orders or aggregates at most ${searchLimits.searchHitsMax} matches`,
+  );
+}

@@ -1,0 +1,79 @@
+/** Ranks text by BM25. How rare a word is, and how long texts are, is measured once per search. */
+import type { SearchIndex } from '../index/search-index.js';
+import type { Steps } from '../steps.js';
+import { NO_TERM } from '../store/dictionary.js';
+import { PAGE_LENGTH, PAGE_MASK, PAGE_SHIFT } from '../store/pages.js';
+import type { RowSet } from '../store/row-set.js';
+import { countPostings, isFewRows } from './matching.js';
+
+const [K1, B] = [1.2, 0.75];
+/** Sums of multiples of this do not depend on their order, which differs between nodes. */
+const GRAIN = 2 ** -32;
+
+export class Scores {
+  private readonly weights = new Map<string, number>();
+  private readonly usualWords: number;
+  /** The scores of few rows are in the map, and those of many in the pages. */
+  private few: Map<number, number> | null = null;
+  private pages: Float64Array[] = [];
+
+  constructor(
+    private readonly index: SearchIndex,
+    private readonly scored: ReadonlyMap<string, number>,
+  ) {
+    this.usualWords = index.rows.words / index.rows.count || 1;
+  }
+
+  /** Returns the score of a row of the last call of compute(). */
+  of(row: number): number {
+    return (this.few ? this.few.get(row) : this.pages[row >>> PAGE_SHIFT]?.[row & PAGE_MASK]) ?? 0;
+  }
+
+  *compute(among: RowSet): Steps {
+    const { postings } = this.index.rows;
+    const weights = yield* this.weightsByTerm();
+    this.few = among.size < 4 * PAGE_LENGTH ? new Map() : null;
+    this.pages = [];
+    if (isFewRows(this.index, among, countPostings(this.index, weights.keys()))) {
+      const isScored = (term: number) => weights.has(term);
+      for (const batch of among.batches()) {
+        for (const row of batch) {
+          const add = (term: number, times: number) => this.add(row, weights.get(term)!, times);
+          yield* postings.eachTerm(row, isScored, add);
+        }
+      }
+      return;
+    }
+    for (const [term, weight] of weights) {
+      yield* postings.eachRow(term, (row, times) => {
+        if (among.has(row)) this.add(row, weight, times);
+      });
+    }
+  }
+
+  private *weightsByTerm(): Steps<Map<number, number>> {
+    const { postings, count } = this.index.rows;
+    const byTerm = new Map<number, number>();
+    for (const [text, ofField] of this.scored) {
+      const term = postings.dictionary.find(text);
+      if (!this.weights.has(text)) {
+        const rows = term === NO_TERM ? 0 : postings.countRows(term);
+        this.weights.set(text, ofField * Math.log(1 + (count - rows + 0.5) / (rows + 0.5)));
+      }
+      if (term !== NO_TERM) byTerm.set(term, this.weights.get(text)!);
+      yield;
+    }
+    return byTerm;
+  }
+
+  private add(row: number, weight: number, times: number): void {
+    const length = this.index.rows.wordCounts.get(row) / this.usualWords;
+    const part = (weight * times * (K1 + 1)) / (times + K1 * (1 - B + B * length));
+    const score = this.of(row) + Math.round(part / GRAIN) * GRAIN;
+    if (this.few !== null) this.few.set(row, score);
+    else {
+      this.pages[row >>> PAGE_SHIFT] ??= new Float64Array(PAGE_LENGTH);
+      this.pages[row >>> PAGE_SHIFT]![row & PAGE_MASK] = score;
+    }
+  }
+}

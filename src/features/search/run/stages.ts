@@ -1,0 +1,91 @@
+/** The stages of FT.AGGREGATE. They work on copied values, so keys may change meanwhile. */
+import { searchLimits } from '../limits.js';
+import { SearchError } from '../search-error.js';
+import { type Steps, sorted } from '../steps.js';
+import { numberOf, type Row } from '../syntax/filter-parser.js';
+import { compareValues } from './ranking.js';
+
+export type Stage = (rows: readonly Row[]) => Steps<readonly Row[]>;
+
+export const reducerNames = ['COUNT', 'SUM', 'MIN', 'MAX', 'AVG'] as const;
+
+export interface Reducer {
+  readonly name: (typeof reducerNames)[number];
+  /** COUNT does not use it. */
+  readonly column: number;
+}
+
+export interface SortKey {
+  readonly column: number;
+  readonly isDescending: boolean;
+}
+
+/** Approximate memory of one value of a group. */
+const VALUE_BYTES = 32;
+
+export function* filterRows(rows: readonly Row[], test: (row: Row) => boolean): Steps<Row[]> {
+  const kept: Row[] = [];
+  for (const row of rows) {
+    if (test(row)) kept.push(row);
+    yield;
+  }
+  return kept;
+}
+
+export function sortRows(rows: readonly Row[], keys: readonly SortKey[], most: number) {
+  const order = (one: Row, other: Row) => {
+    for (const { column, isDescending } of keys) {
+      const result = compareValues(one[column] ?? null, other[column] ?? null, isDescending);
+      if (result !== 0) return result;
+    }
+    return 0;
+  };
+  return sorted(rows, order, most);
+}
+
+/** Returns a row for each group, with the values of `columns` and then those of the reducers. */
+export function* groupRows(
+  rows: readonly Row[],
+  columns: readonly number[],
+  reducers: readonly Reducer[],
+): Steps<Row[]> {
+  const keys = columns.map((column) => ({ column, isDescending: false }));
+  const ordered = yield* sortRows(rows, keys, rows.length);
+  const groups: Row[] = [];
+  const groupsMax =
+    searchLimits.searchReplyBytesMax / VALUE_BYTES / (keys.length + reducers.length);
+  for (let from = 0, to = 0; from < ordered.length; from = to) {
+    const first = ordered[from]!;
+    const sums = reducers.map(() => new Summary());
+    for (; to < ordered.length && columns.every((at) => ordered[to]![at] === first[at]); to++) {
+      for (const [nth, { name, column }] of reducers.entries()) {
+        sums[nth]!.add(name === 'COUNT' ? 1 : numberOf(ordered[to]![column] ?? null));
+      }
+      yield;
+    }
+    const reduced = reducers.map(({ name }, nth) => sums[nth]![name]);
+    groups.push([...columns.map((column) => first[column] ?? null), ...reduced]);
+    if (groups.length > groupsMax) throw new SearchError('ERR GROUPBY yields too many values');
+  }
+  return groups;
+}
+
+/** Values that are no numbers are left out. Without any number, all results are 0. */
+class Summary {
+  COUNT = 0;
+  SUM = 0;
+  MIN = 0;
+  MAX = 0;
+
+  get AVG(): number {
+    return this.SUM / (this.COUNT || 1);
+  }
+
+  add(number: number): void {
+    if (Number.isNaN(number)) return;
+    if (this.COUNT === 0 || number < this.MIN) this.MIN = number;
+    if (this.COUNT === 0 || number > this.MAX) this.MAX = number;
+    this.SUM += number;
+    this.COUNT++;
+  }
+}

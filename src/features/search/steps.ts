@@ -1,0 +1,40 @@
+/** Long work is a generator. At each `yield` the node may apply entries and serve other clients. */
+export type Steps<Result = void> = Generator<undefined, Result, undefined>;
+
+export type Order<Item> = (one: Item, other: Item) => number;
+
+/** Number of items that a step handles if each takes well below a microsecond. */
+export const BATCH = 1024;
+
+/** Returns true for the last item of each batch. */
+export const endsBatch = (nth: number) => (nth & (BATCH - 1)) === BATCH - 1;
+
+/** Returns the first `most` items in order. Equal items keep their order. */
+export function* sorted<Item>(
+  items: readonly Item[],
+  order: Order<Item>,
+  most = items.length,
+): Steps<Item[]> {
+  if (items.length <= BATCH / 4) return [...items].sort(order).slice(0, most);
+  const half = items.length >>> 1;
+  const first = yield* sorted(items.slice(0, half), order, most);
+  yield;
+  return yield* merged(first, yield* sorted(items.slice(half), order, most), order, most);
+}
+
+/** Returns the first `most` items of two sorted lists. */
+export function* merged<Item>(
+  one: readonly Item[],
+  other: readonly Item[],
+  order: Order<Item>,
+  most: number,
+): Steps<Item[]> {
+  const all: Item[] = [];
+  const count = Math.min(most, one.length + other.length);
+  for (let a = 0, b = 0; a + b < count; ) {
+    const isOne = b === other.length || (a < one.length && order(one[a]!, other[b]!) <= 0);
+    all.push(isOne ? one[a++]! : other[b++]!);
+    if (endsBatch(a + b)) yield;
+  }
+  return all;
+}

@@ -1,0 +1,165 @@
+/**
+ * Finds the number of a term by its text, which has one character per byte. It is a hash table
+ * that grows and shrinks by one bucket at a time (linear hashing).
+ */
+import { Integers, type Meter } from './pages.js';
+import { PairLists } from './pair-lists.js';
+
+export const NO_TERM = -1;
+const PAIR_BYTES = 8;
+/** The integers of a term. */
+const [HASH, NEXT, LENGTH, WIDTH] = [0, 1, 2, 3];
+
+/** Returns four bytes of a text as an integer, with zeros after its end. */
+function packed(text: string, at: number): number {
+  let word = 0;
+  for (let nth = Math.min(text.length, at + 4) - 1; nth >= at; nth--) {
+    word = (word << 8) | text.charCodeAt(nth);
+  }
+  return word;
+}
+
+export class Dictionary {
+  size = 0;
+  /** All terms have lower numbers. */
+  limit = 0;
+  private firstFree = NO_TERM;
+  private bucketCount = 1;
+  private readonly buckets: Integers;
+  private readonly facts: Integers;
+  private readonly texts: PairLists;
+
+  /** Without the random `seed`, a text could be made of words that share one bucket. */
+  constructor(
+    meter: Meter,
+    private readonly seed: number,
+  ) {
+    this.buckets = new Integers(meter);
+    this.facts = new Integers(meter);
+    this.texts = new PairLists(meter);
+    this.buckets.set(0, NO_TERM);
+  }
+
+  find(text: string): number {
+    const hash = this.hashOf(text);
+    let term = this.buckets.get(this.bucketOf(hash));
+    while (term !== NO_TERM && !(this.fact(term, HASH) === hash && this.equals(term, text))) {
+      term = this.fact(term, NEXT);
+    }
+    return term;
+  }
+
+  /** The text must be new, and not empty. */
+  add(text: string): number {
+    let term = this.firstFree;
+    if (term === NO_TERM) term = this.limit++;
+    else this.firstFree = this.fact(term, NEXT);
+    this.facts.set(WIDTH * term + HASH, this.hashOf(text));
+    this.facts.set(WIDTH * term + LENGTH, text.length);
+    this.texts.create(term);
+    this.texts.resize(term, Math.ceil(text.length / PAIR_BYTES));
+    for (let at = 0; at < text.length; at += PAIR_BYTES) {
+      this.texts.set(term, at / PAIR_BYTES, packed(text, at), packed(text, at + 4));
+    }
+    this.link(term);
+    if (++this.size > this.bucketCount) {
+      const split = this.bucketOf(this.bucketCount);
+      this.buckets.set(this.bucketCount++, NO_TERM);
+      this.spread(split);
+    }
+    return term;
+  }
+
+  remove(term: number): void {
+    this.unlink(term);
+    this.texts.resize(term, 0);
+    this.facts.set(WIDTH * term + NEXT, this.firstFree);
+    this.firstFree = term;
+    this.size--;
+    while (this.bucketCount > 2 * this.size + 1) this.spread(--this.bucketCount);
+    this.buckets.shorten(this.bucketCount);
+  }
+
+  has(term: number): boolean {
+    return this.texts.length(term) > 0;
+  }
+
+  /** Returns true if the text of the term is `begin`, then anything, and then `end`. */
+  fits(term: number, begin: string, end: string): boolean {
+    const endAt = this.fact(term, LENGTH) - end.length;
+    return endAt >= begin.length && this.hasAt(term, 0, begin) && this.hasAt(term, endAt, end);
+  }
+
+  /** Gives a term a free number. No term may be added before the next call of shorten(). */
+  move(from: number, to: number): void {
+    this.unlink(from);
+    for (const fact of [HASH, LENGTH]) this.facts.set(WIDTH * to + fact, this.fact(from, fact));
+    this.texts.move(from, to);
+    this.link(to);
+  }
+
+  /** Call it when the numbers of the terms have no gaps. */
+  shorten(): void {
+    this.limit = this.size;
+    this.firstFree = NO_TERM;
+    this.facts.shorten(WIDTH * this.size);
+    this.texts.shorten(this.size);
+  }
+
+  private fact(term: number, which: number): number {
+    return this.facts.get(WIDTH * term + which);
+  }
+
+  private equals(term: number, text: string): boolean {
+    return this.fact(term, LENGTH) === text.length && this.hasAt(term, 0, text);
+  }
+
+  private hasAt(term: number, from: number, part: string): boolean {
+    const { texts } = this;
+    for (let at = from, pairAt = 0; at < from + part.length; at++) {
+      if (at === from || at % PAIR_BYTES === 0) pairAt = texts.locate(term, at >>> 3);
+      const byte = (texts.page[pairAt + ((at >>> 2) & 1)]! >>> (8 * (at & 3))) & 255;
+      if (byte !== part.charCodeAt(at - from)) return false;
+    }
+    return true;
+  }
+
+  private hashOf(text: string): number {
+    let hash = this.seed;
+    for (let at = 0; at < text.length; at++) {
+      hash = Math.imul(hash ^ text.charCodeAt(at), 0x9e3779b1);
+      hash ^= hash >>> 15;
+    }
+    return hash;
+  }
+
+  private bucketOf(hash: number): number {
+    const mask = -1 >>> Math.clz32(this.bucketCount);
+    return (hash & mask) < this.bucketCount ? hash & mask : hash & (mask >>> 1);
+  }
+
+  private link(term: number): void {
+    const bucket = this.bucketOf(this.fact(term, HASH));
+    this.facts.set(WIDTH * term + NEXT, this.buckets.get(bucket));
+    this.buckets.set(bucket, term);
+  }
+
+  private unlink(term: number): void {
+    const bucket = this.bucketOf(this.fact(term, HASH));
+    let before = this.buckets.get(bucket);
+    if (before === term) return this.buckets.set(bucket, this.fact(term, NEXT));
+    while (this.fact(before, NEXT) !== term) before = this.fact(before, NEXT);
+    this.facts.set(WIDTH * before + NEXT, this.fact(term, NEXT));
+  }
+
+  /** Moves the terms of a bucket to where they belong with the present number of buckets. */
+  private spread(bucket: number): void {
+    let term = this.buckets.get(bucket);
+    this.buckets.set(bucket, NO_TERM);
+    while (term !== NO_TERM) {
+      const next = this.fact(term, NEXT);
+      this.link(term);
+      term = next;
+    }
+  }
+}

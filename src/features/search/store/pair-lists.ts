@@ -1,0 +1,160 @@
+/**
+ * A list of pairs of integers for each owner, which is a number without gaps. A short list is a
+ * block in a pool of equal blocks. The last block of a pool fills each hole, so memory never needs
+ * compaction. A long list has pages of its own.
+ */
+import { Integers, type Meter } from './pages.js';
+
+/** Number of pairs in the largest block and in a page of a long list. */
+export const RUN_PAIRS = 512;
+const POOL_PAGE_INTEGERS = 2048;
+const capacities = [0, 1, 2, 4, 8, 16, 32, 48, 64, 96, 128, 256, RUN_PAIRS];
+const poolByLength = Uint8Array.from({ length: RUN_PAIRS + 1 }, (_, length) =>
+  capacities.findIndex((capacity) => capacity >= length),
+);
+
+/** Each block begins with its owner. */
+class Pool {
+  count = 0;
+  readonly pages: Int32Array[] = [];
+  readonly width: number;
+  readonly shift: number;
+
+  constructor(capacity: number) {
+    this.width = 1 + 2 * capacity;
+    this.shift = Math.round(Math.log2(POOL_PAGE_INTEGERS / this.width));
+  }
+
+  page(block: number): Int32Array {
+    return this.pages[block >>> this.shift]!;
+  }
+
+  start(block: number): number {
+    return (block & ((1 << this.shift) - 1)) * this.width;
+  }
+}
+
+export class PairLists {
+  /** The page in which locate() has found a pair. */
+  page: Int32Array = new Int32Array(0);
+  /** The length of each list, and its block. */
+  private readonly heads: Integers;
+  private readonly pools = capacities.map((capacity) => new Pool(capacity));
+  private readonly long = new Map<number, Int32Array[]>();
+
+  constructor(private readonly meter: Meter) {
+    this.heads = new Integers(meter);
+  }
+
+  /** Gives a new owner an empty list. */
+  create(owner: number): void {
+    this.heads.set(2 * owner, 0);
+  }
+
+  length(owner: number): number {
+    return this.heads.get(2 * owner);
+  }
+
+  /** Returns the position in `page`. The pairs up to the next multiple of RUN_PAIRS follow it. */
+  locate(owner: number, nth: number): number {
+    const length = this.length(owner);
+    if (length > RUN_PAIRS) {
+      this.page = this.long.get(owner)![Math.floor(nth / RUN_PAIRS)]!;
+      return 2 * (nth % RUN_PAIRS);
+    }
+    const pool = this.pools[poolByLength[length]!]!;
+    const block = this.heads.get(2 * owner + 1);
+    this.page = pool.page(block);
+    return pool.start(block) + 1 + 2 * nth;
+  }
+
+  set(owner: number, nth: number, first: number, second: number): void {
+    const at = this.locate(owner, nth);
+    this.page[at] = first;
+    this.page[at + 1] = second;
+  }
+
+  setHalf(owner: number, nth: number, half: 0 | 1, value: number): void {
+    const at = this.locate(owner, nth);
+    this.page[at + half] = value;
+  }
+
+  /** Keeps the first pairs. New ones have any content. */
+  resize(owner: number, length: number): void {
+    const before = this.length(owner);
+    const [from, to] = [this.poolFor(before), this.poolFor(length)];
+    if (from === to) {
+      if (to === null) this.resizeLong(owner, length);
+      return this.heads.set(2 * owner, length);
+    }
+    const sourceAt = before === 0 ? 0 : this.locate(owner, 0);
+    const source = this.page;
+    const block = this.heads.get(2 * owner + 1);
+    this.heads.set(2 * owner, length);
+    if (length > 0) {
+      if (to === null) this.resizeLong(owner, length);
+      else this.allocate(to, owner);
+      const at = this.locate(owner, 0);
+      copy(source, sourceAt, this.page, at, 2 * Math.min(before, length));
+    }
+    if (from === null) this.resizeLong(owner, 0);
+    else if (before > 0) this.free(from, block);
+  }
+
+  /** Passes a list to an owner whose list is empty. */
+  move(from: number, to: number): void {
+    const length = this.length(from);
+    this.heads.set(2 * to, length);
+    this.heads.set(2 * to + 1, this.heads.get(2 * from + 1));
+    this.heads.set(2 * from, 0);
+    if (length > RUN_PAIRS) {
+      this.long.set(to, this.long.get(from)!);
+      this.long.delete(from);
+    } else if (length > 0) {
+      const at = this.locate(to, 0);
+      this.page[at - 1] = to;
+    }
+  }
+
+  /** Forgets the owners from this one on, whose lists must be empty. */
+  shorten(owners: number): void {
+    this.heads.shorten(2 * owners);
+  }
+
+  private poolFor(length: number): Pool | null {
+    return length > RUN_PAIRS ? null : this.pools[poolByLength[length]!]!;
+  }
+
+  private resizeLong(owner: number, length: number): void {
+    const pages = this.long.get(owner) ?? [];
+    if (pages.length === 0) this.long.set(owner, pages);
+    while (pages.length * RUN_PAIRS < length) {
+      pages.push(this.meter.add(new Int32Array(2 * RUN_PAIRS)));
+    }
+    if (length > 0) return this.meter.shorten(pages, length / RUN_PAIRS);
+    for (const page of pages) this.meter.remove(page);
+    this.long.delete(owner);
+  }
+
+  private allocate(pool: Pool, owner: number): void {
+    const block = pool.count++;
+    if (block >>> pool.shift === pool.pages.length) {
+      pool.pages.push(this.meter.add(new Int32Array(pool.width << pool.shift)));
+    }
+    pool.page(block)[pool.start(block)] = owner;
+    this.heads.set(2 * owner + 1, block);
+  }
+
+  private free(pool: Pool, block: number): void {
+    const last = --pool.count;
+    if (block !== last) {
+      copy(pool.page(last), pool.start(last), pool.page(block), pool.start(block), pool.width);
+      this.heads.set(2 * pool.page(block)[pool.start(block)]! + 1, block);
+    }
+    this.meter.shorten(pool.pages, last / (1 << pool.shift));
+  }
+}
+
+function copy(from: Int32Array, fromAt: number, to: Int32Array, toAt: number, count: number): void {
+  for (let nth = 0; nth < count; nth++) to[toAt + nth] = from[fromAt + nth]!;
+}

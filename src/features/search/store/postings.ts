@@ -1,0 +1,148 @@
+/**
+ * Which rows have which terms, and how often. A posting stands in the list of its term and in that
+ * of its row, and each knows the position of the other. So a removal leaves nothing behind.
+ */
+import { endsBatch, type Steps } from '../steps.js';
+import { Dictionary, NO_TERM } from './dictionary.js';
+import { type Meter, PAGE_LENGTH } from './pages.js';
+import { PairLists, RUN_PAIRS } from './pair-lists.js';
+
+const TIMES_BITS = 10;
+const TIMES_MAX = (1 << TIMES_BITS) - 1;
+
+export class Postings {
+  size = 0;
+  readonly dictionary: Dictionary;
+  /** Pairs of a row, and of the position in its list together with the number of occurrences. */
+  private readonly byTerm: PairLists;
+  /** Pairs of a term and the position in its list. */
+  private readonly byRow: PairLists;
+
+  constructor(meter: Meter, seed: number) {
+    this.dictionary = new Dictionary(meter, seed);
+    this.byTerm = new PairLists(meter);
+    this.byRow = new PairLists(meter);
+  }
+
+  createRow(row: number): void {
+    this.byRow.create(row);
+  }
+
+  /** Adds one occurrence. All terms of a row must be added one after the other. */
+  add(row: number, text: string): void {
+    const { byTerm, byRow, dictionary } = this;
+    let term = dictionary.find(text);
+    if (term === NO_TERM) {
+      term = dictionary.add(text);
+      byTerm.create(term);
+    }
+    const rows = byTerm.length(term);
+    if (rows > 0) {
+      const at = byTerm.locate(term, rows - 1);
+      if (byTerm.page[at] === row) {
+        if ((byTerm.page[at + 1]! & TIMES_MAX) < TIMES_MAX) byTerm.page[at + 1]!++;
+        return;
+      }
+    }
+    const terms = byRow.length(row);
+    byTerm.resize(term, rows + 1);
+    byTerm.set(term, rows, row, (terms << TIMES_BITS) | 1);
+    byRow.resize(row, terms + 1);
+    byRow.set(row, terms, term, rows);
+    this.size++;
+  }
+
+  *clearRow(row: number): Steps {
+    const { byRow } = this;
+    for (let nth = byRow.length(row) - 1; nth >= 0; nth--) {
+      const at = byRow.locate(row, nth);
+      this.remove(byRow.page[at]!, byRow.page[at + 1]!);
+      if (endsBatch(nth)) yield;
+    }
+    byRow.resize(row, 0);
+    const { size, limit } = this.dictionary;
+    if (limit > 1.5 * size + PAGE_LENGTH) yield* this.closeGaps();
+  }
+
+  /** Removes a cleared row, whose number the last one gets. */
+  *replaceRow(row: number, last: number): Steps {
+    yield* renumber(this.byRow, this.byTerm, last, row, 0);
+    this.byRow.shorten(last);
+  }
+
+  countRows(term: number): number {
+    return this.byTerm.length(term);
+  }
+
+  *eachRow(term: number, visit: (row: number, times: number) => void): Steps {
+    for (let first = 0; first < this.countRows(term); first += RUN_PAIRS) {
+      this.visitRun(term, first, visit);
+      yield;
+    }
+  }
+
+  /** Calls `visit` for the wanted terms of a row. */
+  *eachTerm(
+    row: number,
+    isWanted: (term: number) => boolean,
+    visit: (term: number, times: number) => void,
+  ): Steps {
+    const { byRow, byTerm } = this;
+    for (let nth = byRow.length(row) - 1; nth >= 0; nth--) {
+      const at = byRow.locate(row, nth);
+      const term = byRow.page[at]!;
+      if (isWanted(term)) {
+        const other = byTerm.locate(term, byRow.page[at + 1]!);
+        visit(term, byTerm.page[other + 1]! & TIMES_MAX);
+      }
+      if (nth % RUN_PAIRS === 0) yield;
+    }
+  }
+
+  private visitRun(term: number, first: number, visit: (row: number, times: number) => void): void {
+    const start = this.byTerm.locate(term, first);
+    const { page } = this.byTerm;
+    const end = start + 2 * Math.min(RUN_PAIRS, this.countRows(term) - first);
+    for (let at = start; at < end; at += 2) visit(page[at]!, page[at + 1]! & TIMES_MAX);
+  }
+
+  private remove(term: number, position: number): void {
+    const { byTerm } = this;
+    const last = byTerm.length(term) - 1;
+    if (position !== last) {
+      const at = byTerm.locate(term, last);
+      const row = byTerm.page[at]!;
+      const link = byTerm.page[at + 1]!;
+      byTerm.set(term, position, row, link);
+      this.byRow.setHalf(row, link >>> TIMES_BITS, 1, position);
+    }
+    byTerm.resize(term, last);
+    if (last === 0) this.dictionary.remove(term);
+    this.size--;
+  }
+
+  /** Gives the terms the lowest numbers, so that the pages of the others are freed. */
+  private *closeGaps(): Steps {
+    const { dictionary } = this;
+    for (let term = dictionary.size, gap = 0; term < dictionary.limit; term++) {
+      if (endsBatch(term)) yield;
+      if (!dictionary.has(term)) continue;
+      for (; dictionary.has(gap); gap++) if (endsBatch(gap)) yield;
+      dictionary.move(term, gap);
+      yield* renumber(this.byTerm, this.byRow, term, gap, TIMES_BITS);
+      yield;
+    }
+    dictionary.shorten();
+    this.byTerm.shorten(dictionary.size);
+  }
+}
+
+/** Moves a list to another owner, and corrects the pairs that refer to it. */
+function* renumber(own: PairLists, others: PairLists, from: number, to: number, shift: number) {
+  for (let nth = own.length(from) - 1; nth >= 0; nth--) {
+    const at = own.locate(from, nth);
+    others.setHalf(own.page[at]!, own.page[at + 1]! >>> shift, 0, to);
+    if (endsBatch(nth)) yield;
+  }
+  own.move(from, to);
+}

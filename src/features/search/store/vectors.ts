@@ -1,0 +1,163 @@
+/**
+ * The vectors of one field, rounded to a byte per number. The size of the rounding error is kept
+ * too, so a scan yields certain bounds of each distance. The exact vector stays in its key.
+ */
+import { loadKernel, VECTORS_AT } from './kernel.js';
+import type { Meter } from './pages.js';
+
+export type Metric = 'COSINE' | 'IP' | 'L2';
+
+const PAGE_BYTES = 32 * 1024;
+/** The doubles after the bytes of a vector. The unit is NaN in a row without a vector. */
+const [UNIT, ERROR, LENGTH] = [0, 1, 2];
+const FACTS_BYTES = 24;
+/** Covers the rounding of doubles, in a scan and in distance(). */
+const TOLERANCE = 1e-9;
+
+const facts = new Float64Array(FACTS_BYTES / 8);
+const factsAsBytes = new Int8Array(facts.buffer);
+
+/** Writes multiples of a unit, up to `most` units, and sets `facts`. */
+function round(vector: Float32Array, target: Int8Array | Int16Array, at: number, most: number) {
+  let largest = 0;
+  for (let nth = 0; nth < vector.length; nth++) {
+    const size = Math.abs(vector[nth]!);
+    if (size > largest) largest = size;
+  }
+  const unit = largest / most || 1;
+  const perUnit = 1 / unit;
+  let errors = 0;
+  let squares = 0;
+  for (let nth = 0; nth < vector.length; nth++) {
+    const number = vector[nth]!;
+    const units = Math.floor(number * perUnit + 0.5);
+    const error = number - units * unit;
+    target[at + nth] = units;
+    errors += error * error;
+    squares += number * number;
+  }
+  facts[UNIT] = unit;
+  facts[ERROR] = Math.sqrt(errors);
+  facts[LENGTH] = Math.sqrt(squares);
+}
+
+/** As in Redis, L2 is the square of the distance. A vector of zeros has the cosine 0. */
+export function distance(metric: Metric, one: Float32Array, other: Float32Array): number {
+  let product = 0;
+  let ofOne = 0;
+  let ofOther = 0;
+  let apart = 0;
+  for (let nth = 0; nth < one.length; nth++) {
+    const a = one[nth]!;
+    const b = other[nth]!;
+    product += a * b;
+    ofOne += a * a;
+    ofOther += b * b;
+    apart += (a - b) * (a - b);
+  }
+  if (metric === 'L2') return apart;
+  return 1 - (metric === 'IP' ? product : product / (Math.sqrt(ofOne * ofOther) || 1));
+}
+
+/** A query as the kernel needs it. */
+export interface Probe {
+  readonly numbers: Int16Array;
+  readonly unit: number;
+  readonly error: number;
+  readonly length: number;
+}
+
+export interface BoundsReceiver {
+  /** Rows that are certainly further away are left out. */
+  readonly radius: number;
+  take(row: number, least: number, most: number): void;
+}
+
+export class Vectors {
+  readonly rowsPerPage: number;
+  private readonly pages: Int8Array[] = [];
+  private readonly width: number;
+  private readonly stride: number;
+
+  constructor(
+    private readonly meter: Meter,
+    dimensions: number,
+    private readonly metric: Metric,
+  ) {
+    this.width = Math.ceil(dimensions / 32) * 32;
+    this.stride = this.width + FACTS_BYTES;
+    this.rowsPerPage = Math.ceil(PAGE_BYTES / this.stride);
+  }
+
+  set(row: number, vector: Float32Array | null): void {
+    const { pages, rowsPerPage, stride } = this;
+    if (row === pages.length * rowsPerPage) {
+      pages.push(this.meter.add(new Int8Array(rowsPerPage * stride)));
+    }
+    const bytes = this.view(row, 1);
+    if (vector === null) facts.fill(Number.NaN);
+    else round(vector, bytes, 0, 127);
+    bytes.set(factsAsBytes, this.width);
+  }
+
+  /** Removes a row, whose number the last one gets. */
+  replaceRow(row: number, last: number): void {
+    this.view(row, 1).set(this.view(last, 1));
+    this.meter.shorten(this.pages, last / this.rowsPerPage);
+  }
+
+  probe(vector: Float32Array): Probe {
+    const numbers = new Int16Array(this.width);
+    // The sum of all products must fit into 31 bits, of which the stored numbers take 7.
+    round(vector, numbers, 0, Math.min(32_767, Math.floor(2 ** 24 / this.width)));
+    return { numbers, unit: facts[UNIT]!, error: facts[ERROR]!, length: facts[LENGTH]! };
+  }
+
+  /** Reports bounds for the distances of rows, which are in ascending order. */
+  scan(probe: Probe, rows: Int32Array, receiver: BoundsReceiver): void {
+    const { query, bytes } = loadKernel();
+    const { rowsPerPage } = this;
+    query.set(probe.numbers);
+    for (let from = 0, to = 1; from < rows.length; from = to++) {
+      const first = rows[from]!;
+      const pageEnd = first - (first % rowsPerPage) + rowsPerPage;
+      // Rows that are near each other are copied together.
+      while (to < rows.length && rows[to]! < pageEnd && rows[to]! - rows[to - 1]! <= 3) to++;
+      bytes.set(this.view(first, rows[to - 1]! - first + 1), VECTORS_AT);
+      this.scanCopied(probe, rows, from, to, receiver);
+    }
+  }
+
+  private scanCopied(
+    probe: Probe,
+    rows: Int32Array,
+    from: number,
+    to: number,
+    out: BoundsReceiver,
+  ) {
+    const { dot, doubles } = loadKernel();
+    const { width, stride } = this;
+    const isL2 = this.metric === 'L2';
+    const isCosine = this.metric === 'COSINE';
+    for (let nth = from; nth < to; nth++) {
+      const at = VECTORS_AT + (rows[nth]! - rows[from]!) * stride;
+      const factsAt = (at + width) >>> 3;
+      const product = dot(at, at + width) * doubles[factsAt + UNIT]! * probe.unit;
+      const error = doubles[factsAt + ERROR]!;
+      const length = doubles[factsAt + LENGTH]!;
+      const lengths = length * probe.length;
+      // By the inequality of Cauchy and Schwarz, the true product differs by no more than this.
+      const doubt = probe.length * error + probe.error * (length + error) + TOLERANCE * lengths;
+      const base = isL2 ? length * length + probe.length * probe.length : 1;
+      const factor = isL2 ? 2 : isCosine && lengths > 0 ? 1 / lengths : 1;
+      const middle = base - factor * product;
+      const margin = factor * doubt + TOLERANCE * base;
+      if (middle - margin <= out.radius) out.take(rows[nth]!, middle - margin, middle + margin);
+    }
+  }
+
+  private view(row: number, count: number): Int8Array {
+    const at = (row % this.rowsPerPage) * this.stride;
+    return this.pages[Math.floor(row / this.rowsPerPage)]!.subarray(at, at + count * this.stride);
+  }
+}

@@ -1,0 +1,139 @@
+/** The replies and errors of the commands of search. */
+import { beforeAll, expect, it } from 'vitest';
+import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
+import { ask, logIn } from '../../harness/scenario/users.js';
+import { blob, times, useLimits } from './searches.js';
+
+let node: ScenarioNode;
+const run = (line: string, ...more: string[]) => node.command(...line.split(' '), ...more);
+const utf8 = (text: string) => Buffer.from(text).toString('latin1');
+const find = (query: string) =>
+  run('FT.SEARCH i', query, 'NOCONTENT', 'PARAMS', '4', 'q', blob(1, 0), 'low', '7');
+
+beforeAll(async () => {
+  node = await startNode();
+  const vector = 'v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC COSINE';
+  await run(`FT.CREATE i PREFIX 1 d: SCHEMA t TEXT g TAG n NUMERIC SORTABLE ${vector}`);
+  await run('HSET d:1 g a n 8 t', 'Red shoes for the running man', 'v', blob(0, 1));
+  await run('HSET d:2 g a n 6 t', 'shoes', 'v', blob(1, 1));
+  await run('HSET d:3 n 12 t', utf8('ann\\-1.notes ÄPFEL'), 'g', utf8('X y, voilà'));
+  await run('HSET d:wrong n many');
+  await run('FT.CREATE j ON JSON PREFIX 1 j: SCHEMA $.a[*] AS a TAG');
+  await run('JSON.SET j:1 $ {"a":["x",true],"b":{"c":1.5}}');
+});
+
+it.each([
+  ['shoe', [2, 1]],
+  ['"shoes running"', [1]],
+  ['"running shoes"', []],
+  ['the', []],
+  ['@t:"ann\\-1.notes"', [3]],
+  [utf8('äpfel @g:{VOILÀ} @g:{x\\ y} @g:{vo*}'), [3]],
+  ['@n>=$low @n!=12', [1]],
+  ['*=>[KNN 5 @v $q]', [2, 1]],
+])('%s finds %j', async (query, keys) => {
+  expect(await find(query)).toEqual([keys.length, ...keys.map((key) => `d:${key}`)]);
+});
+
+it.each([
+  ['Syntax error at offset 4 near )', 'red )'],
+  ['Unknown field at offset 2 near z', '@z:red'],
+  ['No such parameter `z`', '@g:{$z}'],
+  ['fuzzy', '%red%'],
+  ['dialect 1', '-red shoes'],
+  ['dialect 1', '@t:red shoes'],
+  ['dialect 1', 'red shoes | man'],
+  ['in a union', 'red | @v:[VECTOR_RANGE 1 $q]'],
+  ['blob size (1)', '*=>[KNN 1 @v $low]'],
+  ['levels of nesting', '('.repeat(60_000)],
+  ['levels of nesting', '-'.repeat(60_000)],
+  ['4096 terms', 'x '.repeat(5000)],
+  ['65536 bytes', 'x'.repeat(70_000)],
+])('a query is refused with: %s', async (error, query) => {
+  await expect(find(query)).rejects.toThrow(error);
+});
+
+it.each([
+  ['FT.CREATE i SCHEMA t TEXT', 'Index already exists'],
+  ['FT.CREATE x SCHEMA p GEO', 'does not support the field type GEO'],
+  ['FT.CREATE x SCHEMA t TAG INDEXMISSING', 'does not support INDEXMISSING'],
+  ['FT.INFO x', 'Unknown index name'],
+  ['FT.DROPINDEX x', 'Unknown Index name'],
+  ['FT.SEARCH x *', 'x: no such index'],
+  ['FT.SEARCH i * HIGHLIGHT', 'does not support the argument `HIGHLIGHT`'],
+  ['FT.AGGREGATE i * GROUPBY 1 @z', 'Property `z` not loaded'],
+  ['FT.ALTER i', "'FT.ALTER': tgcache does not support this command of search"],
+  ["EVAL redis.call('FT.SEARCH') 0", 'does not support search in scripts'],
+])('%s is refused', async (line, error) => {
+  await expect(run(line)).rejects.toThrow(error);
+});
+
+it('replies have the shapes of Redis in both protocols', async () => {
+  const lines = ['FT.SEARCH j @a:{true} RETURN 4 a $.b AS b', 'FT.INFO i'];
+  const [two, three] = [
+    await ask(await node.pipe(), ...lines),
+    await ask(await node.pipe(3), ...lines),
+  ];
+  expect(two[0]).toBe('[:1 j:1 [a x b {"c":1.5}]]');
+  expect(three[0]).toBe(
+    '[+attributes [] +total_results :1 +format +STRING +results ' +
+      '[[+id j:1 +extra_attributes [a x b {"c":1.5}] +values []]] +warning []]',
+  );
+  expect(two[1]).toContain('[identifier n attribute n type NUMERIC SORTABLE UNF]');
+  expect(three[1]).toContain('[identifier n attribute n type NUMERIC flags [SORTABLE UNF]]');
+  expect(two[1]).toMatch(/num_docs :3 .* hash_indexing_failures :1 indexing :0 percent_indexed 1/);
+});
+
+it('FT.AGGREGATE runs its stages in order', async () => {
+  const reducers = ['SUM', 'MIN', 'MAX', 'AVG'].map((name) => `REDUCE ${name} 1 @n AS ${name}`);
+  expect(
+    await ask(
+      await node.pipe(),
+      `FT.AGGREGATE i * GROUPBY 1 @g REDUCE COUNT 0 ${reducers.join(' ')} FILTER @MIN<7&&@g=="a"`,
+      'FT.AGGREGATE i * LOAD 1 __key SORTBY 2 @n DESC LIMIT 1 1',
+    ),
+  ).toEqual([
+    '[:1 [g a __generated_aliascount 2 SUM 14 MIN 6 MAX 8 AVG 7]]',
+    '[:3 [__key d:1 n 8]]',
+  ]);
+});
+
+it('returns long values whole, and refuses results above its limits', async () => {
+  const long = times(40_000, String).join();
+  const json = JSON.stringify({ a: ['long'], long, many: times(30_000, Number) });
+  await run('JSON.SET j:2 $', json);
+  expect(await run('FT.SEARCH j @a:{long} RETURN 2 $ $.long')).toEqual([
+    1,
+    'j:2',
+    ['$', json, '$.long', long],
+  ]);
+  useLimits({ searchReplyBytesMax: 100_000, searchHitsMax: 2 });
+  await expect(run('FT.SEARCH j @a:{long}')).rejects.toThrow('at most 100000 bytes');
+  await expect(run('FT.AGGREGATE i *')).rejects.toThrow('at most 2 matches');
+});
+
+it.each(['~d:1*', '~d:', '~d:?*', '%W~d:*', '~d[:*', '~d:[^1]*', '(~d:* +get)'])(
+  'a user with %s learns nothing about the keys',
+  async (rule) => {
+    const user = await logIn(node, 'ann', 'resetkeys', '+@search', '~j*', rule);
+    const lines = [
+      'SEARCH i @z:x',
+      'AGGREGATE i *',
+      'INFO i',
+      'DROPINDEX i',
+      'CREATE x SCHEMA t TAG',
+    ];
+    expect(new Set(await ask(user, ...lines.map((line) => `FT.${line}`)))).toEqual(
+      new Set(['-NOPERM User ann may not read all keys that the index can contain']),
+    );
+    expect(await ask(user, 'FT._LIST')).toEqual(['[j]']);
+  },
+);
+
+it('DD needs the right to write', async () => {
+  const user = await logIn(node, 'bob', '+@search', '%R~d:*');
+  expect(await ask(user, 'FT.DROPINDEX i DD', 'FT.SEARCH i * LIMIT 0 0')).toEqual([
+    expect.stringContaining('may not write'),
+    '[:3]',
+  ]);
+});

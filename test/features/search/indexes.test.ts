@@ -1,0 +1,133 @@
+/** Indexes in a cluster: levels, waiting, expiry and memory. */
+import { expect, it, vi } from 'vitest';
+import { search } from '../../../src/features/search/feature.js';
+import { itLong } from '../../harness/quick.js';
+import {
+  pass,
+  type ScenarioNode,
+  startCluster,
+  startNode,
+  until,
+} from '../../harness/scenario/index.js';
+import { startMixed } from '../../harness/scenario/situations.js';
+import { ask, logIn } from '../../harness/scenario/users.js';
+import { setLimits } from '../../harness/set-limits.js';
+import { slowDown, times, useLimits } from './searches.js';
+
+const create = 'FT.CREATE i PREFIX 1 k: SCHEMA t TEXT'.split(' ');
+const count = (node: ScenarioNode, ...more: (string | number)[]) =>
+  node.command('FT.SEARCH', 'i', 'word', 'LIMIT', 0, 0, ...more);
+
+async function fill(node: ScenarioNode, keys: number, from = 0): Promise<void> {
+  const text = (key: number) => `word ${times(10, (nth) => `w${key}x${nth}`).join(' ')}`;
+  const client = await node.connect();
+  await client.pipeline(times(keys, (n) => ['HSET', `k:${from + n}`, 't', text(from + n)]));
+  client.close();
+}
+
+it('FT.CREATE needs all members to know it, and scripts keep their old error', async () => {
+  const { leader } = await startMixed(6);
+  await expect(leader.command(...create)).rejects.toThrow(/'ft.create' is for .* n3 runs an older/);
+  const script = "return redis.pcall('FT.INFO').err";
+  expect(await leader.command('EVAL', script, 0)).toMatch(/does not support search$/);
+});
+
+it('one of several clients creates an index, and an isolated node does not answer', async () => {
+  const cluster = await startCluster();
+  const outcomes = await Promise.all(
+    cluster.nodes.map((node) => node.command(...create).catch(String)),
+  );
+  expect(outcomes.sort()).toEqual([...times(2, () => 'Error: Index already exists'), 'OK']);
+  for (const node of [cluster.node('n2'), cluster.leader]) {
+    cluster.isolate(node);
+    await expect(count(node)).rejects.toThrow(/^(TRYAGAIN|CLUSTERDOWN)/);
+  }
+});
+
+it('DD deletes the keys of the index, and a node without one listens to no write', async () => {
+  const node = await startNode();
+  const heard = vi.spyOn(node.use(search).indexes, 'slotChanged');
+  await fill(node, 1100);
+  await node.command('SET', 'k:string', 1);
+  await node.command(...create);
+  await node.command('FT.DROPINDEX', 'i', 'DD');
+  expect(await node.command('KEYS', '*')).toEqual(['k:string']);
+  expect(heard).toHaveBeenCalledTimes(1100);
+  await fill(node, 1);
+  expect(heard).toHaveBeenCalledTimes(1100);
+});
+
+it('a search waits for a slow index, and gets an error in place of a part', async () => {
+  const node = await startNode();
+  useLimits({ searchStepsPerMs: 0.1 });
+  slowDown(node);
+  await fill(node, 300);
+  await node.command(...create);
+  await expect(count(node, 'TIMEOUT', 50)).rejects.toThrow('LOADING the index is being built');
+  expect(await count(node)).toEqual([300]);
+  await fill(node, 400);
+  await expect(count(node, 'TIMEOUT', 50)).rejects.toThrow('TRYAGAIN the search did not catch up');
+
+  const waiting = ask(await logIn(node, 'ann', '+@all', '~k:*'), 'FT.SEARCH i word');
+  await pass(20);
+  await node.command('ACL', 'SETUSER', 'ann', 'resetkeys');
+  expect(await waiting).toEqual([expect.stringContaining('NOPERM')]);
+
+  await fill(node, 400);
+  const dropped = count(node).catch(String);
+  await pass(20);
+  await node.command('FLUSHDB');
+  expect(await dropped).toContain('i: no such index');
+});
+
+it.each([
+  ['keys', (key: string, atMs: number) => ['PEXPIREAT', key, atMs]],
+  ['fields', (key: string, atMs: number) => ['HPEXPIREAT', key, atMs, 'FIELDS', 1, 't']],
+])('finds no %s that have expired and are not removed yet', async (_, expire) => {
+  const node = await startNode();
+  useLimits({ expirePerEntryMax: 1 });
+  await node.command(...create);
+  await fill(node, 300);
+  const atMs = Math.round(node.wallMs) + 500;
+  await (await node.connect()).pipeline(times(300, (n) => expire(`k:${n}`, atMs)));
+  expect(await count(node)).toEqual([300]);
+  await until(() => node.machine.keyspace.size < 300);
+  expect(await count(node)).toEqual([0]);
+  expect(node.machine.keyspace.size).toBeGreaterThan(0);
+});
+
+itLong('a long text takes many turns, and a longer one is a failure', async () => {
+  const node = await startNode();
+  useLimits({ searchStepsPerMs: 0.1 });
+  slowDown(node);
+  await node.command(...create);
+  await node.command('HSET', 'k:1', 't', `${times(100_000, String).join(' ')} word`);
+  await pass(50);
+  const { index } = node.use(search).indexes.find('i')!;
+  expect(index.rows.postings.size).toBeLessThan(50_000);
+  setLimits({ searchStepsPerMs: 100 });
+  await node.command('HSET', 'k:2', 't', 'word '.repeat(300_000));
+  expect(await count(node)).toEqual([1]);
+  expect(index.failures).toBe(1);
+});
+
+itLong('keys and indexes share maxmemory at each node, and deletes free both', async () => {
+  const limit = 4 * 2 ** 20;
+  const cluster = await startCluster({ set: { maxmemory: String(limit) } });
+  const { leader } = cluster;
+  const share = async () =>
+    Number((await cluster.node('n2').info('memory')).get('used_memory')) / limit;
+  await leader.command(...create);
+  for (let from = 0; from < 8000; from += 100) {
+    await fill(leader, 100, from);
+    expect(await share()).toBeLessThan(1.1);
+  }
+  expect(await share()).toBeGreaterThan(0.9);
+  expect(await count(leader)).toEqual([await leader.command('DBSIZE')]);
+  await cluster.equalDigest();
+  await leader.command('DEL', ...times(8000, (n) => `k:${n}`));
+  await pass(1000);
+  expect(await share()).toBeLessThan(0.1);
+  await leader.command('FT.DROPINDEX', 'i');
+  await until(() => leader.machine.keyspace.maxmemory === limit);
+});
