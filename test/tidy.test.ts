@@ -167,7 +167,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/features/': [
     ...['src/features/', 'src/server/', 'src/group/', 'src/statemachine/', 'src/move/'],
     ...['src/resp/', 'src/net/', 'src/settings/', 'src/storage/', 'src/node/node-ports'],
-    ...['prom-client/', 'porter2', 'node:', ...shared],
+    ...['prom-client/', 'zod', 'porter2', 'node:', ...shared],
   ],
   'src/group/': ['src/group/', 'src/resp/', 'src/statemachine/', 'node:crypto', ...shared],
   'src/server/': [

@@ -106,6 +106,11 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     spareTableEntriesMax: 64 * 1024,
     pageBlocksMax: 128 * 1024,
   },
+  7: {
+    shardMovesMax: 64,
+    shardSweepRecordsMax: 32_768,
+    shardSweepKeysMax: 4096,
+  },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
 

@@ -1,4 +1,5 @@
 /** Shards: several clusters that divide the hash slots among them. */
+
 import type { Extension } from '../../server/extension.js';
 import type { Server } from '../../server/server.js';
 import { newsOf, shardSweepSpec } from '../../statemachine/api/shards.js';
@@ -6,6 +7,7 @@ import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
 import { setupOf } from './joining.js';
 import { LeaderTask } from './leader-task.js';
+import { shardMetrics } from './metrics.js';
 import { moveCommands } from './moves/move-commands.js';
 import { Mover } from './moves/mover.js';
 import { factsAsTarget } from './moves/target-check.js';
@@ -16,6 +18,7 @@ import { PeerCommands } from './peers/peer-commands.js';
 import { PeerConnections } from './peers/peer-connections.js';
 import type { Answers } from './peers/questions.js';
 import { Router } from './router.js';
+import { shardRoutes } from './routes.js';
 import type { ShardsStatus } from './shapes/shards.js';
 import { shardCommand } from './shard-command.js';
 import { ShardLog } from './shard-log.js';
@@ -29,7 +32,11 @@ export interface ShardParts extends Extension {
   status(): Promise<ShardsStatus>;
 }
 
-export const shards: HttpFeature<ShardParts> = { create };
+export const shards: HttpFeature<ShardParts> = {
+  create,
+  routes: shardRoutes,
+  metrics: ({ server, parts }) => shardMetrics(server, parts),
+};
 
 function create({ server, machine, config, logger }: FeatureHost): ShardParts {
   const log = new ShardLog(server);

@@ -96,13 +96,19 @@ async function askAll(
   }
 }
 
-/** A restored shard first ends the step that it had begun there in the lost part of its log. */
+/**
+ * A restored shard first ends the steps between both that the lost part of its log has left open.
+ * A source cannot ask for its answer, as it may not know the new addresses yet.
+ */
 function askOne({ peers }: RepairParts, state: ShardState, shard: Destination): Promise<ShardNews> {
   return peers.using(shard, async (other) => {
     const news = await other.ask('news', null);
-    const taking = news.taking[state.id];
-    if (!state.isRestored || !isOpen(taking)) return news;
-    await other.apply('settle', { from: state.id, step: taking!.step });
+    if (!state.isRestored) return news;
+    const [theirs, own] = [news.taking[state.id], state.taking[news.id]];
+    if (isOpen(theirs)) await other.apply('settle', { from: state.id, step: theirs!.step });
+    if (news.giving?.to === state.id && own?.step === news.giving.step) {
+      await other.apply('close', { step: own.step, isTaken: own.phase === 'taken', bytes: 0 });
+    }
     return other.ask('news', null);
   });
 }

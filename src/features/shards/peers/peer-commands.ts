@@ -11,7 +11,7 @@ import { noShardError, shardRuleSpec, shardStoreSpec } from '../../../statemachi
 import { replyLater } from '../replies.js';
 import type { ShardLog } from '../shard-log.js';
 import type { PeerConnections } from './peer-connections.js';
-import { type Answers, targetRules } from './questions.js';
+import { type Answers, peerRules } from './questions.js';
 
 interface PeerCommandParts extends Pick<Server, 'acl' | 'dispatcher' | 'pubsub' | 'group'> {
   readonly log: ShardLog;
@@ -95,7 +95,7 @@ export class PeerCommands {
       // A node that is cut off does not reach the subscribers, so the sender tries another one.
       return group.leader() === null ? reply.error(noLeader(group)) : reply.ok();
     }
-    const isRule = args.is(2, 'RULE') && targetRules.some((rule) => rule === name);
+    const isRule = args.is(2, 'RULE') && peerRules.some((rule) => rule === name);
     if (isRule || args.is(2, 'STORE')) {
       const spec = isRule ? shardRuleSpec : shardStoreSpec;
       return dispatcher.execute(client, spec, args.from(2)) ?? undefined;

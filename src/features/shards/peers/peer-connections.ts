@@ -14,7 +14,7 @@ import type { DetailsOf, ShardNode } from '../../../statemachine/api/shards.js';
 import type { Machine } from '../../feature.js';
 import { shardLimits } from '../limits.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
-import type { Questions, TargetRule } from './questions.js';
+import type { PeerRule, Questions } from './questions.js';
 
 /** Where a shard is found. Without an id, any shard is accepted. */
 export interface Destination {
@@ -48,7 +48,7 @@ export class PeerConnection {
   }
 
   /** Has the other shard apply a rule, and returns its answer. */
-  apply<Name extends TargetRule>(name: Name, details: DetailsOf<Name>, more: readonly Word[] = []) {
+  apply<Name extends PeerRule>(name: Name, details: DetailsOf<Name>, more: readonly Word[] = []) {
     return this.write(['RULE', name, jsonText(details), ...more]);
   }
 

@@ -34,6 +34,6 @@ export type Answers = {
   ) => Questions[Name]['answer'] | Promise<Questions[Name]['answer']>;
 };
 
-/** The rules that a source may have its target apply. */
-export const targetRules = ['expect', 'ready', 'take', 'settle'] as const;
-export type TargetRule = (typeof targetRules)[number];
+/** The rules that a source may have its target apply, and a restored target its source. */
+export const peerRules = ['expect', 'ready', 'take', 'settle', 'close'] as const;
+export type PeerRule = (typeof peerRules)[number];

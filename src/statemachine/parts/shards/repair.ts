@@ -24,8 +24,8 @@ import {
   type Step,
   shardOf,
 } from './shard-state.js';
-import { overlaps, type SlotRanges, subtract, unite } from './slot-ranges.js';
-import { withOutcome, withoutOpenStep } from './taking.js';
+import { overlaps, subtract, unite } from './slot-ranges.js';
+import { slotsWithKeys, withOutcome, withoutOpenStep } from './taking.js';
 
 interface AllNews {
   readonly others: readonly ShardNews[];
@@ -39,7 +39,9 @@ export function restored(before: ShardState, facts: RuleFacts): ShardState {
   const message = 'the shard was restored';
   const [stopped] = stop(state, { name: null, outcome: 'failed', message }, facts);
   const moves = stopped.moves.map((move) => ({ ...move, isOver: true }));
-  return { ...stopped, moves, isRestored: true };
+  // The lost part of the log may have taken the steps that were open.
+  const ended = Object.entries(before.taking).filter(([, taking]) => !isOpen(taking));
+  return { ...stopped, moves, taking: Object.fromEntries(ended), isRestored: true };
 }
 
 function newestOwners({ owners }: ShardState, others: readonly ShardNews[]): Owners {
@@ -59,6 +61,17 @@ export function repair(before: ShardState, { others }: AllNews): Ruling {
     return [before, 'TRYAGAIN another shard still expects slots from this one'];
   }
   const owners = newestOwners(before, others);
+  // An answer of the former cluster may still reach a source, so only the log there is certain.
+  const source = others.find(({ giving }) => giving?.to === id && giving.isGiven);
+  if (source?.giving) {
+    const name = { from: source.id, step: source.giving.step };
+    const answered = withOutcome(
+      before,
+      name,
+      wasTaken(owners, source.giving) ? 'taken' : 'refused',
+    );
+    return [answered, 'TRYAGAIN another shard must first close its step to this one'];
+  }
   const own = slotsOf(owners, id);
   if (overlaps(own, before.leftovers)) return [before, stillDeleting];
   const leftovers = unite(before.leftovers, subtract(ownSlots(before), own));
@@ -67,11 +80,9 @@ export function repair(before: ShardState, { others }: AllNews): Ruling {
     const steps = Math.max(state.steps, news.taking[id]?.step ?? 0);
     const shards = newestShards(state, news.shards);
     state = { ...state, steps, shards };
-    const { giving } = news;
     // Messages of earlier steps may still arrive, which the lost part of the log had answered.
     const step = Math.max(news.steps, state.taking[news.id]?.step ?? 0);
-    const isTaken = giving?.to === id && wasTaken(owners, giving);
-    state = withOutcome(state, { from: news.id, step }, isTaken ? 'taken' : 'refused');
+    state = withOutcome(state, { from: news.id, step }, 'refused');
   }
   const repairs =
     1 + Math.max(...[state, ...others].map((news) => shardOf(news, id)?.repairs ?? 0));
@@ -105,8 +116,8 @@ export function inherit(state: ShardState, { lost, others }: Loss): Ruling {
   const heirs = all.filter((news) => !shardOf(news, news.id)!.isRemoved).map(({ id }) => id);
   if (heirs.sort()[0] !== state.id) return [state, Answer.ok];
   const newest = newestOwners(state, others);
-  const slots: SlotRanges = slotsOf(newest, lost);
-  if (overlaps(slots, state.leftovers)) return [state, stillDeleting];
+  const slots = slotsOf(newest, lost);
+  if (overlaps(slots, slotsWithKeys(state))) return [state, stillDeleting];
   const owners = withOwner(state.owners, slots, highestEpoch(newest) + 1, state.id);
   return [withShard({ ...state, owners }, lost, { isRemoved: true }), Answer.ok];
 }

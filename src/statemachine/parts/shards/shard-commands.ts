@@ -39,9 +39,13 @@ export function beginError(
 
 function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
   const state = firstState(JSON.parse(args.text(1)) as Beginning);
-  const error = beginError(shards, parts.get(LinkState).homes, ownSlots(state).length > 0);
-  if (error === null) shards.use(state);
-  return error ?? Answer.ok;
+  const isFirst = ownSlots(state).length > 0;
+  const error = beginError(shards, parts.get(LinkState).homes, isFirst);
+  if (error !== null) return error;
+  // Shards count versions from random places, so an ETag of one does not match in another.
+  if (!isFirst) shards.keyspace.skipVersions(Number.parseInt(state.id.slice(0, 7), 16) * 4);
+  shards.use(state);
+  return Answer.ok;
 }
 
 function end(shards: Shards, state: ShardState): string {

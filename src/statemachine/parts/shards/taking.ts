@@ -17,7 +17,7 @@ import {
   shardOf,
   type Taking,
 } from './shard-state.js';
-import { overlaps, unite } from './slot-ranges.js';
+import { overlaps, type SlotRanges, unite } from './slot-ranges.js';
 
 /** Names a step of another shard. */
 export interface StepName {
@@ -52,12 +52,17 @@ export function withOutcome(
 
 /** Returns the answer for a step about which nothing can be decided any more, or null. */
 function finalAnswer(state: ShardState, { from, step }: StepName): string | null {
-  if (state.isRestored) return restoredError;
   const known = state.taking[from];
+  if (state.isRestored && known?.step !== step) return restoredError;
   if (known === undefined || known.step < step) return null;
   if (known.step > step) return Answer.outdated;
   if (isOpen(known)) return null;
   return known.phase === 'taken' ? Answer.taken : Answer.refused;
+}
+
+/** Returns the slots of which keys may be here. */
+export function slotsWithKeys(state: ShardState): SlotRanges {
+  return unite(ownSlots(state), state.leftovers, ...openTakings(state).map(({ slots }) => slots));
 }
 
 /** Opens a step, unless keys of its slots are still here. */
@@ -68,9 +73,7 @@ export function expect(before: ShardState, wanted: StepName & Step, facts: RuleF
   if (before.taking[from]?.step === step) return [before, Answer.ok];
   if (ownShard(before).isRemoved || shardOf(before, from)?.isRemoved) return settle(before, wanted);
   const state = withoutOpenStep(before, from);
-  const arriving = openTakings(state).map((taking) => taking.slots);
-  const used = unite(ownSlots(state), state.leftovers, ...arriving);
-  if (overlaps(slots, used)) return [state, Answer.busy];
+  if (overlaps(slots, slotsWithKeys(state))) return [state, Answer.busy];
   const { evicted, wallAheadMs } = facts;
   const taking: Taking = { step, slots, epoch, phase: 'copying', batches: 0, evicted, wallAheadMs };
   return [withTaking(state, from, taking), Answer.ok];

@@ -1,0 +1,75 @@
+/** The metrics of a shard. Only its leader knows how moves and the other shards are doing. */
+import type { Server } from '../../server/server.js';
+import {
+  countSlots,
+  otherShards,
+  ownShard,
+  ownSlots,
+  type ShardState,
+  slotsOf,
+} from '../../statemachine/api/shards.js';
+import { counter, gauge, type Metric, type Samples } from '../http/metric.js';
+import type { Mover } from './moves/mover.js';
+import type { MessageRelay } from './peers/message-relay.js';
+import type { NewsExchange } from './peers/news-exchange.js';
+import type { ShardLog } from './shard-log.js';
+
+interface Parts {
+  readonly log: ShardLog;
+  readonly mover: Mover;
+  readonly news: NewsExchange;
+  readonly messages: MessageRelay;
+}
+
+export function shardMetrics(
+  { clock }: Pick<Server, 'clock'>,
+  { log, mover, news, messages }: Parts,
+): Metric[] {
+  const of = (state: ShardState | null, read: (state: ShardState) => number): Samples =>
+    state && [[read(state), { shard: ownShard(state).name }]];
+  const { state, asLeader } = log;
+  return [
+    gauge(
+      'shard_slots',
+      'Hash slots of this shard.',
+      of(state, (own) => countSlots(ownSlots(own))),
+    ),
+    gauge(
+      'shard_slots_to_move',
+      'Hash slots that running moves have still to take to other shards.',
+      of(asLeader, ({ moves }) =>
+        countSlots(moves.flatMap(({ isOver, left }) => (isOver ? [] : left))),
+      ),
+    ),
+    gauge(
+      'shard_move_idle_seconds',
+      'Time since the moves from this shard last made progress; 0 without a running move.',
+      of(asLeader, (own) => {
+        const moves = mover.statuses(own);
+        if (!moves.some((move) => move.state === 'running')) return 0;
+        const lastMs = Math.max(...moves.map(({ updatedMs }) => updatedMs));
+        return Math.max(0, clock.wallMs() - lastMs) / 1000;
+      }),
+    ),
+    gauge(
+      'shard_unserved_slots',
+      'Hash slots whose shard does not answer, has no leader, or needs a repair.',
+      of(asLeader, ({ owners, isRestored, id }) =>
+        countSlots((isRestored ? [id] : news.silent).flatMap((each) => slotsOf(owners, each))),
+      ),
+    ),
+    gauge(
+      'shards_with_other_users',
+      'Other shards whose users differ from those of this one.',
+      of(
+        asLeader,
+        (own) => otherShards(own).filter(({ users }) => users !== ownShard(own).users).length,
+      ),
+    ),
+    counter(
+      'shard_dropped_messages',
+      'Published messages that another shard may have missed.',
+      of(state, () => messages.dropped),
+    ),
+  ];
+}
