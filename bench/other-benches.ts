@@ -1,4 +1,5 @@
 /** The parts of `npm run bench` that are not loads: each prints its figures by itself. */
+
 import { type Command, Option } from 'commander';
 import { benchChangingSizes } from './changing-sizes.js';
 import { benchNear } from './client/near-reads.js';
@@ -23,6 +24,8 @@ import { benchReads } from './reads.js';
 import { writeJson } from './report.js';
 import { benchRestart } from './restart.js';
 import { benchRounds } from './rounds.js';
+import { benchShardShares } from './shards/shard-shares.js';
+import { benchMoves } from './shards/slot-moves.js';
 import { benchShares } from './shares.js';
 import { benchSingleCommands } from './single-commands.js';
 import { benchSizes } from './sizes.js';
@@ -40,7 +43,7 @@ interface SizesArguments {
 }
 
 const adders = [
-  ...[addHeadline, addReads, addRounds, addSingle, addSizes, addCost],
+  ...[addHeadline, addReads, addRounds, addSingle, addSizes, addCost, addMoves],
   ...[addShares, addClients, addLong, addGrowth, addTls, addLinks, addImport, addQueues],
 ];
 
@@ -329,6 +332,15 @@ function addCost(program: Command): void {
     });
 }
 
+function addMoves(program: Command): void {
+  program
+    .command('moves')
+    .description('slots move between shards while clients write, compared with Valkey Cluster')
+    .option('--rounds <n>', 'moves of each; times are medians', Number, 3)
+    .option('--only <text>', 'rows whose name contains this text', '')
+    .action(({ rounds, only }: { rounds: number; only: string }) => benchMoves(rounds, only));
+}
+
 function addShares(program: Command): void {
   program
     .command('shares')
@@ -337,10 +349,15 @@ function addShares(program: Command): void {
     .option('--seconds <n>', 'length of each (default: 3, with I/O processes 2)')
     .option('--share <n>', 'share of a core for a process (default: 0.3, with I/O processes 0.12)')
     .option('--io-processes <n>', 'this setting, also compared with nodes without it', '0')
+    .option('--shards', 'one, two and four shards beside Valkey Cluster, with a share of 0.1')
     .option('--only <text>', 'loads whose title contains this text', '')
     .option('--baseline <dist>', 'also an earlier build (its `dist`, with node_modules above)')
     .option('--json <file>', 'write all figures')
     .action(async ({ json, only, baseline, ...given }: Record<string, string | undefined>) => {
+      if (given.shards !== undefined) {
+        const { rounds = 5, seconds = 3, share = 0.1 } = given;
+        return benchShardShares(Number(rounds), Number(seconds), Number(share));
+      }
       const ioProcesses = Number(given.ioProcesses);
       // With I/O processes there are more loads, and the shares of nine processes must fit.
       const rounds = Number(given.rounds ?? (ioProcesses > 0 ? 3 : 5));
