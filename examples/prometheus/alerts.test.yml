@@ -240,3 +240,37 @@ tests:
             exp_annotations:
               summary: A queue has no worker or keeps growing
               action: Start workers, or more of them. The page Queues of the console shows details.
+  - name: a shard is down, a move waits for it, and it has missed a change of users
+    interval: 1m
+    input_series:
+      - { series: 'tgcache_shard_unserved_slots{cluster="a"}', values: "0x9 5462x20" }
+      - { series: 'tgcache_shard_move_idle_seconds{cluster="a"}', values: "0x5 60+60x24" }
+      - { series: 'tgcache_shards_with_other_users{cluster="a"}', values: "1x2 0x6 1x20" }
+      - { series: 'tgcache_raft_applied_index{cluster="a"}', values: "9000+10x30" }
+      - { series: 'tgcache_raft_applied_index{cluster="b"}', values: "10+10x30" }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: TgcacheNodeBehind }
+      - { eval_time: 9m, alertname: TgcacheSlotsUnserved }
+      - eval_time: 20m
+        alertname: TgcacheSlotsUnserved
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: Some slots have no shard that serves them
+              action: Start the nodes of the shard that shard status names, or repair it.
+      - { eval_time: 9m, alertname: TgcacheMoveStuck }
+      - eval_time: 20m
+        alertname: TgcacheMoveStuck
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: A move of slots makes no progress
+              action: Run shard status, which says what the move waits for.
+      - { eval_time: 9m, alertname: TgcacheShardUsersDiffer }
+      - eval_time: 20m
+        alertname: TgcacheShardUsersDiffer
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: The shards have different users
+              action: Make the same change in all shards. The command shard status names the users.

@@ -10,21 +10,23 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           action: Check the machine and the log of the node, and start it again.
       - alert: TgcacheNoLeader
-        expr: (sum(tgcache_raft_leader) or vector(0)) == 0
+        expr: sum by (cluster) (tgcache_raft_leader) == 0 or absent(tgcache_raft_leader)
         for: 30s
         labels: { severity: critical }
         annotations:
           summary: There is no leader, so reads and writes fail
           action: Start nodes until a majority of the voters runs.
       - alert: TgcacheMemberReplaced
-        expr: max(tgcache_replaced_members) > 0
+        expr: max by (cluster) (tgcache_replaced_members) > 0
         labels: { severity: warning }
         annotations:
           summary: A spare has replaced a lost member
           action: Repair the lost machine, or set up another spare and run member remove.
       - alert: TgcacheNodeBehind
         # The newest entry of two minutes ago is still missing.
-        expr: tgcache_raft_applied_index < on() group_left() max(tgcache_raft_applied_index offset 2m)
+        expr: >-
+          tgcache_raft_applied_index < on (cluster) group_left()
+          max by (cluster) (tgcache_raft_applied_index offset 2m)
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -38,13 +40,13 @@ groups:
           summary: "The wall clock of {{ $labels.instance }} differs from those of the other nodes"
           action: Correct it, and check that NTP works on this machine.
       - alert: TgcacheLeaderChanges
-        expr: max(increase(tgcache_raft_leader_changes_total[15m])) > 5
+        expr: max by (cluster) (increase(tgcache_raft_leader_changes_total[15m])) > 5
         labels: { severity: warning }
         annotations:
           summary: The leader changes often
           action: Check disks and network; see /v1/cluster/leaders for the reasons.
       - alert: TgcacheBackupOld
-        expr: min(tgcache_backup_age_seconds) > 2 * 86400
+        expr: min by (cluster) (tgcache_backup_age_seconds) > 2 * 86400
         for: 1h
         labels: { severity: warning }
         annotations:
@@ -70,6 +72,27 @@ groups:
         annotations:
           summary: "The link {{ $labels.link }} is paused, interrupted, refused or 30 seconds behind"
           action: Run link list, which says why, and what to do if the lines differ.
+      - alert: TgcacheSlotsUnserved
+        expr: max(tgcache_shard_unserved_slots) > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: Some slots have no shard that serves them
+          action: Start the nodes of the shard that shard status names, or repair it.
+      - alert: TgcacheMoveStuck
+        expr: max(tgcache_shard_move_idle_seconds) > 300
+        for: 30s
+        labels: { severity: warning }
+        annotations:
+          summary: A move of slots makes no progress
+          action: Run shard status, which says what the move waits for.
+      - alert: TgcacheShardUsersDiffer
+        expr: max(tgcache_shards_with_other_users) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: The shards have different users
+          action: Make the same change in all shards. The command shard status names the users.
       - alert: TgcacheDiskFull
         expr: tgcache_disk_free_bytes / tgcache_disk_total_bytes < 0.15
         for: 5m
@@ -124,8 +147,8 @@ groups:
       - alert: TgcacheJobsMayBeEvicted
         # All nodes have the same count. One that starts again has less for a moment, which is no reset.
         expr: >-
-          max(tgcache_evicted_keys_without_ttl_total) >
-          min_over_time(max(tgcache_evicted_keys_without_ttl_total)[1h:1m])
+          max by (cluster) (tgcache_evicted_keys_without_ttl_total) >
+          min_over_time(max by (cluster) (tgcache_evicted_keys_without_ttl_total)[1h:1m])
         labels: { severity: critical }
         annotations:
           summary: Keys without a TTL are evicted while clients use queues, so jobs may be lost

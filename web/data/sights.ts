@@ -1,7 +1,9 @@
-/** Whether the pages Queues, Eviction and Near caches have something to show. */
+/** Whether the pages that not every cluster needs have something to show. */
+
 import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
 import type { NearCaches } from '../../src/features/inspection/shapes/near-caches.js';
 import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
+import type { ShardsStatus } from '../../src/features/shards/shapes/shards.js';
 import { usePolled } from './poll.js';
 import { useRights } from './session.js';
 
@@ -11,6 +13,7 @@ const everyMs = 30_000;
 export function useEmptyPages(): readonly string[] {
   const { may } = useRights();
   const eviction = usePolled<Eviction>(may('info') ? 'v1/eviction?count=0' : null, everyMs).value;
+  const shards = usePolled<ShardsStatus>(may('info') ? 'v1/shards' : null, everyMs).value;
   const near = usePolled<NearCaches>(may('client|list') ? 'v1/near-caches' : null, everyMs).value;
   const queues = usePolled<QueuePage>(may('type') ? 'v1/queues?count=1' : null, everyMs).value;
   const hasQueues = queues !== null && queues.total > 0;
@@ -18,6 +21,7 @@ export function useEmptyPages(): readonly string[] {
   const hasNearCaches = near !== null && near.applications.length > 0;
   return [
     ...(hasQueues ? [] : ['queues']),
+    ...(shards?.shards.length ? [] : ['shards']),
     ...(hasLimit ? [] : ['eviction']),
     ...(hasNearCaches ? [] : ['near']),
   ];

@@ -1,4 +1,5 @@
 /** All pages, with their group in the navigation and the key that opens them after G. */
+
 import type { ComponentType } from 'preact';
 import { BusiestKeys } from '../pages/busiest-keys.js';
 import { Changes } from '../pages/changes.js';
@@ -12,6 +13,7 @@ import { ManyKeys } from '../pages/many-keys.js';
 import { NearCaches } from '../pages/near-caches.js';
 import { Nodes } from '../pages/nodes.js';
 import { Queues } from '../pages/queues.js';
+import { Shards } from '../pages/shards.js';
 
 type Group = 'Data' | 'Cluster' | 'Tools';
 
@@ -49,6 +51,7 @@ export const pages: readonly Page[] = [
   page('Data', 'eviction', 'Eviction', ['leave', 'E', 'info'], Eviction),
   page('Data', 'near', 'Near caches', ['near', 'N', 'client|list'], NearCaches),
   page('Cluster', 'nodes', 'Nodes', ['cluster', 'C', 'cluster|nodes'], Nodes, true),
+  page('Cluster', 'shards', 'Shards', ['shards', 'D', 'info'], Shards),
   page('Cluster', 'log', 'Log', ['log', 'L', 'monitor'], Log),
   page('Cluster', 'charts', 'Charts', ['charts', 'H', 'info'], Charts, true),
   page('Cluster', 'clients', 'Clients', ['clients', 'P', 'client|list'], Clients),

@@ -3,7 +3,7 @@
  * run as processes. Containers, Kubernetes and systemd themselves do not run here.
  */
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, execSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
@@ -133,6 +133,12 @@ const manifests = () =>
     .flatMap((name) => parseAllDocuments(read(`kubernetes/${name}`)))
     .map((each) => each.toJS() as Manifest);
 
+function manifestsOfShard(): Manifest[] {
+  const [command] = /^sed .* tgcache\.yaml/m.exec(read('kubernetes/README.md'))!;
+  const text = execSync(command, { cwd: path.join(root, 'examples/kubernetes'), encoding: 'utf8' });
+  return parseAllDocuments(text).map((each) => each.toJS() as Manifest);
+}
+
 describe('Kubernetes', () => {
   it('has each field of the manifests, with its type', () => {
     const lines = manifests().map((manifest, at) => {
@@ -157,15 +163,15 @@ describe('Kubernetes', () => {
       await Promise.all(ends);
     });
 
-    it('forms a cluster of three, and makes the fourth pod a spare', async () => {
-      const basePort = await freeBasePort(4);
+    it('forms a cluster of three, makes the fourth pod a spare, and adds a shard', async () => {
+      const basePort = await freeBasePort(7);
       writeFileSync(
         path.join(dir, 'tgcache-node'),
         `#!/bin/sh\nexec '${process.execPath}' '${program}' "$@"\n`,
         { mode: 0o755 },
       );
-      for (let at = 0; at < 4; at++) pods.push(startPod(at, basePort));
-      for (let at = 0; at < 4; at++) {
+      for (let at = 0; at < 7; at++) pods.push(startPod(at, basePort));
+      for (let at = 0; at < 7; at++) {
         // The probes.
         for (const probe of ['livez', 'readyz']) {
           const url = `http://127.0.0.1:${basePort + 1000 + at}/${probe}`;
@@ -180,20 +186,37 @@ describe('Kubernetes', () => {
         expect(fields.get('voters')).toBe('tgcache-0,tgcache-1,tgcache-2');
         return fields.get('spares') === 'tgcache-3' || null;
       });
+      const { env, here } = podOf(0, basePort);
+      const orders = [...read('kubernetes/README.md').matchAll(/-- (tgcache-node shard .*)/g)];
+      const outputs = orders.map(([, line]) =>
+        execSync(`${here(line!)} --connect 127.0.0.1:${basePort}`, {
+          env,
+          cwd: dir,
+          stdio: 'pipe',
+        }),
+      );
+      expect(String(outputs.at(-1))).toMatch(/^Moved 8,?192 slots/);
     });
   });
 
-  /** Names and ports of pods become ports of this machine. */
   function startPod(at: number, basePort: number): ChildProcess {
-    const id = `tgcache-${at}`;
+    const { command, env } = podOf(at, basePort);
+    return spawn(command[0]!, command.slice(1), { env, stdio: 'ignore' });
+  }
+
+  /** Names and ports of pods become ports of this machine. The shard b begins with the fifth. */
+  function podOf(at: number, basePort: number) {
+    const id = at < 4 ? `tgcache-${at}` : `tgcache-b-${at - 4}`;
     const here = (text: string) =>
       text
-        .replace(/\btgcache-(\d)\.tgcache-peers:(\d+)/g, (_, pod, port) =>
-          localAddress(basePort, Number(pod), Number(port)),
+        .replace(/\btgcache(-b|)-(\d)\.tgcache\1-peers:(\d+)/g, (_, b, pod, port) =>
+          localAddress(basePort, Number(pod) + (b ? 4 : 0), Number(port)),
         )
         .replace(/^0\.0\.0\.0:(\d+)$/, (_, port) => localAddress(basePort, at, Number(port)))
         .replace(/^\/data$/, path.join(dir, id));
-    const set = manifests().find(({ kind }) => kind === 'StatefulSet')!;
+    const set = (at < 4 ? manifests() : manifestsOfShard()).find(
+      ({ kind }) => kind === 'StatefulSet',
+    )!;
     const [container] = set.spec.template.spec.containers;
     const env: Record<string, string> = { ...imageVariables() };
     for (const { name, value, valueFrom } of container!.env) {
@@ -203,9 +226,8 @@ describe('Kubernetes', () => {
     }
     for (const [name, text] of Object.entries(env)) env[name] = here(text);
     mkdirSync(env.TGCACHE_DATA_DIR!, { recursive: true });
-    const [shell, ...words] = container!.command;
     const PATH = `${dir}:${process.env.PATH}`;
-    return spawn(shell!, words, { env: { ...env, PATH }, stdio: 'ignore' });
+    return { command: container!.command, env: { ...env, PATH }, here };
   }
 });
 

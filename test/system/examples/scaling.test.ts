@@ -14,9 +14,9 @@ import { missingAt, Writers } from '../../harness/processes/writers.js';
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const example = 'examples/twemproxy';
 const page = readFileSync(path.join(root, 'docs/scaling.md'), 'utf8');
-const [setUp = [], failover = []] = [...page.matchAll(/^```bash\n([\s\S]*?)\n```$/gm)].map(
-  ([, block]) => block!.split('\n'),
-);
+const [setUp = [], failover = []] = [...page.matchAll(/^```bash\n([\s\S]*?)\n```$/gm)]
+  .slice(-2)
+  .map(([, block]) => block!.split('\n'));
 
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-scaling-'));
 /** Maps each port of the page and the files to a free one. */
