@@ -4,6 +4,7 @@
  */
 
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
+import { CommandError } from '../command-error.js';
 import { ask } from './ask.js';
 import { parseInfo } from './info.js';
 import type { Login } from './login.js';
@@ -207,16 +208,24 @@ export async function statusOfMembers(
   login: Login,
 ): Promise<NodeStatus[]> {
   const known = await Promise.all(given.map((address) => membersOf(address, login)));
-  const all = new Map([...given, ...known.flat()].map((each) => [formatHostPort(each), each]));
+  const shards = [...new Set(known.flatMap(({ shard }) => shard ?? []))];
+  if (shards.length > 1) {
+    const names = shards.join(' and ');
+    throw new CommandError(`this command works on one shard, but the nodes belong to ${names}`, 2);
+  }
+  const members = known.flatMap(({ addresses }) => addresses);
+  const all = new Map([...given, ...members].map((each) => [formatHostPort(each), each]));
   const endpoints = [...all].map(([id, address]) => ({ id, address, http: null, process: null }));
   return clusterStatus(endpoints, login);
 }
 
+const nodeLine = /(\S+) (\S+):(\d+)@\S* ?(\S*) ?(\S*)/g;
+
 /**
- * Returns the client addresses of all members that this node knows, or an empty array if it does
- * not answer.
+ * Returns the client addresses of all members that this node knows, and none if it does not answer.
+ * If there are other shards, their nodes are left out, and `shard` is the name of its own.
  */
-async function membersOf(address: HostPort, login: Login): Promise<HostPort[]> {
+async function membersOf(address: HostPort, login: Login) {
   const lastReply = async (...commands: string[][]) =>
     (await ask({ ...login, address, commands, timeoutMs: answerMs }).catch(() => [])).at(-1);
   const nodes = ['CLUSTER', 'NODES'];
@@ -225,11 +234,19 @@ async function membersOf(address: HostPort, login: Login): Promise<HostPort[]> {
   // they would record in ACL LOG that a user lacks the permission.
   const isHidden = first instanceof Error && first.message.includes('cluster support disabled');
   const reply = isHidden ? await lastReply(['READONLY'], nodes) : first;
-  if (typeof reply !== 'string') return [];
-  const found = reply.split('\n').map((line) => / (\S+):(\d+)@/.exec(line));
-  return found.flatMap((match) =>
-    match === null ? [] : [{ host: match[1]!, port: Number(match[2]) }],
-  );
+  const lines = typeof reply === 'string' ? reply.matchAll(nodeLine) : [];
+  const found = [...lines].map(([, id, host, port, flags, master]) => ({
+    address: { host: host!, port: Number(port) },
+    isSelf: flags!.includes('myself'),
+    master: master === '-' ? id : master,
+  }));
+  const self = found.find(({ isSelf }) => isSelf);
+  const own = found.filter(({ master }) => self === undefined || master === self.master);
+  // Other masters are members too, unless this is a shard.
+  const info = own.length < found.length ? await lastReply(['INFO', 'cluster']) : '';
+  const shard = parseInfo(String(info)).get('shard_name') ?? null;
+  const members = typeof info === 'string' && shard === null ? found : own;
+  return { shard, addresses: members.map((node) => node.address) };
 }
 
 /**

@@ -130,6 +130,9 @@ it('says that backups and exports have one shard', async () => {
     const { code, error } = await runAt('s2', ...words, path.join(home, words[0]!));
     expect([code, error]).toEqual([0, expect.stringContaining('This is only the shard s2')]);
   }
+  expect((await call('backup', 'check', path.join(home, 'backup'))).out).toMatch(/shard +only s2/);
+  const both = ['--connect', `127.0.0.1:${port},127.0.0.1:${port + 100}`, '--password', password];
+  expect((await call('cluster', 'status', ...both)).error).toContain('belong to s1 and s2');
   const served = await runAt('s2', 'export', 'serve', String(port));
   expect(served.error).toContain('a server cannot replicate a shard');
 });
