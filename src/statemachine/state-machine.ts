@@ -81,7 +81,7 @@ export class StateMachine {
   /** Only entries of the log may change it while a cluster uses this state. */
   readonly links: LinkState;
   readonly shards: Shards;
-  private readonly indexes: IndexDefinitions;
+  readonly indexes: IndexDefinitions;
   private settingsEntries = 0;
   private readonly reader = new PayloadReader();
   private readonly args = new Args();
@@ -500,5 +500,6 @@ export class StateMachineRestorer {
 /** The parts of the state that features read, in addition to the keys. */
 export type FeatureState = Readonly<Pick<StateMachine, 'command' | 'handedOut' | 'homes'>> & {
   readonly sessions: Pick<Sessions, 'isOpen'>;
+  readonly indexes: Pick<IndexDefinitions, 'inSlots'>;
   readonly shards: Readonly<Pick<Shards, 'state' | 'keyspace' | 'facts'>>;
 };

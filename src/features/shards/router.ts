@@ -2,6 +2,7 @@
  * Answers commands for other shards before they reach the log, and holds those whose slot is being
  * handed over. This node may lag, so the state machine checks each command again (slot-guard.ts).
  */
+
 import type { Args } from '../../resp/args.js';
 import type { Client } from '../../server/clients/client.js';
 import type { ClientCommand } from '../../server/clients/session.js';
@@ -17,6 +18,7 @@ import {
   slotTable,
   unite,
 } from '../../statemachine/api/shards.js';
+import { oneKey } from '../../statemachine/api/specs.js';
 import { shardLimits } from './limits.js';
 import { unsupported } from './unsupported.js';
 
@@ -24,6 +26,8 @@ const heldTooLong =
   'CLUSTERDOWN Hash slot not served: it is being moved, and one of the two shards does not answer';
 
 function slotOfCommand(spec: ClientCommand, args: Args): number {
+  // The name of an index has the slot of its keys.
+  if (spec.group === 'search' && args.count > 1) return slotOfKeys({ keys: oneKey }, args);
   const channels = spec.kind === 'local' ? (spec as LocalSpec).shardChannels : undefined;
   if (channels === undefined) return slotOfKeys(spec, args);
   return spec.name === 'sunsubscribe' ? NO_SLOT : slotOfKeys({ keys: channels }, args);

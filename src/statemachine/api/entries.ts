@@ -19,5 +19,11 @@ export {
   stampPlace,
 } from '../entries/batch-format.js';
 export { decodeTouches, encodeTouches, TouchCollector } from '../entries/touches.js';
-export { indexBytesSetting, indexPrefix } from '../parts/indexes/indexes-part.js';
+export {
+  indexBytesSetting,
+  indexNameOf,
+  indexPrefix,
+  indexSetSpec,
+  slotOfIndex,
+} from '../parts/indexes/indexes-part.js';
 export { indexesLevel } from '../specs/lacking-types.js';

@@ -1,4 +1,5 @@
 /** What all commands of search share: they wait like a read, check rights, and reply once. */
+
 import type { Origin, Refusal, SessionReadSpec } from '../../../group/group.js';
 import { seenBy } from '../../../group/nodes.js';
 import { refusalText } from '../../../group/refusals.js';
@@ -9,7 +10,8 @@ import { commandOf } from '../../../resp/words.js';
 import type { Client } from '../../../server/clients/client.js';
 import { type LocalSpec, local } from '../../../server/local-spec.js';
 import type { Server } from '../../../server/server.js';
-import { indexesLevel } from '../../../statemachine/api/entries.js';
+import { indexesLevel, slotOfIndex } from '../../../statemachine/api/entries.js';
+import { refusalOfSlot } from '../../../statemachine/api/shards.js';
 import type { Indexes, NamedIndex } from '../index/indexes.js';
 import { searchLimits } from '../limits.js';
 import { SearchError, shown } from '../search-error.js';
@@ -61,8 +63,25 @@ export class Call {
     throw new SearchError(`NOPERM User ${user} may not ${use} all keys that the index can contain`);
   }
 
+  /** With shards, throws unless this one serves the index, and all keys of the definition. */
+  checkShard(definition?: Definition): void {
+    const { shard } = this.parts.group.keyspace().slots;
+    if (shard === null) return;
+    const slot = slotOfIndex(this.name);
+    const refusal = refusalOfSlot(shard, slot);
+    if (refusal !== null) throw new SearchError(refusal);
+    const isInSlot = (prefix: string) =>
+      /^[^{]*\{[^}]+\}/.test(prefix) && slotOfIndex(prefix) === slot;
+    if (definition === undefined || definition.prefixes.every(isInSlot)) return;
+    throw new SearchError(
+      'ERR with shards, the prefixes of an index need one hash tag, which is its name or part of ' +
+        'it, as in FT.CREATE docs PREFIX 1 {docs}:',
+    );
+  }
+
   /** Returns the index if the user may read its keys. */
   open(errorIfMissing: string): NamedIndex {
+    this.checkShard();
     const named = this.parts.indexes.find(this.name);
     if (named === null) throw new SearchError(errorIfMissing);
     this.checkRights('read', named.index.definition);

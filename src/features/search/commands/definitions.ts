@@ -1,21 +1,19 @@
 /** FT.CREATE and FT.DROPINDEX, which change the stored definitions. */
 import { LogWriter } from '../../../group/log-writer.js';
-import { seenBy } from '../../../group/nodes.js';
-import { changeRefusal } from '../../../group/refusals.js';
 import type { Word } from '../../../resp/words.js';
-import { keyspaceSpecs, raiseLevelSpec } from '../../../statemachine/api/commands.js';
-import { indexesLevel } from '../../../statemachine/api/entries.js';
+import { keyspaceSpecs } from '../../../statemachine/api/commands.js';
+import { indexSetSpec } from '../../../statemachine/api/entries.js';
 import type { KeyspaceSpec } from '../../../statemachine/api/specs.js';
 import { keyName } from '../documents.js';
 import type { NamedIndex } from '../index/indexes.js';
 import type { SearchIndex } from '../index/search-index.js';
-import { settingOf, storedText } from '../index/stored-definitions.js';
+import { storedText } from '../index/stored-definitions.js';
 import { searchLimits } from '../limits.js';
 import { SearchError, unsupported } from '../search-error.js';
 import { endsBatch, type Steps } from '../steps.js';
 import { Arguments } from '../syntax/arguments.js';
 import { parseDefinition } from '../syntax/definition.js';
-import { type Answer, type Call, noArguments, type SearchCommand } from './call.js';
+import type { Answer, Call, SearchCommand } from './call.js';
 
 const NAME_BYTES_MAX = 1024;
 /** One DEL has about this size, with 64 bytes for each key in addition to its name. */
@@ -30,18 +28,17 @@ export const ftCreate: SearchCommand = {
   summary: 'Creates an index of the hashes or JSON documents under some prefixes.',
   async run(call) {
     const { name, words, client } = call;
-    const { group, indexes } = call.parts;
+    const { indexes } = call.parts;
     if (client.database !== 0) throw new SearchError('Cannot create index on db != 0');
     if (name.length > NAME_BYTES_MAX) throw unsupported(`names above ${NAME_BYTES_MAX} bytes`);
     const definition = parseDefinition(words);
     const check = () => {
       call.checkRights('read', definition);
+      call.checkShard(definition);
       if (indexes.find(name) !== null) throw new SearchError('Index already exists');
       const most = searchLimits.searchIndexesMax;
       if (indexes.all.length >= most) throw unsupported(`more than ${most} indexes`);
     };
-    check();
-    if (group.level < indexesLevel) await write(call, raiseLevelSpec, ['raise-level']);
     return store(call, storedText(words), check);
   },
 };
@@ -64,24 +61,26 @@ export const ftDropIndex: SearchCommand = {
   },
 };
 
-/** Changes the definition, unless another client does so after `check` has passed. */
+/** Changes the definition, and checks again if another client has done so first. */
 async function store(call: Call, text: string, check: () => void): Promise<Answer> {
-  const { sharedSettings, group } = call.parts;
-  check();
-  const outcome = await sharedSettings.changeSettings([[settingOf(call.name), text]], true);
-  if (outcome === null) return (reply) => reply.ok();
-  if (outcome === 'outdated' && (await group.catchUp())) check();
-  throw new SearchError(changeRefusal(outcome, seenBy(call.client, group), noArguments));
+  const { name, parts } = call;
+  for (;;) {
+    check();
+    const words = [Buffer.from(name, 'latin1'), parts.indexes.find(name)?.text ?? '', text];
+    if ((await write(call, indexSetSpec, words)) === '1') return (reply) => reply.ok();
+  }
 }
 
-async function write(call: Call, spec: KeyspaceSpec, words: readonly Word[]): Promise<void> {
+async function write(call: Call, spec: KeyspaceSpec, words: readonly Word[]): Promise<string> {
   const outcome = await new LogWriter(call.parts.group, call.parts.clock).write(spec, words);
   if ('refusal' in outcome) throw new SearchError(call.refusalText(outcome.refusal));
   if (outcome.reply instanceof Error) throw new SearchError(outcome.reply.message);
+  return String(outcome.reply);
 }
 
 async function deleteKeys(call: Call, named: NamedIndex): Promise<void> {
   const { index } = named;
+  call.checkShard(index.definition);
   const cursor = { slot: 0, end: index.keyspace().slotLimit };
   let hasDeleted = false;
   try {

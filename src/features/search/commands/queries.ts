@@ -21,9 +21,10 @@ export async function runQuery(call: Call, prepare: Prepare): Promise<Answer> {
   const common = new CommonOptions();
   const steps = prepare(named.index, new Arguments(call.words), common);
   // The rights may change while the search waits. Then not even its error is shown.
-  const results = await parts.indexes
-    .run(named, client, steps, common.timeoutMs)
-    .finally(() => call.checkRights('read', named.index.definition));
+  const results = await parts.indexes.run(named, client, steps, common.timeoutMs).finally(() => {
+    call.checkRights('read', named.index.definition);
+    call.checkShard(named.index.definition);
+  });
   return (reply) => replyResults(results, reply, client.protocol);
 }
 

@@ -4,14 +4,14 @@
  */
 import { internalError } from '../../../server/faults.js';
 import type { Server } from '../../../server/server.js';
-import { indexPrefix } from '../../../statemachine/api/entries.js';
+import { indexNameOf, indexPrefix } from '../../../statemachine/api/entries.js';
 import type { KeyListener } from '../../../statemachine/api/keys.js';
 import { searchLimits } from '../limits.js';
 import { SearchError, shown } from '../search-error.js';
 import type { Steps } from '../steps.js';
 import { ReservedMemory } from './reserved-memory.js';
 import { SearchIndex } from './search-index.js';
-import { definitionOf, nameOf } from './stored-definitions.js';
+import { definitionOf } from './stored-definitions.js';
 import { type Task, TaskQueue } from './task-queue.js';
 
 export type IndexesParts = Pick<
@@ -79,7 +79,7 @@ export class Indexes implements KeyListener {
 
   followDefinitions(): void {
     const stored = this.parts.sharedSettings.clusterSettings(indexPrefix);
-    const wanted = new Map(stored.map(([setting, text]) => [nameOf(setting), text]));
+    const wanted = new Map(stored.map(([setting, text]) => [indexNameOf(setting), text]));
     const kept = new Map<string, NamedIndex>();
     for (const named of this.all) {
       if (wanted.get(named.name) === named.text) kept.set(named.name, named);

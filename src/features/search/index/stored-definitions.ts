@@ -1,10 +1,5 @@
 /** A definition is a shared setting with the arguments of FT.CREATE, so backups have it too. */
-import { indexPrefix } from '../../../statemachine/api/entries.js';
 import { type Definition, parseDefinition } from '../syntax/definition.js';
-
-export const settingOf = (name: string) => indexPrefix + encodeURIComponent(name);
-
-export const nameOf = (setting: string) => decodeURIComponent(setting.slice(indexPrefix.length));
 
 export function storedText(words: readonly string[]): string {
   return words.map(encodeURIComponent).join(' ');

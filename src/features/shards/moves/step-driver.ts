@@ -75,7 +75,8 @@ export class StepDriver {
       await this.awaitAnswers(0);
       await log.apply('give', { step: this.giving.step });
       await this.sendLastChanges(copy, behindMs);
-      this.track(this.target.apply('take', this.place, this.waitedNames()));
+      const indexes = jsonText(group.state.indexes.inSlots((slot) => this.isMoving[slot] === 1));
+      this.track(this.target.apply('take', this.place, [indexes, ...this.waitedNames()]));
       if ((await this.awaitAnswers(0)) !== Answer.taken) throw this.failureOf(Answer.refused);
       return copy.foundBytes;
     } finally {

@@ -2,13 +2,27 @@
  * What the state knows of search: the definitions of indexes and their size are shared settings.
  * As in Redis, a flush deletes the definitions. Each node derives the indexes themselves.
  */
-import type { DatabaseWatcher } from '../../specs/command-spec.js';
+
+import { slotOf } from '../../bytes/hash-slot.js';
+import { latin1Bytes } from '../../bytes/latin1.js';
+import type { DatabaseWatcher, WriteSpec } from '../../specs/command-spec.js';
+import { indexesLevel } from '../../specs/lacking-types.js';
+import { noCheck, oneKey, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import type { Part } from '../part.js';
 import type { SharedSettingsMap } from '../shared-settings.js';
 
 /** No node logs these settings below `indexesLevel`. */
 export const indexPrefix = 'index:';
 export const indexBytesSetting = 'search-bytes';
+
+const settingOfIndex = (name: string) => indexPrefix + encodeURIComponent(name);
+export const indexNameOf = (setting: string) =>
+  decodeURIComponent(setting.slice(indexPrefix.length));
+
+/** With shards, an index belongs to the hash slot of its name, and moves with it. */
+export function slotOfIndex(name: string): number {
+  return slotOf(latin1Bytes(name), 0, name.length);
+}
 
 /** The keys keep this share of maxmemory, however large the indexes are. */
 const keysShareMin = 1 / 32;
@@ -25,6 +39,22 @@ export class IndexDefinitions implements DatabaseWatcher {
   limitOfKeys(maxmemory: number): number {
     const left = maxmemory - Number(this.settings.get(indexBytesSetting));
     return Math.max(left, Math.ceil(maxmemory * keysShareMin));
+  }
+
+  /** An empty text stands for no definition. Returns false unless the present one is `known`. */
+  replace(name: string, known: string, text: string): boolean {
+    if ((this.settings.get(settingOfIndex(name)) ?? '') !== known) return false;
+    this.settings.set(settingOfIndex(name), text);
+    this.version++;
+    return true;
+  }
+
+  /** Returns the names and definitions of the indexes in some hash slots. */
+  inSlots(isWanted: (slot: number) => boolean): readonly (readonly [string, string])[] {
+    return this.settings
+      .startingWith(indexPrefix)
+      .map(([setting, text]) => [indexNameOf(setting), text] as const)
+      .filter(([name]) => isWanted(slotOfIndex(name)));
   }
 
   flushed(database: number | null): void {
@@ -53,8 +83,34 @@ export class IndexDefinitions implements DatabaseWatcher {
   }
 }
 
+/**
+ * Has the arguments of replace(), and replies with its result. The name counts as a key, so that a
+ * shard refuses the command unless it serves that slot.
+ */
+export const indexSetSpec: WriteSpec = {
+  ...writeSpec(
+    474,
+    'index-set',
+    4,
+    {
+      keys: withKeyUses(oneKey, 'RO'),
+      group: 'server',
+      flags: ['fast', 'noscript', 'no_multi'],
+      since: '7.2.4',
+      level: indexesLevel,
+      summary: 'Creates or deletes the definition of an index.',
+    },
+    noCheck,
+    ({ parts }, args, reply) => {
+      const definitions = parts.get(IndexDefinitions);
+      reply.integer(Number(definitions.replace(args.text(1), args.text(2), args.text(3))));
+    },
+  ),
+  container: 'tgcache',
+};
+
 export const indexesPart: Part<IndexDefinitions> = {
-  commands: [],
+  commands: [indexSetSpec],
   create: ({ settings }) => new IndexDefinitions(settings),
   databaseWatcher: (definitions) => definitions,
 };

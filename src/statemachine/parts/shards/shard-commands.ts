@@ -3,15 +3,18 @@
  *
  * - SHARD-BEGIN has a Beginning as JSON, and makes the cluster a shard. SHARD-END undoes that.
  * - SHARD-RULE has the name of a rule, and its details as JSON. After those of `take` follow the
- *   names in the slots that clients have waited for.
+ *   indexes of the slots as JSON, and their names that clients have waited for.
  * - SHARD-STORE has an InStep as JSON, and a batch of keys (moved-keys.ts).
  * - SHARD-SWEEP deletes some of the keys that belong to other shards.
  */
+
 import { agreedLimits } from '../../../agreed-limits.js';
 import { TgError } from '../../../errors.js';
 import type { Args } from '../../../resp/args.js';
+import { SlotUse } from '../../keyspace/state/served-slots.js';
 import type { ApplyContext, CommandFlag, WriteSpec } from '../../specs/command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
+import { IndexDefinitions } from '../indexes/indexes-part.js';
 import { LinkState } from '../links/link-state.js';
 import { swept } from './giving.js';
 import { type Beginning, disableError, firstState } from './membership.js';
@@ -54,7 +57,7 @@ function end(shards: Shards, state: ShardState): string {
   return error ?? Answer.ok;
 }
 
-function applyRule(shards: Shards, state: ShardState, args: Args): string {
+function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: ApplyContext): string {
   const name = args.text(1);
   if (!Object.hasOwn(rules, name)) {
     throw new TgError('UNKNOWN_FORMAT', `the log holds a rule of shards (${name}) that is newer`);
@@ -62,8 +65,15 @@ function applyRule(shards: Shards, state: ShardState, args: Args): string {
   const details = JSON.parse(args.text(2)) as never;
   const [next, answer] = rules[name as RuleName](state, details, shards.facts);
   shards.use(next);
-  if (answer !== Answer.taken) return answer;
-  for (let key = 3; key < args.count; key++) shards.keyspace.keepWaitedFor(args.view(key));
+  const indexes = parts.get(IndexDefinitions);
+  const { uses } = shards.keyspace.slots.shard!;
+  for (const [index, text] of indexes.inSlots((slot) => uses[slot] === SlotUse.foreign)) {
+    indexes.replace(index, text, '');
+  }
+  if (answer !== Answer.taken || next === state) return answer;
+  for (const [index, text] of JSON.parse(args.text(3)) as [string, string][])
+    indexes.replace(index, '', text);
+  for (let key = 4; key < args.count; key++) shards.keyspace.keepWaitedFor(args.view(key));
   return answer;
 }
 
@@ -112,8 +122,9 @@ function sweep(shards: Shards, state: ShardState): string {
 
 type Run = (shards: Shards, args: Args, context: ApplyContext) => string;
 
-function ofShard(run: (shards: Shards, state: ShardState, args: Args) => string): Run {
-  return (shards, args) => (shards.state === null ? noShardError : run(shards, shards.state, args));
+function ofShard(run: (...all: Parameters<typeof applyRule>) => string): Run {
+  return (shards, ...rest) =>
+    shards.state === null ? noShardError : run(shards, shards.state, ...rest);
 }
 
 /** An entry with more bytes may take long to apply. */

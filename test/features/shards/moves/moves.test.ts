@@ -227,3 +227,21 @@ it('refuses wrong orders with their cause', async () => {
   }
   expect(stateOf(a).moves).toHaveLength(1);
 });
+
+it('moves an index with the slot of its name, and refuses one for keys of several slots', async () => {
+  const [a, b] = await pair();
+  const create = (name: string, prefix: string) =>
+    a.leader.command('FT.CREATE', name, 'PREFIX', 1, prefix, 'SCHEMA', 't', 'TAG');
+  for (const prefix of ['k', '{k', '{other}'])
+    await expect(create('k', prefix)).rejects.toThrow('need one hash tag');
+  await create('k', '{k}:');
+  await a.leader.command('HSET', '{k}:1', 't', 'x');
+  const query = ['FT.SEARCH', 'k', '@t:{x}', 'NOCONTENT'];
+  await expect(b.leader.command(...query)).rejects.toEqual(movedTo(a));
+  await moveSlots(a, b, slot);
+  expect(await b.leader.command(...query)).toEqual([1, '{k}:1']);
+  await expect(create('idx:{k}', '{k}:')).rejects.toEqual(movedTo(b));
+  await b.leader.command('FT.DROPINDEX', 'k');
+  await moveSlots(b, a, slot);
+  expect(await a.leader.command('FT._LIST')).toEqual([]);
+});
