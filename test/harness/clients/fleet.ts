@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { type TestCluster, waitFor } from '../processes/clusters.js';
-import { type Progress, throughElections } from '../processes/elections.js';
+import { throughElections } from '../processes/elections.js';
 
 export interface StockClient {
   /** Resolves when the write is acknowledged. */
@@ -131,12 +131,21 @@ export class Fleet {
     return fleet;
   }
 
+  /** All errors so far, each with the name of its client. */
+  get errors(): string[] {
+    return [...this.loads].flatMap(([{ name }, { errors }]) =>
+      errors.map((text) => `${name}: ${text}`),
+    );
+  }
+
   throughElections(): Promise<void> {
     return this.through((progress) => throughElections(this.cluster, progress));
   }
 
   /** `change` happens while the clients write, and may wait for their progress. */
-  async through(change: (progress: Progress) => Promise<void>): Promise<void> {
+  async through(
+    change: (progress: (after: string) => Promise<void>) => Promise<void>,
+  ): Promise<void> {
     await change(async (after) => {
       await this.progress();
       for (const load of this.loads.values()) load.note(after);

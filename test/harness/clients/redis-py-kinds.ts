@@ -60,3 +60,8 @@ export const redisPyCluster: ClientKind = {
   // primary when the node it knew as one is gone. The next command works.
   mayFail: new RegExp(`^(ClusterDownError|RedisClusterException|IndexError): |${mayFail.source}`),
 };
+
+export const newRedisPyCluster: ClientKind = {
+  ...redisPyCluster,
+  connect: (cluster) => start('new-redis-py', 'cluster', cluster.addresses),
+};

@@ -9,23 +9,13 @@
  * again. A library for another language fails if it is not installed.
  */
 
-import { spawnSync } from 'node:child_process';
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { endOnSignals } from '../../../../jepsen-lite/run-command.js';
-import { needs } from '../../processes/tools.js';
 import { type Protection, protections, runWithFullMemory } from './full-memory.js';
+import { install, usualFolder } from './install.js';
 import { libraries, type QueueLibrary } from './libraries.js';
 import { type QueueOptions, type QueueResult, runQueue } from './queue-run.js';
 
@@ -36,7 +26,7 @@ const program = new Command('queues')
   .option('--direct', 'connect each worker to one node, not to a proxy that finds one that runs')
   .option('--tls', 'connect to the nodes with TLS')
   .option('--kill-worker', 'also kill a worker while it runs a job: takes up to three minutes')
-  .option('--packages <DIR>', 'the folder for packages', path.join(tmpdir(), 'tgcache-queues'))
+  .option('--packages <DIR>', 'the folder for packages', usualFolder)
   .parse();
 const { jobs, only, fullMemory, direct, tls, killWorker, packages } = program.opts<{
   jobs: number;
@@ -54,31 +44,6 @@ const tried = (fullMemory?.split(',') ?? ['advice', 'prefixes']) as Protection[]
 const wrong = tried.find((name) => !Object.hasOwn(protections, name));
 if (wrong !== undefined) program.error(`--full-memory: there is no '${wrong}'`);
 if (!(jobs > 0)) program.error('--jobs must be a positive number');
-
-/** The programs are next to the source, also for the compiled form of this file. */
-const programs = path
-  .join(path.dirname(fileURLToPath(import.meta.url)), 'programs')
-  .replace(`${path.sep}dist${path.sep}`, path.sep);
-
-/** Returns the folder with the programs and the packages of a library. */
-function install({ name, tools, npm = [], pip = [] }: QueueLibrary): string {
-  needs(...tools);
-  const home = path.join(packages, name);
-  mkdirSync(home, { recursive: true });
-  cpSync(programs, home, { recursive: true });
-  const list = path.join(home, 'installed');
-  const wanted = [...npm, ...pip].join(' ');
-  if (existsSync(list) && readFileSync(list, 'utf8') === wanted) return home;
-  const run = (program: string, ...words: string[]) =>
-    spawnSync(program, words, { stdio: ['ignore', 'ignore', 'inherit'] }).status === 0;
-  const isReady =
-    (npm.length === 0 ||
-      run('npm', 'install', '--no-audit', '--no-fund', '--prefix', home, ...npm)) &&
-    (pip.length === 0 || run('python3', '-m', 'pip', 'install', '-q', '--target', home, ...pip));
-  if (!isReady) throw new Error(`${wanted} could not be installed`);
-  writeFileSync(list, wanted);
-  return home;
-}
 
 function tell(name: string, result: QueueResult): void {
   const { acknowledged, lost, ranTwice, refused, endedWorkers, isRepeating } = result;
@@ -137,7 +102,8 @@ async function check(
 ): Promise<void> {
   const dir = mkdtempSync(path.join(tmpdir(), `tgcache-${library.name}-`));
   try {
-    if (await run({ home: install(library), dir })) return rmSync(dir, { recursive: true });
+    if (await run({ home: install(library, packages), dir }))
+      return rmSync(dir, { recursive: true });
   } catch (error) {
     console.log(`${library.name}: ${error}`);
   }
