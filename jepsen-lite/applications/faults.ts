@@ -8,7 +8,7 @@ export type Fault = 'deaf' | 'late-proof';
 interface Insides {
   readonly store: {
     take(received: readonly { readonly key: Buffer | null }[]): void;
-    readonly reader: { provenAtMs: number };
+    readonly feeds: { provenAtMs: number };
   };
 }
 
@@ -24,8 +24,8 @@ export function plant(fault: Fault, cache: object): void {
       );
     return;
   }
-  let provenAtMs = store.reader.provenAtMs;
-  Object.defineProperty(store.reader, 'provenAtMs', {
+  let provenAtMs = store.feeds.provenAtMs;
+  Object.defineProperty(store.feeds, 'provenAtMs', {
     get: () => provenAtMs,
     set: (sentAtMs: number) => {
       provenAtMs = Math.max(sentAtMs, performance.now());

@@ -4,8 +4,7 @@
  * with the settings of that client: some clients hang with their node, stay at one that is not the
  * leader, or send a write twice.
  */
-import { ClusterMap } from './connect/cluster-map.js';
-import { CommandPipeline } from './connect/command-pipeline.js';
+import { ClusterMap, shardsIn } from './connect/cluster-map.js';
 import type { NodeClient } from './connect/connection.js';
 import { Operation, type Repeat } from './connect/operation.js';
 import {
@@ -17,6 +16,9 @@ import {
 } from './driver/driver.js';
 import type { KnownNodes } from './driver/known-nodes.js';
 import { TgcacheError } from './errors.js';
+import { Router } from './shards/router.js';
+import { ShardDirectory } from './shards/shard-directory.js';
+import { listShards } from './shards/shard-pipelines.js';
 
 /** The time limit of a command in ms for clients that have none. */
 const timeoutMsDefault = 10_000;
@@ -24,17 +26,20 @@ const connectMsMax = 2000;
 const noPreference = { preferred: [], zone: null, location: null };
 
 export class CommandSender {
-  private readonly pipeline: CommandPipeline | null;
+  readonly directory: ShardDirectory;
+  private readonly router: Router | null;
 
   constructor(
     private readonly driver: Driver,
     nodes: KnownNodes,
   ) {
-    this.pipeline = driver.isSafe ? null : pipelineOver(driver, nodes);
+    this.router = driver.isSafe ? null : routerOver(driver, nodes);
+    const ask = async () => shardsIn(await driver.send(listShards)) ?? this.directory.shards;
+    this.directory = this.router?.directory ?? new ShardDirectory(ask);
   }
 
   close(): void {
-    this.pipeline?.destroy(new TgcacheError('CLOSED', 'the cache, replica or lock was closed'));
+    this.router?.destroy(new TgcacheError('CLOSED', 'the cache, replica or lock was closed'));
   }
 
   read(command: Command): Promise<Reply> {
@@ -46,17 +51,19 @@ export class CommandSender {
   }
 
   private send(command: Command, repeat: Repeat): Promise<Reply> {
-    const { driver, pipeline } = this;
+    const { driver, router } = this;
     // A closed client rejects the command with its own error.
-    if (pipeline === null || !driver.isOpen) return driver.send(command);
-    return new Promise((resolve, reject) => {
-      const kind = { name: String(command[0]).toLowerCase(), repeat, mayBlock: false };
-      const deadlineMs = performance.now() + timeoutMsOf(driver);
+    if (router === null || !driver.isOpen) return driver.send(command);
+    const kind = { name: String(command[0]).toLowerCase(), repeat, mayBlock: false };
+    const deadlineMs = performance.now() + timeoutMsOf(driver);
+    const reply = router.spread(command, (words, to) => {
       const send: Operation['send'] = (connection, attempt) =>
-        connection.send([...attempt, ...command]);
-      const answer = (reply: unknown) => resolve(reply as Reply);
-      pipeline.submit(new Operation(kind, null, deadlineMs, send, answer, reject));
+        connection.send([...attempt, ...words]);
+      return new Promise((resolve, reject) => {
+        router.submit(new Operation(kind, null, deadlineMs, send, resolve, reject, [words]), to);
+      });
     });
+    return reply as Promise<Reply>;
   }
 }
 
@@ -64,9 +71,9 @@ function timeoutMsOf({ timeoutMs }: Driver): number {
   return timeoutMs ?? timeoutMsDefault;
 }
 
-function pipelineOver(driver: Driver, nodes: KnownNodes): CommandPipeline {
-  const pipeline = new CommandPipeline({
-    map: new ClusterMap(() => nodes.addresses, noPreference),
+function routerOver(driver: Driver, nodes: KnownNodes): Router {
+  const router = new Router({
+    newMap: () => new ClusterMap(() => nodes.addresses, noPreference),
     makeClient: (address) => nodeClientOf(driver.open(address, connectMsMax)),
     database: 0,
     notify: () => {},
@@ -77,10 +84,10 @@ function pipelineOver(driver: Driver, nodes: KnownNodes): CommandPipeline {
     timeoutError: (text) => new TgcacheError('TIMEOUT', text),
   });
   // All nodes are equally good, so there is no reason to leave one that answers.
-  pipeline.staysAtNode = true;
-  pipeline.route.keepProcess(false);
-  void pipeline.route.connect();
-  return pipeline;
+  router.pipelines.stayAtNodes(true);
+  router.pipelines.keepProcess(false);
+  void router.pipelines.home.route.connect();
+  return router;
 }
 
 /** Presents a connection of a driver as the client of one node that pipelines use. */

@@ -25,6 +25,8 @@ export interface FeedEntry {
   readonly ttlMs: number | null;
   /** The time of the log or of the node in Unix ms. Null if the server sent none. */
   readonly timeMs: number | null;
+  /** The id of the shard in a mark. Null in other entries, and without shards. */
+  readonly shard: string | null;
 }
 
 /** Parses an answer of XREAD: `[[stream, entries]]`, or a map in RESP3. */
@@ -67,6 +69,7 @@ function feedEntryOf(
 ): FeedEntry {
   let event = 'state';
   let [key, value]: [Buffer | null, Buffer | null] = [null, null];
+  let shard: string | null = null;
   let type: string | null = null;
   let [ttlMs, timeMs]: [number | null, number | null] = [null, null];
   for (let at = 0; at + 1 < fields.length; at += 2) {
@@ -78,8 +81,9 @@ function feedEntryOf(
     else if (equalsText(name, 'event')) event = content.toString('latin1');
     else if (equalsText(name, 'ttl')) ttlMs = Number(content.toString('latin1'));
     else if (equalsText(name, 'time')) timeMs = Number(content.toString('latin1'));
+    else if (equalsText(name, 'shard')) shard = content.toString('latin1');
   }
-  return { id, position, event, key, value, type, ttlMs, timeMs };
+  return { id, position, event, key, value, type, ttlMs, timeMs, shard };
 }
 
 /**

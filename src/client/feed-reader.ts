@@ -26,6 +26,10 @@ export interface FeedUser {
    * sent.
    */
   take(received: readonly FeedEntry[], sentAtMs: number): void;
+  /** Throws if the mark is not from the expected cluster. Its answer is then ignored. */
+  checkMark?(mark: FeedEntry): void;
+  /** Called when `provenAtMs` has advanced. */
+  proven?(): void;
   /**
    * Called when the server no longer has the changes after the last ID. The next entries start at
    * `from` again.
@@ -45,7 +49,7 @@ export interface FeedUser {
 
 export interface FeedOptions {
   readonly driver: Driver;
-  readonly nodes: KnownNodes;
+  readonly nodes: Pick<KnownNodes, 'addresses' | 'learn'>;
   /** The stream that XREAD reads, including the prefix. */
   readonly stream: Buffer;
   /** Where to start. `0` starts with all present keys, `$` with the next change. */
@@ -192,11 +196,13 @@ export class FeedReader {
     const received = parseFeedEntries(reply);
     const last = received.at(-1);
     if (last === undefined) throw new Error('the server sent an empty answer without a mark');
+    if (last.event === 'mark') this.user.checkMark?.(last);
     this.next = last.id;
     this.failures = 0;
     if (last.event === 'mark') {
       this.user.take(received, sentAtMs);
       this.provenAtMs = sentAtMs;
+      this.user.proven?.();
       this.measureLag(received);
       if (received.length > 1 && restMs > 0) await this.pause(restMs);
       return;

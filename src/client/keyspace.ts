@@ -1,19 +1,85 @@
 /** Reads and writes the keys under a prefix in the cluster. */
 import type { CommandSender } from './command-sender.js';
-import type { Command, Reply } from './driver/driver.js';
+import { type Argument, type Command, codeOf, type Reply } from './driver/driver.js';
 import { checkName } from './names.js';
+import { hashTagFor, hashTagOf, slotOf } from './shards/hash-slots.js';
+import type { ShardDirectory } from './shards/shard-directory.js';
+import { isOwnKey, loadedKeyOf } from './tagged.js';
 
 export class Keyspace {
+  readonly directory: ShardDirectory;
+  private readonly prefixBytes: number;
+
   constructor(
     private readonly sender: CommandSender,
     /** The full prefix, including the key prefix of the client. */
     readonly prefix: string,
-  ) {}
+  ) {
+    this.directory = sender.directory;
+    this.prefixBytes = Buffer.byteLength(prefix);
+  }
 
   readonly fullKey = (key: string): string => {
     checkName(key, 'key');
-    return this.prefix + key;
+    const loaded = this.directory.isSharded ? loadedKeyOf(key) : null;
+    return loaded === null ? this.prefix + key : this.beside(loaded, key);
   };
   readonly read = (command: Command): Promise<Reply> => this.sender.read(command);
   readonly write = (command: Command): Promise<Reply> => this.sender.write(command);
+
+  /**
+   * Returns the full name of a key of the library, which contains the name `key` and is used
+   * together with it. With shards it gets a hash tag for the slot of that key.
+   */
+  beside(key: string, own: string): string {
+    const { prefix, directory } = this;
+    if (!directory.isSharded || hashTagOf(Buffer.from(prefix + key)) !== null) return prefix + own;
+    const tag = `\0${hashTagFor(slotOf(prefix + key))}`;
+    // Only the first brace counts.
+    return own.includes('{') ? prefix + tag + own : prefix + own + tag;
+  }
+
+  /** Reverses fullKey(). */
+  keyOf(fullKey: Buffer): string {
+    const key = fullKey.toString('utf8', this.prefixBytes);
+    if (!this.directory.isSharded || !isOwnKey(key)) return key;
+    const bare = key.replace(/^\0\{\d+\}|\0\{\d+\}$/, '');
+    return this.fullKey(bare) === this.prefix + key ? bare : key;
+  }
+
+  /** Runs commands with several keys, and again if that shows that the cluster has shards. */
+  async adapting<Result>(run: () => Promise<Result>): Promise<Result> {
+    const wasSharded = this.directory.isSharded;
+    try {
+      return await run();
+    } catch (error) {
+      if (wasSharded || codeOf(error) !== 'CROSSSLOT') throw error;
+      await this.directory.expectShards();
+      return run();
+    }
+  }
+
+  /** Calls `run` with all keys, or with those of each slot if there are shards. */
+  bySlot<Key extends Argument, Result>(
+    keys: readonly Key[],
+    run: (fullKeys: readonly Argument[], keys: readonly Key[]) => Promise<Result>,
+  ): Promise<Result[]> {
+    const full = (key: Argument) => (Buffer.isBuffer(key) ? key : this.fullKey(key));
+    return this.adapting(async () => {
+      if (!this.directory.isSharded) return [await run(keys.map(full), keys)];
+      const groups = new Map<number, Key[]>();
+      for (const key of keys) {
+        const slot = slotOf(full(key));
+        if (groups.has(slot)) groups.get(slot)!.push(key);
+        else groups.set(slot, [key]);
+      }
+      return Promise.all([...groups.values()].map((some) => run(some.map(full), some)));
+    });
+  }
+
+  /** Returns how many of the keys existed. A Buffer is a full key. */
+  async delete(keys: readonly Argument[]): Promise<number> {
+    const counts = await this.bySlot(keys, (fullKeys) => this.write(['DEL', ...fullKeys]));
+    return counts.reduce((sum: number, count) => sum + Number(count), 0);
+  }
 }

@@ -6,6 +6,8 @@ export interface LogPosition {
   readonly index: number;
   /** The number of the change, starting at 1. Infinity means after the whole entry. */
   readonly nth: number;
+  /** The id of the shard whose log is meant. It is undefined without shards. */
+  readonly shard?: string | undefined;
 }
 
 /** The position before the first entry. */
@@ -29,6 +31,18 @@ export function parseLogPosition(id: string): LogPosition {
   return { index, nth };
 }
 
+/**
+ * Parses the position of TGCACHE GET. Among several shards it is `INDEX@SHARD@EPOCH`. The epoch of
+ * a slot begins with 1, and grows whenever the slot moves.
+ */
+export function parseReadPosition(text: string): { position: LogPosition; epoch: number } {
+  const [id, shard, epoch = 1] = text.split('@');
+  const { index, nth } = parseLogPosition(id!);
+  return { position: { index, nth, shard }, epoch: Number(epoch) };
+}
+
+/** Positions of two shards have no order, so each of them may be after the other. */
 export function isAfter(one: LogPosition, other: LogPosition): boolean {
+  if (one.shard !== other.shard) return true;
   return one.index === other.index ? one.nth > other.nth : one.index > other.index;
 }

@@ -10,13 +10,16 @@ export class Script {
     this.digest = createHash('sha1').update(text).digest('hex');
   }
 
-  /** Runs the script once. `keys` have no prefix yet. */
-  async run(
-    keyspace: Keyspace,
-    keys: readonly string[],
-    args: readonly Argument[],
-  ): Promise<Reply> {
-    const all = [String(keys.length), ...keys.map(keyspace.fullKey), ...args];
+  /** Runs the script once, with a key and those of the library for it. They have no prefix yet. */
+  run(keyspace: Keyspace, keys: readonly string[], args: readonly Argument[]): Promise<Reply> {
+    const [key, ...own] = keys;
+    return keyspace.adapting(() => {
+      const fullKeys = [keyspace.fullKey(key!), ...own.map((each) => keyspace.beside(key!, each))];
+      return this.send(keyspace, [String(keys.length), ...fullKeys, ...args]);
+    });
+  }
+
+  private async send(keyspace: Keyspace, all: readonly Argument[]): Promise<Reply> {
     try {
       return await keyspace.write(['EVALSHA', this.digest, ...all]);
     } catch (error) {

@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Reply } from './driver/driver.js';
 import type { Keyspace } from './keyspace.js';
-import { tagKey, type Versions } from './tagged.js';
+import { tagKey, tagOf, type Versions } from './tagged.js';
 
 interface Known {
   readonly version: string;
@@ -57,14 +57,13 @@ export class TagVersions {
 
   /** Checks cached versions against the cluster. Those that differ are removed from the cache. */
   async areCurrent(versions: Versions): Promise<boolean> {
-    const tags = [...versions.keys()];
-    const keys = tags.map((tag) => this.keyspace.fullKey(tagKey(tag)));
-    const [, ...found] = (await this.keyspace.read([
-      'TGCACHE',
-      'GET',
-      ...keys,
-    ])) as readonly Reply[];
-    const wrong = tags.filter((tag, at) => String(found[at]) !== versions.get(tag));
+    const { keyspace } = this;
+    const groups = await keyspace.bySlot([...versions.keys()].map(tagKey), async (full, keys) => {
+      const [, ...found] = (await keyspace.read(['TGCACHE', 'GET', ...full])) as readonly Reply[];
+      const tags = keys.map((key) => tagOf(key)!);
+      return tags.filter((tag, at) => String(found[at]) !== versions.get(tag));
+    });
+    const wrong = groups.flat();
     for (const tag of wrong) this.known.delete(tag);
     return wrong.length === 0;
   }

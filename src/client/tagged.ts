@@ -28,6 +28,7 @@ export interface Stored {
 export const noTags: Versions = new Map();
 
 const tagKeys = `${ownKeys}tag:`;
+const loadKeys = `${ownKeys}load:`;
 
 export function tagKey(tag: string): string {
   checkName(tag, 'tag');
@@ -44,7 +45,12 @@ export function tagOf(key: string): string | null {
  * nothing to load.
  */
 export function loadKey(key: string): string {
-  return `${ownKeys}load:${key}`;
+  return loadKeys + key;
+}
+
+/** Reverses loadKey(). Returns null for other keys. */
+export function loadedKeyOf(key: string): string | null {
+  return key.startsWith(loadKeys) ? key.slice(loadKeys.length) : null;
 }
 
 export function isOwnKey(key: string): boolean {

@@ -1,8 +1,10 @@
 /** Writes the values of near caches and replicas to the cluster, together with their tags. */
+
 import type { Codec } from './codecs.js';
 import type { Reply } from './driver/driver.js';
 import { type Duration, milliseconds } from './duration.js';
 import type { Keyspace } from './keyspace.js';
+import { checkName } from './names.js';
 import { refuseUnknown } from './option-checks.js';
 import type { TagVersions } from './tag-versions.js';
 import { loadKey, tagKey, withTags } from './tagged.js';
@@ -59,11 +61,9 @@ export class Writes<T> {
   /** Deletes keys and returns how many of them existed. */
   async delete(keys: readonly string[]): Promise<number> {
     const { keyspace } = this;
-    const [count] = await Promise.all([
-      keyspace.write(['DEL', ...keys.map(keyspace.fullKey)]),
-      this.forgetLoads(keys),
-    ]);
-    return Number(count);
+    for (const key of keys) checkName(key, 'key');
+    const [count] = await Promise.all([keyspace.delete(keys), this.forgetLoads(keys)]);
+    return count;
   }
 
   /**
@@ -72,7 +72,11 @@ export class Writes<T> {
    */
   async forgetLoads(keys: readonly string[]): Promise<void> {
     const { keyspace } = this;
-    await keyspace.write(['DEL', ...keys.map((key) => keyspace.fullKey(loadKey(key)))]);
+    const { directory } = keyspace;
+    const wasSharded = directory.isSharded;
+    await Promise.all([keyspace.delete(keys.map(loadKey)), directory.known()]);
+    // With shards, leases have other names.
+    if (directory.isSharded !== wasSharded) await keyspace.delete(keys.map(loadKey));
   }
 
   /**
@@ -80,27 +84,45 @@ export class Writes<T> {
    * called with the keys of each step.
    */
   async clear(start: string, deleted: (keys: readonly string[]) => void): Promise<void> {
-    const { keyspace } = this;
-    const prefixBytes = Buffer.byteLength(keyspace.prefix);
+    const { directory } = this.keyspace;
+    checkName(start, 'key');
+    await directory.known();
+    // Keys that move meanwhile may escape the scans of both shards.
+    for (let version = -1; version !== directory.version; ) {
+      version = directory.version;
+      await this.deleteMatching(this.patternsFor(start), deleted);
+      if (directory.isSharded) await directory.refresh();
+    }
+  }
+
+  private patternsFor(start: string): readonly string[] {
+    const { prefix, directory } = this.keyspace;
+    const literal = (text: string) => text.replace(/[\\*?[\]]/g, '\\$&');
+    const leases = literal(loadKey(start));
     // Without a start the first pattern includes the leases.
-    const patterns = [start, ...(start === '' ? [] : [loadKey(start)])].map(
-      (each) => `${keyspace.fullKey(each).replace(/[\\*?[\]]/g, '\\$&')}*`,
-    );
+    const own = start === '' ? [] : [leases, ...(directory.isSharded ? [`\0{*}${leases}`] : [])];
+    return [literal(start), ...own].map((each) => `${literal(prefix)}${each}*`);
+  }
+
+  private async deleteMatching(
+    patterns: readonly string[],
+    deleted: (keys: readonly string[]) => void,
+  ): Promise<void> {
+    const { keyspace } = this;
     for (const pattern of patterns) {
       let cursor = '0';
       do {
         const reply = await keyspace.read(['SCAN', cursor, 'MATCH', pattern, 'COUNT', scanCount]);
         const [next, keys] = reply as readonly [Reply, readonly Buffer[]];
         cursor = String(next);
-        if (keys.length > 0) await keyspace.write(['DEL', ...keys]);
-        deleted(keys.map((key) => key.toString('utf8', prefixBytes)));
+        if (keys.length > 0) await keyspace.delete(keys);
+        deleted(keys.map((key) => keyspace.keyOf(key)));
       } while (cursor !== '0');
     }
   }
 
   async invalidateTags(tags: readonly string[]): Promise<void> {
-    const { keyspace } = this;
-    await keyspace.write(['DEL', ...tags.map((tag) => keyspace.fullKey(tagKey(tag)))]);
+    await this.keyspace.delete(tags.map(tagKey));
   }
 
   encode(value: T): Buffer {

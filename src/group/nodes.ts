@@ -76,3 +76,8 @@ export function replicaNodes(group: GroupView): readonly ClusterNode[] {
 export function selfNode(group: GroupView): ClusterNode | null {
   return group.nodes().find((node) => node.self) ?? null;
 }
+
+/** Returns the id that clients see of a shard. */
+export function redisShardId(shard: string): string {
+  return redisNodeId(`shard ${shard}`);
+}

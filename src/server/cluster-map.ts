@@ -11,7 +11,7 @@
  */
 
 import type { ClusterNode, Group } from '../group/group.js';
-import { type GroupView, nodeOfShard, withTls } from '../group/nodes.js';
+import { type GroupView, nodeOfShard, redisShardId, withTls } from '../group/nodes.js';
 import {
   HASH_SLOTS,
   highestEpoch,
@@ -30,6 +30,8 @@ export interface Shard {
   readonly slots: SlotRanges;
   /** The highest epoch of its slots. Absent unless the cluster is a shard. */
   readonly epoch?: number;
+  /** The id of the shard, as in CLUSTER MYSHARDID. It is absent likewise. */
+  readonly id?: string;
   readonly replicas: readonly ClusterNode[];
 }
 
@@ -89,7 +91,7 @@ function allShards(
   const described = (id: string, slots: SlotRanges, nodes: readonly ClusterNode[]): Shard => {
     const [master, ...replicas] = nodes.map((node) => ({ ...node, id: nodeOfShard(id, node.id) }));
     const epoch = highestEpoch(state.owners.filter((run) => run[3] === id));
-    return { master: master!, replicas, slots, epoch };
+    return { master: master!, replicas, slots, epoch, id: redisShardId(id) };
   };
   const nodesOf = ({ nodes }: KnownShard) =>
     nodes.map(

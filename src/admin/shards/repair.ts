@@ -37,7 +37,7 @@ export async function repairShards(
   { lost, via }: RepairOrder,
   onResult: (shards: readonly Repaired[]) => void,
 ): Promise<void> {
-  const shards = await runningShards(nodes, via);
+  const shards = await runningShards(nodes, { lost, via });
   const addresses = shards.map((shard) => nodesOfShards(nodes, shard).find().addresses[0]!);
   const words = [
     ...lost.flatMap((name) => ['LOST', name]),
@@ -70,18 +70,27 @@ export async function repairShards(
 }
 
 /** Returns each shard as it describes itself, because a restored one knows only the past. */
-async function runningShards(nodes: NodeFinder, via: readonly HostPort[]): Promise<ShardRow[]> {
+async function runningShards(nodes: NodeFinder, { lost, via }: RepairOrder): Promise<ShardRow[]> {
   const found = new Map<string, ShardRow>();
   const waiting = [nodes, ...via.map((address) => nodesAt(nodes, [address]))];
   const known = new Set<string>();
+  const needed: ShardRow[] = [];
   for (const next of waiting) {
     const status = await shardStatus(next);
     if (!found.has(status.self)) found.set(status.self, askedShard(status));
+    if (askedShard(status).report?.isRestored === false) needed.push(...status.shards);
     known.add(status.self);
     for (const shard of status.shards.filter(({ id, report }) => report && !known.has(id))) {
       known.add(shard.id);
       waiting.push(nodesOfShards(nodes, shard));
     }
+  }
+  const silent = needed.find(({ id, name }) => !found.has(id) && !lost.includes(name));
+  if (silent !== undefined) {
+    throw new CommandError(
+      `${silent.error}: start it, name its new address with --via, or give up its keys with ` +
+        `--lost ${silent.name}`,
+    );
   }
   return [...found.values()].filter(({ isRemoved }) => !isRemoved);
 }

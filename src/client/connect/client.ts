@@ -5,9 +5,13 @@
  * use `_executeMulti` and `_executePipeline`, which are not public. checkNodeRedisHooks() checks
  * that the installed version of node-redis still calls them.
  */
+
 import { isSafe } from '../driver/driver.js';
 import { TgcacheError, withCode } from '../errors.js';
 import { discard, type redis } from '../node-redis.js';
+import { firstKeyIn } from '../shards/command-keys.js';
+import { slotOf } from '../shards/hash-slots.js';
+import type { Router } from '../shards/router.js';
 import type { CommandKinds } from './command-kinds.js';
 import type { CommandPipeline } from './command-pipeline.js';
 import type { CommandArguments, Connection, Reading } from './connection.js';
@@ -35,9 +39,15 @@ interface Queued {
   readonly args: CommandArguments;
 }
 
+/** What an operation is made of. `to` is null unless it must run at a certain shard. */
+interface Work extends Pick<Operation, 'kind' | 'send' | 'commands'> {
+  readonly database: number;
+  readonly to: CommandPipeline | null;
+}
+
 /** What a client uses once it is connected. */
 export interface CommandPipelines {
-  readonly pipeline: CommandPipeline;
+  readonly router: Router;
   readonly kinds: CommandKinds;
   readonly newSubscriptions: () => Subscriptions;
 }
@@ -91,12 +101,14 @@ class SafeClient {
   private database: number;
   /** The connection on which keys are watched for the next transaction. Null if there are none. */
   private watchedOn: Connection | null = null;
+  /** The WATCH that was sent there, whose key takes the transaction to the same shard. */
+  private watches: readonly CommandArguments[] = [];
 
   constructor(private readonly parts: ClientParts) {
     this.database = parts.options.database ?? 0;
     this.facade = parts.newClient(parts.options);
     Object.assign(this.facade, this.forCommands(), this.forConnections(), this.forSubscriptions());
-    const isReady = () => (this.pipelines?.pipeline.route.connection ?? null) !== null;
+    const isReady = () => (this.pipelines?.router.pipelines.any.route.connection ?? null) !== null;
     Object.defineProperties(this.facade, {
       isOpen: { get: () => this.pipelines !== null },
       isReady: { get: isReady },
@@ -151,7 +163,7 @@ class SafeClient {
       if (overrides.socket === undefined) return parts.duplicate(options);
       // With socket options the caller wants a single connection, as any client of node-redis has
       // it.
-      const socket = { ...safe.pipelines?.pipeline.route.address, ...overrides.socket };
+      const socket = { ...safe.pipelines?.router.pipelines.any.route.address, ...overrides.socket };
       return parts.newClient({ ...parts.options, ...options, socket });
     };
   }
@@ -182,7 +194,7 @@ class SafeClient {
   private async close(): Promise<void> {
     const pipelines = this.opened();
     this.pipelines = null;
-    await pipelines.pipeline.settled();
+    await pipelines.router.settled();
     this.end(pipelines, this.closedError('ClientClosedError'));
   }
 
@@ -192,8 +204,8 @@ class SafeClient {
     if (pipelines !== null) this.end(pipelines, reason);
   }
 
-  private end({ pipeline }: CommandPipelines, reason: Error): void {
-    pipeline.destroy(reason);
+  private end({ router }: CommandPipelines, reason: Error): void {
+    router.destroy(reason);
     this.subscriptions?.close(reason);
     this.subscriptions = null;
     // node-redis counts its open clients, and this is one of them.
@@ -203,7 +215,7 @@ class SafeClient {
   }
 
   private keepProcess(isKept: boolean): void {
-    this.opened().pipeline.route.keepProcess(isKept);
+    this.opened().router.pipelines.keepProcess(isKept);
     this.subscriptions?.route.keepProcess(isKept);
   }
 
@@ -217,52 +229,82 @@ class SafeClient {
   }
 
   private async subscribe(method: SubscriptionMethod, args: unknown[]): Promise<void> {
-    const { newSubscriptions } = this.opened();
+    const { newSubscriptions, router } = this.opened();
+    if (method === 'sSubscribe' && router.directory.isSharded) {
+      const text =
+        'with shards, connect() has no sSubscribe(): use subscribe(), or createCluster()';
+      throw new TgcacheError('UNSUPPORTED', text);
+    }
     if (this.subscriptions === null && /unsubscribe$/i.test(method)) return;
     this.subscriptions ??= newSubscriptions();
     await this.subscriptions.change(method, args);
   }
 
   private async command(args: CommandArguments, options: CommandOptions = {}): Promise<unknown> {
-    const kind = this.opened().kinds.of(args);
+    const { kinds, router } = this.opened();
+    const { database } = this;
+    const kind = kinds.of(args);
     const { typeMapping } = options;
     const reading = typeMapping === undefined ? {} : { typeMapping };
-    const send: Send = (connection, attempt) =>
-      connection.send(attempt.length === 0 ? args : [...attempt, ...args], reading);
+    const workFor = (words: CommandArguments, to: CommandPipeline | null = null): Work => {
+      const send: Send = (connection, attempt) =>
+        connection.send(attempt.length === 0 ? words : [...attempt, ...words], reading);
+      return { kind, send, commands: [words], database, to };
+    };
     switch (kind.name) {
       case 'select':
-        return this.select(kind, Number(args[1]), send, options);
+        return this.select({ ...workFor(args), database: Number(args[1]) }, options);
       case 'watch':
-        return this.watch(kind, send, options);
+        return this.watch(workFor(args), options);
       case 'unwatch':
+        if (router.directory.isSharded) this.watchedOn?.unwatch();
         this.setWatchedOn(null);
     }
-    return this.submit(kind, send, options);
+    return router.spread(args, (words, to) => this.submit(router, workFor(words, to), options));
   }
 
-  private async select(kind: Kind, database: number, send: Send, options: CommandOptions) {
+  private async select(work: Work, options: CommandOptions) {
+    const { database } = work;
     const before = this.database;
     this.database = database;
     try {
-      return await this.submit(kind, send, options);
+      return await this.submit(this.opened().router, work, options);
     } catch (error) {
       if (this.database === database) this.database = before;
       throw error;
     }
   }
 
-  private watch(kind: Kind, send: Send, options: CommandOptions): Promise<unknown> {
-    const sendAndWatch: Send = async (connection, attempt) => {
-      const answer = await send(connection, attempt);
+  private watch(work: Work, options: CommandOptions): Promise<unknown> {
+    this.checkWatchedSlot(work.commands);
+    this.watches = work.commands;
+    const send: Send = async (connection, attempt) => {
+      connection.isWatching = true;
+      const answer = await work.send(connection, attempt);
       this.setWatchedOn(this.watchedOn ?? connection);
+      if (connection !== this.watchedOn) connection.unwatch();
       return answer;
     };
-    return this.submit(kind, sendAndWatch, options);
+    return this.submit(this.opened().router, { ...work, send }, options).catch((error) => {
+      if (this.watchedOn === null) this.watches = [];
+      throw error;
+    });
+  }
+
+  /** One shard cannot check the keys that are watched at another one. */
+  private checkWatchedSlot(commands: readonly CommandArguments[]): void {
+    if (!this.opened().router.directory.isSharded) return;
+    const [watched, key] = [firstKeyIn(this.watches), firstKeyIn(commands)];
+    if (watched === null || key === null || slotOf(watched) === slotOf(key)) return;
+    this.watchedOn?.unwatch();
+    this.setWatchedOn(null);
+    throw new this.parts.redis.ErrorReply('CROSSSLOT the watched keys are in another slot');
   }
 
   private setWatchedOn(on: Connection | null): void {
     this.watchedOn = on;
-    if (this.pipelines !== null) this.pipelines.pipeline.staysAtNode = on !== null;
+    if (on === null) this.watches = [];
+    this.pipelines?.router.pipelines.stayAtNodes(on !== null);
   }
 
   private async transaction(
@@ -271,10 +313,11 @@ class SafeClient {
     database?: number,
   ): Promise<unknown> {
     const { typeMapping } = options;
-    const { watchedOn } = this;
-    const { kinds } = this.opened();
+    const { watchedOn, watches } = this;
+    const { kinds, router } = this.opened();
     const commands = queued.map(({ args }) => args);
     for (const args of commands) checkArguments(args);
+    this.checkWatchedSlot(commands);
     this.setWatchedOn(null);
     const send = transaction({
       commands,
@@ -287,32 +330,31 @@ class SafeClient {
       watchedOn,
       watchError: (text) => new this.parts.redis.WatchError(text),
     });
-    const answer = await this.submit(execKind, send, options);
+    const work = { kind: execKind, send, commands: [...watches, ...commands], to: null };
+    const answer = await this.submit(router, { ...work, database: this.database }, options);
     if (database !== undefined) this.database = database;
     return answer;
   }
 
   private submit(
-    kind: Kind,
-    send: Send,
+    router: Router,
+    { kind, send, commands, database, to }: Work,
     { timeout, abortSignal }: CommandOptions,
   ): Promise<unknown> {
-    const { pipeline } = this.opened();
     const isEndless = kind.mayBlock || timeout === undefined;
     const deadline = isEndless ? Number.POSITIVE_INFINITY : performance.now() + timeout;
     return new Promise((resolve, reject) => {
-      const operation = new Operation(kind, this.database, deadline, send, resolve, reject);
-      if (abortSignal !== undefined) this.abortOn(abortSignal, operation);
-      if (!operation.isSettled) pipeline.submit(operation);
+      const operation = new Operation(kind, database, deadline, send, resolve, reject, commands);
+      if (abortSignal !== undefined) this.abortOn(abortSignal, operation, router);
+      if (!operation.isSettled) router.submit(operation, to);
     });
   }
 
   /** Cancels an operation that was not sent yet when the signal is aborted, as node-redis does. */
-  private abortOn(signal: AbortSignal, operation: Operation): void {
-    const { pipeline } = this.opened();
+  private abortOn(signal: AbortSignal, operation: Operation, router: Router): void {
     const error = () => new this.parts.redis.AbortError();
     if (signal.aborted) return operation.fail(error());
-    const abort = () => pipeline.withdraw(operation, error());
+    const abort = () => router.withdraw(operation, error());
     signal.addEventListener('abort', abort, { once: true });
     operation.onSettled = () => signal.removeEventListener('abort', abort);
   }

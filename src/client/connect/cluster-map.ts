@@ -22,6 +22,13 @@ interface KnownNode {
   readonly isOnline: boolean;
 }
 
+export interface KnownShard {
+  readonly id: string;
+  /** The first and the last slot of each range. */
+  readonly slots: readonly number[];
+  readonly nodes: readonly KnownNode[];
+}
+
 /** Defaults for a node that is missing in the map of the cluster. */
 const unknown = { zone: null, location: null, isLeader: false, isOnline: true };
 
@@ -44,6 +51,10 @@ interface Rank {
 }
 
 export class ClusterMap {
+  /** The id of the shard to which the map is limited, or null for a cluster without shards. */
+  shard: string | null = null;
+  /** Called when the cluster turns out to be a shard. */
+  onShards: (shards: readonly KnownShard[]) => void = () => {};
   private nodes: readonly KnownNode[] = [];
   /**
    * The names of failed nodes, with the monotonic time in ms until which they come after the
@@ -65,20 +76,23 @@ export class ClusterMap {
   ) {}
 
   /** Reads the answer to CLUSTER SHARDS, in RESP2 or RESP3. */
-  learn(shards: unknown): void {
-    const nodes = listOf(shards).flatMap((shard) => listOf(fieldsOf(shard).get('nodes')));
-    this.nodes = nodes.map((node) => {
-      const fields = fieldsOf(node);
-      const text = (name: string) => String(fields.get(name) ?? '');
-      const port = (this.usesTls && text('tls-port')) || text('port');
-      return {
-        address: { host: text('endpoint') || text('ip'), port: Number(port) },
-        zone: text('availability-zone') || null,
-        location: text('location') === '' ? null : parseLocation(text('location')),
-        isLeader: text('role') === 'master',
-        isOnline: text('health') !== 'fail',
-      };
-    });
+  learn(reply: unknown): void {
+    const shards = shardsIn(reply) ?? [];
+    if (this.shard !== null) {
+      this.nodes = shards.find(({ id }) => id === this.shard)?.nodes ?? this.nodes;
+    } else if (shards.length > 0) {
+      this.bind(shards[0]!);
+      this.onShards(shards);
+    } else this.nodes = listOf(reply).flatMap((shard) => nodesOf(shard, this.usesTls));
+  }
+
+  bind({ id, nodes }: KnownShard): void {
+    this.shard = id;
+    this.nodes = nodes;
+  }
+
+  has(address: Address): boolean {
+    return this.nodes.some((node) => nameOf(node.address) === nameOf(address));
   }
 
   /** Registers the leader that another node has named instead of forwarding a write. */
@@ -120,7 +134,9 @@ export class ClusterMap {
    */
   inOrder(current: Address | null = null): readonly Address[] {
     const nodes = new Map(this.nodes.map((node) => [nameOf(node.address), node]));
-    for (const address of [...this.given(), ...this.preference.preferred]) {
+    // Other addresses may lead to other shards, which do not know the numbers of the writes.
+    const others = this.shard === null ? [...this.given(), ...this.preference.preferred] : [];
+    for (const address of others) {
       const name = nameOf(address);
       if (!nodes.has(name)) nodes.set(name, { ...unknown, address });
     }
@@ -181,6 +197,35 @@ export function parseLocation(text: string): GeoLocation {
   const isValid = Math.abs(lat!) <= 90 && Math.abs(lon!) <= 180 && others.length === 0;
   if (!isValid) throw new TypeError(`location: '${text}' is not LAT,LON in degrees`);
   return [lat!, lon!];
+}
+
+/**
+ * Returns the shards in an answer to CLUSTER SHARDS, that of the asked node first. An ordinary
+ * cluster has none. The result is null if the node knows no slots yet.
+ */
+export function shardsIn(reply: unknown): readonly KnownShard[] | null {
+  const shards = listOf(reply).map((shard) => {
+    const fields = fieldsOf(shard);
+    const slots = listOf(fields.get('slots')).map(Number);
+    // A shard names the port that suits the connection.
+    return { id: String(fields.get('id') ?? ''), slots, nodes: nodesOf(shard, false) };
+  });
+  return shards.some(({ slots }) => slots.length > 0) ? shards.filter(({ id }) => id !== '') : null;
+}
+
+function nodesOf(shard: unknown, usesTls: boolean): KnownNode[] {
+  return listOf(fieldsOf(shard).get('nodes')).map((node) => {
+    const fields = fieldsOf(node);
+    const text = (name: string) => String(fields.get(name) ?? '');
+    const port = (usesTls && text('tls-port')) || text('port');
+    return {
+      address: { host: text('endpoint') || text('ip'), port: Number(port) },
+      zone: text('availability-zone') || null,
+      location: text('location') === '' ? null : parseLocation(text('location')),
+      isLeader: text('role') === 'master',
+      isOnline: text('health') !== 'fail',
+    };
+  });
 }
 
 function listOf(reply: unknown): readonly unknown[] {

@@ -6,12 +6,13 @@
  * Writes are numbered: they carry the session of this pipeline and a number, under which the nodes
  * keep the first answer (TGCACHE ONCE). So no write is executed twice, however often it is sent.
  */
+import type { Address } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import { pause } from '../waiting.js';
 import type { CommandArguments, Connection } from './connection.js';
 import { InFlight } from './in-flight.js';
 import { Operation } from './operation.js';
-import { isRefusal, outcomeOf, reasonText, shownName, UncertainError } from './outcome.js';
+import { isRefusal, movedIn, outcomeOf, reasonText, shownName, UncertainError } from './outcome.js';
 import { Route, type RouteParts, type Traffic } from './route.js';
 
 /**
@@ -46,6 +47,20 @@ export interface PipelineParts extends Omit<RouteParts, 'traffic'> {
   readonly timeoutMs: number;
   readonly isErrorReply: (error: unknown) => error is Error;
   readonly timeoutError: (text: string) => Error;
+  /**
+   * Decides about MOVED. The operation is `taken` to another shard, or it is repeated: at the
+   * `leader` that was named, which is the default, or at the same node `again`.
+   */
+  readonly redirect?: (redirect: Redirect) => 'taken' | 'leader' | 'again';
+}
+
+export interface Redirect {
+  readonly operation: Operation;
+  readonly pipeline: CommandPipeline;
+  readonly connection: Connection;
+  readonly error: Error;
+  readonly slot: number;
+  readonly address: Address;
 }
 
 /** Called when a node has refused a read. Returns true if it has done only that for long. */
@@ -128,13 +143,26 @@ export class CommandPipeline implements Traffic {
     while (!this.isIdle) await pause(retryMs);
   }
 
-  private get isIdle(): boolean {
+  /** The operations without an answer. */
+  get operations(): readonly Operation[] {
+    return [...this.inFlight, ...this.again, ...this.waiting].filter(({ isSettled }) => !isSettled);
+  }
+
+  /** Removes and returns the chosen ones of the operations that no node can have executed. */
+  takeUnsent(isChosen: (operation: Operation) => boolean): ReadonlySet<Operation> {
+    const isUnsent = (each: Operation) => !this.inFlight.has(each) && !this.mayBeDone(each);
+    const taken = new Set(this.operations.filter((each) => isUnsent(each) && isChosen(each)));
+    this.again = this.again.filter((each) => !taken.has(each));
+    this.waiting = this.waiting.filter((each) => !taken.has(each));
+    return taken;
+  }
+
+  get isIdle(): boolean {
     return this.inFlight.size + this.again.length + this.waiting.length === 0;
   }
 
   destroy(reason: Error): void {
-    for (const operation of [...this.inFlight, ...this.again, ...this.waiting]) {
-      if (operation.isSettled) continue;
+    for (const operation of this.operations) {
       const { kind } = operation;
       const isOpen = this.mayBeDone(operation);
       operation.fail(isOpen ? new UncertainError(kind.name, reasonText(reason), reason) : reason);
@@ -287,9 +315,18 @@ export class CommandPipeline implements Traffic {
         setTimeout(this.hold(), retryMs);
         return;
       case 'elsewhere':
-        this.repeat(operation, error);
-        return this.route.leave(connection, error);
+        return this.elsewhere(operation, connection, error);
     }
+  }
+
+  private elsewhere(operation: Operation, connection: Connection, error: Error): void {
+    const moved = movedIn(error);
+    operation.reason = error;
+    const redirect = moved && { ...moved, operation, connection, error, pipeline: this };
+    const next = redirect && this.parts.redirect?.(redirect);
+    if (next === 'taken') return;
+    this.repeat(operation, error);
+    if (next !== 'again') this.route.leave(connection, error);
   }
 
   private answeredBy(operation: Operation, error: Error): void {
@@ -411,6 +448,10 @@ export class CommandPipeline implements Traffic {
   }
 
   get mustStay(): boolean {
-    return this.staysAtNode || [...this.inFlight].some(({ kind }) => kind.mayBlock);
+    return this.staysAtNode || this.isBlocked;
+  }
+
+  get isBlocked(): boolean {
+    return [...this.inFlight].some(({ kind }) => kind.mayBlock);
   }
 }

@@ -6,6 +6,7 @@ import type { Address } from '../driver/driver.js';
 import { TgcacheError, withCode } from '../errors.js';
 import { discard, loadNodeRedis, type redis } from '../node-redis.js';
 import { refuseMisspelt } from '../option-checks.js';
+import { Router } from '../shards/router.js';
 import {
   type AnyClient,
   type CommandPipelines,
@@ -15,7 +16,6 @@ import {
 } from './client.js';
 import { ClusterMap, parseLocation } from './cluster-map.js';
 import { CommandKinds } from './command-kinds.js';
-import { CommandPipeline } from './command-pipeline.js';
 import type { NodeClient } from './connection.js';
 import { isRefused } from './outcome.js';
 import type { RouteParts } from './route.js';
@@ -152,14 +152,14 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
     newClient,
     options: settings,
     open: (client) => {
-      const route: Omit<RouteParts, 'traffic'> = {
-        map: new ClusterMap(() => servers.addresses, preference, usesTls(settings.socket)),
+      const route: Omit<RouteParts, 'traffic' | 'map'> = {
         makeClient: (address) => connectionTo(address, newClient, settings),
         database: settings.database ?? 0,
         notify: (event, reason) => void client.emit(event, reason),
       };
-      const pipeline = new CommandPipeline({
+      const router = new Router({
         ...route,
+        newMap: () => new ClusterMap(() => servers.addresses, preference, usesTls(settings.socket)),
         numbersWrites: exactlyOnce,
         queueMax: settings.commandsQueueMaxLength ?? null,
         timeoutMs: timeout,
@@ -167,7 +167,12 @@ function clientFor(makers: Makers, options: ConnectOptions): AnyClient {
         timeoutError: (text) =>
           withCode(new nodeRedis.TimeoutError(text), 'TimeoutError', 'TIMEOUT'),
       });
-      return start(pipeline, exactlyOnce, () => new Subscriptions({ ...route, notify: () => {} }));
+      return start(router, exactlyOnce, () => {
+        const { map } = router.pipelines.home.route;
+        const subscriptions = new Subscriptions({ ...route, map, notify: () => {} });
+        router.pipelines.subscriber = subscriptions.route;
+        return subscriptions;
+      });
     },
     duplicate: (overrides) => clientFor(makers, { ...options, ...overrides }),
   });
@@ -213,13 +218,15 @@ function connectionTo(
 }
 
 async function start(
-  pipeline: CommandPipeline,
+  router: Router,
   exactlyOnce: boolean,
   newSubscriptions: () => Subscriptions,
 ): Promise<CommandPipelines> {
+  const pipeline = router.pipelines.home;
   const warning = setTimeout(() => warnOf(pipeline.route.problem), silentWaitMsMax).unref();
   try {
     await pipeline.start();
+    const shardsKnown = router.directory.known();
     const commands = await pipeline.ask('COMMAND').catch((error) => {
       if (isRefused(error)) return null;
       throw error;
@@ -227,10 +234,11 @@ async function start(
     const kinds = new CommandKinds(commands);
     if (exactlyOnce && !kinds.canNumberWrites)
       throw new TgcacheError('UNSUPPORTED', notExactlyOnce);
+    await shardsKnown;
     void pipeline.route.refresh();
-    return { pipeline, kinds, newSubscriptions };
+    return { router, kinds, newSubscriptions };
   } catch (error) {
-    pipeline.destroy(error as Error);
+    router.destroy(error as Error);
     throw error;
   } finally {
     clearTimeout(warning);

@@ -47,6 +47,8 @@ export class Connection {
   private timesMs: readonly number[] = [];
   /** The error if this user has no permission for MULTI. Null if MULTI is allowed. */
   refusesMulti: Error | null = null;
+  /** True from WATCH until the next transaction or unwatch(). */
+  isWatching = false;
 
   private constructor(
     readonly address: Address,
@@ -130,6 +132,13 @@ export class Connection {
   /** The round trip time in ms. Single answers may be late because the process was busy. */
   get roundTripMs(): number {
     return Math.min(...this.timesMs);
+  }
+
+  /** Ends the watches of a transaction that will not come on this connection. */
+  unwatch(): void {
+    if (!this.isWatching || this.isLost) return;
+    this.isWatching = false;
+    this.send(['UNWATCH']).catch((error) => this.close(error));
   }
 
   /** Called before a command that may change the database. */

@@ -1,5 +1,5 @@
 /** A command or transaction that is sent over as many connections as necessary. */
-import type { Connection } from './connection.js';
+import type { CommandArguments, Connection } from './connection.js';
 
 /**
  * What can be done when the answer is lost:
@@ -30,7 +30,13 @@ export interface Attempt {
 export type Send = (connection: Connection, attempt: readonly string[]) => Promise<unknown>;
 
 export class Operation {
-  /** Its position in the order of all operations. */
+  /** Its position in the order of all operations, of all shards. */
+  sequence = 0;
+  /** What keeps it in order with the others of its hash slot. Null without shards. */
+  lane: { readonly slot: number; settled(): void } | null = null;
+  /** How often shards have answered MOVED. */
+  redirects = 0;
+  /** Its position in the order of its pipeline. */
   at = 0;
   /** Its index in in-flight.ts. Null if it is not in flight. */
   slot: number | null = null;
@@ -54,17 +60,24 @@ export class Operation {
     readonly send: Send,
     private readonly resolve: (answer: unknown) => void,
     private readonly reject: (error: unknown) => void,
+    /** The first key of these commands chooses the shard. */
+    readonly commands: readonly CommandArguments[] = [],
   ) {}
 
   answer(answer: unknown): void {
-    this.isSettled = true;
-    this.onSettled();
+    this.settle();
     this.resolve(answer);
   }
 
   fail(error: unknown): void {
-    this.isSettled = true;
-    this.onSettled();
+    this.settle();
     this.reject(error);
+  }
+
+  private settle(): void {
+    this.isSettled = true;
+    this.lane?.settled();
+    this.lane = null;
+    this.onSettled();
   }
 }

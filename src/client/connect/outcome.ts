@@ -1,5 +1,5 @@
 /** Interprets the errors of nodes: whether a command was executed, or may have been. */
-import { codeOf } from '../driver/driver.js';
+import { type Address, codeOf } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 
 /**
@@ -42,6 +42,12 @@ const outcomes: ReadonlyMap<string, Outcome> = new Map([
 
 export function outcomeOf({ message }: Error): Outcome {
   return outcomes.get(message.split(' ', 1)[0]!) ?? 'answered';
+}
+
+/** Returns what MOVED names, or null for other errors. IPv6 addresses may lack their brackets. */
+export function movedIn({ message }: Error): { slot: number; address: Address } | null {
+  const [, slot, host, port] = /^MOVED (\d+) \[?(\S*?)\]?:(\d+)/.exec(message) ?? [];
+  return host === undefined ? null : { slot: Number(slot), address: { host, port: Number(port) } };
 }
 
 export function isUnknownCommand(error: unknown): boolean {

@@ -8,10 +8,10 @@ import { TgcacheError } from '../errors.js';
 import { pause } from '../waiting.js';
 import type { ClusterMap } from './cluster-map.js';
 import { Connection, type MakeClient } from './connection.js';
-import { isRefused, reasonText, refusesLogin } from './outcome.js';
+import { isRefused, movedIn, reasonText, refusesLogin } from './outcome.js';
 import { race } from './race.js';
 import { ResponseTimes } from './response-times.js';
-import { nameOf, parseAddress } from './servers.js';
+import { nameOf } from './servers.js';
 
 const connectMsMax = 2000;
 /** The time in ms after which another node is tried in parallel. */
@@ -47,6 +47,7 @@ export interface RouteParts {
 }
 
 export class Route {
+  map: ClusterMap;
   connection: Connection | null = null;
   /** The last error, which explains why there is no connection. */
   problem: unknown = null;
@@ -58,6 +59,7 @@ export class Route {
   private readonly responseTimes: ResponseTimes;
 
   constructor(private readonly parts: RouteParts) {
+    this.map = parts.map;
     this.responseTimes = new ResponseTimes(parts.map, (address) =>
       this.open(address, connectMsMax),
     );
@@ -66,7 +68,7 @@ export class Route {
 
   /** The address of the connection, or of the next one if there is none. */
   get address(): Address {
-    return this.connection?.address ?? this.parts.map.inOrder()[0]!;
+    return this.connection?.address ?? this.map.inOrder()[0]!;
   }
 
   /** Sets whether a connection, or the attempt to get one, keeps the process alive. */
@@ -129,10 +131,10 @@ export class Route {
    * Moves to another node after a node has answered that it cannot serve. Its error may name the
    * leader.
    */
-  leave({ address }: Connection, { message }: Error): void {
-    const leader = /^MOVED \d+ (\S+)/.exec(message)?.[1];
-    if (leader === undefined) this.parts.map.markFailed(address);
-    else this.parts.map.setLeader(parseAddress(leader));
+  leave({ address }: Connection, error: Error): void {
+    const moved = movedIn(error);
+    if (moved === null) this.map.markFailed(address);
+    else this.map.setLeader(moved.address);
     void this.move(true);
   }
 
@@ -141,14 +143,14 @@ export class Route {
    * others are tried first.
    */
   abandon(connection: Connection): void {
-    this.parts.map.markFailed(connection.address);
+    this.map.markFailed(connection.address);
     connection.close(new Error('the connection does not answer'));
   }
 
   /** Updates the map of the nodes, and moves to a better one. */
   async refresh(): Promise<void> {
-    const { connection } = this;
-    const { map, traffic } = this.parts;
+    const { connection, map } = this;
+    const { traffic } = this.parts;
     if (connection === null || traffic.mustStay) return;
     try {
       map.learn(await connection.timed(['CLUSTER', 'SHARDS']));
@@ -163,7 +165,7 @@ export class Route {
   }
 
   private bestInsteadOf({ address }: Connection): Address {
-    return this.parts.map.inOrder(address)[0]!;
+    return this.map.inOrder(address)[0]!;
   }
 
   /** Moves to the best node after all operations in flight are answered. */
@@ -214,11 +216,11 @@ export class Route {
   }
 
   private async open(address: Address, msMax: number): Promise<Connection> {
-    const { makeClient, database, map } = this.parts;
+    const { makeClient, database } = this.parts;
     try {
       return await Connection.open(makeClient, address, database, msMax);
     } catch (error) {
-      map.markFailed(address);
+      this.map.markFailed(address);
       throw error;
     }
   }
@@ -235,7 +237,7 @@ export class Route {
     } catch (error) {
       // Without the permission for this read, nothing is known.
       if (!isRefused(error)) {
-        this.parts.map.markFailed(next.address);
+        this.map.markFailed(next.address);
         next.close(error as Error);
         throw error;
       }
@@ -246,7 +248,7 @@ export class Route {
   }
 
   private async openBest(): Promise<Connection> {
-    const addresses = this.parts.map.inOrder();
+    const addresses = this.map.inOrder();
     const attempts = addresses.map((address) => () => this.open(address, connectMsMax));
     try {
       return await race(attempts, connectPatienceMs, (late) => late.close(new Error('too late')));

@@ -1,9 +1,10 @@
 /**
  * Sends MULTI, the commands and EXEC as one operation, which is executed as a whole or not at all.
  */
+import { firstKeyIn } from '../shards/command-keys.js';
 import type { CommandArguments, Connection, Reading } from './connection.js';
 import type { Send } from './operation.js';
-import { isRefusal, outcomeOf, UncertainError } from './outcome.js';
+import { isRefusal, movedIn, outcomeOf, UncertainError } from './outcome.js';
 
 export interface TransactionParts {
   readonly commands: readonly CommandArguments[];
@@ -21,8 +22,9 @@ export function transaction(parts: TransactionParts): Send {
   let wasSent = false;
   let mayBeDone = false;
   return async (connection, attempt) => {
-    const isFree =
-      watchedOn === null ? mayRepeat || !mayBeDone : connection === watchedOn && !wasSent;
+    if (connection !== watchedOn && !wasSent) watchedOn?.unwatch();
+    const isWatched = connection === watchedOn && connection.isWatching && !wasSent;
+    const isFree = watchedOn === null ? mayRepeat || !mayBeDone : isWatched;
     if (!isFree) {
       const answer = wasSent ? await earlierAnswer(connection, attempt, parts) : null;
       if (answer !== null) return answer;
@@ -59,7 +61,7 @@ async function earlierAnswer(
 ): Promise<unknown> {
   if (attempt.length === 0) return null;
   // GETEX uses a key that the user has permission to change.
-  const key = commands[0]?.[1] ?? '';
+  const key = firstKeyIn(commands) ?? '';
   try {
     const answer = await connection.send([...attempt, 'GETEX', key], reading);
     return Array.isArray(answer) ? answer : null;
@@ -86,6 +88,7 @@ async function sendAll(
 ): Promise<Sent> {
   // Without MULTI the commands would be executed one by one.
   if (connection.refusesMulti !== null) return { answer: null, refusal: connection.refusesMulti };
+  connection.isWatching = false;
   const replies = Promise.allSettled([
     connection.send(['MULTI']),
     ...commands.map((args) => connection.send(args, reading)),
@@ -95,11 +98,18 @@ async function sendAll(
   const settled = await replies;
   const answer = settled.at(-1)!;
   if (answer.status === 'fulfilled') return { answer: answer.value, refusal: null };
-  // The first error is the reason for all that follow.
-  const first = settled.findIndex(({ status }) => status === 'rejected');
+  // The first error is the reason for all that follow. But a shard queues a command although it
+  // replies MOVED, because EXEC may have been executed before the slot moved.
+  const errors = settled.map((each) =>
+    each.status === 'rejected' ? (each.reason as Error) : null,
+  );
+  const isCause = (error: Error | null) =>
+    error !== null && !/^(MOVED |EXECABORT .* previous errors)/.test(error.message);
+  const first = errors.findIndex(errors.some(isCause) ? isCause : (error) => error !== null);
   const { reason } = settled[first] as PromiseRejectedResult;
   if (connection.isLost) throw reason;
   if (first === 0) throw new UncertainError('MULTI', reason.message, reason);
-  if (first < settled.length - 1 || isRefusal(reason)) return { answer: null, refusal: reason };
+  if (first < settled.length - 1 || isRefusal(reason) || movedIn(reason) !== null)
+    return { answer: null, refusal: reason };
   throw reason;
 }

@@ -6,7 +6,8 @@
 import type { Driver } from '../driver/driver.js';
 import type { KnownNodes } from '../driver/known-nodes.js';
 import type { FeedEntry } from '../feed-entries.js';
-import { FeedReader } from '../feed-reader.js';
+import type { Keyspace } from '../keyspace.js';
+import { ShardFeeds, type ShardId } from '../shards/shard-feeds.js';
 
 /** One call that waits for a lock. */
 export class Waiter {
@@ -55,21 +56,21 @@ const unusedMsMax = 30_000;
 export class LockChanges {
   /** Those that wait, by the key of the lock, and in the order in which they began. */
   private readonly waiting = new Map<string, Set<Waiter>>();
-  private reader: FeedReader | null = null;
-  /** True while each change is reported. */
-  private isFollowing = false;
+  private reader: ShardFeeds | null = null;
+  /** The shards of which each change is reported. */
+  private readonly following = new Set<ShardId>();
   private unused: NodeJS.Timeout | undefined;
 
   constructor(
     private readonly driver: Driver,
     private readonly nodes: KnownNodes,
-    /** The text with which the keys of all locks begin. */
-    private readonly prefix: string,
+    private readonly keyspace: Keyspace,
   ) {}
 
   /** How long a waiter may wait for a report before it looks at its lock. */
   get patienceMs(): number {
-    if (this.isFollowing) return Number.POSITIVE_INFINITY;
+    const isFollowing = this.reader?.shards.every((shard) => this.following.has(shard));
+    if (isFollowing) return Number.POSITIVE_INFINITY;
     return retryMs.min + Math.random() * retryMs.range;
   }
 
@@ -97,23 +98,24 @@ export class LockChanges {
     clearTimeout(this.unused);
     this.reader?.close();
     this.reader = null;
-    this.isFollowing = false;
+    this.following.clear();
     this.wakeAll();
   }
 
-  private follow(): FeedReader {
+  private follow(): ShardFeeds {
     const { driver, nodes } = this;
-    const stream = Buffer.from(`tgcache:changes:${this.prefix}`);
-    const interrupted = () => {
-      this.isFollowing = false;
+    const stream = Buffer.from(`tgcache:changes:${this.keyspace.prefix}`);
+    const interrupted = (shard: ShardId) => {
+      this.following.delete(shard);
       this.wakeAll();
     };
-    const reader = new FeedReader(
+    const reader = new ShardFeeds(
       { driver, nodes, stream, from: '$', ...times },
+      this.keyspace.directory,
       {
-        take: (received) => this.take(received),
+        take: (received, _, shard) => this.take(received, shard),
         restart: interrupted,
-        trouble: interrupted,
+        trouble: (_, shard) => interrupted(shard),
         stats: () => null,
       },
     );
@@ -121,11 +123,11 @@ export class LockChanges {
     return reader;
   }
 
-  private take(received: readonly FeedEntry[]): void {
+  private take(received: readonly FeedEntry[], shard: ShardId): void {
     // Those that wait notice it when they send their next command.
     if (!this.driver.isOpen) return this.close();
-    if (!this.isFollowing) {
-      this.isFollowing = true;
+    if (!this.following.has(shard)) {
+      this.following.add(shard);
       // Nobody has reported what changed before.
       this.wakeAll();
     }

@@ -13,7 +13,7 @@ import { KnownNodes } from '../driver/known-nodes.js';
 import { type Duration, milliseconds } from '../duration.js';
 import { TgcacheError } from '../errors.js';
 import { Keyspace } from '../keyspace.js';
-import { parseLogPosition } from '../log-position.js';
+import { parseReadPosition } from '../log-position.js';
 import { refuseUnknown } from '../option-checks.js';
 import { orAborted, orAfter } from '../waiting.js';
 import { Lock } from './lock.js';
@@ -56,6 +56,12 @@ const acquireOptions: ReadonlySet<string> = new Set([
 /** The longest time in ms in which `close` lets those that wait leave the line. */
 const closeMsMax = 1000;
 
+/**
+ * The lower bits of a token are a log index, which fits also after a restore. The higher ones count
+ * moves between shards, because the log of the new shard may be shorter.
+ */
+const indexBits = 49n;
+
 /** Creates locks in the cluster. Create it with `locks()`. */
 export class Locks implements AsyncDisposable {
   private readonly sender: CommandSender;
@@ -73,7 +79,7 @@ export class Locks implements AsyncDisposable {
     const nodes = new KnownNodes(driver);
     this.sender = new CommandSender(driver, nodes);
     this.keyspace = new Keyspace(this.sender, driver.keyPrefix + prefix);
-    this.changes = new LockChanges(driver, nodes, this.keyspace.prefix);
+    this.changes = new LockChanges(driver, nodes, this.keyspace);
     void nodes.learn({ send: this.keyspace.read });
   }
 
@@ -188,9 +194,10 @@ export class Locks implements AsyncDisposable {
     name: string,
   ): Promise<{ readonly holder: string | null; readonly token: bigint }> {
     const reply = await this.keyspace.read(['TGCACHE', 'GET', this.keyspace.fullKey(name)]);
-    const [position, holder] = reply as readonly Reply[];
-    const { index } = parseLogPosition(String(position));
-    return { holder: holder === null ? null : String(holder), token: BigInt(index) };
+    const [text, holder] = reply as readonly Reply[];
+    const { position, epoch } = parseReadPosition(String(text));
+    const token = (BigInt(epoch - 1) << indexBits) + BigInt(position.index);
+    return { holder: holder === null ? null : String(holder), token };
   }
 }
 

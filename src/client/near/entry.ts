@@ -4,6 +4,8 @@ import type { LogPosition } from '../log-position.js';
 /** Marks a value that is not decoded yet. */
 export const unread: unique symbol = Symbol('unread');
 
+const noPositions: readonly LogPosition[] = [];
+
 export class Entry {
   /** The number of recent uses, at most 3. */
   uses = 0;
@@ -29,7 +31,14 @@ export class Entry {
     /** The bytes that the entry counts towards the limit. */
     readonly charge: number,
     readonly tags: readonly string[],
+    /** The log position at which each of the tags was read. */
+    readonly tagPositions: readonly LogPosition[] = noPositions,
   ) {}
+
+  /** All positions on which the value depends. They differ only with shards. */
+  get positions(): readonly LogPosition[] {
+    return [this.position, ...this.tagPositions];
+  }
 
   /**
    * A promise of the value, shared by all callers, because creating one takes longer than finding

@@ -50,6 +50,7 @@ export class Leases {
    * or `noValueMarker` if nothing could be loaded recently and the plan has a `missMs`.
    */
   async take(key: string, own: string, { missMs, isShared }: LoadPlan): Promise<string> {
+    await this.keyspace.directory.known();
     const fullKey = this.keyspace.fullKey(loadKey(key));
     const expiry = expiryArguments(leaseMsFor(isShared));
     const holder = await this.keyspace.write(['SET', fullKey, own, ...expiry, 'NX', 'GET']);

@@ -12,10 +12,10 @@ import { KnownNodes } from '../driver/known-nodes.js';
 import { ErrorReporter } from '../error-reporter.js';
 import { TgcacheError } from '../errors.js';
 import type { FeedEntry } from '../feed-entries.js';
-import { FeedReader, type FeedUser } from '../feed-reader.js';
 import { frozen } from '../frozen.js';
 import { Keyspace } from '../keyspace.js';
 import { isAfter, type LogPosition, logStart } from '../log-position.js';
+import { type FeedsUser, ShardFeeds, type ShardId } from '../shards/shard-feeds.js';
 import { TagVersions } from '../tag-versions.js';
 import { isOwnKey, noTags, parseStored, tagKey, tagOf, type Versions } from '../tagged.js';
 import { Entries } from './entries.js';
@@ -90,7 +90,7 @@ export class UnreadableError extends TgcacheError {
   }
 }
 
-export class NearStore<T> implements FeedUser {
+export class NearStore<T> implements FeedsUser {
   readonly keyspace: Keyspace;
   readonly tags: TagVersions;
   private readonly sender: CommandSender;
@@ -98,8 +98,7 @@ export class NearStore<T> implements FeedUser {
   private readonly own = new OwnWrites();
   private readonly entries: Entries;
   private readonly reads: Reads;
-  private readonly reader: FeedReader;
-  private readonly prefixBytes: number;
+  private readonly feeds: ShardFeeds;
   private readonly promiseMs: number;
   /** The number of consecutive checks in which the feed has proven nothing new. */
   private silentChecks = 0;
@@ -110,17 +109,17 @@ export class NearStore<T> implements FeedUser {
    * as long as reading the clock.
    */
   private readonly clock = performance;
-  /** True until the feed reports the changes after the positions of the cached values. */
-  private isFeedStarting = true;
-  /** The log position where the feed began. Earlier changes may not have been reported. */
-  private feedStart: LogPosition = logStart;
+  /**
+   * The log position where each feed began, from its first mark on. Earlier changes may not have
+   * been reported.
+   */
+  private readonly feedStarts = new Map<ShardId, LogPosition>();
 
   constructor(private readonly parts: NearStoreParts<T>) {
     const { driver, prefix, promiseMs, listener } = parts;
     this.promiseMs = promiseMs;
     this.errors = new ErrorReporter((error) => listener.trouble(error));
     const fullPrefix = driver.keyPrefix + prefix;
-    this.prefixBytes = Buffer.byteLength(fullPrefix);
     const stream = Buffer.from(`tgcache:changed-keys:${fullPrefix}`);
     const paceMs = Math.min(promiseMs, feedPaceMsMax);
     const times = {
@@ -129,8 +128,9 @@ export class NearStore<T> implements FeedUser {
       restMs: paceMs * shares.rest,
     };
     const nodes = new KnownNodes(driver);
-    this.reader = new FeedReader({ driver, nodes, stream, from: '$', ...times }, this);
     this.sender = new CommandSender(driver, nodes);
+    const feed = { driver, nodes, stream, from: '$', ...times } as const;
+    this.feeds = new ShardFeeds(feed, this.sender.directory, this);
     this.keyspace = new Keyspace(this.sender, fullPrefix);
     this.tags = new TagVersions(this.keyspace);
     this.reads = new Reads(this.keyspace);
@@ -138,7 +138,7 @@ export class NearStore<T> implements FeedUser {
       this.tagged.delete(entry);
       if (isEvicted) listener.evicted(entry.key);
     });
-    this.reader.start();
+    this.feeds.start();
   }
 
   get size(): number {
@@ -154,7 +154,7 @@ export class NearStore<T> implements FeedUser {
    * ago.
    */
   get stalenessMs(): number {
-    return performance.now() - this.reader.provenAtMs;
+    return performance.now() - this.feeds.provenAtMs;
   }
 
   /**
@@ -162,7 +162,7 @@ export class NearStore<T> implements FeedUser {
    * `checksPerPromise` times within `maxStaleness`.
    */
   check(): void {
-    const { provenAtMs } = this.reader;
+    const { provenAtMs } = this.feeds;
     this.silentChecks = provenAtMs === this.checkedProofMs ? this.silentChecks + 1 : 0;
     this.checkedProofMs = provenAtMs;
   }
@@ -177,7 +177,7 @@ export class NearStore<T> implements FeedUser {
   }
 
   close(): void {
-    this.reader.close();
+    this.feeds.close();
     this.sender.close();
     this.entries.clear();
   }
@@ -189,8 +189,7 @@ export class NearStore<T> implements FeedUser {
     const entry = this.entries.get(key);
     if (entry === undefined) return undefined;
     const since = this.clock.now() - this.promiseMs;
-    // A value that was just read is fresh even without the feed.
-    if (this.reader.provenAtMs < since && entry.readAtMs < since) return undefined;
+    if (this.feeds.provenAtMs < since && this.asOfMs(entry) < since) return undefined;
     this.entries.use(entry);
     return entry;
   }
@@ -199,8 +198,13 @@ export class NearStore<T> implements FeedUser {
   any(key: string): { readonly entry: Entry; readonly ageMs: number } | null {
     const entry = this.entries.get(key);
     if (entry === undefined) return null;
-    const asOfMs = Math.max(this.reader.provenAtMs, entry.readAtMs);
-    return { entry, ageMs: performance.now() - asOfMs };
+    return { entry, ageMs: performance.now() - this.asOfMs(entry) };
+  }
+
+  /** A value needs only the feeds of its own shards, and none if it was just read. */
+  private asOfMs({ positions, readAtMs }: Entry): number {
+    const proofs = positions.map(({ shard }) => this.feeds.provenAtMsOf(shard));
+    return Math.max(Math.min(...proofs), readAtMs);
   }
 
   /**
@@ -211,6 +215,7 @@ export class NearStore<T> implements FeedUser {
   async read(key: string, tags: readonly string[], withExpiry = false): Promise<ReadValue<T>> {
     const known = this.entries.get(key)?.tags ?? [];
     const asked = new Set([...tags, ...known]);
+    let doubted: Buffer | null = null;
     for (;;) {
       const reading = this.reads.read([key, ...Array.from(asked, tagKey)]);
       const expiry = withExpiry ? this.dueMs(key) : Promise.resolve(Number.NaN);
@@ -225,6 +230,11 @@ export class NearStore<T> implements FeedUser {
         continue;
       }
       const isThere = raw !== null && haveTagsOf(answer, versions);
+      if (raw !== null && !isThere && this.keyspace.directory.isSharded && !doubted?.equals(raw)) {
+        // A tag in another slot may have been read before the value was written.
+        doubted = raw;
+        continue;
+      }
       const decoded = isThere ? this.decode(key, value, raw) : undefined;
       // The entry is stored before the next await, as changes that are reported in between would be
       // missed.
@@ -247,7 +257,8 @@ export class NearStore<T> implements FeedUser {
    * has written.
    */
   async writeOwn(key: string, write: () => Promise<Buffer>): Promise<void> {
-    const own = this.own.begin(key);
+    // The reply to a write does not say which shard's feed will report it.
+    const own = this.keyspace.directory.isSharded ? null : this.own.begin(key);
     let bytes: Buffer;
     try {
       bytes = await write();
@@ -331,31 +342,43 @@ export class NearStore<T> implements FeedUser {
   ): Entry | null {
     const tags = [...versions.keys()];
     if (![key, ...tags.map(tagKey)].every((each) => answer.isNewest(each))) return null;
-    const { position, sentAtMs } = answer;
+    const position = answer.positionOf(key);
+    const ofTags =
+      tags.length === 0 ? undefined : tags.map((tag) => answer.positionOf(tagKey(tag)));
     const before = this.entries.get(key);
-    if (isAfter(this.feedStart, position)) return null;
+    if (this.isUnfollowed(position) || ofTags?.some(this.isUnfollowed)) return null;
     if (before !== undefined && isAfter(before.position, position)) return null;
     const charge = key.length + (raw?.length ?? 0) + entryBytes;
-    const entry = new Entry(key, value, position, sentAtMs, charge, tags);
+    const entry = new Entry(key, value, position, answer.sentAtMs, charge, tags, ofTags);
     if (!this.entries.put(entry)) return null;
     this.tagged.add(entry);
     return entry;
   }
 
-  // FeedUser
+  /** Returns true if changes after this position may never be reported. */
+  private readonly isUnfollowed = (position: LogPosition): boolean => {
+    const start = this.feedStarts.get(position.shard);
+    if (start !== undefined) return isAfter(start, position);
+    return !this.feeds.shards.includes(position.shard);
+  };
+
+  // FeedsUser
 
   take(received: readonly FeedEntry[], sentAtMs: number): void {
     this.errors.recovered();
     for (const each of received) {
       const { event, key, position } = each;
       if (event === 'mark') this.settle(position, sentAtMs);
-      else if (key !== null) this.takeChange(key.toString('utf8', this.prefixBytes), position);
+      else if (key !== null) this.takeChange(this.keyspace.keyOf(key), position);
       else if (event !== 'place') this.takeFlush(position);
     }
   }
 
-  restart(): void {
-    this.isFeedStarting = true;
+  restart(shard: ShardId): void {
+    this.feedStarts.delete(shard);
+    if (this.feeds.shards.includes(shard)) return;
+    // No further mark will come.
+    this.takeFlush({ index: Number.POSITIVE_INFINITY, nth: 0, shard });
   }
 
   readonly trouble = (error: Error): void => this.errors.report(error);
@@ -369,7 +392,7 @@ export class NearStore<T> implements FeedUser {
 
   /** Handles a mark: all changes that were acknowledged by `sentAtMs` have been reported. */
   private settle(position: LogPosition, sentAtMs: number): void {
-    if (this.isFeedStarting) this.feedStarted(position);
+    if (!this.feedStarts.has(position.shard)) this.feedStarted(position);
     for (const { entry, position: known } of this.own.settle(sentAtMs)) {
       if (known !== null) entry.position = known;
       else if (this.entries.get(entry.key) === entry) this.entries.delete(entry);
@@ -381,8 +404,7 @@ export class NearStore<T> implements FeedUser {
    * before may have changed unnoticed.
    */
   private feedStarted(position: LogPosition): void {
-    this.isFeedStarting = false;
-    this.feedStart = position;
+    this.feedStarts.set(position.shard, position);
     this.own.forgetAll();
     this.deleteBefore(position);
     this.tags.forgetAll();
@@ -400,7 +422,8 @@ export class NearStore<T> implements FeedUser {
     }
     this.tags.forget(tag);
     for (const entry of this.tagged.with(tag)) {
-      if (this.removeIfOlder(entry, position)) this.parts.listener.changed(entry.key, true);
+      const readAt = entry.tagPositions[entry.tags.indexOf(tag)];
+      if (this.removeIfOlder(entry, position, readAt)) this.parts.listener.changed(entry.key, true);
     }
   }
 
@@ -408,8 +431,8 @@ export class NearStore<T> implements FeedUser {
    * Removes an entry that was read before a change. Returns false if the entry already includes the
    * change.
    */
-  private removeIfOlder(entry: Entry, position: LogPosition): boolean {
-    if (!isAfter(position, entry.position)) return false;
+  private removeIfOlder(entry: Entry, position: LogPosition, readAt = entry.position): boolean {
+    if (!isAfter(position, readAt)) return false;
     this.entries.delete(entry);
     return true;
   }
@@ -422,8 +445,11 @@ export class NearStore<T> implements FeedUser {
   }
 
   private deleteBefore(position: LogPosition): void {
+    const isOlder = (read: LogPosition) => read.shard === position.shard && isAfter(position, read);
     for (const entry of this.entries.values()) {
-      if (this.removeIfOlder(entry, position)) this.parts.listener.changed(entry.key, true);
+      if (!entry.positions.some(isOlder)) continue;
+      this.entries.delete(entry);
+      this.parts.listener.changed(entry.key, true);
     }
   }
 }

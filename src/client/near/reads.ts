@@ -7,11 +7,12 @@ import { isRefused, isUnknownCommand } from '../connect/outcome.js';
 import type { Reply } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import type { Keyspace } from '../keyspace.js';
-import { isAfter, type LogPosition, parseLogPosition } from '../log-position.js';
+import { isAfter, type LogPosition, parseReadPosition } from '../log-position.js';
 
 export interface Answer {
-  readonly position: LogPosition;
   readonly sentAtMs: number;
+  /** Without shards, all keys have the same position. */
+  positionOf(key: string): LogPosition;
   /** Returns the stored bytes, or null if the key does not exist. */
   value(key: string): Buffer | null;
   /** Returns true if no later change of the key was reported in the meantime. */
@@ -23,20 +24,21 @@ const keysMax = 500;
 const logEnd: LogPosition = { index: Number.POSITIVE_INFINITY, nth: 0 };
 
 export class Reads {
-  private nextBatch: Batch | null = null;
+  /** The batches that are not sent yet: one, or with shards one for each first key. */
+  private readonly nextBatches = new Map<string, Batch>();
   private readonly inFlight = new Set<Batch>();
 
   constructor(private readonly keyspace: Keyspace) {}
 
-  /** Reads all keys at the same log position. */
+  /** Reads all keys of a slot at the same log position. Without shards, that holds for all. */
   async read(keys: readonly string[]): Promise<Answer> {
     // An invalid name must not make the reads of others fail.
     for (const key of keys) this.keyspace.fullKey(key);
-    if (this.nextBatch !== null && this.nextBatch.keys.size + keys.length > keysMax) {
-      this.nextBatch = null;
-    }
-    this.nextBatch ??= this.startBatch();
-    const batch = this.nextBatch;
+    // Neither must a shard that is down.
+    const name = this.keyspace.directory.isSharded ? keys[0]! : '';
+    const next = this.nextBatches.get(name);
+    const batch = next && next.keys.size + keys.length <= keysMax ? next : this.startBatch();
+    this.nextBatches.set(name, batch);
     for (const key of keys) batch.add(key);
     try {
       return await batch.answer;
@@ -76,11 +78,7 @@ export class Reads {
   }
 
   private startBatch(): Batch {
-    const batch: Batch = new Batch(async () => {
-      if (this.nextBatch === batch) this.nextBatch = null;
-      const keys = [...batch.keys.keys()].map(this.keyspace.fullKey);
-      return this.keyspace.read(['TGCACHE', 'GET', ...keys]);
-    });
+    const batch = new Batch(this.keyspace, () => this.nextBatches.clear());
     this.inFlight.add(batch);
     // This runs after the callers have continued. Until they have cached the value, the batch must
     // still receive its changes.
@@ -94,13 +92,16 @@ class Batch implements Answer {
   /** The requested keys with their positions in the answer. */
   readonly keys = new Map<string, number>();
   readonly answer: Promise<Answer>;
-  position = logEnd;
   sentAtMs = 0;
   private readonly changes = new Map<string, LogPosition>();
-  private values: readonly Reply[] = [];
+  private readonly values: Reply[] = [];
+  private readonly positions: LogPosition[] = [];
 
-  constructor(send: () => Promise<Reply>) {
-    this.answer = this.run(send);
+  constructor(
+    private readonly keyspace: Keyspace,
+    onSend: () => void,
+  ) {
+    this.answer = this.run(onSend);
   }
 
   add(key: string): void {
@@ -117,22 +118,40 @@ class Batch implements Answer {
     return this.values[this.keys.get(key)!] as Buffer | null;
   }
 
-  isNewest(key: string): boolean {
-    const change = this.changes.get(key);
-    return change === undefined || !isAfter(change, this.position);
+  positionOf(key: string): LogPosition {
+    return this.positions[this.keys.get(key)!]!;
   }
 
-  private async run(send: () => Promise<Reply>): Promise<Answer> {
+  isNewest(key: string): boolean {
+    const change = this.changes.get(key);
+    return change === undefined || !isAfter(change, this.positionOf(key));
+  }
+
+  private async run(onSend: () => void): Promise<Answer> {
     // Other callers in this event loop iteration may add keys.
     await new Promise<void>((resolve) => process.nextTick(resolve));
     this.sentAtMs = performance.now();
-    const reply = await send();
-    if (!Array.isArray(reply) || reply.length !== this.keys.size + 1) {
+    onSend();
+    await this.keyspace.bySlot([...this.keys.keys()], async (fullKeys, keys) => {
+      this.take(keys, await this.keyspace.read(['TGCACHE', 'GET', ...fullKeys]));
+    });
+    return this;
+  }
+
+  private take(keys: readonly string[], reply: Reply): void {
+    if (!Array.isArray(reply) || reply.length !== keys.length + 1) {
       throw new Error(`invalid answer to TGCACHE GET: ${String(reply)}`);
     }
-    const [id, ...values] = reply as readonly Reply[];
-    this.position = parseLogPosition(String(id));
-    this.values = values;
-    return this;
+    const { directory } = this.keyspace;
+    let { position } = parseReadPosition(String(reply[0]));
+    if (position.shard === undefined) {
+      // The first shard names itself only when it knows another one.
+      if (directory.shards.length === 1) position = { ...position, shard: directory.shards[0]!.id };
+    } else if (directory.find(position.shard) === undefined) void directory.refresh();
+    for (const [nth, key] of keys.entries()) {
+      const at = this.keys.get(key)!;
+      this.values[at] = reply[nth + 1];
+      this.positions[at] = position;
+    }
   }
 }

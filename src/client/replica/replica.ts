@@ -3,6 +3,7 @@
  * and receives every change to them in the order of the log. Reads are synchronous. Writes go
  * through the cluster and are visible here when they resolve.
  */
+
 import { EventEmitter } from 'node:events';
 import { type Codec, checkCodec, codecs } from '../codecs.js';
 import { CommandSender } from '../command-sender.js';
@@ -12,6 +13,7 @@ import { driverOf, type RedisClient } from '../driver/driver-of.js';
 import { KnownNodes } from '../driver/known-nodes.js';
 import { ErrorReporter } from '../error-reporter.js';
 import { TgcacheError } from '../errors.js';
+import type { FeedEntry } from '../feed-entries.js';
 import { type FeedOptions, FeedReader, type FeedUser } from '../feed-reader.js';
 import { Keyspace } from '../keyspace.js';
 import { notifySafely } from '../listeners.js';
@@ -109,7 +111,7 @@ export class Replica<T>
       state: this.state,
       stream,
       keyspace,
-      take: (received) => this.state.take(received),
+      take: (received) => this.take(received),
     });
     this.writes = new Writes(keyspace, new TagVersions(keyspace), codec);
     this.reader.start();
@@ -225,7 +227,7 @@ export class Replica<T>
       take: (received) => {
         this.errors.recovered();
         this.setConnected(true);
-        this.state.take(received);
+        this.take(received);
       },
       restart: () => this.state.restart(),
       trouble: (error) => this.feedFailed(error),
@@ -236,6 +238,16 @@ export class Replica<T>
       },
     };
     return new FeedReader(options, user);
+  }
+
+  private take(received: readonly FeedEntry[]): void {
+    if (received.at(-1)?.shard == null) return this.state.take(received);
+    const text = 'a replica follows one log, and shards have several: use nearCache()';
+    const error = new TgcacheError('UNSUPPORTED', text);
+    this.reader.close();
+    this.state.fail(error);
+    this.setConnected(false);
+    this.reportError(error);
   }
 
   private feedFailed(error: Error): void {

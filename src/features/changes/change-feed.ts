@@ -40,6 +40,7 @@ import { FeedFollowers } from './feed-followers.js';
 import { type FeedPlace, fromBegin, positionOf } from './feed-id.js';
 import { FeedRead, type FeedWanted } from './feed-read.js';
 import { changeLimits } from './limits.js';
+import { ShardLabel } from './shard-label.js';
 
 /**
  * The reason why a reader is refused. `too-old` is explained in change-reader.ts. `not-now` means
@@ -121,7 +122,11 @@ export class ChangeFeed implements KeyListener {
   /** Where the changes of the running script begin. */
   private undoableFrom: { readonly end: Mark; readonly isNoting: boolean } | null = null;
 
-  constructor(private readonly parts: FeedParts) {}
+  private readonly shard: ShardLabel;
+
+  constructor(private readonly parts: FeedParts) {
+    this.shard = new ShardLabel(parts.group);
+  }
 
   /** Called when another node requests it, because changes are read there. */
   holdForOthers(details: unknown): void {
@@ -255,6 +260,7 @@ export class ChangeFeed implements KeyListener {
       readable: new ReadableKeys(user, wanted.hasValues ? table.named('get') : null),
       from: from ?? { ...this.now, place: 0, due: 0 },
       log: this.log,
+      shard: this.shard,
       onEnd: () => this.leave(read),
     });
     if (read.refusal !== null) return 'too-old';
@@ -510,6 +516,15 @@ export class ChangeFeed implements KeyListener {
 
   flushed(): void {
     this.removedBytes = null;
+  }
+
+  /** Keys have come or gone without events, so all readers must start again. */
+  servedSlotsChanged(): void {
+    const { last } = this.ring!;
+    const index = this.parts.group.appliedIndex + 1;
+    this.ring!.restart({ index, place: last.index === index ? last.place + 1 : 1 });
+    if (this.othersRead) this.replicateNow();
+    this.runSoon();
   }
 
   replaced(): void {

@@ -37,6 +37,7 @@ export interface FeedReadParts {
   readonly from: FeedPlace;
   /** The number of the log, for IDs. */
   readonly log: number;
+  readonly shard: { readonly id: string | null };
   /** Called when the read has ended, with or without an answer. */
   readonly onEnd: () => void;
 }
@@ -313,9 +314,11 @@ export class FeedRead implements Reader {
   }
 
   private giveEvent(event: string, place: FeedPlace): void {
-    this.begin(place, 2);
+    const shard = event === 'mark' ? this.parts.shard.id : null;
+    this.begin(place, shard === null ? 2 : 3);
     this.entries.field('event', event);
     this.entries.field('time', String(this.parts.wallMs()));
+    if (shard !== null) this.entries.field('shard', shard);
   }
 
   /** Returns the newest changes of the answer that are still held, oldest first. */

@@ -7,6 +7,7 @@
 import type { Group, SessionReadSpec } from '../../group/group.js';
 import { giveStrings } from '../../statemachine/api/typed-reads.js';
 import { positionText } from './change.js';
+import { ShardLabel } from './shard-label.js';
 
 /** The parts of the server that these commands use. */
 export interface PlacedGetParts {
@@ -14,6 +15,7 @@ export interface PlacedGetParts {
 }
 
 export function placedGet({ group }: PlacedGetParts): SessionReadSpec {
+  const label = new ShardLabel(group);
   return {
     kind: 'session-read',
     isAlwaysConfirmed: true,
@@ -32,7 +34,8 @@ export function placedGet({ group }: PlacedGetParts): SessionReadSpec {
       reply.array(args.count - 1);
       // The position is the end of this entry. The next entry may be partially applied, so its
       // changes must still be sent.
-      reply.text(positionText({ index: group.appliedIndex, place: Number.POSITIVE_INFINITY }));
+      const position = positionText({ index: group.appliedIndex, place: Number.POSITIVE_INFINITY });
+      reply.text(position + label.suffixFor(args, 2));
       giveStrings(context, args, 2, reply);
       origin.tracker?.read(this, args);
     },

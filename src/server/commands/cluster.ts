@@ -1,7 +1,13 @@
 /** CLUSTER, which returns the map of the cluster (cluster-map.ts) in several formats. */
 
 import type { ClusterNode, Group, GroupReport } from '../../group/group.js';
-import { type GroupView, leaderNode, redisNodeId, seenBy } from '../../group/nodes.js';
+import {
+  type GroupView,
+  leaderNode,
+  redisNodeId,
+  redisShardId,
+  seenBy,
+} from '../../group/nodes.js';
 import { noLeader } from '../../group/refusals.js';
 import type { Args } from '../../resp/args.js';
 import { type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
@@ -88,7 +94,7 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
       reply.text(redisNodeId(parts.clusterMap.idOf(parts.nodeId))),
     ),
     plain('myshardid', 'Returns the id of this shard.', (reply) =>
-      reply.text(redisNodeId(`shard ${parts.group.state.shards.state?.id ?? 0}`)),
+      reply.text(redisShardId(parts.group.state.shards.state?.id ?? '0')),
     ),
     local(
       'nodes',
@@ -207,10 +213,11 @@ function listReplicas(
 }
 
 function shards(parts: ClusterCommandParts, seen: GroupView, reply: ReplySink): void {
-  const all = parts.clusterMap.shards(seen).map(({ master, slots, replicas }) =>
+  const all = parts.clusterMap.shards(seen).map(({ master, slots, replicas, id }) =>
     fieldsOf({
       slots: slots.flat(),
       nodes: [master, ...replicas].map((node) => shardNode(parts, node, node === master)),
+      id,
     }),
   );
   writeValue(reply, all);

@@ -64,6 +64,7 @@ export class FeedWorld {
     };
     const idleMs = () => this.idleMs;
     const group = {
+      state: { shards: { state: null } },
       get appliedIndex() {
         return machine.appliedIndex;
       },

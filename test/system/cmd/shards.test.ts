@@ -158,7 +158,7 @@ it('repairs a shard whose slots have moved since its backup', async () => {
 it('gives up a shard only if it is lost', async () => {
   expect((await run('shard', 'repair', '--lost', 's2')).error).toContain('so it is not lost');
   await runAt('s2', 'cluster', 'stop', '--wipe');
-  expect((await run('shard', 'repair')).code).toBe(1);
+  expect((await run('shard', 'repair')).error).toContain('give up its keys with --lost s2');
   expect(await shard('repair', '--lost', 's2')).toContain('without their keys: 8000-15999');
   expect(await ranges()).toEqual(['0-16383']);
   await run('cluster', 'stop', '--wipe');

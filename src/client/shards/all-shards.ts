@@ -1,0 +1,46 @@
+/** Runs the commands that concern all keys, scripts or functions at every shard. */
+import type { Command } from '../driver/driver.js';
+
+type SendToShard = (command: Command) => Promise<unknown>;
+type Combine = (replies: readonly unknown[]) => unknown;
+
+const first: Combine = ([reply]) => reply;
+const combiners: ReadonlyMap<string, Combine> = new Map<string, Combine>([
+  ['dbsize', (sizes) => sizes.reduce((sum: number, size) => sum + Number(size), 0)],
+  ['keys', (lists) => lists.flat()],
+  ['script exists', inAll],
+  ...[
+    ...['flushall', 'flushdb', 'script load', 'script flush'],
+    ...['function load', 'function delete', 'function flush', 'function restore'],
+  ].map((name) => [name, first] as const),
+]);
+
+function inAll(replies: readonly unknown[]): number[] {
+  const lists = replies as readonly (readonly number[])[];
+  return lists[0]!.map((_, at) => Math.min(...lists.map((list) => list[at]!)));
+}
+
+/** Returns how the command runs, or null if it is for one shard. */
+export function forAllShards(
+  command: Command,
+): ((shards: readonly SendToShard[]) => Promise<unknown>) | null {
+  const name = String(command[0]).toLowerCase();
+  if (name === 'scan' && /^\d+$/.test(String(command[1]))) return (shards) => scan(command, shards);
+  const hasVerb = name === 'script' || name === 'function';
+  const combine = combiners.get(hasVerb ? `${name} ${String(command[1]).toLowerCase()}` : name);
+  if (combine === undefined) return null;
+  return (shards) => Promise.all(shards.map((send) => send(command))).then(combine);
+}
+
+/** The last digits of a cursor are the number of the shard that is being scanned. */
+const cursorBase = 10_000n;
+
+async function scan([name, text, ...options]: Command, shards: readonly SendToShard[]) {
+  const cursor = BigInt(String(text));
+  const nth = Math.min(Number(cursor % cursorBase), shards.length - 1);
+  const reply = await shards[nth]!([name!, String(cursor / cursorBase), ...options]);
+  const [own, keys] = reply as readonly unknown[];
+  const nextShard = String(own) === '0' ? (nth + 1) % shards.length : nth;
+  const next = String(BigInt(String(own)) * cursorBase + BigInt(nextShard));
+  return [Buffer.isBuffer(own) ? Buffer.from(next) : next, keys];
+}

@@ -1,0 +1,173 @@
+/**
+ * Sends each operation to the pipeline of its shard. A write stays there, with its number, until
+ * that shard answers. Only the answer MOVED lets it go to another one, where it gets a new number.
+ */
+import { shardsIn } from '../connect/cluster-map.js';
+import type { CommandPipeline, Redirect } from '../connect/command-pipeline.js';
+import type { Operation } from '../connect/operation.js';
+import { shownName } from '../connect/outcome.js';
+import type { Command } from '../driver/driver.js';
+import { orAfter, pause } from '../waiting.js';
+import { forAllShards } from './all-shards.js';
+import { firstKeyIn } from './command-keys.js';
+import { slotOf } from './hash-slots.js';
+import type { ShardDirectory } from './shard-directory.js';
+import { listShards, ShardPipelines, type ShardPipelinesParts } from './shard-pipelines.js';
+import { SlotLanes } from './slot-lanes.js';
+
+const checkEveryMs = 250;
+/** The shards are listed again after this number of checks, and at each while one is down. */
+const checksPerRefresh = 20;
+const answerMs = 1000;
+/** The pause in ms while two shards name each other as the owner. */
+const retryMs = 20;
+
+export class Router {
+  readonly pipelines: ShardPipelines;
+  readonly directory: ShardDirectory;
+  /** Null until shards are found. A cluster without them needs no slots. */
+  private lanes: SlotLanes | null = null;
+  /** The owners that MOVED has named since the directory had this version. */
+  private readonly moved = new Map<number, string>();
+  private version = 0;
+  private count = 0;
+  /** The number of commands that wait for the list of shards. */
+  private lookups = 0;
+  private endedBy: Error | null = null;
+  private readonly identifying = new Set<CommandPipeline>();
+  private checker: NodeJS.Timeout | undefined;
+
+  constructor(private readonly parts: ShardPipelinesParts) {
+    this.pipelines = new ShardPipelines({ ...parts, redirect: (each) => this.redirect(each) });
+    this.directory = this.pipelines.directory;
+    this.directory.listeners.add(() => this.follow());
+  }
+
+  /** `to` is the pipeline for an operation that must run at a certain shard. */
+  submit(operation: Operation, to: CommandPipeline | null): void {
+    if (this.endedBy !== null) return operation.fail(this.endedBy);
+    operation.sequence = ++this.count;
+    const key = this.lanes === null || to !== null ? null : firstKeyIn(operation.commands);
+    if (key === null) (to ?? this.pipelines.any).submit(operation);
+    else this.lanes!.submit(operation, slotOf(key));
+  }
+
+  /** Calls `run` once, or for each shard if the command concerns all of them. */
+  spread(
+    command: Command,
+    run: (command: Command, to: CommandPipeline | null) => Promise<unknown>,
+  ): Promise<unknown> {
+    const { directory, pipelines } = this;
+    const runAtAll = directory.isSharded ? forAllShards(command) : null;
+    if (runAtAll === null) return run(command, null);
+    const senders = () =>
+      directory.shards.map(
+        ({ id }) =>
+          (each: Command) =>
+            run(each, pipelines.of(id)),
+      );
+    if (/^scan$/i.test(String(command[0])) && String(command[1]) !== '0') {
+      return runAtAll(senders());
+    }
+    // A shard may have been added, of which no reply has told yet.
+    this.lookups++;
+    return directory.refresh().then(() => {
+      this.lookups--;
+      return directory.isSharded ? runAtAll(senders()) : run(command, null);
+    });
+  }
+
+  /** Fails an operation that was not sent yet. */
+  withdraw(operation: Operation, reason: Error): void {
+    if (this.waiting.includes(operation)) operation.fail(reason);
+    else for (const pipeline of this.pipelines.all) pipeline.withdraw(operation, reason);
+  }
+
+  /** Resolves when all submitted operations are answered. */
+  async settled(): Promise<void> {
+    const isBusy = () => [...this.pipelines.all].some(({ isIdle }) => !isIdle);
+    while (isBusy() || this.waiting.length + this.lookups > 0) await pause(retryMs);
+  }
+
+  destroy(reason: Error): void {
+    this.endedBy = reason;
+    clearInterval(this.checker);
+    this.directory.listeners.clear();
+    for (const operation of this.waiting) operation.fail(reason);
+    this.pipelines.destroy(reason);
+  }
+
+  private get waiting(): readonly Operation[] {
+    return this.lanes?.waiting ?? [];
+  }
+
+  private readonly pipelineFor = (slot: number): CommandPipeline =>
+    this.pipelines.of(this.moved.get(slot) ?? this.directory.ownerOf(slot));
+
+  private follow(): void {
+    this.lanes ??= this.beginLanes();
+    if (this.version === this.directory.version) return;
+    this.version = this.directory.version;
+    this.moved.clear();
+    // A shard that is gone cannot answer MOVED.
+    for (const pipeline of this.pipelines.all) {
+      const isForeign = ({ lane }: Operation) =>
+        lane !== null && this.pipelineFor(lane.slot) !== pipeline;
+      for (const each of pipeline.takeUnsent(isForeign)) this.lanes.takeBack(each, each.lane!.slot);
+    }
+  }
+
+  private beginLanes(): SlotLanes {
+    const lanes = new SlotLanes(this.pipelineFor);
+    const { home } = this.pipelines;
+    for (const operation of home.operations) {
+      const key = firstKeyIn(operation.commands);
+      if (key !== null) lanes.track(operation, slotOf(key), home);
+    }
+    let checks = 0;
+    this.checker = setInterval(() => this.check(++checks), checkEveryMs).unref();
+    return lanes;
+  }
+
+  private check(nth: number): void {
+    const nowMs = performance.now();
+    for (const operation of this.waiting.filter(({ deadlineMs }) => deadlineMs <= nowMs)) {
+      const text = `${shownName(operation.kind.name)} was not executed: no answer in time`;
+      operation.fail(this.parts.timeoutError(text));
+    }
+    const isDown = [...this.pipelines.all].some(({ route }) => route.connection === null);
+    const isDue = isDown || nth % checksPerRefresh === 0;
+    if (isDue && this.directory.isSharded) void this.directory.refresh();
+  }
+
+  private redirect(redirect: Redirect): 'taken' | 'leader' | 'again' {
+    const { operation, pipeline, slot, address } = redirect;
+    const { map } = pipeline.route;
+    const owner = this.directory.shardAt(address);
+    if (owner === undefined ? map.has(address) : owner.id === map.shard) return 'leader';
+    if (owner === undefined) {
+      if (!this.identifying.has(pipeline)) void this.identify(redirect);
+      return 'again';
+    }
+    this.moved.set(slot, owner.id);
+    if (++operation.redirects > 2) setTimeout(this.pipelines.of(owner.id).hold(), retryMs);
+    this.lanes!.takeBack(operation, slot);
+    void this.directory.refresh();
+    return 'taken';
+  }
+
+  /** Asks a node whether the unknown one that it has named is its leader, or in another shard. */
+  private async identify({ pipeline, connection, error }: Redirect): Promise<void> {
+    const { route } = pipeline;
+    const release = pipeline.hold();
+    this.identifying.add(pipeline);
+    const reply = await orAfter(connection.send(listShards), answerMs, null).catch((why) => why);
+    const shards = shardsIn(reply);
+    if (shards?.length) {
+      route.map.learn(reply);
+      this.directory.learn(shards);
+    } else if (reply !== null && !connection.isLost) route.leave(connection, error);
+    this.identifying.delete(pipeline);
+    release();
+  }
+}

@@ -1,0 +1,93 @@
+/** The shards with their slots and nodes, as last reported. It is a hint that may be old. */
+import type { KnownShard } from '../connect/cluster-map.js';
+import { nameOf } from '../connect/servers.js';
+import { type Address, codeOf } from '../driver/driver.js';
+import { TgcacheError } from '../errors.js';
+import { pause } from '../waiting.js';
+import { slotCount } from './hash-slots.js';
+
+/** The node that is asked may learn of shards a moment later than another one. */
+const tries = { max: 5, pauseMs: 50 };
+
+export class ShardDirectory {
+  /** In the order of their ids. Empty for a cluster without shards. */
+  shards: readonly KnownShard[] = [];
+  /** Counts the changes of the shards and their slots. */
+  version = 0;
+  /** They are called after each report, unless there are no shards and were none. */
+  readonly listeners = new Set<() => void>();
+  private owners: string[] = [];
+  private asking: Promise<void> | null = null;
+  private wasAnswered = false;
+  private problem: unknown = null;
+
+  constructor(private readonly ask: () => Promise<readonly KnownShard[]>) {}
+
+  get isSharded(): boolean {
+    return this.shards.length > 0;
+  }
+
+  ownerOf(slot: number): string | undefined {
+    return this.owners[slot];
+  }
+
+  find(id: string | null): KnownShard | undefined {
+    return this.shards.find((shard) => shard.id === id);
+  }
+
+  shardAt(address: Address): KnownShard | undefined {
+    const name = nameOf(address);
+    return this.shards.find(({ nodes }) => nodes.some((node) => nameOf(node.address) === name));
+  }
+
+  learn(shards: readonly KnownShard[]): void {
+    this.wasAnswered = true;
+    if (shards.length === 0 && !this.isSharded) return;
+    const layout = () => String(this.shards.map(({ id, slots }) => [id, slots]));
+    const before = layout();
+    this.shards = [...shards].sort((one, other) => (one.id < other.id ? -1 : 1));
+    if (layout() !== before) {
+      this.version++;
+      this.owners = new Array(slotCount);
+      for (const { id, slots } of shards) {
+        for (let at = 0; at < slots.length; at += 2) {
+          this.owners.fill(id, slots[at], slots[at + 1]! + 1);
+        }
+      }
+    }
+    for (const listener of this.listeners) listener();
+  }
+
+  /** Asks again. If that fails, the old report stays. */
+  refresh(): Promise<void> {
+    this.asking ??= this.ask()
+      .then(
+        (shards) => this.learn(shards),
+        (error: unknown) => {
+          this.problem = error;
+          this.wasAnswered ||= codeOf(error) !== null;
+        },
+      )
+      .finally(() => {
+        this.asking = null;
+      });
+    return this.asking;
+  }
+
+  /** Asks unless the cluster has answered before. */
+  async known(): Promise<void> {
+    if (!this.wasAnswered) await this.refresh();
+  }
+
+  /** Call it when a reply has shown that there are shards. Rejects if they cannot be found. */
+  async expectShards(): Promise<void> {
+    for (let count = 0; !this.isSharded; count++) {
+      if (count === tries.max) {
+        const text = 'this cluster has shards, which cannot be listed: its user needs +cluster';
+        throw new TgcacheError('UNSUPPORTED', text, this.problem);
+      }
+      if (count > 0) await pause(tries.pauseMs);
+      await this.refresh();
+    }
+  }
+}

@@ -1,0 +1,152 @@
+/** Keeps a command pipeline for each shard, and finds out which shards there are. */
+import { type ClusterMap, type KnownShard, shardsIn } from '../connect/cluster-map.js';
+import { CommandPipeline, type PipelineParts } from '../connect/command-pipeline.js';
+import { Connection } from '../connect/connection.js';
+import type { Route } from '../connect/route.js';
+import { TgcacheError } from '../errors.js';
+import { orAfter } from '../waiting.js';
+import { ShardDirectory } from './shard-directory.js';
+
+export interface ShardPipelinesParts extends Omit<PipelineParts, 'map'> {
+  readonly newMap: () => ClusterMap;
+}
+
+export const listShards = ['CLUSTER', 'SHARDS'];
+const answerMs = 1000;
+
+export class ShardPipelines {
+  readonly directory = new ShardDirectory(() => this.askForShards());
+  /** Also has those of removed shards, until their operations have ended. */
+  readonly all = new Set<CommandPipeline>();
+  /** The only pipeline of a cluster without shards. */
+  home: CommandPipeline;
+  /** The route of the subscriptions. Messages reach every shard, so it needs any of them. */
+  subscriber: Route | null = null;
+  private readonly byShard = new Map<string | null, CommandPipeline>();
+  private isProcessKept = true;
+  private stays = false;
+  private isClosed = false;
+
+  constructor(private readonly parts: ShardPipelinesParts) {
+    this.home = this.create();
+    this.directory.listeners.add(() => this.follow());
+  }
+
+  of(shard: string | undefined): CommandPipeline {
+    return this.byShard.get(shard ?? null) ?? this.home;
+  }
+
+  /** The pipeline for commands without keys. */
+  get any(): CommandPipeline {
+    if (this.home.route.connection !== null) return this.home;
+    return [...this.byShard.values()].find(({ route }) => route.connection !== null) ?? this.home;
+  }
+
+  keepProcess(isKept: boolean): void {
+    this.isProcessKept = isKept;
+    for (const { route } of this.all) route.keepProcess(isKept);
+  }
+
+  stayAtNodes(stays: boolean): void {
+    this.stays = stays;
+    for (const pipeline of this.all) pipeline.staysAtNode = stays;
+  }
+
+  destroy(reason: Error): void {
+    this.isClosed = true;
+    for (const pipeline of this.all) pipeline.destroy(reason);
+  }
+
+  private create(): CommandPipeline {
+    const map = this.parts.newMap();
+    map.onShards = (shards) => this.directory.learn(shards);
+    const pipeline = new CommandPipeline({ ...this.parts, map });
+    pipeline.staysAtNode = this.stays;
+    pipeline.route.keepProcess(this.isProcessKept);
+    this.all.add(pipeline);
+    return pipeline;
+  }
+
+  private follow(): void {
+    const { byShard, directory, home } = this;
+    if (this.isClosed) return;
+    if (byShard.size === 0) byShard.set(home.route.map.shard, home);
+    for (const shard of directory.shards) {
+      const known = byShard.get(shard.id);
+      const pipeline = known ?? this.create();
+      byShard.set(shard.id, pipeline);
+      if (pipeline.route.connection === null) pipeline.route.map.bind(shard);
+      if (known === undefined) void pipeline.route.connect();
+    }
+    if (!directory.isSharded) home.route.map.shard = null;
+    else if (!directory.find(home.route.map.shard)) this.home = this.of(directory.ownerOf(0));
+    for (const [id, pipeline] of byShard) {
+      if (directory.find(id) !== undefined) continue;
+      byShard.delete(id);
+      if (pipeline !== this.home) void this.retire(pipeline);
+    }
+    this.moveSubscriber();
+  }
+
+  private async retire(pipeline: CommandPipeline): Promise<void> {
+    do await pipeline.settled();
+    while (pipeline.operations.length > 0);
+    pipeline.destroy(new TgcacheError('CLOSED', 'the shard was removed'));
+    this.all.delete(pipeline);
+  }
+
+  private moveSubscriber(): void {
+    const { subscriber, home } = this;
+    if (subscriber === null || subscriber.map === home.route.map) return;
+    subscriber.map = home.route.map;
+    subscriber.connection?.close(new Error('the shard was removed'));
+  }
+
+  /** Shards with slots are asked first, because a removed one gets no more news. */
+  private async askForShards(): Promise<readonly KnownShard[]> {
+    const { directory, home } = this;
+    if (this.isClosed) return directory.shards;
+    if (!directory.isSharded) {
+      const shards = shardsIn(await home.ask(...listShards)) ?? [];
+      if (shards.length > 0 && !directory.isSharded) home.route.map.bind(shards[0]!);
+      return shards;
+    }
+    const owners = directory.shards.filter(({ slots }) => slots.length > 0);
+    const asked = [...new Set([...owners, ...directory.shards])];
+    let plain: CommandPipeline | null = null;
+    for (const shard of asked) {
+      const pipeline = this.of(shard.id);
+      const { connection } = pipeline.route;
+      if (connection === null || pipeline.isBlocked) continue;
+      const shards = await askAt(connection);
+      if (shards?.length) return shards;
+      if (shards !== null && owners.includes(shard)) plain = pipeline;
+    }
+    const found = await this.askOnNewConnections(asked);
+    if (found !== null) return found;
+    if (plain === null) throw new TgcacheError('UNREACHABLE', 'no shard answers');
+    // The last shard has become an ordinary cluster.
+    this.home = plain;
+    return [];
+  }
+
+  private async askOnNewConnections(asked: readonly KnownShard[]) {
+    const { makeClient, database, newMap } = this.parts;
+    const known = asked.flatMap(({ nodes }) => nodes.map(({ address }) => address));
+    for (const address of [...known, ...newMap().inOrder()]) {
+      if (this.isClosed) break;
+      const opened = await Connection.open(makeClient, address, database, answerMs).catch(
+        () => null,
+      );
+      const shards = opened && (await askAt(opened));
+      opened?.close(new Error('the shards were listed'));
+      if (shards?.length) return shards;
+    }
+    return null;
+  }
+}
+
+/** Returns null if the node does not answer, so that another one is asked. */
+async function askAt(connection: Connection): Promise<readonly KnownShard[] | null> {
+  return shardsIn(await orAfter(connection.send(listShards), answerMs, null).catch(() => null));
+}

@@ -1,0 +1,93 @@
+/**
+ * Keeps the operations of each slot in their order while the slot moves. They are at one pipeline
+ * at a time, and later ones wait here until that has answered or returned all of them.
+ */
+import type { CommandPipeline } from '../connect/command-pipeline.js';
+import type { Operation } from '../connect/operation.js';
+
+interface Lane {
+  readonly slot: number;
+  pipeline: CommandPipeline | null;
+  /** The number of operations at that pipeline. */
+  sent: number;
+  /**
+   * False until the pipeline has answered one. A node that lags could redirect an operation and run
+   * the next one, so the first is sent alone.
+   */
+  isConfirmed: boolean;
+  waiting: Operation[];
+  /** True if operations have returned since the lane was last empty. */
+  hasReturns: boolean;
+  readonly settled: () => void;
+}
+
+export class SlotLanes {
+  private readonly lanes = new Map<number, Lane>();
+  private readonly blocked = new Set<Lane>();
+
+  constructor(private readonly pipelineFor: (slot: number) => CommandPipeline) {}
+
+  /** The operations that are at no pipeline. */
+  get waiting(): Operation[] {
+    return [...this.blocked].flatMap(({ waiting }) => waiting.filter((each) => !each.isSettled));
+  }
+
+  submit(operation: Operation, slot: number): void {
+    const lane = this.laneOf(slot);
+    lane.waiting.push(operation);
+    this.advance(lane);
+  }
+
+  /** Registers an operation that is at this pipeline. */
+  track(operation: Operation, slot: number, pipeline: CommandPipeline): void {
+    const lane = this.laneOf(slot);
+    lane.pipeline = pipeline;
+    lane.sent++;
+    operation.lane = lane;
+  }
+
+  /** Takes back an operation that its pipeline has certainly not executed. */
+  takeBack(operation: Operation, slot: number): void {
+    const [from, to] = [operation.lane && this.laneOf(operation.lane.slot), this.laneOf(slot)];
+    Object.assign(operation, { lane: null, attempt: null, isOpen: false });
+    to.waiting.push(operation);
+    to.hasReturns = true;
+    if (from !== null) from.sent--;
+    for (const lane of new Set([from ?? to, to])) this.advance(lane);
+  }
+
+  private advance(lane: Lane): void {
+    const pipeline = this.pipelineFor(lane.slot);
+    if (lane.sent === 0 && (lane.hasReturns || lane.pipeline !== pipeline)) {
+      lane.waiting.sort((one, other) => one.sequence - other.sequence);
+      Object.assign(lane, { pipeline, isConfirmed: false, hasReturns: false });
+    }
+    const isFree = lane.pipeline === pipeline && !lane.hasReturns;
+    if (isFree && (lane.isConfirmed || lane.sent === 0)) {
+      const ready = lane.waiting.filter(({ isSettled }) => !isSettled);
+      lane.waiting = lane.isConfirmed ? [] : ready.splice(1);
+      for (const operation of ready) {
+        this.track(operation, lane.slot, pipeline);
+        pipeline.submit(operation);
+      }
+    }
+    if (lane.waiting.length > 0) this.blocked.add(lane);
+    else this.blocked.delete(lane);
+  }
+
+  private laneOf(slot: number): Lane {
+    const known = this.lanes.get(slot);
+    if (known !== undefined) return known;
+    const lane: Lane = {
+      ...{ slot, pipeline: null, sent: 0, isConfirmed: false, waiting: [], hasReturns: false },
+      settled: () => {
+        lane.sent--;
+        lane.isConfirmed = true;
+        // The pipeline may be iterating over its operations.
+        if (lane.waiting.length > 0) queueMicrotask(() => this.advance(lane));
+      },
+    };
+    this.lanes.set(slot, lane);
+    return lane;
+  }
+}

@@ -1,0 +1,30 @@
+/** Tells readers which shard has answered, because positions of two logs cannot be compared. */
+import type { Group } from '../../group/group.js';
+import { redisShardId } from '../../group/nodes.js';
+import type { Args } from '../../resp/args.js';
+import { runOf, slotOf } from '../../statemachine/api/shards.js';
+
+export class ShardLabel {
+  private known = { own: '', shown: '' };
+
+  constructor(private readonly group: Pick<Group, 'state'>) {}
+
+  /** The id that CLUSTER MYSHARDID returns, or null unless the cluster is a shard. */
+  get id(): string | null {
+    const own = this.group.state.shards.state?.id;
+    if (own === undefined) return null;
+    if (own !== this.known.own) this.known = { own, shown: redisShardId(own) };
+    return this.known.shown;
+  }
+
+  /**
+   * Returns what follows the position at which this key is read, once there is a second shard.
+   * Libraries up to 0.5.0 then fail, instead of trusting the feed or the tokens of another log.
+   */
+  suffixFor(args: Args, at: number): string {
+    const { state } = this.group.state.shards;
+    if (state === null || state.shards.length === 1) return '';
+    const [, , epoch] = runOf(state.owners, slotOf(args.bytes, args.start(at), args.end(at)));
+    return `@${this.id}@${epoch}`;
+  }
+}
