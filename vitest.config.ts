@@ -61,7 +61,7 @@ const patient = inSystem(
   'cluster/upgrade/{compaction,links,public-names,rolling,scripts}',
   'cmd/{disk-troubles,import-live,shards}',
   'features/compiler',
-  'move/{generated-moves,verdicts}',
+  'move/{generated-moves,into-shards,verdicts}',
   'server/acl/acl-refusals',
 );
 const paired = [...systemSimulations, ...computing, ...patient];

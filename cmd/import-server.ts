@@ -4,7 +4,7 @@ import { CommandError } from '../src/admin/command-error.js';
 import { compareKeys } from '../src/move/compare/compare-keys.js';
 import { importLive } from '../src/move/live-import/live-import.js';
 import { isSource, parseSource, reachSource } from '../src/move/source/source-url.js';
-import { nodesOf } from './connection-options.js';
+import { anyShardOf } from './connection-options.js';
 import type { ImportOptions } from './import.js';
 import { StopSignals } from './stop-signals.js';
 import { terminal } from './terminal.js';
@@ -27,7 +27,7 @@ async function orderFor(url: string, options: ImportOptions) {
   const { database } = parsed;
   const db =
     database === null || options.db.length > 0 ? options.db : [[database, database] as const];
-  const order = { ...options, db, nodes: nodesOf(options), operator: terminal(options) };
+  const order = { ...options, db, nodes: anyShardOf(options), operator: terminal(options) };
   return { source: await reachSource(parsed), order };
 }
 

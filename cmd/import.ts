@@ -10,7 +10,7 @@ import { checkInputFile } from '../src/move/import/wrong-input.js';
 import type { LiveImportOrder } from '../src/move/live-import/live-import.js';
 import { isSource, type SourceOptions } from '../src/move/source/source-url.js';
 import { Verdict } from '../src/move/verdict/verdict.js';
-import { nodesOf } from './connection-options.js';
+import { anyShardOf } from './connection-options.js';
 import { inputOf } from './data-files.js';
 import { print, say, terminal } from './terminal.js';
 
@@ -24,7 +24,7 @@ export interface ImportOptions
 export async function importFromFile(name: string, options: ImportOptions): Promise<void> {
   if (isSource(name)) throw new CommandError("for a running server use 'import follow'", 2);
   checkInputFile(name);
-  const order = { ...options, nodes: nodesOf(options), operator: terminal(options) };
+  const order = { ...options, nodes: anyShardOf(options), operator: terminal(options) };
   await importKeys(inputOf(name), order);
 }
 

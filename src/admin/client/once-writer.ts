@@ -38,6 +38,8 @@ export interface WriterOptions {
   readonly retryMsMax?: number;
   /** Called with the reason each time when something is sent again. */
   readonly onRetry?: (reason: string) => void;
+  /** Called after MOVED. It throws if the key may be in another shard, and not at another node. */
+  readonly onMoved?: () => Promise<void>;
 }
 
 /** The leader first, because the others forward writes to it. */
@@ -84,9 +86,9 @@ export class OnceWriter {
   }
 
   /** Returns whether the cluster has created this session, and was not replaced since. */
-  async knows(session: string): Promise<boolean> {
+  async knows(session: string, unusedKey: string): Promise<boolean> {
     const reply = await this.send(
-      encodeCommand(['TGCACHE', 'ONCE', session, '1', 'PERSIST', 'tgcache:import']),
+      encodeCommand(['TGCACHE', 'ONCE', session, '1', 'PERSIST', unusedKey]),
     );
     return !(reply instanceof Error && reply.message.startsWith('NOSESSION '));
   }
@@ -141,11 +143,6 @@ export class OnceWriter {
     }
   }
 
-  /** Like write(), but SELECT selects the database of later writes. */
-  run(words: readonly Word[]): Promise<Reply> {
-    return words[0] === 'SELECT' ? this.select(String(words[1])) : this.write(words);
-  }
-
   /** Selects the database of later writes. Call it when all others are answered. */
   async select(database: string): Promise<Reply> {
     const reply = await this.send(encodeCommand(['SELECT', database]));
@@ -175,7 +172,7 @@ export class OnceWriter {
    * not known.
    */
   private async sendAll(commands: Buffer, count: number): Promise<readonly Reply[]> {
-    const { onRetry, retryMsMax = usualRetryMsMax } = this.options;
+    const { onMoved, onRetry, retryMsMax = usualRetryMsMax } = this.options;
     const untilMs = performance.now() + retryMsMax;
     for (;;) {
       const { connection } = this;
@@ -191,6 +188,7 @@ export class OnceWriter {
         if (isFinal || this.isClosed || performance.now() > untilMs) {
           throw new CommandError(errorForPeople(message));
         }
+        if (message.startsWith('MOVED ')) await onMoved?.();
         onRetry?.(message);
         await sleep(pauseMs);
         // All writes of a lost connection continue on the same new one.

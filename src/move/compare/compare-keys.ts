@@ -1,7 +1,7 @@
 /** Compares a running server, or all masters of its Redis Cluster, with a cluster. */
 
-import { rankedNodes } from '../../admin/client/status.js';
 import { Choice } from '../import/choice.js';
+import { Destination } from '../import/destination.js';
 import type { ImportOrder } from '../import/import-order.js';
 import { findSources, openWriter, troubleLog } from '../source/both-sides.js';
 import { databasesOutside, scopeOf } from '../source/databases.js';
@@ -9,18 +9,16 @@ import { librariesOf } from '../source/libraries.js';
 import type { Source } from '../source/source.js';
 import { SourceReader } from '../source/source-reader.js';
 import { Verdict } from '../verdict/verdict.js';
+import { ClusterReader } from './cluster-reader.js';
 import { Comparison } from './comparison.js';
 
 /** Prints each difference, and then throws CommandError. Otherwise it says that all is equal. */
 export async function compareKeys(given: Source, order: ImportOrder): Promise<void> {
   const onTrouble = troubleLog(order.operator);
   const { sources, server } = await findSources(given, order, 'compare', onTrouble);
-  const writer = await openWriter(order, onTrouble);
-  const { addresses, ...login } = order.nodes.find();
-  const [address] = await rankedNodes(addresses, login, (node, leader) =>
-    node === leader ? 0 : 1,
-  );
-  const cluster = new SourceReader({ address: address!, login, name: 'the cluster' }, onTrouble);
+  const destination = await Destination.find(order.nodes);
+  const writer = await openWriter(destination, onTrouble);
+  const cluster = await ClusterReader.open(destination, onTrouble);
   const readers = sources.map((source) => new SourceReader(source, onTrouble));
   for (const reader of readers) reader.isInCluster = server.isCluster;
   const verdict = new Verdict(order.operator.print);
@@ -38,11 +36,14 @@ export async function compareKeys(given: Source, order: ImportOrder): Promise<vo
       await comparison.run();
       keys += comparison.keys;
       loseDatabases(await databasesOutside(source, scope, order), 'at the source, and has keys');
-      if (new Choice(order).isAll) await compareFunctions(source, cluster, verdict);
+      if (!new Choice(order).isAll) continue;
+      for (const shard of cluster.shards) await compareFunctions(source, shard, verdict);
     }
     // A Redis Cluster has one database, so the others may be in use for something else.
-    const others = server.isCluster ? [] : await databasesOutside(cluster, scope, order);
-    loseDatabases(others, 'in the cluster, and has keys');
+    for (const shard of server.isCluster ? [] : cluster.shards) {
+      loseDatabases(await databasesOutside(shard, scope, order), 'in the cluster, and has keys');
+    }
+    await destination.checkUnchanged();
   } finally {
     for (const each of [writer, cluster, ...readers]) each.close();
   }

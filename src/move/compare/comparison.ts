@@ -20,7 +20,7 @@ const usualPauseMs = 1000;
 /** Redis before 7.0 only says how much time is left, which differs by the time of the answers. */
 const toleranceMs = 2000;
 
-type Side = Pick<SourceReader, 'ask' | 'missing' | 'names'>;
+type Side = Pick<SourceReader, 'ask' | 'names'>;
 
 interface Found {
   readonly type: string;
@@ -30,7 +30,7 @@ interface Found {
 }
 
 export interface ComparisonOptions {
-  readonly source: Side;
+  readonly source: Side & Pick<SourceReader, 'missing'>;
   readonly cluster: Side;
   readonly scope: Scope;
   readonly match: string | null;

@@ -4,7 +4,6 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { OnceWriter } from '../../admin/client/once-writer.js';
 import { CommandError } from '../../admin/command-error.js';
 import { type Input, type Operator, reportEveryMs, sizeText } from '../../admin/operator.js';
 import { FileError } from '../file-error.js';
@@ -15,6 +14,8 @@ import { Evictions } from '../verdict/evictions.js';
 import { loseKey, loseModuleData } from '../verdict/lost-keys.js';
 import { keyIn, Verdict } from '../verdict/verdict.js';
 import { Choice } from './choice.js';
+import { ClusterWriter } from './cluster-writer.js';
+import { Destination } from './destination.js';
 import type { ImportOrder } from './import-order.js';
 import { changesBySettings } from './import-settings.js';
 import { RdbContent } from './rdb-content.js';
@@ -34,8 +35,7 @@ export async function importKeys(file: Input, options: ImportOrder): Promise<voi
   if (content !== null && content.leftOut > 0) {
     say(`${content.leftOut} keys are left out, because their types are not supported:`);
   }
-  const { addresses, ...login } = options.nodes.find();
-  const writer = await OnceWriter.open(addresses, login);
+  const writer = await ClusterWriter.open(await Destination.find(options.nodes));
   try {
     // The keys in JSON and CSV count as those of database 0.
     const database = content === null ? choice.databaseOf(0) : 0;
@@ -46,7 +46,7 @@ export async function importKeys(file: Input, options: ImportOrder): Promise<voi
     const changes = await changesBySettings(writer, content);
     if (changes !== null) await confirm(changes);
     const verdict = new Verdict(print);
-    const evictions = new Evictions(writer, verdict, evictionAdvice);
+    const evictions = new Evictions(writer.shards, verdict, evictionAdvice);
     // If the user may not ask, the operator has agreed above to settings that are not known.
     const canCount = (await evictions.begin().catch(() => null)) !== null;
     const result = await send(file, writer, choice, content === null, verdict, options);
@@ -113,7 +113,7 @@ export async function contentOf(
 
 async function send(
   file: Input,
-  writer: OnceWriter,
+  writer: ClusterWriter,
   choice: Choice,
   hasLines: boolean,
   verdict: Verdict,

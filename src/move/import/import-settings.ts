@@ -3,6 +3,8 @@
 import { parseInfo } from '../../admin/client/info.js';
 import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { sizeText } from '../../admin/operator.js';
+import { countSlots, HASH_SLOTS } from '../../statemachine/api/slots.js';
+import type { ClusterWriter } from './cluster-writer.js';
 import type { RdbContent } from './rdb-content.js';
 
 const names = ['default-ttl', 'max-ttl', 'maxmemory', 'maxkeys'] as const;
@@ -12,12 +14,23 @@ const names = ['default-ttl', 'max-ttl', 'maxmemory', 'maxkeys'] as const;
  * of the file is not known yet.
  */
 export async function changesBySettings(
-  writer: OnceWriter,
+  { destination, shards }: ClusterWriter,
   content: RdbContent | null,
 ): Promise<string | null> {
+  const lines = destination.shards.map(async ({ name, slots }, at) => {
+    const found = await changesIn(shards[at]!, content, countSlots(slots) / HASH_SLOTS);
+    return found.map((line) => (name === null ? line : `Shard ${name}: ${line}`));
+  });
+  return (await Promise.all(lines)).flat().join('\n') || null;
+}
+
+/** `share` is the part of the keys that this shard is expected to get. */
+async function changesIn(writer: OnceWriter, content: RdbContent | null, share: number) {
+  const bytes = (content?.bytes ?? 0) * share;
+  const keys = Math.round((content?.keys ?? 0) * share);
   const reply = await writer.ask(['CONFIG', 'GET', ...names]).catch((error: Error) => error);
   if (reply instanceof Error) {
-    return `Settings that may change the keys cannot be read: ${reply.message}`;
+    return [`Settings that may change the keys cannot be read: ${reply.message}`];
   }
   const words = (reply as readonly Buffer[]).map(String);
   const value = (name: (typeof names)[number]) => Number(words[words.indexOf(name) + 1]);
@@ -25,20 +38,20 @@ export async function changesBySettings(
   const found = [...ttlChanges(value('default-ttl'), value('max-ttl'), content)];
   const [maxmemory, maxkeys] = [value('maxmemory'), value('maxkeys')];
   const freeBytes = maxmemory - Number(info.get('used_memory'));
-  if (maxmemory > 0 && content !== null && content.bytes > freeBytes) {
+  if (maxmemory > 0 && content !== null && bytes > freeBytes) {
     found.push(
-      `The keys need about ${sizeText(content.bytes)}, and ${sizeText(Math.max(0, freeBytes))} ` +
+      `The keys need about ${sizeText(bytes)}, and ${sizeText(Math.max(0, freeBytes))} ` +
         'of maxmemory are free: keys would be evicted or refused.',
     );
   }
   const known = keysIn(info);
-  if (maxkeys > 0 && content !== null && content.keys + known > maxkeys) {
+  if (maxkeys > 0 && content !== null && keys + known > maxkeys) {
     found.push(
-      `maxkeys is ${maxkeys}, the cluster has ${known} keys and the file ${content.keys}: keys ` +
+      `maxkeys is ${maxkeys}, the cluster has ${known} keys and the file ${keys}: keys ` +
         'would be evicted or refused.',
     );
   }
-  return found.length === 0 ? null : found.join('\n');
+  return found;
 }
 
 /** Returns the number of keys in all databases. INFO describes each one like `db0:keys=3,...`. */

@@ -4,9 +4,9 @@
  */
 
 import { z } from 'zod';
-import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { CommandError } from '../../admin/command-error.js';
 import { Choice } from '../import/choice.js';
+import type { ClusterWriter } from '../import/cluster-writer.js';
 import type { ImportOrder } from '../import/import-order.js';
 import type { Sources } from '../source/both-sides.js';
 import type { Scope } from '../source/changes.js';
@@ -32,7 +32,7 @@ const again = 'press Ctrl-C, and run the same command again.';
 
 export interface AuditOptions extends Sources {
   readonly order: ImportOrder;
-  readonly writer: OnceWriter;
+  readonly writer: ClusterWriter;
   /** One for each source. */
   readonly readers: readonly SourceReader[];
   readonly scope: Scope;
@@ -40,8 +40,9 @@ export interface AuditOptions extends Sources {
 }
 
 export class Audit {
-  readonly users: UserCopier;
-  private readonly functions: FunctionCopier;
+  /** Each shard has users and functions of its own. */
+  private readonly users: readonly UserCopier[];
+  private readonly functions: readonly FunctionCopier[];
   private readonly evictions: Evictions;
   /** Functions and users belong to no database, so they are only copied with all keys. */
   private readonly isWhole: boolean;
@@ -53,9 +54,16 @@ export class Audit {
   constructor(private readonly options: AuditOptions) {
     const { order, sources, verdict, writer } = options;
     this.isWhole = new Choice(order).isAll;
-    this.users = new UserCopier(writer, verdict, sources[0]!.login.user);
-    this.functions = new FunctionCopier(writer, verdict, order.replace === true);
-    this.evictions = new Evictions(writer, verdict, `Raise maxmemory and maxkeys, ${again}`);
+    const { shards } = writer;
+    const [{ user }, replaces] = [sources[0]!.login, order.replace === true];
+    this.users = shards.map((shard) => new UserCopier(shard, verdict.part(), user));
+    this.functions = shards.map((shard) => new FunctionCopier(shard, verdict.part(), replaces));
+    this.evictions = new Evictions(shards, verdict, `Raise maxmemory and maxkeys, ${again}`);
+  }
+
+  /** What the operator has to know about users. */
+  get notes(): string[] {
+    return [...new Set(this.users.flatMap(({ note }) => note ?? []))];
   }
 
   /** Call it before any key is copied. */
@@ -66,13 +74,15 @@ export class Audit {
 
   save(): SavedAudit {
     const { basis, functions, users } = this;
-    return { basis, libraries: [...functions.copied], users: [...users.copied] };
+    const libraries = [...new Set(functions.flatMap(({ copied }) => [...copied]))];
+    return { basis, libraries, users: [...new Map(users.flatMap(({ copied }) => [...copied]))] };
   }
 
   /** Returns false if keys may have been lost since they were copied. */
   restore({ basis, libraries, users }: SavedAudit): boolean {
-    for (const name of libraries) this.functions.copied.add(name);
-    for (const [name, digest] of users) this.users.copied.set(name, digest);
+    for (const { copied } of this.functions) for (const name of libraries) copied.add(name);
+    for (const { copied } of this.users)
+      for (const [name, digest] of users) copied.set(name, digest);
     return basis === this.basis;
   }
 
@@ -88,17 +98,23 @@ export class Audit {
 
   /** The followers call it, because they learn when functions change. */
   async copyFunctions(source: string, reader: SourceReader): Promise<void> {
-    if (this.isWhole) await this.inTurn(() => this.functions.copy(source, reader));
+    if (!this.isWhole) return;
+    await this.inTurn(async () => {
+      for (const copier of this.functions) await copier.copy(source, reader);
+    });
   }
 
   /** Call it regularly, and before each claim of success. */
   run(): Promise<void> {
     return this.inTurn(async () => {
       const { order, readers } = this.options;
-      const names = this.isWhole ? await this.users.copy(readers) : [];
+      const copying = this.isWhole ? this.users.map((copier) => copier.copy(readers)) : [];
+      const names = [...new Set((await Promise.all(copying)).flat())];
       if (names.length > 0) order.operator.say(`Users copied: ${names.join(', ')}`);
       if (this.isWhole) await checkIndexes(readers, this.options.verdict);
       await Promise.all([this.checkDatabases(), this.checkSlots(), this.evictions.check()]);
+      const { destination } = this.options.writer;
+      if (destination.isSharded) await destination.checkUnchanged();
     });
   }
 

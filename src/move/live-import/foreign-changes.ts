@@ -3,8 +3,11 @@
  * source any longer would then replace what they wrote, and not restore what they deleted.
  */
 
+import type { NodeFinder } from '../../admin/client/nodes.js';
 import { OnceWriter } from '../../admin/client/once-writer.js';
 import { type FeedEntry, parseFeedEntries } from '../../client/feed-entries.js';
+import type { ClusterWriter } from '../import/cluster-writer.js';
+import type { Destination } from '../import/destination.js';
 import type { ImportOrder } from '../import/import-order.js';
 import type { Scope } from '../source/changes.js';
 import { repeatMark } from './large-values.js';
@@ -66,7 +69,7 @@ export class ForeignChanges {
       for (let isComplete = false; !isComplete; ) {
         const entries = await this.read(id);
         const others = entries.filter(({ event, key }) => {
-          const isMark = key?.equals(repeatMark) === true;
+          const isMark = key?.toString('latin1', 0, repeatMark.length) === repeatMark;
           if (isMark) isRepeated = event === 'set';
           return !isMark && !isRepeated;
         });
@@ -94,6 +97,32 @@ export class ForeignChanges {
   }
 }
 
+/** The same for all shards. Their IDs are joined by blanks. */
+export class AllForeignChanges {
+  private readonly shards: readonly ForeignChanges[];
+
+  constructor({ shards }: ClusterWriter, scope: Scope) {
+    this.shards = shards.map((writer) => new ForeignChanges(writer, scope));
+  }
+
+  get since(): string | null {
+    const ids = this.shards.map(({ since }) => since);
+    return ids.includes(null) ? null : ids.join(' ');
+  }
+
+  async next(): Promise<FeedEntry | null> {
+    return (await Promise.all(this.shards.map((shard) => shard.next()))).find(Boolean) ?? null;
+  }
+
+  async skip(): Promise<void> {
+    await Promise.all(this.shards.map((shard) => shard.skip()));
+  }
+
+  close(): void {
+    for (const shard of this.shards) shard.close();
+  }
+}
+
 /** Returns the last change of each key. */
 function newestOf(entries: readonly FeedEntry[]): FeedEntry[] {
   const newest = new Map<string, FeedEntry>();
@@ -114,22 +143,38 @@ function newestOf(entries: readonly FeedEntry[]): FeedEntry[] {
 export async function mayContinue(
   { isEnded, lastChange }: Saved,
   scope: Scope,
+  { shards }: Destination,
   options: ImportOrder,
 ): Promise<boolean> {
-  const { addresses, ...login } = options.nodes.find();
-  // A node that has restarted since does not know.
-  for (const address of lastChange === null ? [] : addresses) {
-    try {
-      const writer = await OnceWriter.open([address], login, { retryMsMax: answerMs });
-      const changes = new ForeignChanges(writer, scope, lastChange);
-      const found = await changes.find(!isEnded).finally(() => writer.close());
-      return found === null;
-    } catch {}
-  }
-  if (options.replace === true) return false;
+  const ids = lastChange?.split(' ') ?? [];
+  const answers = await Promise.all(
+    shards.map(({ nodes }, at) => isUntouched(nodes, scope, ids[at], isEnded)),
+  );
+  if (answers.every(Boolean)) return true;
+  if (answers.includes(false) || options.replace === true) return false;
   await options.operator.confirm(
     'It is not known whether clients have written to the cluster since the import ended. If they ' +
       'have, do not continue: that would replace what they wrote.',
   );
   return true;
+}
+
+/** Returns whether clients have left one shard alone, or null if none of its nodes knows that. */
+async function isUntouched(
+  nodes: NodeFinder,
+  scope: Scope,
+  since: string | undefined,
+  isEnded: boolean,
+) {
+  const { addresses, ...login } = nodes.find();
+  // A node that has restarted since does not know.
+  for (const address of since === undefined ? [] : addresses) {
+    try {
+      const writer = await OnceWriter.open([address], login, { retryMsMax: answerMs });
+      const changes = new ForeignChanges(writer, scope, since);
+      const found = await changes.find(!isEnded).finally(() => writer.close());
+      return found === null;
+    } catch {}
+  }
+  return null;
 }

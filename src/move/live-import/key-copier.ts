@@ -30,7 +30,9 @@ const lacksSpace = /^(OOM|BUSY) /;
 
 export interface CopierOptions {
   readonly source: Pick<SourceReader, 'isEmpty' | 'missing' | 'names' | 'states'>;
-  readonly writer: Pick<OnceWriter, 'ask' | 'select' | 'write'>;
+  readonly writer: Pick<OnceWriter, 'select' | 'write'> & {
+    readonly shards: readonly Pick<OnceWriter, 'ask'>[];
+  };
   readonly large: LargeValues;
   readonly scope: Scope;
   /** The pattern of --match, or null. */
@@ -178,9 +180,9 @@ export class KeyCopier {
     mayBeEmpty: boolean,
     onCopied: (keys: number) => void = () => {},
   ): Promise<void> {
-    const { match, scope, source, writer } = this.options;
+    const { scope, source } = this.options;
     await this.select(database);
-    for await (const page of scan((words) => writer.ask(words), match)) {
+    for await (const page of this.namesInCluster()) {
       const names = page.filter((name) => scope.isWanted(Buffer.from(name, 'latin1')));
       const missing = await source.missing(database, names);
       if (missing.length > 0 && !mayBeEmpty && (await source.isEmpty())) {
@@ -192,6 +194,11 @@ export class KeyCopier {
       await this.copy(database, missing);
       onCopied(missing.length);
     }
+  }
+
+  private async *namesInCluster(): AsyncGenerator<string[], void, void> {
+    const { match, writer } = this.options;
+    for (const shard of writer.shards) yield* scan((words) => shard.ask(words), match);
   }
 
   /** Selects the database of the cluster for the keys of this database of the source. */

@@ -53,7 +53,7 @@ redis.call('DEL', KEYS[2])
 return at > #ARGV`;
 
 /** This key exists only while the script runs. It shows which changes are not those of clients. */
-export const repeatMark = Buffer.from('tgcache:import-repeats');
+export const repeatMark = 'tgcache:import-repeats';
 
 const ofFieldExpiry: ReadonlySet<Word> = new Set(['hpexpireat', 'hpersist', 'hsetex']);
 /** Valkey and older versions of RedisJSON keep a document whose last member is deleted. */
@@ -69,6 +69,8 @@ export class LargeValues {
     private readonly source: Pick<SourceReader, 'ask'>,
     private readonly writer: Pick<OnceWriter, 'write'>,
     private readonly isValkey = false,
+    /** Returns the hash tag that takes the mark to the shard of a key. */
+    private readonly hashTagFor = (_key: Buffer) => '',
   ) {}
 
   /** Returns whether the changes of this key are worth keeping. */
@@ -126,8 +128,9 @@ export class LargeValues {
       return false;
     const counters = await this.groupCounters(database, key, commands);
     if (counters === null) return false;
+    const mark = repeatMark + this.hashTagFor(key);
     for (const words of batchesOf(key, [...commands, ...counters], value)) {
-      const reply = await this.writer.write(['EVAL', repeatScript, '2', key, repeatMark, ...words]);
+      const reply = await this.writer.write(['EVAL', repeatScript, '2', key, mark, ...words]);
       if (String(reply) !== '1') return false;
     }
     return true;

@@ -4,11 +4,12 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { CommandError } from '../../admin/command-error.js';
 import { type Operator, reportEveryMs, sizeText } from '../../admin/operator.js';
 import type { Reply } from '../../resp/reply.js';
 import { listenAddress } from '../export/live-export.js';
+import type { ClusterWriter } from '../import/cluster-writer.js';
+import { Destination } from '../import/destination.js';
 import type { ImportOrder } from '../import/import-order.js';
 import { changesBySettings } from '../import/import-settings.js';
 import type { RdbContent } from '../import/rdb-content.js';
@@ -22,7 +23,7 @@ import { SourceReader, scan } from '../source/source-reader.js';
 import type { SourceServer } from '../source/source-server.js';
 import { Verdict } from '../verdict/verdict.js';
 import { Audit } from './audit.js';
-import { ForeignChanges, mayContinue } from './foreign-changes.js';
+import { AllForeignChanges, mayContinue } from './foreign-changes.js';
 import { NextMaster } from './next-master.js';
 import { OnlyImport } from './only-import.js';
 import { SourceImport } from './source-import.js';
@@ -61,20 +62,21 @@ export async function importLive(
 ): Promise<void> {
   const onTrouble = troubleLog(options.operator);
   const { sources, server } = await findSources(source, options, 'import', onTrouble);
-  await new LiveImport(sources, server, options, onTrouble).run(untilStopped);
+  const destination = await Destination.find(options.nodes);
+  await new LiveImport(sources, server, destination, options, onTrouble).run(untilStopped);
 }
 
 class LiveImport {
   private readonly parts: SourceImport[] = [];
   private master: NextMaster | null = null;
   private failover: Failover | null = null;
-  private foreign: ForeignChanges | null = null;
+  private foreign: AllForeignChanges | null = null;
   private readonly only: OnlyImport;
   private readonly readers: readonly SourceReader[];
   private readonly verdict: Verdict;
   private audit: Audit | null = null;
   /** The connection of the audit, and of other questions to the cluster. */
-  private cluster: OnceWriter | null = null;
+  private cluster: ClusterWriter | null = null;
   /** Commands that undo what the import has changed at the sources. */
   private readonly undo: string[] = [];
   /** Whether the last changes are being copied. */
@@ -87,6 +89,7 @@ class LiveImport {
   constructor(
     private readonly sources: readonly Source[],
     private readonly server: SourceServer,
+    private readonly destination: Destination,
     private readonly options: LiveImportOrder,
     private readonly onTrouble: (message: string) => void,
   ) {
@@ -97,7 +100,7 @@ class LiveImport {
     this.readers = sources.map((source) => new SourceReader(source, onTrouble));
     for (const reader of this.readers) reader.isInCluster = server.isCluster;
     this.only = new OnlyImport(
-      options.nodes,
+      destination.shards[0]!.nodes,
       JSON.stringify([names.sort(), options.match, options.db]),
     );
   }
@@ -105,6 +108,11 @@ class LiveImport {
   /** Whether all keys are copied. Otherwise the cluster cannot replace the old server. */
   private get isWhole(): boolean {
     return this.options.match === undefined && this.options.db.length === 0;
+  }
+
+  /** After FAILOVER the old server would follow the cluster, which shards do not allow. */
+  private get canHandOver(): boolean {
+    return this.server.hasFailover && !this.destination.isSharded;
   }
 
   private get isComplete(): boolean {
@@ -137,10 +145,10 @@ class LiveImport {
 
   /** Prepares the import. Throws CommandError before anything is written. */
   private async begin(): Promise<void> {
-    const { onTrouble, options, readers, server, sources, verdict } = this;
+    const { destination, onTrouble, options, readers, server, sources, verdict } = this;
     const { match = null, db, state } = options;
     const isOnlySource = sources.length === 1 && !this.server.isCluster;
-    const cluster = await openWriter(options, onTrouble);
+    const cluster = await openWriter(destination, onTrouble);
     this.cluster = cluster;
     const scope = await scopeOf(cluster, readers[0]!, options);
     const audit = new Audit({
@@ -154,12 +162,12 @@ class LiveImport {
     });
     this.audit = audit;
     await audit.begin();
-    const watcher = await openWriter(options, onTrouble);
-    this.foreign = new ForeignChanges(watcher, scope);
-    await this.only.begin(watcher);
+    const watcher = await openWriter(destination, onTrouble);
+    this.foreign = new AllForeignChanges(watcher, scope);
+    await this.only.begin(watcher.shards[0]!);
     let answer: Promise<boolean> | null = null;
     for (const [at, source] of sources.entries()) {
-      const writer = await openWriter(options, onTrouble);
+      const writer = await openWriter(destination, onTrouble);
       const common = { source, writer, scope, match, db, state, isOnlySource, onTrouble };
       this.parts.push(
         new SourceImport({
@@ -167,7 +175,7 @@ class LiveImport {
           ...{ audit, server, reader: readers[at]!, verdict: verdict.part() },
           replaces: options.replace === true,
           // What holds for one master of a Redis Cluster holds for all.
-          mayContinue: (saved) => (answer ??= mayContinue(saved, scope, options)),
+          mayContinue: (saved) => (answer ??= mayContinue(saved, scope, destination, options)),
         }),
       );
     }
@@ -236,7 +244,7 @@ class LiveImport {
   private nextMaster(): NextMaster {
     const { listen, listenPassword, nodes, operator } = this.options;
     const [part] = this.parts;
-    const canSwitch = this.isWhole && this.server.hasFailover;
+    const canSwitch = this.isWhole && this.canHandOver;
     this.master ??= new NextMaster({
       nodes,
       operator,
@@ -253,16 +261,17 @@ class LiveImport {
 
   /** Returns whether the cluster has any keys where those of the source go. */
   private async hasKeys({ databaseOf, databases }: Scope): Promise<boolean> {
-    const writer = await openWriter(this.options, this.onTrouble);
+    const writer = await openWriter(this.destination, this.onTrouble);
     const { match } = this.options;
     try {
       for (const database of databases) {
         const reply = await writer.select(String(databaseOf(database)));
         if (reply instanceof Error) throw new CommandError(`--db ${database}: ${reply.message}`);
-        const size = await writer.ask(['DBSIZE']);
-        if (size === '0') continue;
-        if (match === undefined || (await hasAny(scan((words) => writer.ask(words), match))))
-          return true;
+        for (const shard of writer.shards) {
+          if ((await shard.ask(['DBSIZE'])) === '0') continue;
+          if (match === undefined || (await hasAny(scan((words) => shard.ask(words), match))))
+            return true;
+        }
       }
       return false;
     } finally {
@@ -352,10 +361,11 @@ class LiveImport {
 
   /** Returns what clients may miss in the cluster, although nothing is lost. */
   private async notes(): Promise<string[]> {
-    const { note } = this.audit!.users;
-    const notes = note === null ? [] : [note];
+    const { notes } = this.audit!;
+    if (this.destination.isSharded)
+      return [...notes, 'clients for Redis Cluster, as it has shards'];
     if (this.server.isCluster) return notes;
-    const reply = await this.cluster!.ask(['CONFIG', 'GET', 'cluster-enabled']);
+    const reply = await this.cluster!.shards[0]!.ask(['CONFIG', 'GET', 'cluster-enabled']);
     if (String((reply as readonly Reply[])[1]) === 'no') return notes;
     return [
       ...notes,
@@ -385,7 +395,7 @@ class LiveImport {
   private async switchSteps(): Promise<readonly string[]> {
     const [part] = this.parts;
     const { address } = part!.follower!;
-    if (!this.server.hasFailover || address === null) return pauseSteps(this.sources, this.server);
+    if (!this.canHandOver || address === null) return pauseSteps(this.sources, this.server);
     const refusal = await this.master!.refusal();
     if (refusal !== null) {
       this.say(`The old server cannot follow the cluster after the switch: ${refusal}`);

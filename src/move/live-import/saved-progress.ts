@@ -16,7 +16,7 @@ const schema = z.object({
   about: z.string(),
   /** The source, and which of its keys are copied. */
   what: z.string(),
-  /** A session of TGCACHE ONCE, which only the cluster that created it knows. */
+  /** A session of TGCACHE ONCE for each shard, which only the one that created it knows. */
   cluster: z.string(),
   /** Null if all keys must be copied. */
   position: z.object({ id: z.string(), offset: z.number(), database: z.number() }).nullable(),

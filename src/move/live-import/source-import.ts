@@ -1,7 +1,7 @@
 /** All parts that copy the keys of one source, which may be one master of a Redis Cluster. */
 
 import path from 'node:path';
-import type { OnceWriter } from '../../admin/client/once-writer.js';
+import type { ClusterWriter } from '../import/cluster-writer.js';
 import type { Position, Scope } from '../source/changes.js';
 import { CommandKeys } from '../source/command-keys.js';
 import type { Source } from '../source/source.js';
@@ -20,7 +20,7 @@ export interface SourceImportOptions {
   readonly source: Source;
   readonly server: SourceServer;
   readonly reader: SourceReader;
-  readonly writer: OnceWriter;
+  readonly writer: ClusterWriter;
   readonly scope: Scope;
   readonly match: string | null;
   readonly db: readonly unknown[];
@@ -65,7 +65,7 @@ export class SourceImport {
     const saved = this.progress.read();
     const isKnown =
       saved !== null && (await writer.knows(saved.cluster)) && (await mayContinue(saved));
-    this.cluster = isKnown ? saved.cluster : await writer.newSession();
+    this.cluster = isKnown ? saved.cluster : await writer.newSessions();
     this.position = isKnown && this.restore(saved) ? saved.position : null;
     if (isKnown && !replaces) this.progress.source = saved.source;
     return isKnown;
@@ -87,7 +87,7 @@ export class SourceImport {
   begin(keys: CommandKeys, options: FollowingOptions): Follower {
     const { cluster, position, progress, reader, source } = this;
     const { audit, isOnlySource, match, onTrouble, scope, server, verdict, writer } = this.options;
-    const large = new LargeValues(reader, writer, server.isValkey);
+    const large = new LargeValues(reader, writer, server.isValkey, writer.destination.hashTagFor);
     const common = { source, scope, onTrouble, verdict, large };
     const copyFunctions = () => audit.copyFunctions(source.name, reader);
     const { canScanTypes } = server;

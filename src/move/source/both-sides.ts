@@ -1,10 +1,10 @@
 /** Opens the source and the cluster, for a live import or a comparison. */
 
-import { OnceWriter } from '../../admin/client/once-writer.js';
 import { CommandError } from '../../admin/command-error.js';
 import type { Operator } from '../../admin/operator.js';
 import type { ChoiceOptions } from '../import/choice.js';
-import type { ImportOrder } from '../import/import-order.js';
+import { ClusterWriter } from '../import/cluster-writer.js';
+import type { Destination } from '../import/destination.js';
 import type { Source } from './source.js';
 import { SourceReader } from './source-reader.js';
 import { mastersOf, SourceServer } from './source-server.js';
@@ -44,9 +44,8 @@ export async function findSources(
 }
 
 /** Opens a connection that waits as long as the cluster does not answer. */
-export function openWriter({ nodes }: ImportOrder, onTrouble: (message: string) => void) {
-  const { addresses, ...login } = nodes.find();
-  return OnceWriter.open(addresses, login, {
+export function openWriter(destination: Destination, onTrouble: (message: string) => void) {
+  return ClusterWriter.open(destination, {
     retryMsMax: Number.POSITIVE_INFINITY,
     onRetry: (reason) => onTrouble(`the cluster does not answer: ${reason}`),
   });

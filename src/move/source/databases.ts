@@ -1,21 +1,22 @@
 /** Finds the databases that both sides have, and the keys in those that only one of them has. */
 
-import type { OnceWriter } from '../../admin/client/once-writer.js';
 import { CommandError } from '../../admin/command-error.js';
 import type { Reply } from '../../resp/reply.js';
 import { Choice, type ChoiceOptions } from '../import/choice.js';
+import type { ClusterWriter } from '../import/cluster-writer.js';
 import type { Scope } from './changes.js';
 import type { SourceReader } from './source-reader.js';
 
 /** Returns which keys are copied. Throws CommandError if --db names a database that is missing. */
 export async function scopeOf(
-  writer: OnceWriter,
+  writer: ClusterWriter,
   source: SourceReader,
   options: ChoiceOptions,
 ): Promise<Scope> {
   const choice = new Choice(options);
-  const reply = (await writer.ask(['CONFIG', 'GET', 'databases'])) as readonly Reply[];
-  const count = Number(String(reply[1]));
+  const settings = writer.shards.map((shard) => shard.ask(['CONFIG', 'GET', 'databases']));
+  const replies = (await Promise.all(settings)) as readonly (readonly Reply[])[];
+  const count = Math.min(...replies.map((reply) => Number(String(reply[1]))));
   const chosen = options.db.map(([from]) => from);
   const wanted = chosen.length > 0 ? chosen : Array.from({ length: count }, (_, at) => at);
   const databases = await source.existing(wanted);

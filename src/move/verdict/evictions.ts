@@ -5,11 +5,11 @@ import type { OnceWriter } from '../../admin/client/once-writer.js';
 import type { Verdict } from './verdict.js';
 
 export class Evictions {
-  private last = 0;
+  private last: readonly number[] = [];
   private evicted = 0;
 
   constructor(
-    private readonly writer: Pick<OnceWriter, 'ask'>,
+    private readonly shards: readonly Pick<OnceWriter, 'ask'>[],
     private readonly verdict: Verdict,
     private readonly advice: string,
   ) {}
@@ -17,20 +17,23 @@ export class Evictions {
   /** Returns how many keys the cluster has evicted before. Throws CommandError if it refuses. */
   async begin(): Promise<number> {
     this.last = await this.read();
-    return this.last;
+    return this.last.reduce((sum, count) => sum + count);
   }
 
   async check(): Promise<void> {
-    const count = await this.read();
-    // CONFIG RESETSTAT lets the count begin again.
-    this.evicted += count < this.last ? count : count - this.last;
-    this.last = count;
+    const counts = await this.read();
+    for (const [at, count] of counts.entries()) {
+      // CONFIG RESETSTAT lets the count begin again.
+      this.evicted += count < this.last[at]! ? count : count - this.last[at]!;
+    }
+    this.last = counts;
     if (this.evicted === 0) return;
     const line = `the cluster has evicted ${this.evicted} keys`;
     this.verdict.lose({ kind: 'other', name: 'evictions' }, line, this.advice);
   }
 
-  private async read(): Promise<number> {
-    return Number(parseInfo(String(await this.writer.ask(['INFO', 'stats']))).get('evicted_keys'));
+  private async read(): Promise<number[]> {
+    const infos = await Promise.all(this.shards.map((shard) => shard.ask(['INFO', 'stats'])));
+    return infos.map((info) => Number(parseInfo(String(info)).get('evicted_keys')));
   }
 }

@@ -1,5 +1,5 @@
 /** Hash slots and their ranges, for tools that need nothing else of the state machine. */
-export { HASH_SLOTS, slotOf } from '../bytes/hash-slot.js';
+export { HASH_SLOTS, slotOf, tagOfSlot } from '../bytes/hash-slot.js';
 export {
   countSlots,
   intersect,

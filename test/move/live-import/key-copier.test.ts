@@ -35,7 +35,14 @@ function copierFor(source: Set<string>, cluster: Set<string>, onNames = () => {}
         ),
     },
     writer: {
-      ask: async () => ['0', selected === '0' ? [...cluster].map((name) => Buffer.from(name)) : []],
+      shards: [
+        {
+          ask: async () => [
+            '0',
+            selected === '0' ? [...cluster].map((name) => Buffer.from(name)) : [],
+          ],
+        },
+      ],
       select: async (database) => {
         selected = database;
         return 'OK';

@@ -1,0 +1,48 @@
+/** Reads the keys of a cluster, or those of all its shards, as if one server had them. */
+import { rankedNodes } from '../../admin/client/status.js';
+import type { Reply } from '../../resp/reply.js';
+import type { Word } from '../../resp/words.js';
+import type { Destination } from '../import/destination.js';
+import { SourceReader } from '../source/source-reader.js';
+
+export class ClusterReader {
+  private constructor(
+    private readonly destination: Destination,
+    readonly shards: readonly SourceReader[],
+  ) {}
+
+  static async open(destination: Destination, onTrouble: (message: string) => void) {
+    const shards = destination.shards.map(async ({ nodes }) => {
+      const { addresses, ...login } = nodes.find();
+      const [address] = await rankedNodes(addresses, login, (node, leader) =>
+        node === leader ? 0 : 1,
+      );
+      return new SourceReader({ address: address!, login, name: 'the cluster' }, onTrouble);
+    });
+    return new ClusterReader(destination, await Promise.all(shards));
+  }
+
+  /** Each command must have its key first, or be XINFO. */
+  async ask(database: number, commands: readonly (readonly Word[])[]): Promise<Reply[]> {
+    const owners = commands.map((words) =>
+      this.destination.ownerOf(words[words[0] === 'XINFO' ? 2 : 1]!),
+    );
+    const replies = await Promise.all(
+      this.shards.map((shard, nth) =>
+        shard.ask(
+          database,
+          commands.filter((_, at) => owners[at] === nth),
+        ),
+      ),
+    );
+    return owners.map((nth) => replies[nth]!.shift()!);
+  }
+
+  async *names(database: number, match: string | null): AsyncGenerator<string[], void, void> {
+    for (const shard of this.shards) yield* shard.names(database, match);
+  }
+
+  close(): void {
+    for (const shard of this.shards) shard.close();
+  }
+}
