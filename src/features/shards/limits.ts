@@ -17,7 +17,7 @@ export const shardLimits = {
   /** Maximum time that a command waits for slots that are being handed over. */
   heldCommandMsMax: 30_000,
   /** Maximum number of slots in one step. Each step reads the names of all keys. */
-  stepSlotsMax: 2048,
+  stepSlotsMax: 4096,
   /** Size of a batch of keys, and the maximum number of batches without an answer. */
   moveBatchBytes: 512 * KiB,
   moveBatchesInFlight: 4,

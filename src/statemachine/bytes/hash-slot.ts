@@ -26,19 +26,22 @@ function find(bytes: Uint8Array, byte: number, start: number, end: number): numb
   return at;
 }
 
+const [OPEN, CLOSE] = [123, 125];
+
+const withByte = (crc: number, byte: number) => ((crc << 8) & 0xffff) ^ table[(crc >> 8) ^ byte]!;
+
+/** Reads a key without a brace only once, as moves do this for all keys. */
 export function slotOf(bytes: Uint8Array, start: number, end: number): number {
-  let from = start;
-  let to = end;
-  const open = find(bytes, 123, start, end);
-  const close = find(bytes, 125, open + 1, end);
-  if (close > open + 1 && close < end) {
-    from = open + 1;
-    to = close;
-  }
   let crc = 0;
-  for (let at = from; at < to; at++) {
-    crc = ((crc << 8) & 0xffff) ^ table[((crc >> 8) ^ bytes[at]!) & 255]!;
+  let at = start;
+  for (; at < end && bytes[at] !== OPEN; at++) crc = withByte(crc, bytes[at]!);
+  const close = find(bytes, CLOSE, at + 1, end);
+  const hasTag = close > at + 1 && close < end;
+  if (hasTag) {
+    crc = 0;
+    at++;
   }
+  for (const to = hasTag ? close : end; at < to; at++) crc = withByte(crc, bytes[at]!);
   return crc & (HASH_SLOTS - 1);
 }
 
