@@ -24,7 +24,6 @@ export interface ClientKind {
 
 /** Errors of a change of leader; docs/errors.md says what each promises. */
 const documented = /^(UNCERTAIN|TRYAGAIN|CLUSTERDOWN|LOADING) /;
-const pauseMs = 5;
 const writesPerPhase = 10;
 const readsAtOnce = 50;
 /** Clients wait longer and longer between their attempts. */
@@ -45,6 +44,7 @@ class Load {
   constructor(
     private readonly kind: ClientKind,
     private readonly client: StockClient,
+    private readonly pauseMs: number,
   ) {
     this.loop = this.run();
   }
@@ -88,7 +88,7 @@ class Load {
       const value = `value-${count}`;
       if (await this.attempt(() => this.client.set(key, value))) this.acknowledged.set(key, value);
       if (this.acknowledged.has(key)) await this.attempt(() => this.check(key, value));
-      await sleep(pauseMs);
+      await sleep(this.pauseMs);
     }
   }
 
@@ -122,11 +122,15 @@ export class Fleet {
   private constructor(private readonly cluster: TestCluster) {}
 
   /** Plain clients are spread over the nodes, so that some lose theirs and some do not. */
-  static async start(cluster: TestCluster, kinds: readonly ClientKind[]): Promise<Fleet> {
+  static async start(
+    cluster: TestCluster,
+    kinds: readonly ClientKind[],
+    pauseMs = 5,
+  ): Promise<Fleet> {
     const fleet = new Fleet(cluster);
     for (const [at, kind] of kinds.entries()) {
       const port = cluster.nodes[at % cluster.nodes.length]!.clientPort;
-      fleet.loads.set(kind, new Load(kind, await kind.connect(cluster, port)));
+      fleet.loads.set(kind, new Load(kind, await kind.connect(cluster, port), pauseMs));
     }
     return fleet;
   }

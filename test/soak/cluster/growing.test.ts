@@ -137,7 +137,8 @@ it('stock clients see no error while shards come and go, and lose no write', asy
     lettuce,
     bullMq(workerErrors),
   ];
-  const fleet = await Fleet.start(a, kinds);
+  // Twelve nodes share the machine with the clients.
+  const fleet = await Fleet.start(a, kinds, 30);
   onTestFinished(() => fleet.close());
 
   await fleet.through(async (progress) => {
