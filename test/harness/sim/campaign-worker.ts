@@ -10,6 +10,7 @@ const simulator = simulatorFor({
   queues: hasOption('--queues'),
   budgets: hasOption('--budgets'),
   outages: hasOption('--outages'),
+  shards: hasOption('--shards'),
   leases: hasOption('--leases'),
 });
 

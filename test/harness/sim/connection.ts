@@ -119,7 +119,12 @@ export class Connection {
     if (replies.push(reply) < question.commands.length) return;
     this.replies = [];
     this.open.shift();
-    question.take(replies.length === 1 ? reply : outcomeOfTransaction(replies));
+    // A shard looks up a numbered EXEC in its session, even if the slot has left.
+    const isLookedUp =
+      question.commands.at(-1)![1] === 'ONCE' &&
+      replies.some((each) => each instanceof ErrorReply && each.text.startsWith('MOVED ')) &&
+      !(reply instanceof ErrorReply && aborted.test(reply.text));
+    question.take(replies.length === 1 || isLookedUp ? reply : outcomeOfTransaction(replies));
   }
 }
 

@@ -50,14 +50,14 @@ export class Invariants {
   private readonly configurations = new Map<LogIndex, string>();
   private readonly votes = new Map<string, NodeId>();
   private steps = 0;
-  /** What the keys counted at most. */
-  private mostBytes = 0;
 
   constructor(
     nodes: readonly SimNode[],
     /** A state is hashed at indexes that are multiples of this. */
     private readonly digestEvery: number,
     private readonly matchEvery: number,
+    /** What the keys counted at most. */
+    private mostBytes = 0,
   ) {
     this.watched = new Map(nodes.map((node) => [node.id, new Watched(node)]));
   }

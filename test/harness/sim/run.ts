@@ -1,7 +1,7 @@
 /**
  * `node dist/test/harness/sim/run.js --seed 7 [--without 3,5]
- * [--links | --queues | --outages | --budgets] [--leases]`: runs one seed, without some of its
- * faults; explains a failure and exits 1. soak.ts describes the options.
+ * [--links | --queues | --outages | --budgets | --shards] [--leases]`: runs one seed, without some
+ * of its faults; explains a failure and exits 1. soak.ts describes the options.
  */
 import { parseArgs } from 'node:util';
 import { SimFailure } from './failure.js';
@@ -24,6 +24,7 @@ const { values } = parseArgs({
     queues: { type: 'boolean', default: false },
     budgets: { type: 'boolean', default: false },
     outages: { type: 'boolean', default: false },
+    shards: { type: 'boolean', default: false },
     leases: { type: 'boolean', default: false },
   },
 });

@@ -39,7 +39,7 @@ import { type Command, ErrorReply, type Reply } from './resp.js';
 import { Scheduler } from './scheduler.js';
 import { SimClient } from './sim-client.js';
 import { SimNode } from './sim-node.js';
-import { chooseSurvivors, leaveBroken } from './survivors.js';
+import { chooseSurvivors, keepUp, leaveBroken } from './survivors.js';
 import { UserClients } from './user-clients.js';
 import { Wires } from './wires.js';
 import type { Recovered, Workload, WorkloadOptions } from './workload.js';
@@ -279,7 +279,7 @@ export class Simulation implements Recovered {
     const survivors = profile.healAll ? nodes : chooseSurvivors(nodes, random);
     this.setWeather(0, 0, 2);
     leaveBroken(nodes, survivors, links, random);
-    this.keepUp(survivors);
+    keepUp(survivors, scheduler);
     for (const workload of this.workloads) workload.moveTo(survivors);
     const before = this.invariants.safety.highestCommit;
     const progress = () => {
@@ -307,20 +307,6 @@ export class Simulation implements Recovered {
    */
   private get catchUpMs(): number {
     return (this.invariants.safety.highestCommit * slowAnswerMs) / nodeLimits.inflightAppendsMax;
-  }
-
-  /** Restarts ended processes repeatedly, as a process supervisor does. */
-  private keepUp(survivors: readonly SimNode[]): void {
-    for (const node of survivors) {
-      node.diskFull = false;
-      node.disk.memory.failAt = Number.POSITIVE_INFINITY;
-      node.disk.crashAfterSteps = Number.POSITIVE_INFINITY;
-      node.disk.syncFailsIn = Number.POSITIVE_INFINITY;
-      node.disk.delayMs = 3;
-      node.resume();
-      node.start();
-    }
-    this.scheduler.after(100, () => this.keepUp(survivors));
   }
 
   waitFor(ms: number, isMet: () => boolean): Promise<boolean> {

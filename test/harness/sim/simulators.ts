@@ -4,6 +4,8 @@ import { simulateLinks } from './linked/linked-simulation.js';
 import { outageProfileOf, simulateOutages } from './outages.js';
 import { budgetProfileOf, type Profile, profileOf } from './profile.js';
 import { queueProfileOf, simulateQueues } from './queues/queue-simulation.js';
+import { shardsProfileOf } from './shards/shards-profile.js';
+import { simulateShards } from './shards/shards-simulation.js';
 import { simulate } from './simulation.js';
 
 export interface Simulator {
@@ -57,6 +59,18 @@ export const tinyBudgets: Simulator = {
     simulate(seed, { without, change: () => budgetProfileOf(seed) }),
 };
 
+export const movingShards: Simulator = {
+  option: ' --shards',
+  profileOf: shardsProfileOf,
+  run: simulateShards,
+};
+
+const shardsWithLeases: Simulator = {
+  option: ' --shards --leases',
+  profileOf: (seed) => shardsProfileOf(seed, ['lease-all']),
+  run: (seed, without) => simulateShards(seed, without, shardsProfileOf(seed, ['lease-all'])),
+};
+
 const budgetsWithLeases: Simulator = {
   option: ' --budgets --leases',
   profileOf: (seed) => withLeases(budgetProfileOf(seed)),
@@ -94,12 +108,14 @@ export function simulatorFor({
   queues = false,
   outages = false,
   budgets = false,
+  shards = false,
   leases = false,
 }): Simulator {
-  if ([links, queues, outages, budgets].filter(Boolean).length > 1)
+  if ([links, queues, outages, budgets, shards].filter(Boolean).length > 1)
     throw new Error(
-      '--links, --queues, --outages and --budgets are different simulators: choose one',
+      '--links, --queues, --outages, --budgets and --shards are different simulators: choose one',
     );
+  if (shards) return leases ? shardsWithLeases : movingShards;
   if (budgets) return leases ? budgetsWithLeases : tinyBudgets;
   if (outages) return leases ? restartsWithLeases : restartsOfAll;
   if (links) return leases ? linkedWithLeases : linkedClusters;

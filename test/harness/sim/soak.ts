@@ -1,10 +1,10 @@
 /**
  * `node dist/test/harness/sim/soak.js [--minutes N | --seconds N] [--seeds N] [--first-seed S]
- * [--workers K] [--links | --queues | --outages | --budgets] [--leases] [--json]`: runs seeds
- * from S on and prints what was covered. Exit code 1 when a seed failed, with one line for each
+ * [--workers K] [--links | --queues | --outages | --budgets | --shards] [--leases] [--json]`: runs
+ * seeds from S on and prints what was covered. Exit code 1 when a seed failed, with a line for each
  * that repeats it. With --links it runs linked clusters, with --queues workers that wait for jobs,
- * with --outages restarts of all nodes, and with --budgets clients that wait for memory. --leases
- * sets `lease-all`.
+ * with --outages restarts of all nodes, with --budgets clients that wait for memory, and with
+ * --shards slots that move. --leases sets `lease-all`.
  */
 import { parseArgs } from 'node:util';
 import { runCampaign } from './campaign.js';
@@ -29,6 +29,7 @@ async function main(): Promise<void> {
       queues: { type: 'boolean', default: false },
       budgets: { type: 'boolean', default: false },
       outages: { type: 'boolean', default: false },
+      shards: { type: 'boolean', default: false },
       leases: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
     },

@@ -4,6 +4,7 @@
  */
 import type { Configuration, NodeId } from '../../../src/raft/types.js';
 import type { Links } from './links.js';
+import type { Scheduler } from './scheduler.js';
 import type { SimDisk } from './sim-disk.js';
 import type { SimNode } from './sim-node.js';
 
@@ -41,6 +42,20 @@ export function leaveBroken(
     }
   }
   for (const node of nodes) if (!survivors.includes(node)) breakForEver(node, nodes, links, random);
+}
+
+/** Restarts ended processes repeatedly, as a process supervisor does. */
+export function keepUp(survivors: readonly SimNode[], scheduler: Scheduler): void {
+  for (const node of survivors) {
+    node.diskFull = false;
+    node.disk.memory.failAt = Number.POSITIVE_INFINITY;
+    node.disk.crashAfterSteps = Number.POSITIVE_INFINITY;
+    node.disk.syncFailsIn = Number.POSITIVE_INFINITY;
+    node.disk.delayMs = 3;
+    node.resume();
+    node.start();
+  }
+  scheduler.after(100, () => keepUp(survivors, scheduler));
 }
 
 function breakForEver(

@@ -2,6 +2,7 @@
 
 import { simulateLinks } from '../linked/linked-simulation.js';
 import { outageProfileOf, simulateOutages } from '../outages.js';
+import { simulateShards } from '../shards/shards-simulation.js';
 import { tinyPages } from '../tiny-pages.js';
 import { simulateTrouble, type Trouble } from '../troubles.js';
 import { TtlClocks } from '../ttl-clocks.js';
@@ -111,6 +112,7 @@ export const aims = {
     }));
     return simulateOutages(seed, undefined, { cluster, faults: late });
   },
+  shards: (seed) => simulateShards(seed),
   links: (seed) => simulateLinks(seed),
 } satisfies Record<string, Aim>;
 

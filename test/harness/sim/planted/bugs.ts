@@ -9,6 +9,7 @@ import { linkBugs } from './links.js';
 import { operationBugs } from './operations.js';
 import { queueBugs } from './queues.js';
 import { serverBugs } from './server.js';
+import { shardBugs } from './shards.js';
 import { stateBugs } from './state.js';
 
 export const bugs = {
@@ -20,6 +21,7 @@ export const bugs = {
   ...clockBugs,
   ...linkBugs,
   ...queueBugs,
+  ...shardBugs,
 };
 
 export type BugName = keyof typeof bugs;
@@ -91,6 +93,9 @@ export const aimAt: Readonly<Record<BugName, AimName>> = {
   'the log follows the wall clock': 'any wrong clocks',
   'a leader waits for no clock': 'outages with late nodes',
   'a copy accepts writes': 'links',
+  'a source takes slots back without asking': 'shards',
+  'changes during a copy are not sent': 'shards',
+  'removed items stay in the copy of a tree': 'shards',
   'elements are not kept until their clients have them': 'lost workers',
   'elements of lost nodes do not return': 'lost workers',
   'a reset returns a job that was read': 'workers that reset',

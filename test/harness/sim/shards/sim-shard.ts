@@ -1,0 +1,118 @@
+/** One shard: its nodes, the network between them, and the newest state of its log. */
+import type { ShardState } from '../../../../src/statemachine/api/shards.js';
+import { Nemesis } from '../faults.js';
+import { Invariants } from '../invariants.js';
+import { Links } from '../links.js';
+import { nodeConfig, TinySettings } from '../node-config.js';
+import { stream } from '../profile.js';
+import { SimNode } from '../sim-node.js';
+import { keepUp, leaveBroken } from '../survivors.js';
+import type { Wires } from '../wires.js';
+import type { ShardsProfile } from './shards-profile.js';
+
+const digestEvery = 40;
+const matchEvery = 997;
+/** One entry may store moved values and replace them, so that no check sees them as keys. */
+const unseenBytes = 32 * 1024;
+
+export class SimShard {
+  readonly name: string;
+  readonly nodes: readonly SimNode[];
+  readonly nemesis: Nemesis;
+  /** The state after the last entry that any node has applied. */
+  state: ShardState | null = null;
+  /** Number of times that a node has begun with a snapshot that has hidden keys. */
+  loadsWithinSteps = 0;
+  private newestIndex = 0;
+  private readonly machines = new WeakSet<object>();
+  private readonly links: Links;
+  private readonly invariants: Invariants;
+
+  constructor(
+    number: number,
+    { seed, shards, snapshotBytes, loss }: ShardsProfile,
+    private readonly wires: Wires,
+    private readonly onChange: (shard: SimShard, before: ShardState | null) => void,
+  ) {
+    const { scheduler } = wires;
+    const { size, settings, wallOffsetMs } = shards[number]!;
+    this.name = String.fromCharCode(97 + number);
+    const watch: Links['watch'] = (packet) => this.checked(() => this.invariants.watch(packet));
+    const links = new Links(scheduler, stream(seed, 10 + number), watch, false);
+    this.links = Object.assign(links, { delayMaxMs: 2, loss, duplicate: loss });
+    const ids = Array.from({ length: size }, (_, at) => `${this.name}${at + 1}`);
+    this.nodes = ids.map((id, at) => {
+      const others = ids.flatMap((other) => (other === id ? [] : [`${other}:1`]));
+      const node: SimNode = new SimNode(id, {
+        ...{ scheduler, network: links.network, rate: 1, diskMs: 1 },
+        random: stream(seed, 100 + 10 * number + at),
+        config: () =>
+          nodeConfig({
+            ...{ id, isSpare: false, settings: new TinySettings({ settings, snapshotBytes }) },
+            ...(node.joins ? { initial: [], join: others } : { initial: ids, join: [] }),
+          }),
+        reaches: (from, to) => !links.isCut(from, to) && !links.isCut(to, from),
+        onStep: () => this.checked(() => this.check(node)),
+        clients: { wires, region: this.name },
+      });
+      node.wallOffsetMs = wallOffsetMs;
+      return node;
+    });
+    this.invariants = new Invariants(this.nodes, digestEvery, matchEvery, unseenBytes);
+    this.nemesis = new Nemesis(this.nodes, links, scheduler);
+  }
+
+  private checked(check: () => void): void {
+    try {
+      check();
+    } catch (error) {
+      this.wires.scheduler.fail(error);
+    }
+  }
+
+  private check(node: SimNode): void {
+    this.invariants.check(node);
+    const machine = node.parts?.state.machine;
+    if (machine === undefined) return;
+    if (!this.machines.has(machine)) {
+      this.machines.add(machine);
+      if (machine.keyspace.slots.mayHide) this.loadsWithinSteps++;
+    }
+    if (machine.appliedIndex <= this.newestIndex) return;
+    this.newestIndex = machine.appliedIndex;
+    const before = this.state;
+    this.state = machine.shards.state;
+    if (this.state !== before) this.onChange(this, before);
+  }
+
+  heal(): void {
+    const { nodes, links } = this;
+    this.nemesis.end();
+    links.loss = 0;
+    leaveBroken(nodes, nodes, links, () => 0);
+    keepUp(nodes, this.wires.scheduler);
+  }
+
+  /** True if all members have applied the whole log. */
+  get agrees(): boolean {
+    const core = this.nemesis.leader?.core;
+    if (!core?.readyToServe) return false;
+    const hasAll = (node: SimNode) => node.core?.lastApplied === core.lastLogIndex;
+    return core.configuration.members.every(({ id }) =>
+      this.nodes.some((node) => node.id === id && hasAll(node)),
+    );
+  }
+
+  checkDigests(): void {
+    for (const node of this.nodes) {
+      if (node.core !== null) this.wires.scheduler.traceText(this.invariants.checkDigest(node));
+    }
+  }
+
+  describe(): string {
+    const nodes = this.nodes.map(({ id, core }) => `${id} ${core?.role} ${core?.lastApplied}`);
+    const moves = this.state?.moves.filter(({ isOver }) => !isOver);
+    const shards = this.state?.shards.map(({ nodes }) => nodes.map(({ id }) => id).join());
+    return `${nodes.join(', ')}: ${JSON.stringify({ ...this.state, moves, shards })}`;
+  }
+}
