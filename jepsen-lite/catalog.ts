@@ -19,6 +19,7 @@ import type { Nemesis } from './nemesis.js';
 import { networkNemeses } from './network-nemeses.js';
 import { processNemeses } from './process-nemeses.js';
 import { queues } from './queues.js';
+import { inMovingSlots } from './shards.js';
 import { staleReadSettings, staleReads } from './stale-reads.js';
 import type { MakeWorkload } from './workload.js';
 
@@ -55,6 +56,7 @@ export const workloadNames: readonly string[] = [
   'forward',
   'leases',
   'leases-io',
+  'shards',
 ];
 
 /**
@@ -87,6 +89,11 @@ export function kindsFor(names: readonly string[]): Kind[] {
   if (names.includes('leases-io')) {
     const settings = [...leases, 'io-processes=2'];
     kinds.push({ name: 'leases-io', settings, workloads, forward: true });
+  }
+  if (names.includes('shards')) {
+    const settings = [...leases, 'io-processes=1'];
+    const moving = inMovingSlots([register, counter, setIfAbsent, list, score, bank]);
+    kinds.push({ name: 'shards', settings, workloads: moving, forward: true });
   }
   return kinds;
 }

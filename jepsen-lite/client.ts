@@ -22,6 +22,8 @@ export type Exchange = (...commands: readonly (readonly string[])[]) => Promise<
 
 export interface ClientOptions {
   readonly cluster: NodeCluster;
+  /** The second shard, if the cluster is one of two. */
+  readonly otherShard?: NodeCluster | undefined;
   readonly history: Recorder;
   readonly random: Prng;
   /** Error replies that should never occur. */
@@ -49,6 +51,8 @@ export function pause(ms: number): Promise<void> {
 export class Client {
   /** The node that it sends commands to. */
   node: string;
+  /** True while MOVED has sent it to the other shard. */
+  private isAway = false;
   private process: number;
   private connection: Connection | null = null;
 
@@ -135,7 +139,9 @@ export class Client {
    */
   async connect(): Promise<boolean> {
     if (this.connection !== null && !this.connection.isClosed) return true;
-    this.connection = await Connection.open(this.options.cluster.address(this.node));
+    const { cluster, otherShard } = this.options;
+    const address = this.isAway ? otherShard!.addresses[0]! : cluster.address(this.node);
+    this.connection = await Connection.open(address);
     if (this.connection !== null && this.options.readonly) {
       if ((await this.connection.ask([['READONLY']])) === null) this.connection = null;
     }
@@ -175,7 +181,7 @@ export class Client {
   }
 
   private checkMessage(text: string): void {
-    const { cluster, stays, strange } = this.options;
+    const { cluster, otherShard, stays, strange } = this.options;
     if (!refusal.test(text) && !text.startsWith('UNCERTAIN ')) strange.push(text);
     const port = /^MOVED \d+ .*:(\d+)$/.exec(text)?.[1];
     if (port === undefined) {
@@ -183,6 +189,10 @@ export class Client {
       return;
     }
     this.leave();
+    if (otherShard !== undefined) {
+      this.isAway = otherShard.addresses[0]!.port === Number(port);
+      return;
+    }
     // This client only reads, or its node forwards all commands to the leader.
     if (stays) strange.push(text);
     const leader = cluster.places.find(({ clientPort }) => clientPort === Number(port));

@@ -9,6 +9,8 @@ import type { NodeCluster } from './node-cluster.js';
 
 export interface FaultTargets {
   readonly cluster: NodeCluster;
+  /** The second shard, if the cluster is one of two. */
+  readonly otherShard?: NodeCluster | undefined;
   readonly links: Links;
   readonly clocks: Clocks;
   /** The disks of the nodes. Null if this machine does not support them. */

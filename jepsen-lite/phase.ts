@@ -56,10 +56,10 @@ function gapBound({ hits }: Nemesis, electionTimeoutMs: number): number | null {
 
 export async function runPhase(options: PhaseOptions): Promise<PhaseResult> {
   const { harm, forward } = options;
-  const { cluster, random } = harm;
+  const { cluster, otherShard, random } = harm;
   const history = new Recorder();
   const strange: string[] = [];
-  const context = { cluster, history, random, strange, phase: options.name, forward };
+  const context = { cluster, otherShard, history, random, strange, phase: options.name, forward };
   const workloads = options.workloads.map((make) => make(context));
   const [termBefore, startsBefore] = [await termOf(harm), cluster.starts];
   for (const workload of workloads) await workload.prepare?.();

@@ -17,6 +17,7 @@ import { pictureOf } from './picture.js';
 import type { Recorder } from './recorder.js';
 import { phaseLine, summary } from './report.js';
 import { type Network, type Rig, startRig } from './rig.js';
+import { startOtherShard } from './shards.js';
 import type { PhaseSummary, RunReport } from './statistics.js';
 
 export interface RunOptions {
@@ -122,7 +123,9 @@ export class Run {
     const set = [...kind.settings, ...settings];
     const disks = this.options.nemeses.some(({ name }) => /disk|power/.test(name));
     const { networks } = this.options;
-    const network = networks[round % networks.length] ?? 'relays';
+    const hasShards = kind.name === 'shards';
+    // A node in a namespace cannot reach the other shard.
+    const network = hasShards ? 'relays' : (networks[round % networks.length] ?? 'relays');
     const spares = this.options.nemeses.includes(churn) ? membersMax - nodes : 0;
     const rig = await startRig({
       ...{ dir, nodes, spares, set, network, disks, holdMs },
@@ -131,9 +134,12 @@ export class Run {
     if (rig.noNamespaces !== null) this.options.say(`no namespaces: ${rig.noNamespaces}`);
     if (rig.noDisks !== null) this.skipWithoutDisks(rig.noDisks);
     let isFine = false;
+    let otherShard: FaultTargets['otherShard'];
     try {
-      isFine = await this.phasesOn(rig, kind, round);
+      if (hasShards) otherShard = await startOtherShard(rig.harm);
+      isFine = await this.phasesOn({ ...rig, harm: { ...rig.harm, otherShard } }, kind, round);
     } finally {
+      await otherShard?.killAll();
       await rig.stop(isFine);
     }
   }

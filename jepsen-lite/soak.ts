@@ -63,7 +63,7 @@ async function soak(options: Options): Promise<0 | 1 | 2> {
   const simulator = { ...seeds, workers, json: true };
   const programs = [
     { name: 'simulator', file: 'test/harness/sim/soak.js', flags: simulator },
-    ...['links', 'queues'].map((name) => ({
+    ...['links', 'queues', 'shards'].map((name) => ({
       name,
       file: 'test/harness/sim/soak.js',
       flags: { ...simulator, workers: 1, [name]: true },

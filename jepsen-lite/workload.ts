@@ -6,6 +6,8 @@ import type { Recorder } from './recorder.js';
 
 export interface WorkloadContext {
   readonly cluster: NodeCluster;
+  /** The second shard, if the cluster is one of two. */
+  readonly otherShard?: NodeCluster | undefined;
   /** The history for the checker. */
   readonly history: Recorder;
   readonly random: Prng;

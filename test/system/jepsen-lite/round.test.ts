@@ -12,6 +12,13 @@ it('no client reads an expired key while a majority is killed or paused', async 
   expect(code).toBe(0);
 });
 
+it('keys stay linearizable while their slots move and a leader is killed', async () => {
+  const chosen = ['--workload', 'shards', '--nemesis', 'kill-leader'];
+  const { code, text } = await run([...chosen, '--rounds', '1', '--seed', '1', '--patient']);
+  expect(text).toMatch(/^ok +kill-leader .* [1-9]\d* moves of slots$/m);
+  expect(code).toBe(0);
+});
+
 it('requirements 16, 20, 28, 34, 37, 68: a round finds nothing, its control is bad', async () => {
   const { code, text } = await run([...usualRound, '--network', 'relays']);
   console.log(text);

@@ -1,0 +1,116 @@
+/**
+ * Makes the cluster one of two shards. The slots of the workloads move back and forth all the time,
+ * so each nemesis hits both a source and a target.
+ */
+import path from 'node:path';
+import { tagOfSlot } from '../src/statemachine/api/slots.js';
+import { pause } from './client.js';
+import { Connection, type Reply } from './connection.js';
+import type { FaultTargets } from './nemesis.js';
+import { NodeCluster, waitFor } from './node-cluster.js';
+import type { MakeWorkload, WorkloadContext } from './workload.js';
+
+const orderMsMax = 1500;
+const betweenOrdersMs = 100;
+
+/** Starts a second shard of one node, which has no slots yet and gets no faults. */
+export async function startOtherShard({ cluster, surprises }: FaultTargets): Promise<NodeCluster> {
+  const other = await NodeCluster.start({
+    ...{ nodes: 1, dir: path.join(cluster.dir, 'other-shard') },
+    onSurprise: (text) => surprises.push(`in the other shard, ${text}`),
+  });
+  const order = async (shard: NodeCluster, ...words: string[]) =>
+    String(await shard.command(await shard.leader(), 'TGCACHE', 'SHARD', ...words));
+  try {
+    await order(cluster, 'ENABLE', 'hurt');
+    const invitation = await order(cluster, 'INVITE');
+    await waitFor('the second shard', () => order(other, 'JOIN', 'other', invitation));
+    return other;
+  } catch (error) {
+    await other.killAll();
+    throw error;
+  }
+}
+
+/** Gives each workload a slot of its own, and adds the one that moves these slots. */
+export function inMovingSlots(workloads: readonly MakeWorkload[]): MakeWorkload[] {
+  const tagged = workloads.map(
+    (make, slot): MakeWorkload =>
+      (context) =>
+        make({ ...context, phase: `${tagOfSlot(slot)}${context.phase}` }),
+  );
+  // The slots return before the other workloads read their keys through every node.
+  return [(context) => new SlotMoves(context, workloads.length), ...tagged];
+}
+
+class SlotMoves {
+  readonly name = 'shards';
+  readonly steps = [() => this.moveOne()];
+  private readonly other: NodeCluster;
+  /** For each slot, the shard that has accepted the last order, and so was its owner. */
+  private readonly owners: NodeCluster[];
+  private moves = 0;
+
+  constructor(
+    private readonly context: WorkloadContext,
+    slots: number,
+  ) {
+    this.other = context.otherShard!;
+    this.owners = Array.from({ length: slots }, () => context.cluster);
+  }
+
+  private async moveOne(): Promise<void> {
+    const { cluster, random } = this.context;
+    const slot = random.next() % this.owners.length;
+    if (!(await this.order(slot, this.other, cluster))) await this.order(slot, cluster, this.other);
+    if (random.next() % 10 === 0) await this.ask(cluster, 'CLUSTER', 'CANCELSLOTMIGRATIONS');
+    await pause(betweenOrdersMs);
+  }
+
+  /** Returns false if the order was refused, or a shard has not answered. */
+  private async order(slot: number, from: NodeCluster, to: NodeCluster): Promise<boolean> {
+    const id = await this.ask(to, 'CLUSTER', 'MYID');
+    if (typeof id !== 'string') return false;
+    const words = ['SLOTSRANGE', String(slot), String(slot), 'NODE', id];
+    if ((await this.ask(from, 'CLUSTER', 'MIGRATESLOTS', ...words)) !== 'OK') return false;
+    if (this.owners[slot] !== from) this.moves++;
+    this.owners[slot] = from;
+    return true;
+  }
+
+  private async ask({ addresses }: NodeCluster, ...words: string[]): Promise<Reply | undefined> {
+    const address = addresses[this.context.random.next() % addresses.length]!;
+    const connection = await Connection.open(address);
+    const replies = await connection?.ask([words], orderMsMax);
+    connection?.close();
+    return replies?.[0];
+  }
+
+  private async rests(shard: NodeCluster): Promise<boolean> {
+    const moves = await this.ask(shard, 'CLUSTER', 'GETSLOTMIGRATIONS');
+    return Array.isArray(moves) && !moves.flat().includes('running');
+  }
+
+  /** Every move must end, and no key may stay in the other shard when all slots have left it. */
+  async finish(): Promise<void> {
+    const { other, context } = this;
+    const { cluster } = context;
+    await waitFor('the end of all moves, and an empty second shard', async () => {
+      if (!(await this.rests(cluster)) || !(await this.rests(other))) return null;
+      let areHome = true;
+      for (const slot of this.owners.keys()) {
+        if ((await this.ask(cluster, 'EXISTS', tagOfSlot(slot))) === 0) continue;
+        areHome = false;
+        await this.order(slot, other, cluster);
+      }
+      return (areHome && (await this.ask(other, 'DBSIZE')) === 0) || null;
+    });
+    await cluster.equalDigest();
+  }
+
+  measurements(): readonly string[] {
+    return [`${this.moves} moves of slots`];
+  }
+
+  close(): void {}
+}
