@@ -1,6 +1,6 @@
 /** Each feature works with shards as the manual says, or is refused with its reason. */
 import { beforeAll, expect, it } from 'vitest';
-import { type Cluster, until } from '../../harness/scenario/index.js';
+import { type Cluster, pass, until } from '../../harness/scenario/index.js';
 import { agreed, startShards } from '../../harness/scenario/shards.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
 
@@ -71,6 +71,17 @@ it('answers HTTP for a key of another shard with 421 and its owner', async () =>
       expect.stringContaining(moved.slice(1)),
     ]);
   }
+});
+
+it('lets a job of the console change keys of several slots', async () => {
+  const { leader } = a;
+  for (const key of ['old:{b}1', 'old:{c}', 'old:{b}2']) await leader.command('SET', key, 1);
+  const body = JSON.stringify({ action: 'delete', match: 'old:*' });
+  expect((await leader.http('POST', '/v1/jobs', { body })).status).toBe(201);
+  await pass(500);
+  const { jobs } = JSON.parse(String((await leader.http('GET', '/v1/jobs')).body));
+  expect(jobs).toMatchObject([{ state: 'done', done: 3 }]);
+  expect(await leader.command('KEYS', 'old:*')).toEqual([]);
 });
 
 it('passes published messages to all shards once and in order, also those of scripts', async () => {

@@ -20,7 +20,14 @@ import { fullName } from '../../../statemachine/api/specs.js';
 import type { KeyScan, KeyScanScheduler, KeyVisitor } from '../key-scans/key-scans.js';
 import { keyOf } from '../key-scans/key-stats.js';
 import { inspectionLimits } from '../limits.js';
-import { changeKeys, commandOf, type JobAction, type SeenKey, type Worker } from './key-changes.js';
+import {
+  byHashSlot,
+  changeKeys,
+  commandOf,
+  type JobAction,
+  type SeenKey,
+  type Worker,
+} from './key-changes.js';
 
 /** Maximum pause of a job after a change. */
 const jobRestMsMax = 10;
@@ -201,10 +208,17 @@ export class Job {
     }
   }
 
+  /** In a shard, all keys of a transaction must have the same hash slot. */
+  private async change(keys: readonly SeenKey[], wasOpen: boolean): Promise<void> {
+    const isShard = this.parts.group.keyspace().slots.shard !== null;
+    for (const some of isShard ? byHashSlot(keys) : [keys])
+      await this.changeTogether(some, wasOpen);
+  }
+
   /**
    * Changes the keys. It continues until the outcome of each key is known or the key is in `open`.
    */
-  private async change(keys: readonly SeenKey[], wasOpen: boolean): Promise<void> {
+  private async changeTogether(keys: readonly SeenKey[], wasOpen: boolean): Promise<void> {
     const { clock, group } = this.parts;
     const { action, ttlMs } = this.order;
     let left = keys;

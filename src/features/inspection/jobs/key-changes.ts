@@ -6,6 +6,7 @@
 import { assert } from '../../../errors.js';
 import type { Reply } from '../../../resp/reply.js';
 import type { Client } from '../../../server/clients/client.js';
+import { slotOf } from '../../../statemachine/api/slots.js';
 
 type Word = string | Uint8Array;
 
@@ -18,6 +19,16 @@ export interface Worker {
 export interface SeenKey {
   readonly key: Uint8Array;
   readonly version: number;
+}
+
+export function byHashSlot(keys: readonly SeenKey[]): Iterable<readonly SeenKey[]> {
+  const groups = new Map<number, SeenKey[]>();
+  for (const seen of keys) {
+    const slot = slotOf(seen.key, 0, seen.key.length);
+    if (!groups.has(slot)) groups.set(slot, []);
+    groups.get(slot)!.push(seen);
+  }
+  return groups.values();
 }
 
 export type JobAction = 'delete' | 'expire' | 'persist';
