@@ -24,7 +24,8 @@ import type { Mover } from './mover.js';
 import { measureSlots, type SlotSizes, sumOver } from './slot-sizes.js';
 import { checkTarget } from './target-check.js';
 
-interface MoveCommandParts extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'chance'> {
+interface MoveCommandParts
+  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'chance' | 'live'> {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly mover: Mover;

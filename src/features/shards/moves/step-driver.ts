@@ -20,7 +20,7 @@ import { SlotCopy } from './slot-copy.js';
 import { checkTarget, MoveFailure } from './target-check.js';
 
 export interface DriverParts
-  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'listeners'> {
+  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'listeners' | 'live'> {
   readonly log: ShardLog;
 }
 
@@ -36,6 +36,7 @@ export class StepDriver {
   progressMs = 0;
   private sentBytes = 0;
   private batches = 0;
+  private batchBytesMax = 0;
   private copy: SlotCopy | null = null;
   private readonly inFlight: Promise<string | ShardError>[] = [];
   private readonly isMoving: Uint8Array;
@@ -63,7 +64,8 @@ export class StepDriver {
   async run(): Promise<number> {
     const { group, listeners, log } = this.parts;
     await this.announce();
-    const { wallAheadMs, behindMs } = await checkTarget(this.parts, this.target);
+    const { wallAheadMs, behindMs, batchBytesMax } = await checkTarget(this.parts, this.target);
+    this.batchBytesMax = batchBytesMax;
     this.checkOpen();
     const shiftMs = Math.round(this.wallAheadMs - wallAheadMs);
     const copy = new SlotCopy(group.state.shards.keyspace, listeners, this.isMoving, shiftMs);
@@ -161,7 +163,13 @@ export class StepDriver {
 
   private sendBatch({ batch }: SlotCopy): void {
     if (batch.length === 0) return;
-    const head: BatchHead = { ...this.place, charge: batch.charge, keys: batch.keys };
+    if (batch.length > this.batchBytesMax) {
+      throw new MoveFailure(
+        `ERR the target accepts no batch of ${batch.length} bytes: raise its proto-max-bulk-len ` +
+          'and client-query-buffer-limit',
+      );
+    }
+    const head: BatchHead = { ...this.place, charge: batch.charge };
     this.batches++;
     this.sentBytes += batch.charge;
     this.track(this.target.write(['STORE', jsonText(head), batch.take()]));

@@ -8,15 +8,18 @@ import { ShardError } from '../shard-log.js';
 /** A failure after which the move is not tried again. */
 export class MoveFailure extends ShardError {}
 
-type FactsParts = Pick<Server, 'group' | 'sharedSettings'>;
+type FactsParts = Pick<Server, 'group' | 'sharedSettings' | 'live'>;
 
+/** Maximum length of the words before a batch in its command. */
+const batchHeadBytesMax = 1024;
 const equalSettings = ['databases', 'keep-prefixes', 'maxmemory-policy'];
 
-export function factsAsTarget({ group, sharedSettings }: FactsParts): TargetFacts {
+export function factsAsTarget({ group, sharedSettings, live }: FactsParts): TargetFacts {
   const { maxmemory, usedBytes, maxkeys, size, wallAheadMs, level } = group.keyspace();
   return {
     freeBytes: maxmemory === 0 ? null : Math.max(0, maxmemory - usedBytes),
     freeKeys: maxkeys === 0 ? null : Math.max(0, maxkeys - size),
+    batchBytesMax: Math.min(live.bulkBytesMax, live.queryBytesMax - batchHeadBytesMax),
     ...{ level, wallAheadMs, unixMs: group.clockMs + wallAheadMs },
     settings: equalSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? '']),
   };

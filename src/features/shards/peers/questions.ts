@@ -7,6 +7,8 @@ import type { ShardReport } from '../shapes/shards.js';
 export interface TargetFacts {
   readonly freeBytes: number | null;
   readonly freeKeys: number | null;
+  /** Maximum length of a batch that the node accepts. */
+  readonly batchBytesMax: number;
   readonly level: number;
   /** The time in its log by the wall clock, and how far that is ahead of the log's time. */
   readonly unixMs: number;

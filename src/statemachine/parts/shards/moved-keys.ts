@@ -29,9 +29,8 @@ const fieldsBytesMax = 64;
 
 /** Methods take the record (the slot of the keyspace) of a live key. */
 export class MovedKeys {
-  /** At least what the batch adds to the memory of the target, and to its number of keys. */
+  /** At least what the batch adds to the memory of the target. */
   charge = 0;
-  keys = 0;
   length = 0;
   /** From this length on the batch counts as full. */
   bytesMax = 0;
@@ -51,7 +50,7 @@ export class MovedKeys {
   /** Returns the records, which are valid until the next one is added, and begins again. */
   take(): Uint8Array {
     const records = this.bytes.subarray(0, this.length);
-    [this.length, this.charge, this.keys] = [0, 0, 0];
+    [this.length, this.charge] = [0, 0];
     return records;
   }
 
@@ -81,7 +80,6 @@ export class MovedKeys {
     }
     this.facts(record);
     this.charge += keyspace.charge(record);
-    this.keys++;
   }
 
   rootOf(record: number): number {
@@ -103,7 +101,6 @@ export class MovedKeys {
     // The items of a tree count when they are sent.
     this.charge +=
       keyspace.charge(record) - keyspace.valueSize(record) + keyspace.valueLength(record);
-    this.keys++;
   }
 
   range(record: number, offset: number, piece: Uint8Array): void {

@@ -77,8 +77,8 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
   return answer;
 }
 
-/** `charge` and `keys` are at least what the batch adds. */
-export type BatchHead = InStep & { readonly charge: number; readonly keys: number };
+/** `charge` is at least what the batch adds. */
+export type BatchHead = InStep & { readonly charge: number };
 
 function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   const head = JSON.parse(args.text(1)) as BatchHead;
@@ -88,10 +88,8 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
     return answer;
   }
   const { keyspace } = shards;
-  const { maxmemory, usedBytes, maxkeys, size } = keyspace;
-  const isFull =
-    (maxmemory > 0 && usedBytes + head.charge > maxmemory) ||
-    (maxkeys > 0 && size + head.keys > maxkeys);
+  const { maxmemory, usedBytes } = keyspace;
+  const isFull = maxmemory > 0 && usedBytes + head.charge > maxmemory;
   // The state changes last, because a capacity may interrupt the batch and undo its keys.
   if (isFull || !storeMovedKeys(keyspace, args.view(2))) {
     shards.use(settle(next, head)[0]);

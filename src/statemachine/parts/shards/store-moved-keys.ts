@@ -13,7 +13,7 @@ import { KeyMark, RecordKind } from './moved-keys.js';
 /** The items of a value of any type, without their meaning. */
 class BareItems extends Collection {}
 
-/** Returns false if a value in pieces is missing, because it was evicted. */
+/** Returns false if a key would exceed maxkeys, or if a value in pieces was evicted. */
 export function storeMovedKeys(keyspace: Keyspace, bytes: Uint8Array): boolean {
   const reader = new BatchReader(keyspace, bytes);
   while (reader.at < bytes.length) if (!reader.storeNext()) return false;
@@ -44,6 +44,7 @@ class BatchReader {
     const kind = this.byte();
     this.database = this.byte();
     this.text(this.key);
+    if ((kind === RecordKind.whole || kind === RecordKind.open) && !this.hasRoom()) return false;
     if (kind === RecordKind.whole) this.whole();
     else if (kind === RecordKind.open) this.open();
     else if (kind === RecordKind.gone) this.remove();
@@ -56,6 +57,13 @@ class BatchReader {
       else throw new TgError('UNKNOWN_FORMAT', `a moved key of kind ${kind}`);
     }
     return true;
+  }
+
+  /** A key that has changed comes again, and then needs no further place. */
+  private hasRoom(): boolean {
+    const { keyspace } = this;
+    if (keyspace.maxkeys === 0 || keyspace.size < keyspace.maxkeys) return true;
+    return keyspace.findStored(this.key, this.database) !== ABSENT;
   }
 
   private remove(): void {

@@ -203,6 +203,27 @@ it('refuses a move that does not fit, and ends one when the target has filled up
   expect(await a.leader.command('STRLEN', 'k')).toBe(2_000_001);
 });
 
+it('counts a key that changes during its move only once towards maxkeys', async () => {
+  const [a, b] = await pair();
+  const client = await a.leader.connect();
+  await client.call('INCR', 'k');
+  await b.leader.command('CONFIG', 'SET', 'maxkeys', 1);
+  await beginMove(a, b, slot);
+  while (!stateOf(a).moves[0]!.isOver) await client.pipeline([['INCR', 'k']]);
+  expect(await endOfMove(a)).toEqual({ state: 'success', message: '' });
+});
+
+it.each(firstInQuick(1, ['proto-max-bulk-len', 'client-query-buffer-limit']))(
+  'ends a move whose batches exceed %s of the target',
+  async (name) => {
+    const [a, b] = await pair();
+    await a.leader.command('RPUSH', 'k', 'x'.repeat(1_100_000));
+    await b.leader.command('CONFIG', 'SET', name, '1mb');
+    await beginMove(a, b, slot);
+    expect(await endOfMove(a)).toEqual({ state: 'failed', message: expect.stringContaining(name) });
+  },
+);
+
 it('refuses wrong orders with their cause', async () => {
   const [a, b] = await pair();
   const [own, other] = [

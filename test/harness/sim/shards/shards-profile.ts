@@ -41,7 +41,7 @@ export function shardsProfileOf(seed: number, reads = consistencies) {
   };
   const shards = Array.from({ length: pick(2, 2, 3, 4) }, (_, number) => ({
     size: number === seed % 2 ? 3 : pick(1, 1, 1, 1, 1, 3),
-    settings: { ...settings, ...(isEvicting ? { maxkeys: String(pick(26, 34, 80)) } : {}) },
+    settings: { ...settings, ...(isEvicting ? { maxkeys: String(pick(13, 18, 60)) } : {}) },
     wallOffsetMs: pick(0, random(40)),
   }));
   return {
