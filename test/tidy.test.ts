@@ -232,6 +232,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/transport/frame',
     'src/net/host-port',
     'src/statemachine/api/bytes',
+    'src/statemachine/api/slots',
     'src/testing/ports',
     // Applications with near caches.
     'src/client/index',
