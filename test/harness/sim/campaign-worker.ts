@@ -8,6 +8,7 @@ const hasOption = (name: string) => process.argv.includes(name);
 const simulator = simulatorFor({
   links: hasOption('--links'),
   queues: hasOption('--queues'),
+  searches: hasOption('--searches'),
   budgets: hasOption('--budgets'),
   outages: hasOption('--outages'),
   shards: hasOption('--shards'),

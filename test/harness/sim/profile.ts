@@ -23,6 +23,7 @@ export const workloadNames = [
   'fragments',
   'modules',
   'bulk',
+  'searches',
 ] as const;
 export type WorkloadName = (typeof workloadNames)[number];
 
@@ -124,6 +125,22 @@ export function budgetProfileOf(seed: number): Profile {
   };
 }
 
+/** A run in which most clients search. */
+export function searchProfileOf(seed: number): Profile {
+  const profile = profileOf(seed);
+  const settings = { ...profile.settings, maxmemory: '0', maxkeys: '0' };
+  return {
+    ...profile,
+    settings,
+    evicting: false,
+    olderNodes: 0,
+    voters: 3,
+    clients: 1,
+    thinkMs: 200,
+    workloads: ['searches'],
+  };
+}
+
 const rushStream = 1_000_000;
 const deposing: readonly FaultKind[] = ['freeze-leader', 'isolate-leader', 'freeze-leader'];
 const replacing: readonly FaultKind[] = ['crash-leader', 'transfer', 'freeze-leader'];
@@ -186,7 +203,9 @@ function anyProfile(seed: number): Profile {
     wildWalls,
     calm,
     clients: 3 + random(3),
-    workloads: workloadNames.filter((name) => name !== 'bulk' && one(3)),
+    workloads: workloadNames.filter((name) =>
+      name === 'searches' ? seed % 3 === 0 : name !== 'bulk' && one(3),
+    ),
     thinkMs: 10 + random(40),
     pipelineMax: 1 + random(5),
     patienceMs: [60, 250, 2500][random(3)]!,
@@ -237,6 +256,7 @@ function limitsOf(random: Random): Record<string, number> {
     leaseMs: pick(40, 150, agreedLimits.leaseMs),
     leaseUnappliedEntriesMax: pick(2, nodeLimits.leaseUnappliedEntriesMax),
     keyHistoryChangesMax: 16,
+    searchStepsPerMs: 4,
     bytesFreedPerEntry: 1,
     pacedBytesMin: 1000,
     ...(random(2) === 0 ? { ...tinyPages, compactionStepsMax: pick(100, 20_000, 200_000) } : {}),

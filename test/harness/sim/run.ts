@@ -22,6 +22,7 @@ const { values } = parseArgs({
     without: { type: 'string', default: '' },
     links: { type: 'boolean', default: false },
     queues: { type: 'boolean', default: false },
+    searches: { type: 'boolean', default: false },
     budgets: { type: 'boolean', default: false },
     outages: { type: 'boolean', default: false },
     shards: { type: 'boolean', default: false },

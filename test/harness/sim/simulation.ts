@@ -37,6 +37,7 @@ import { namesOlderNodes } from './refusals.js';
 import { ReplacingClient } from './replacing-client.js';
 import { type Command, ErrorReply, type Reply } from './resp.js';
 import { Scheduler } from './scheduler.js';
+import { SearchClient } from './search-client.js';
 import { SimClient } from './sim-client.js';
 import { SimNode } from './sim-node.js';
 import { chooseSurvivors, keepUp, leaveBroken } from './survivors.js';
@@ -244,6 +245,8 @@ export class Simulation implements Recovered {
       case 'modules':
         if (evicting || profile.olderNodes > 0) return [];
         return [new FilterClient(options), new DocumentClient(options)];
+      case 'searches':
+        return evicting || profile.olderNodes > 0 ? [] : [new SearchClient(options)];
       case 'bulk':
         return [new BulkClients(options)];
       case 'users':

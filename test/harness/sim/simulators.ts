@@ -2,7 +2,7 @@
 import { linkedProfileOf } from './linked/linked-profile.js';
 import { simulateLinks } from './linked/linked-simulation.js';
 import { outageProfileOf, simulateOutages } from './outages.js';
-import { budgetProfileOf, type Profile, profileOf } from './profile.js';
+import { budgetProfileOf, type Profile, profileOf, searchProfileOf } from './profile.js';
 import { queueProfileOf, simulateQueues } from './queues/queue-simulation.js';
 import { shardsProfileOf } from './shards/shards-profile.js';
 import { simulateShards } from './shards/shards-simulation.js';
@@ -102,6 +102,16 @@ const workersWithLeases: Simulator = {
   run: (seed, without) => simulateQueues(seed, without, queueProfileOf(seed, ['lease-all'])),
 };
 
+function searching(leases: boolean): Simulator {
+  const profileOf = (seed: number) =>
+    leases ? withLeases(searchProfileOf(seed)) : searchProfileOf(seed);
+  return {
+    option: leases ? ' --searches --leases' : ' --searches',
+    profileOf,
+    run: (seed, without = new Set()) => simulate(seed, { without, change: () => profileOf(seed) }),
+  };
+}
+
 /** Returns the simulator that these options of the command line select. */
 export function simulatorFor({
   links = false,
@@ -109,12 +119,15 @@ export function simulatorFor({
   outages = false,
   budgets = false,
   shards = false,
+  searches = false,
   leases = false,
 }): Simulator {
-  if ([links, queues, outages, budgets, shards].filter(Boolean).length > 1)
+  if ([links, queues, outages, budgets, shards, searches].filter(Boolean).length > 1)
     throw new Error(
-      '--links, --queues, --outages, --budgets and --shards are different simulators: choose one',
+      '--links, --queues, --outages, --budgets, --shards and --searches are different ' +
+        'simulators: choose one',
     );
+  if (searches) return searching(leases);
   if (shards) return leases ? shardsWithLeases : movingShards;
   if (budgets) return leases ? budgetsWithLeases : tinyBudgets;
   if (outages) return leases ? restartsWithLeases : restartsOfAll;

@@ -27,6 +27,7 @@ async function main(): Promise<void> {
       workers: { type: 'string', default: '2' },
       links: { type: 'boolean', default: false },
       queues: { type: 'boolean', default: false },
+      searches: { type: 'boolean', default: false },
       budgets: { type: 'boolean', default: false },
       outages: { type: 'boolean', default: false },
       shards: { type: 'boolean', default: false },
