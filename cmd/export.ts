@@ -26,11 +26,14 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   const target = options.for ?? 'redis7.0';
   const order = { nodes: nodesOf(options), operator: terminal(), target };
   const verdict = new Verdict(say);
-  const { index, keys } = await readRdb(order, verdict, outputOf(file).write);
+  const { index, keys, indexes } = await readRdb(order, verdict, outputOf(file).write);
+  for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);
   say(`Wrote ${keys} keys, as they were at log index ${index}, for ${target}`);
   const shard = await shardNameAt(nodesOf(options));
   if (shard !== null) say(oneShardNote(shard));
-  verdict.check(`${lostKeysText(verdict)}, as listed`, { isListed: true });
+  verdict.check(`${lostKeysText(verdict) || 'indexes were left out'}, as listed`, {
+    isListed: true,
+  });
 }
 
 export function serveKeys(listen: string, options: ExportOptions): Promise<void> {

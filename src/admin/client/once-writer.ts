@@ -54,6 +54,7 @@ export class OnceWriter {
   private session = Promise.resolve('');
   private number = 0;
   private isClosed = false;
+  private readonly others: OnceWriter[] = [];
   private writes: Write[] = [];
   /** A node ends the connection at a longer argument, and so would get it again and again. */
   private argumentBytesMax = argumentBytesMax;
@@ -150,7 +151,18 @@ export class OnceWriter {
     return reply;
   }
 
+  /** Opens a second writer in database 0, which is closed together with this one. */
+  async another(): Promise<OnceWriter> {
+    const other = new OnceWriter(this.addresses, this.login, this.options);
+    this.others.push(other);
+    if (this.isClosed) other.close();
+    other.session = other.newSession();
+    await other.session;
+    return other;
+  }
+
   close(): void {
+    for (const other of this.others) other.close();
     this.isClosed = true;
     this.disconnect();
   }

@@ -108,7 +108,9 @@ export class ClusterChanges implements KeysAndChanges {
       if (held.failure === null) verdict.lose(...loss);
     };
     try {
-      const { index } = await readRdb({ ...this.order, target }, { lose }, save);
+      const { index, indexes } = await readRdb({ ...this.order, target }, { lose }, save);
+      // They do not prevent the switch, because a replica cannot create them before it.
+      for (const line of indexes) this.order.operator.say(line);
       while ((this.last?.index ?? -1) < index && held.failure === null) await sleep(checkMs);
       if (held.failure !== null) throw new Error(held.failure);
       this.write(held.edits.filter((edit) => edit.index <= index));

@@ -7,6 +7,7 @@ import { progress, readCluster } from '../../admin/backup/read-cluster.js';
 import type { NodeFinder } from '../../admin/client/nodes.js';
 import type { Operator } from '../../admin/operator.js';
 import { readBackup } from '../../admin/restore/restore.js';
+import { indexNameOf, indexPrefix } from '../../statemachine/api/entries.js';
 import { writeRdb } from '../rdb/rdb-writer.js';
 import { shownKey, withDatabase } from '../rdb/shown-key.js';
 import type { TargetName } from '../rdb/targets.js';
@@ -50,14 +51,15 @@ export function lostKeysText(verdict: Verdict): string {
 
 /**
  * Passes the keys and functions of the cluster to `save` as an RDB file. Calls `save` again if a
- * node is lost meanwhile. The verdict gets the keys that the target cannot read.
+ * node is lost meanwhile. The verdict gets the keys that the target cannot read. `indexes` has a
+ * line for each search index, of which the file has none.
  */
 export async function readRdb(
   { nodes, operator, target }: ExportOrder,
   verdict: Pick<Verdict, 'lose'>,
   save: (pieces: AsyncIterable<Uint8Array>) => Promise<void>,
-): Promise<{ readonly index: number; readonly keys: number }> {
-  let result = { index: 0, keys: 0 };
+): Promise<{ readonly index: number; readonly keys: number; readonly indexes: string[] }> {
+  let result = { index: 0, keys: 0, indexes: [] as string[] };
   await readCluster(nodes, operator, true, async ({ address, pieces }) => {
     const name = `the state of ${address}`;
     const { head, machine } = await readBackup(name, pieces, progress('read', operator.say));
@@ -69,7 +71,11 @@ export async function readRdb(
     await save(
       asStream(writeRdb(machine, target, onLeftOut, (...lost) => loseParts(verdict, ...lost))),
     );
-    result = { index: head.index, keys: machine.keyspace.size - leftOut };
+    const indexes = machine.clusterSettings(indexPrefix).map(([setting]) => {
+      const shown = shownKey(Buffer.from(indexNameOf(setting), 'latin1'));
+      return `the search index '${shown}' is left out: create it at the server with FT.CREATE`;
+    });
+    result = { index: head.index, keys: machine.keyspace.size - leftOut, indexes };
   });
   return result;
 }

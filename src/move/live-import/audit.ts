@@ -16,7 +16,7 @@ import { slotsOf } from '../source/source-server.js';
 import { Evictions } from '../verdict/evictions.js';
 import type { Verdict } from '../verdict/verdict.js';
 import { FunctionCopier } from './functions.js';
-import { checkIndexes } from './search-indexes.js';
+import { IndexCopier } from './search-indexes.js';
 import { UserCopier } from './users.js';
 
 /** What the next import must know. It finds all else again. */
@@ -24,6 +24,7 @@ export const savedAuditSchema = z.object({
   /** The evictions of the cluster and the slots of the sources when the keys were copied. */
   basis: z.string(),
   libraries: z.array(z.string()),
+  indexes: z.array(z.tuple([z.string(), z.string()])).default([]),
   users: z.array(z.tuple([z.string(), z.string()])),
 });
 export type SavedAudit = z.infer<typeof savedAuditSchema>;
@@ -43,6 +44,7 @@ export class Audit {
   /** Each shard has users and functions of its own. */
   private readonly users: readonly UserCopier[];
   private readonly functions: readonly FunctionCopier[];
+  private readonly indexes: IndexCopier;
   private readonly evictions: Evictions;
   /** Functions and users belong to no database, so they are only copied with all keys. */
   private readonly isWhole: boolean;
@@ -58,6 +60,7 @@ export class Audit {
     const [{ user }, replaces] = [sources[0]!.login, order.replace === true];
     this.users = shards.map((shard) => new UserCopier(shard, verdict.part(), user));
     this.functions = shards.map((shard) => new FunctionCopier(shard, verdict.part(), replaces));
+    this.indexes = new IndexCopier(() => shards[0]!.another(), verdict);
     this.evictions = new Evictions(shards, verdict, `Raise maxmemory and maxkeys, ${again}`);
   }
 
@@ -75,11 +78,12 @@ export class Audit {
   save(): SavedAudit {
     const { basis, functions, users } = this;
     const libraries = [...new Set(functions.flatMap(({ copied }) => [...copied]))];
-    return { basis, libraries, users: [...new Map(users.flatMap(({ copied }) => [...copied]))] };
+    return { basis, libraries, indexes: [...this.indexes.copied], users: [...new Map(users.flatMap(({ copied }) => [...copied]))] };
   }
 
   /** Returns false if keys may have been lost since they were copied. */
-  restore({ basis, libraries, users }: SavedAudit): boolean {
+  restore({ basis, libraries, users, indexes }: SavedAudit): boolean {
+    for (const [name, definition] of indexes) this.indexes.copied.set(name, definition);
     for (const { copied } of this.functions) for (const name of libraries) copied.add(name);
     for (const { copied } of this.users)
       for (const [name, digest] of users) copied.set(name, digest);
@@ -111,7 +115,10 @@ export class Audit {
       const copying = this.isWhole ? this.users.map((copier) => copier.copy(readers)) : [];
       const names = [...new Set((await Promise.all(copying)).flat())];
       if (names.length > 0) order.operator.say(`Users copied: ${names.join(', ')}`);
-      if (this.isWhole) await checkIndexes(readers, this.options.verdict);
+      const indexes = this.isWhole ? await this.indexes.copy(readers) : [];
+      if (indexes.length > 0) {
+        order.operator.say(`Indexes copied, without aliases and synonyms: ${indexes.join(', ')}`);
+      }
       await Promise.all([this.checkDatabases(), this.checkSlots(), this.evictions.check()]);
       const { destination } = this.options.writer;
       if (destination.isSharded) await destination.checkUnchanged();

@@ -25,6 +25,7 @@ import type { Verdict } from '../verdict/verdict.js';
 import type { KeyCopier } from './key-copier.js';
 import type { LargeValues } from './large-values.js';
 import type { SavedProgress } from './saved-progress.js';
+import { isAboutIndexes } from './search-indexes.js';
 import { Spool } from './spool.js';
 
 /** The pause before the next connection doubles with each one that fails. */
@@ -378,7 +379,7 @@ export class Follower {
     if (this.needsCheck) await this.check(content);
     else progress.write(cluster, null);
     for (const kind of ['key', 'other'] as const) verdict.mendAll(kind);
-    for (const name of content.modules) loseModuleData(verdict, name);
+    for (const name of content.modules) if (!isAboutIndexes(name)) loseModuleData(verdict, name);
     const sender = new KeySender(this.sendCopy(offset), {
       keepsKnown: false,
       keysAtOnce,

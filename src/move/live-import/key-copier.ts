@@ -20,6 +20,7 @@ import type { Step } from '../source/steps.js';
 import { loseKey, loseModuleData } from '../verdict/lost-keys.js';
 import { keyIn, type Verdict } from '../verdict/verdict.js';
 import type { LargeValues } from './large-values.js';
+import { isAboutIndexes } from './search-indexes.js';
 
 /** At most this many keys are read at once, and fewer if they are long. */
 const keysAtOnce = 500;
@@ -56,7 +57,7 @@ export class KeyCopier {
     const { copyFunctions, verdict } = this.options;
     if (changes.haveFunctionsChanged) await copyFunctions();
     for (const name of changes.moduleCommands) {
-      loseModuleData(verdict, `of ${name.toUpperCase()}`);
+      if (!isAboutIndexes(name)) loseModuleData(verdict, `of ${name.toUpperCase()}`);
     }
     for (const [database, changed] of changes.databases) {
       const mayBeEmpty = changed.isEmptied || !changes.areSomeMissed;

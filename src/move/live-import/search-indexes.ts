@@ -1,19 +1,104 @@
-/** Adds the search indexes of the sources to the verdict. They are no keys, and cause no events. */
+/** Keeps the search indexes in the cluster as the sources have them. They cause no events. */
 
 import { parseInfo } from '../../admin/client/info.js';
-import type { SourceReader } from '../source/source-reader.js';
+import type { OnceWriter } from '../../admin/client/once-writer.js';
+import { shownKey } from '../rdb/shown-key.js';
+import { type SourceReader, withRights } from '../source/source-reader.js';
 import type { Verdict } from '../verdict/verdict.js';
+import { definitionIn, listOf, textOf } from './index-definition.js';
 
-export async function checkIndexes(
-  sources: readonly Pick<SourceReader, 'must'>[],
-  verdict: Verdict,
-): Promise<void> {
-  const infos = await Promise.all(sources.map((source) => source.must(0, ['INFO', 'modules'])));
-  const counts = infos.map((info) =>
-    Number(parseInfo(String(info)).get('search_number_of_indexes') ?? 0),
-  );
-  const thing = { kind: 'other', name: 'search indexes' } as const;
-  if (counts.every((count) => count === 0)) return verdict.mend(thing);
-  const line = 'the source has search indexes, which are not supported';
-  verdict.lose(thing, line, 'If no client needs them, delete them with FT.DROPINDEX.');
+type Source = Pick<SourceReader, 'ask' | 'must'>;
+type Writer = Pick<OnceWriter, 'ask'>;
+type Definitions = Map<string, readonly string[]>;
+
+const advice = 'If no client needs these indexes, delete them at the source with FT.DROPINDEX.';
+const bytes = (text: string) => Buffer.from(text, 'latin1');
+const thingOf = (name: string) => ({ kind: 'other', name: `index ${name}` }) as const;
+
+/** Returns true for the data in an RDB file, and the commands, whose effect IndexCopier copies. */
+export function isAboutIndexes(name: string): boolean {
+  return /^(ft_index0|scdtype00|_?ft\._?(create|alter|drop|dropindex)(ifn?x)?)$/.test(name);
+}
+
+export class IndexCopier {
+  /** The definitions that have come from a source, by name. Others in the cluster are kept. */
+  readonly copied = new Map<string, string>();
+  private writer: Writer | null = null;
+
+  constructor(
+    /** Opens a connection of its own, because that for keys may be in any database. */
+    private readonly connect: () => Promise<Writer>,
+    private readonly verdict: Verdict,
+  ) {}
+
+  /** Returns the names of the indexes that it has created. Calls must not overlap. */
+  async copy(sources: readonly Source[]): Promise<string[]> {
+    const thing = { kind: 'other', name: 'search indexes' } as const;
+    const wanted = await definitionsOf(sources);
+    const created = wanted instanceof Error ? wanted : await this.take(wanted);
+    if (!(created instanceof Error)) {
+      this.verdict.mend(thing);
+      return created;
+    }
+    const why = withRights(created.message);
+    const line = `the source has search indexes that cannot be copied: ${why}`;
+    this.verdict.lose(thing, line, `Allow @search at both sides. ${advice}`);
+    return [];
+  }
+
+  private async ask(...words: readonly string[]) {
+    this.writer ??= await this.connect();
+    return this.writer.ask(words.map(bytes)).catch((error: Error) => error);
+  }
+
+  private async take(wanted: Definitions): Promise<string[] | Error> {
+    const { copied, verdict } = this;
+    if (wanted.size + copied.size === 0) return [];
+    // A flush may have deleted those that were copied.
+    const list = await this.ask('FT._LIST');
+    if (list instanceof Error) return list;
+    const present = new Set(listOf(list).map(textOf));
+    const created: string[] = [];
+    for (const name of new Set([...copied.keys(), ...wanted.keys()])) {
+      const words = wanted.get(name);
+      if (present.has(name) && copied.get(name) !== JSON.stringify(words)) {
+        const dropped = await this.ask('FT.DROPINDEX', name);
+        if (dropped instanceof Error) return dropped;
+        present.delete(name);
+      }
+      if (words === undefined) copied.delete(name);
+      else copied.set(name, JSON.stringify(words));
+      const reply =
+        words && !present.has(name) ? await this.ask('FT.CREATE', name, ...words) : null;
+      const shown = shownKey(bytes(name));
+      if (reply instanceof Error) {
+        verdict.lose(thingOf(name), `the index '${shown}' was refused: ${reply.message}`, advice);
+      } else {
+        verdict.mend(thingOf(name));
+        if (reply !== null) created.push(shown);
+      }
+    }
+    return created;
+  }
+}
+
+async function definitionsOf(sources: readonly Source[]): Promise<Definitions | Error> {
+  const all: Definitions = new Map();
+  for (const source of sources) {
+    const modules = String(await source.must(0, ['INFO', 'modules']));
+    const count = parseInfo(modules).get('search_number_of_indexes');
+    if (count === undefined ? !modules.includes('name=search') : count === '0') continue;
+    const [list] = await source.ask(0, [['FT._LIST']]);
+    if (list instanceof Error) return list;
+    for (const name of listOf(list).map(textOf)) {
+      const [info = null] = await source.ask(0, [['FT.INFO', bytes(name)]]);
+      if (info instanceof Error) return info;
+      const words = definitionIn(info);
+      if (JSON.stringify(all.get(name) ?? words) !== JSON.stringify(words)) {
+        return new Error(`'${shownKey(bytes(name))}' differs between the masters`);
+      }
+      all.set(name, words);
+    }
+  }
+  return all;
 }

@@ -1,7 +1,7 @@
 /** What a verdict remembers, forgets and says. */
 import { expect, it } from 'vitest';
 import { moveLimits } from '../../../src/move/limits.js';
-import { checkIndexes } from '../../../src/move/live-import/search-indexes.js';
+import { IndexCopier } from '../../../src/move/live-import/search-indexes.js';
 import { keyIn, savedVerdictSchema, Verdict } from '../../../src/move/verdict/verdict.js';
 
 it('reports a loss once, and forgets it when it is mended', () => {
@@ -55,11 +55,15 @@ it('only counts the keys above its limit, and never takes them for mended', () =
   expect(verdict.report()).toEqual(['  the functions']);
 });
 
-it('knows the search indexes of a source until they are deleted', async () => {
+it('knows the search indexes that it may not read until they are deleted', async () => {
   const verdict = new Verdict();
-  const source = (info: string) => ({ must: async () => `# Modules\r\n${info}\r\n` });
-  await checkIndexes([source(''), source('search_number_of_indexes:2')], verdict);
+  const source = (info: string) => ({
+    must: async () => `# Modules\r\n${info}\r\n`,
+    ask: async () => [new Error('NOPERM')],
+  });
+  const copier = new IndexCopier(() => expect.unreachable(), verdict);
+  await copier.copy([source(''), source('search_number_of_indexes:2')]);
   expect(verdict.report().join()).toMatch(/has search indexes.*FT.DROPINDEX/);
-  await checkIndexes([source(''), source('search_number_of_indexes:0')], verdict);
+  await copier.copy([source(''), source('search_number_of_indexes:0')]);
   expect(verdict.isEmpty).toBe(true);
 });

@@ -1,0 +1,53 @@
+/**
+ * Turns a reply of FT.INFO into the arguments of FT.CREATE. It passes on what it does not know, so
+ * that the cluster refuses the index and names the reason.
+ */
+import type { Reply } from '../../resp/reply.js';
+
+/** Returns a text with one character per byte. */
+export const textOf = (reply: Reply | undefined) =>
+  Buffer.isBuffer(reply) ? reply.toString('latin1') : String(reply);
+
+export const listOf = (reply: Reply | undefined): readonly Reply[] =>
+  Array.isArray(reply) ? reply : [];
+
+function pairsOf(reply: Reply | undefined): (readonly [string, Reply | undefined])[] {
+  const list = listOf(reply);
+  return list.flatMap((name, at) => (at % 2 === 0 ? [[textOf(name), list[at + 1]] as const] : []));
+}
+
+/** The options whose names in FT.INFO are not just those of FT.CREATE in lower case. */
+const renamed = new Map([
+  ['key_type', 'ON'],
+  ['prefixes', 'PREFIX'],
+  ['default_score', 'SCORE'],
+  ['default_language', 'LANGUAGE'],
+  ['stopwords_list', 'STOPWORDS'],
+  ['data_type', 'TYPE'],
+]);
+
+function optionOf([name, value]: readonly [string, Reply | undefined]): string[] {
+  if (value === undefined || (name === 'indexes_all' && textOf(value) === 'false')) return [];
+  const values = Array.isArray(value) ? [value.length, ...value] : [value];
+  return [renamed.get(name) ?? name.toUpperCase(), ...values.map(textOf)];
+}
+
+function fieldOf(attribute: Reply): string[] {
+  const [, path = '', , name = '', , type = '', ...rest] = listOf(attribute).map(textOf);
+  if (type !== 'VECTOR') return [path, 'AS', name, type, ...rest];
+  const [, algorithm = 'that FT.INFO does not name', ...others] = rest;
+  const options = pairsOf(others).flatMap(optionOf);
+  const flags = others.slice(options.length);
+  return [path, 'AS', name, type, algorithm, String(options.length), ...options, ...flags];
+}
+
+export function definitionIn(info: Reply): string[] {
+  const parts = new Map(pairsOf(info));
+  return [
+    ...pairsOf(parts.get('index_definition')).flatMap(optionOf),
+    ...listOf(parts.get('index_options')).map(textOf),
+    ...optionOf(['stopwords_list', parts.get('stopwords_list')]),
+    'SCHEMA',
+    ...listOf(parts.get('attributes')).flatMap(fieldOf),
+  ];
+}
