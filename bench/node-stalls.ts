@@ -18,14 +18,18 @@ export function startProbedCluster(size = 3): Promise<Cluster> {
   });
 }
 
+export function readStalls(node: BenchNode): Stall[] {
+  const file = path.join(node.runner.dir, stallsFile);
+  const lines = existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n') : [];
+  return lines.filter((line) => line !== '').map((line) => JSON.parse(line) as Stall);
+}
+
 /**
  * Late is what clients see. Computing is the program's own part. The rest is the machine's: waiting
  * for a CPU, or for a lock whose holder, a thread of the pool, waits for one.
  */
 export function stallLine(node: BenchNode): string {
-  const file = path.join(node.runner.dir, stallsFile);
-  const lines = existsSync(file) ? readFileSync(file, 'utf8').trim().split('\n') : [];
-  const stalls = lines.filter((line) => line !== '').map((line) => JSON.parse(line) as Stall);
+  const stalls = readStalls(node);
   const by = (pick: (stall: Stall) => number): Stall | undefined =>
     [...stalls].sort((a, b) => pick(b) - pick(a))[0];
   const [late, computing] = [by(({ lateMs }) => lateMs), by(({ computingMs }) => computingMs)];

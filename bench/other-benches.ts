@@ -26,6 +26,7 @@ import { benchRestart } from './restart.js';
 import { benchRounds } from './rounds.js';
 import { benchShardShares } from './shards/shard-shares.js';
 import { benchMoves } from './shards/slot-moves.js';
+import { benchSearch } from './search/search.js';
 import { benchShares } from './shares.js';
 import { benchSingleCommands } from './single-commands.js';
 import { benchSizes } from './sizes.js';
@@ -43,7 +44,7 @@ interface SizesArguments {
 }
 
 const adders = [
-  ...[addHeadline, addReads, addRounds, addSingle, addSizes, addCost, addMoves],
+  ...[addHeadline, addReads, addRounds, addSingle, addSizes, addCost, addMoves, addSearch],
   ...[addShares, addClients, addLong, addGrowth, addTls, addLinks, addImport, addQueues],
 ];
 
@@ -165,6 +166,17 @@ function addMemory(program: Command): void {
       };
       return runCases(cases, only);
     });
+}
+
+function addSearch(program: Command): void {
+  program
+    .command('search')
+    .description('processor time, memory and longest work of search')
+    .option('--only <pattern>', '384, 1536, JSON, texts, million, huge, HNSW or maxmemory', '')
+    .option('--rounds <n>', 'turns; figures are medians', Number, 5)
+    .option('--megabytes <n>', 'maxmemory while the peak is measured', Number, 256)
+    .option('--modules <file...>', 'compare with a redis-server that loads these: search and JSON')
+    .action(benchSearch);
 }
 
 function addQueues(program: Command): void {

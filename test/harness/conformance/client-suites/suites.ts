@@ -32,6 +32,15 @@ const redisPy = {
   nodes: 3,
 } as const;
 
+const nodeRedis = {
+  words: [
+    ...['node', '../../node_modules/mocha/bin/mocha.js', ...mochaHooks, '--require', 'tsx'],
+    ...['--exit', '--timeout', '10000', '--ignore', 'lib/client/{tls,enterprise}*'],
+  ],
+  // Its way to name a server that runs already.
+  env: { RE_CLUSTER: 'true', REDIS_ENDPOINTS_CONFIG_PATH: path.join(hooks, 'endpoints.json') },
+};
+
 const withAsync = (name: string) => [`tests/test_${name}.py`, `tests/test_asyncio/test_${name}.py`];
 const pytestFiles = [
   ...['commands', 'pubsub', 'pipeline', 'connection', 'connection_pool', 'monitor', 'encoding'],
@@ -48,14 +57,9 @@ export const clientSuites: readonly ClientSuite[] = [
   },
   {
     name: 'node-redis',
+    ...nodeRedis,
     folder: 'packages/client',
-    words: [
-      ...['node', '../../node_modules/mocha/bin/mocha.js', ...mochaHooks, '--require', 'tsx'],
-      ...['--exit', '--timeout', '10000', '--ignore', 'lib/client/{tls,enterprise}*'],
-    ],
     tests: ['lib/multi-command.spec.ts', 'lib/commands/*.spec.ts', 'lib/client/*.spec.ts'],
-    // Its way to name a server that runs already.
-    env: { RE_CLUSTER: 'true', REDIS_ENDPOINTS_CONFIG_PATH: path.join(hooks, 'endpoints.json') },
   },
   {
     ...redisPy,
@@ -79,6 +83,18 @@ export const clientSuites: readonly ClientSuite[] = [
     tests: ['json', 'bloom'].flatMap(withAsync),
     env: { ...redisPy.env, SUITE_VERSION: '8.8.0' },
   })),
+  ...[2, 3].map((protocol) => ({
+    ...redisPy,
+    name: `redis-py-search-resp${protocol}`,
+    words: [...redisPy.words, `--protocol=${protocol}`, '--redis-mod-url=redis://localhost:6379'],
+    tests: ['tests/test_search.py'],
+  })),
+  {
+    ...nodeRedis,
+    name: 'node-redis-search',
+    folder: 'packages/search',
+    tests: ['lib/commands/*.spec.ts'],
+  },
   {
     ...redisPy,
     name: 'redis-py-cluster',
