@@ -13,6 +13,7 @@ import { ManyKeys } from '../pages/many-keys.js';
 import { NearCaches } from '../pages/near-caches.js';
 import { Nodes } from '../pages/nodes.js';
 import { Queues } from '../pages/queues.js';
+import { Search } from '../pages/search.js';
 import { Shards } from '../pages/shards.js';
 
 type Group = 'Data' | 'Cluster' | 'Tools';
@@ -48,6 +49,7 @@ export const pages: readonly Page[] = [
   page('Data', 'changes', 'Changes', ['edit', 'W', 'scan'], Changes, true),
   page('Data', 'busiest', 'Busiest keys', ['busy', 'B', 'type'], BusiestKeys),
   page('Data', 'queues', 'Queues', ['queue', 'Q', 'type'], Queues),
+  page('Data', 'search', 'Search', ['search', 'F', 'ft.info'], Search),
   page('Data', 'eviction', 'Eviction', ['leave', 'E', 'info'], Eviction),
   page('Data', 'near', 'Near caches', ['near', 'N', 'client|list'], NearCaches),
   page('Cluster', 'nodes', 'Nodes', ['cluster', 'C', 'cluster|nodes'], Nodes, true),

@@ -45,7 +45,7 @@ const jobsEvicted =
 
 function createParts({ server, logger, use }: FeatureHost) {
   const { nodeId, group, sharedSettings, report, clock, chance, others, table, faults } = server;
-  const { clients, senders, listeners, stats, usage, answerTimes } = server;
+  const { clients, senders, listeners, usage } = server;
   const { waitingClients } = use(waiting);
   const keyHistory = new KeyHistory({ nodeId, group, listeners, senders, waitingClients });
   const keyScans = new KeyScanScheduler({ group, clock, table });
@@ -60,7 +60,7 @@ function createParts({ server, logger, use }: FeatureHost) {
     jobs: new Jobs({ nodeId, group, clock, table, faults, keyScans }),
     queueWatch: new QueueWatch({ group, clock, listeners, faults }),
     evictedJobs: new EvictedJobs({ group, report, clock, onJobsEvicted }),
-    metricHistory: new MetricHistory({ group, report, clock, stats, usage, clients, answerTimes }),
+    metricHistory: new MetricHistory(server),
     changeTimes: new ChangeTimes({ group, report, sharedSettings, clock }),
     clientRates: new ClientRates({ clients, clock }),
   };

@@ -4,7 +4,7 @@
  * to multiples of five seconds, so that those of several nodes can be merged.
  */
 
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Client } from '../../server/clients/client.js';
 import type { ResponseTimes } from '../../server/metrics/response-times.js';
@@ -53,6 +53,8 @@ interface Parts {
   readonly clock: Clock;
   readonly report: GroupReport;
   readonly group: Group;
+  readonly sharedSettings: SharedSettings;
+  readonly extensions: { readonly usedBytes: number };
   readonly stats: ServerStats;
   readonly usage: UsageMeter;
   readonly clients: ReadonlyMap<number, Client>;
@@ -114,7 +116,7 @@ export class MetricHistory {
   }
 
   private note(row: number, before: Totals, now: Totals): void {
-    const { report, group, stats, clients, answerTimes } = this.parts;
+    const { report, group, sharedSettings, extensions, stats, clients, answerTimes } = this.parts;
     const seconds = Math.max(now.atMs - before.atMs, 1) / 1000;
     const rate = (name: Exclude<keyof Totals, 'atMs'>) => since(now[name], before[name]) / seconds;
     const { usedBytes, allocatedBytes, keys } = report.keyspaceInfo();
@@ -133,9 +135,9 @@ export class MetricHistory {
       // Without any fsync this is 0 / 0, which is stored as a missing value.
       fsyncMs: rate('fsyncUs') / 1000 / rate('fsyncs'),
       loopLateMs: stats.loopDelay.takeWorstMs(),
-      memoryBytes: usedBytes,
+      memoryBytes: usedBytes + extensions.usedBytes,
       memoryAllocatedBytes: allocatedBytes,
-      memoryMaxBytes: group.keyspace().maxmemory,
+      memoryMaxBytes: Number(sharedSettings.clusterSetting('maxmemory')),
       clients: clients.size,
       keys,
       leads: group.isLeader ? 1 : 0,

@@ -1,4 +1,5 @@
 /** Search in hashes and JSON documents: the commands FT.*, and the indexes behind them. */
+
 import type { Extension } from '../../server/extension.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
@@ -8,12 +9,17 @@ import { ftAggregate } from './commands/ft-aggregate.js';
 import { ftInfo, ftList } from './commands/ft-info.js';
 import { ftSearch } from './commands/ft-search.js';
 import { Indexes } from './index/indexes.js';
+import { indexesRoute, searchMetrics } from './reports.js';
 
 export interface Search extends Extension {
   readonly indexes: Indexes;
 }
 
-export const search: HttpFeature<Search> = { create };
+export const search: HttpFeature<Search> = {
+  create,
+  routes: [indexesRoute],
+  metrics: searchMetrics,
+};
 
 function create({ server }: FeatureHost): Search {
   const { group, sharedSettings, clock, dispatcher } = server;

@@ -3,6 +3,8 @@
 /** Ends a command. The message is its reply. */
 export class SearchError extends Error {}
 
+export class TimeIsOver extends SearchError {}
+
 /** Returns text of a client as an error may contain it. */
 export function shown(text: string): string {
   return text.slice(0, 128).replace(/[\r\n]/g, ' ');

@@ -44,7 +44,7 @@ export class Audit {
   /** Each shard has users and functions of its own. */
   private readonly users: readonly UserCopier[];
   private readonly functions: readonly FunctionCopier[];
-  private readonly indexes: IndexCopier;
+  private readonly indexes: readonly IndexCopier[];
   private readonly evictions: Evictions;
   /** Functions and users belong to no database, so they are only copied with all keys. */
   private readonly isWhole: boolean;
@@ -60,7 +60,10 @@ export class Audit {
     const [{ user }, replaces] = [sources[0]!.login, order.replace === true];
     this.users = shards.map((shard) => new UserCopier(shard, verdict.part(), user));
     this.functions = shards.map((shard) => new FunctionCopier(shard, verdict.part(), replaces));
-    this.indexes = new IndexCopier(() => shards[0]!.another(), verdict);
+    this.indexes = shards.map((shard, at) => {
+      const isOwn = (name: Buffer) => writer.destination.ownerOf(name) === at;
+      return new IndexCopier(() => shard.another(), verdict.part(), isOwn);
+    });
     this.evictions = new Evictions(shards, verdict, `Raise maxmemory and maxkeys, ${again}`);
   }
 
@@ -78,12 +81,19 @@ export class Audit {
   save(): SavedAudit {
     const { basis, functions, users } = this;
     const libraries = [...new Set(functions.flatMap(({ copied }) => [...copied]))];
-    return { basis, libraries, indexes: [...this.indexes.copied], users: [...new Map(users.flatMap(({ copied }) => [...copied]))] };
+    return {
+      basis,
+      libraries,
+      indexes: this.indexes.flatMap(({ copied }) => [...copied]),
+      users: [...new Map(users.flatMap(({ copied }) => [...copied]))],
+    };
   }
 
   /** Returns false if keys may have been lost since they were copied. */
   restore({ basis, libraries, users, indexes }: SavedAudit): boolean {
-    for (const [name, definition] of indexes) this.indexes.copied.set(name, definition);
+    for (const { copied } of this.indexes) {
+      for (const [name, definition] of indexes) copied.set(name, definition);
+    }
     for (const { copied } of this.functions) for (const name of libraries) copied.add(name);
     for (const { copied } of this.users)
       for (const [name, digest] of users) copied.set(name, digest);
@@ -115,7 +125,8 @@ export class Audit {
       const copying = this.isWhole ? this.users.map((copier) => copier.copy(readers)) : [];
       const names = [...new Set((await Promise.all(copying)).flat())];
       if (names.length > 0) order.operator.say(`Users copied: ${names.join(', ')}`);
-      const indexes = this.isWhole ? await this.indexes.copy(readers) : [];
+      const indexing = this.isWhole ? this.indexes.map((copier) => copier.copy(readers)) : [];
+      const indexes = (await Promise.all(indexing)).flat();
       if (indexes.length > 0) {
         order.operator.say(`Indexes copied, without aliases and synonyms: ${indexes.join(', ')}`);
       }

@@ -29,6 +29,8 @@ export class IndexCopier {
     /** Opens a connection of its own, because that for keys may be in any database. */
     private readonly connect: () => Promise<Writer>,
     private readonly verdict: Verdict,
+    /** With shards, each one has a copier for the indexes whose names are in its slots. */
+    private readonly isOwn: (name: Buffer) => boolean = () => true,
   ) {}
 
   /** Returns the names of the indexes that it has created. Calls must not overlap. */
@@ -53,6 +55,7 @@ export class IndexCopier {
 
   private async take(wanted: Definitions): Promise<string[] | Error> {
     const { copied, verdict } = this;
+    for (const name of wanted.keys()) if (!this.isOwn(bytes(name))) wanted.delete(name);
     if (wanted.size + copied.size === 0) return [];
     // A flush may have deleted those that were copied.
     const list = await this.ask('FT._LIST');

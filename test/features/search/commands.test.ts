@@ -137,3 +137,13 @@ it('DD needs the right to write', async () => {
     '[:3]',
   ]);
 });
+
+it('HTTP lists the indexes that a user may read, and has metrics', async () => {
+  await logIn(node, 'cat', '+@search', '~d:*');
+  const headers = { authorization: `Basic ${btoa('cat:pw')}` };
+  const { body } = await node.http('GET', '/v1/indexes', { headers });
+  expect(JSON.parse(String(body)).indexes).toMatchObject([{ name: 'i', keys: 3, failures: 1 }]);
+  expect(String((await node.http('GET', '/metrics')).body)).toMatch(
+    /^tgcache_search_indexes.* 2$/m,
+  );
+});

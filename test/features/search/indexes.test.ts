@@ -67,7 +67,9 @@ it('a search waits for a slow index, and gets an error in place of a part', asyn
   expect(await count(node)).toEqual([300]);
   await fill(node, 400);
   await expect(count(node, 'TIMEOUT', 50)).rejects.toThrow('TRYAGAIN the search did not catch up');
+  expect(String(await node.command('FT.INFO', 'i'))).toContain('num_docs,400');
 
+  await fill(node, 400);
   const waiting = ask(await logIn(node, 'ann', '+@all', '~k:*'), 'FT.SEARCH i word');
   await pass(20);
   await node.command('ACL', 'SETUSER', 'ann', 'resetkeys');

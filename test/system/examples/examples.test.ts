@@ -85,6 +85,10 @@ describe('examples', () => {
     await cluster.restart(lost);
   });
 
+  it('semantic-cache: a similar question gets the same answer', async () => {
+    await (await started('semantic-cache')).follow(dir);
+  });
+
   it('lock: a late holder is refused', async () => {
     await (await started('lock')).follow(dir);
   });

@@ -10,7 +10,7 @@ import { Icon } from '../../parts/icon.js';
 import { KeyLink } from '../../parts/key-name.js';
 import { changeText } from './texts.js';
 
-export function KeyCell({ queue: { key, db } }: { queue: QueueRow }) {
+export function KeyCell({ queue: { key, db } }: { queue: Pick<QueueRow, 'key' | 'db'> }) {
   return (
     <td role="cell" class="c-key">
       <KeyLink id={key} href={linkTo('keys', { key, db: db === 0 ? null : String(db) })} />

@@ -113,15 +113,15 @@ async function giveEviction(exchange: Exchange<Parts>): Promise<void> {
   const count = query.number('count') ?? 20;
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
-  const { outlook, maxmemory, maxkeys, policy, usedBytes, size, keptKeys, keptBytes } = keyspace;
+  const { outlook, maxkeys, policy, usedBytes, size, keptKeys, keptBytes } = keyspace;
   const next = outlook.next(count);
   const rows = rowsOf(exchange, next, database);
   const { nextToLeave } = outlook;
   const shape: Omit<Eviction, 'next'> = {
     policy,
-    maxmemory,
+    maxmemory: Number(server.sharedSettings.clusterSetting('maxmemory')),
     maxkeys,
-    usedBytes,
+    usedBytes: usedBytes + server.extensions.usedBytes,
     keys: size,
     queues: outlook.queues(),
     kept: {

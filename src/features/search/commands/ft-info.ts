@@ -1,4 +1,5 @@
 /** FT.INFO and FT._LIST. Libraries rebuild a schema from the reply, so it is that of Redis. */
+
 import { MiB } from '../../../limits.js';
 import {
   doubleOf,
@@ -8,14 +9,15 @@ import {
   writeFields,
 } from '../../../resp/reply-fields.js';
 import type { SearchIndex } from '../index/search-index.js';
-import { SearchError } from '../search-error.js';
+import { searchLimits } from '../limits.js';
+import { TimeIsOver } from '../search-error.js';
 import type { Steps } from '../steps.js';
 import type { Field } from '../syntax/definition.js';
 import { defaultStopWords } from '../syntax/words.js';
 import type { Answer, Call, SearchCommand } from './call.js';
 
-/** Maximum time for which FT.INFO waits for the index to be current, before it shows progress. */
-const waitMsMax = 100;
+/** Maximum time for which FT.INFO waits for an index to be built, before it shows progress. */
+const buildMsMax = 100;
 
 export const ftList: SearchCommand = {
   name: 'ft._list',
@@ -44,11 +46,13 @@ export const ftInfo: SearchCommand = {
       yield* named.index.catchUp();
       return describe(call, open().index);
     }
+    const waitMs = named.index.isWalking ? buildMsMax : searchLimits.searchTimeoutMs;
     try {
-      return await call.parts.indexes.run(named, call.client, whenCurrent(), waitMsMax);
+      return await call.parts.indexes.run(named, call.client, whenCurrent(), waitMs);
     } catch (error) {
-      if (!(error instanceof SearchError)) throw error;
-      return describe(call, open().index);
+      const { index } = open();
+      if (!(error instanceof TimeIsOver)) throw error;
+      return describe(call, index);
     }
   },
 };

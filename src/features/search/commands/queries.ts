@@ -1,7 +1,9 @@
 /** What FT.SEARCH and FT.AGGREGATE do in the same way. */
+
 import { checkPath, Locator } from '../documents.js';
 import { noSuchIndex } from '../index/indexes.js';
 import type { SearchIndex } from '../index/search-index.js';
+import { TimeIsOver } from '../search-error.js';
 import type { Steps } from '../steps.js';
 import { Arguments } from '../syntax/arguments.js';
 import { CommonOptions } from '../syntax/common-options.js';
@@ -21,10 +23,16 @@ export async function runQuery(call: Call, prepare: Prepare): Promise<Answer> {
   const common = new CommonOptions();
   const steps = prepare(named.index, new Arguments(call.words), common);
   // The rights may change while the search waits. Then not even its error is shown.
-  const results = await parts.indexes.run(named, client, steps, common.timeoutMs).finally(() => {
-    call.checkRights('read', named.index.definition);
-    call.checkShard(named.index.definition);
-  });
+  const results = await parts.indexes
+    .run(named, client, steps, common.timeoutMs)
+    .catch((error: unknown) => {
+      if (error instanceof TimeIsOver) parts.indexes.timeouts++;
+      throw error;
+    })
+    .finally(() => {
+      call.checkRights('read', named.index.definition);
+      call.checkShard(named.index.definition);
+    });
   return (reply) => replyResults(results, reply, client.protocol);
 }
 

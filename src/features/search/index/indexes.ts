@@ -95,7 +95,7 @@ export class Indexes implements KeyListener {
   check(): void {
     for (const { index, queue } of this.all) {
       index.slots.trim();
-      this.timeouts += queue.endLate(this.parts.clock.monotonicMs());
+      queue.endLate(this.parts.clock.monotonicMs());
       if (queue.hasWork) this.schedule();
     }
     this.reserveMemory();

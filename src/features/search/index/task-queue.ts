@@ -1,6 +1,6 @@
 /** The searches of one index. They take turns, because the rows must not change during a scan. */
 import { searchLimits } from '../limits.js';
-import { SearchError } from '../search-error.js';
+import { SearchError, TimeIsOver } from '../search-error.js';
 import type { Steps } from '../steps.js';
 import type { SearchIndex } from './search-index.js';
 
@@ -46,10 +46,10 @@ export class TaskQueue {
     this.tasks.shift();
   }
 
-  /** Ends the tasks whose time is over, or whose client has gone. Returns the first number. */
-  endLate(nowMs: number): number {
+  /** Ends the tasks whose time is over, or whose client has gone. */
+  endLate(nowMs: number): void {
     this.end(({ client }) => client.closed, 'ERR the client has gone');
-    return this.end(({ untilMs }) => nowMs >= untilMs, this.whyLate);
+    this.end(({ untilMs }) => nowMs >= untilMs, this.whyLate, TimeIsOver);
   }
 
   endAll(error: string): void {
@@ -63,15 +63,14 @@ export class TaskQueue {
       : 'Timeout limit was reached';
   }
 
-  private end(isEnded: (task: Task) => boolean, error: string): number {
+  private end(isEnded: (task: Task) => boolean, error: string, Kind = SearchError): void {
     const ended = this.tasks.filter(isEnded);
-    if (ended.length === 0) return 0;
+    if (ended.length === 0) return;
     this.tasks = this.tasks.filter((task) => !isEnded(task));
-    const reason = new SearchError(error);
+    const reason = new Kind(error);
     for (const task of ended) {
       task.steps.return(undefined);
       task.reject(reason);
     }
-    return ended.length;
   }
 }

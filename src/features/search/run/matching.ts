@@ -2,7 +2,7 @@
 import type { SearchIndex } from '../index/search-index.js';
 import { endsBatch, type Steps } from '../steps.js';
 import { NO_TERM } from '../store/dictionary.js';
-import type { Doubles } from '../store/pages.js';
+import { PAGE_LENGTH } from '../store/pages.js';
 import { RowSet } from '../store/row-set.js';
 import type { Condition, NumberRange, Phrase } from '../syntax/query.js';
 import { Words } from '../syntax/words.js';
@@ -114,9 +114,18 @@ function contains({ low, high, excludesLow, excludesHigh }: NumberRange, number:
   return isAbove && (excludesHigh ? number < high : number <= high);
 }
 
-function addInRange(range: NumberRange, numbers: Doubles, rows: Int32Array, found: RowSet): void {
-  for (let nth = 0; nth < rows.length; nth++) {
-    if (contains(range, numbers.get(rows[nth]!))) found.add(rows[nth]!);
+function addInRange(
+  range: NumberRange,
+  page: Float64Array,
+  first: number,
+  among: RowSet,
+  found: RowSet,
+): void {
+  const { low, high } = range;
+  for (let at = 0; at < page.length; at++) {
+    const number = page[at]!;
+    const isNear = number <= high && number >= low;
+    if (isNear && among.has(first + at) && contains(range, number)) found.add(first + at);
   }
 }
 
@@ -125,9 +134,18 @@ function* inRange(index: SearchIndex, range: NumberRange, among: RowSet): Steps<
   const { numbers, locators, count } = index.rows;
   const found = new RowSet(count);
   if (field.flags.includes('NOINDEX')) return found;
-  for (const batch of among.batches()) {
-    addInRange(range, numbers.get(field)!, batch, found);
-    yield;
+  const column = numbers.get(field)!;
+  // Whole pages are read about eight times faster than single rows.
+  if (8 * among.size > count) {
+    for (const [nth, page] of column.pages.entries()) {
+      addInRange(range, page, nth * PAGE_LENGTH, among, found);
+      yield;
+    }
+  } else {
+    for (const batch of among.batches()) {
+      for (const row of batch) if (contains(range, column.get(row))) found.add(row);
+      yield;
+    }
   }
   const withSeveral = yield* withTerms(index, yield* termsOf(index, [field.mark]), among);
   for (const batch of withSeveral.batches()) {

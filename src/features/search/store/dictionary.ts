@@ -7,8 +7,8 @@ import { PairLists } from './pair-lists.js';
 
 export const NO_TERM = -1;
 const PAIR_BYTES = 8;
-/** The integers of a term. */
-const [HASH, NEXT, LENGTH, WIDTH] = [0, 1, 2, 3];
+/** The integers of a term. Its first bytes are among them, and only the others are in a list. */
+const [HASH, NEXT, LENGTH, HEAD, WIDTH] = [0, 1, 2, 3, 5];
 
 /** Returns four bytes of a text as an integer, with zeros after its end. */
 function packed(text: string, at: number): number {
@@ -56,10 +56,12 @@ export class Dictionary {
     else this.firstFree = this.fact(term, NEXT);
     this.facts.set(WIDTH * term + HASH, this.hashOf(text));
     this.facts.set(WIDTH * term + LENGTH, text.length);
+    this.facts.set(WIDTH * term + HEAD, packed(text, 0));
+    this.facts.set(WIDTH * term + HEAD + 1, packed(text, 4));
     this.texts.create(term);
-    this.texts.resize(term, Math.ceil(text.length / PAIR_BYTES));
-    for (let at = 0; at < text.length; at += PAIR_BYTES) {
-      this.texts.set(term, at / PAIR_BYTES, packed(text, at), packed(text, at + 4));
+    this.texts.resize(term, Math.ceil(text.length / PAIR_BYTES) - 1);
+    for (let at = PAIR_BYTES; at < text.length; at += PAIR_BYTES) {
+      this.texts.set(term, at / PAIR_BYTES - 1, packed(text, at), packed(text, at + 4));
     }
     this.link(term);
     if (++this.size > this.bucketCount) {
@@ -73,6 +75,7 @@ export class Dictionary {
   remove(term: number): void {
     this.unlink(term);
     this.texts.resize(term, 0);
+    this.facts.set(WIDTH * term + LENGTH, 0);
     this.facts.set(WIDTH * term + NEXT, this.firstFree);
     this.firstFree = term;
     this.size--;
@@ -81,7 +84,7 @@ export class Dictionary {
   }
 
   has(term: number): boolean {
-    return this.texts.length(term) > 0;
+    return this.fact(term, LENGTH) > 0;
   }
 
   /** Returns true if the text of the term is `begin`, then anything, and then `end`. */
@@ -93,7 +96,8 @@ export class Dictionary {
   /** Gives a term a free number. No term may be added before the next call of shorten(). */
   move(from: number, to: number): void {
     this.unlink(from);
-    for (const fact of [HASH, LENGTH]) this.facts.set(WIDTH * to + fact, this.fact(from, fact));
+    for (let fact = 0; fact < WIDTH; fact++)
+      this.facts.set(WIDTH * to + fact, this.fact(from, fact));
     this.texts.move(from, to);
     this.link(to);
   }
@@ -111,17 +115,26 @@ export class Dictionary {
   }
 
   private equals(term: number, text: string): boolean {
-    return this.fact(term, LENGTH) === text.length && this.hasAt(term, 0, text);
+    if (this.fact(term, LENGTH) !== text.length) return false;
+    for (let at = 0; at < text.length; at += 4) {
+      if (this.wordAt(term, at >>> 2) !== packed(text, at)) return false;
+    }
+    return true;
   }
 
   private hasAt(term: number, from: number, part: string): boolean {
-    const { texts } = this;
-    for (let at = from, pairAt = 0; at < from + part.length; at++) {
-      if (at === from || at % PAIR_BYTES === 0) pairAt = texts.locate(term, at >>> 3);
-      const byte = (texts.page[pairAt + ((at >>> 2) & 1)]! >>> (8 * (at & 3))) & 255;
+    for (let at = from; at < from + part.length; at++) {
+      const byte = (this.wordAt(term, at >>> 2) >>> (8 * (at & 3))) & 255;
       if (byte !== part.charCodeAt(at - from)) return false;
     }
     return true;
+  }
+
+  /** Returns four bytes of the text of a term. */
+  private wordAt(term: number, nth: number): number {
+    if (nth < 2) return this.fact(term, HEAD + nth);
+    const at = this.texts.locate(term, (nth >>> 1) - 1);
+    return this.texts.page[at + (nth & 1)]!;
   }
 
   private hashOf(text: string): number {

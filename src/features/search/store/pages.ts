@@ -49,7 +49,7 @@ export class Integers {
 
 /** Like Integers. With one class for both, the engine would treat all numbers as doubles. */
 export class Doubles {
-  private readonly pages: Float64Array[] = [];
+  readonly pages: Float64Array[] = [];
 
   constructor(private readonly meter: Meter) {}
 

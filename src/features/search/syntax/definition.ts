@@ -16,12 +16,12 @@ const DEFINITION_BYTES_MAX = 32 * 1024;
 
 /** The flags of each type, in the order of FT.INFO. */
 const flagsByType = {
-  TEXT: ['SORTABLE', 'UNF', 'NOSTEM', 'NOINDEX'],
-  TAG: ['CASESENSITIVE', 'SORTABLE', 'UNF', 'NOINDEX'],
+  TEXT: ['SORTABLE', 'UNF', 'NOSTEM', 'NOINDEX', 'WITHSUFFIXTRIE'],
+  TAG: ['CASESENSITIVE', 'SORTABLE', 'UNF', 'NOINDEX', 'WITHSUFFIXTRIE'],
   NUMERIC: ['SORTABLE', 'UNF', 'NOINDEX'],
   VECTOR: [],
 } as const;
-const lackingFlags = ['PHONETIC', 'WITHSUFFIXTRIE', 'INDEXEMPTY', 'INDEXMISSING'];
+const lackingFlags = ['PHONETIC', 'INDEXEMPTY', 'INDEXMISSING'];
 /** These tune a graph or its memory. An exact scan has no use for them. */
 const tunings = ['M', 'EF_CONSTRUCTION', 'EF_RUNTIME', 'EPSILON', 'INITIAL_CAP', 'BLOCK_SIZE'];
 

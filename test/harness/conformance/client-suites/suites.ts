@@ -84,7 +84,8 @@ export const clientSuites: readonly ClientSuite[] = [
     env: { ...redisPy.env, SUITE_VERSION: '8.8.0' },
   })),
   ...[2, 3].map((protocol) => ({
-    ...redisPy,
+    folder: redisPy.folder,
+    env: redisPy.env,
     name: `redis-py-search-resp${protocol}`,
     words: [...redisPy.words, `--protocol=${protocol}`, '--redis-mod-url=redis://localhost:6379'],
     tests: ['tests/test_search.py'],
