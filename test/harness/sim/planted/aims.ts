@@ -2,13 +2,13 @@
 
 import { simulateLinks } from '../linked/linked-simulation.js';
 import { outageProfileOf, simulateOutages } from '../outages.js';
-import { simulateShards } from '../shards/shards-simulation.js';
 import { tinyPages } from '../tiny-pages.js';
 import { simulateTrouble, type Trouble } from '../troubles.js';
 import { TtlClocks } from '../ttl-clocks.js';
 import { leaseAims } from './leases.js';
 import { queueAims } from './queue-scripts.js';
 import { deafLeader, frozenLeader, laggingSuccessor, longOldLog, slowFollower } from './scripts.js';
+import { brokenHandOvers } from './shards.js';
 
 /** Runs a seed. Throws the error that a check has found. */
 export type Aim = (seed: number) => Promise<unknown>;
@@ -112,7 +112,7 @@ export const aims = {
     }));
     return simulateOutages(seed, undefined, { cluster, faults: late });
   },
-  shards: (seed) => simulateShards(seed),
+  shards: brokenHandOvers,
   links: (seed) => simulateLinks(seed),
 } satisfies Record<string, Aim>;
 

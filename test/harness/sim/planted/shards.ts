@@ -2,7 +2,25 @@
 import { Mover } from '../../../../src/features/shards/moves/mover.js';
 import { SlotCopy } from '../../../../src/features/shards/moves/slot-copy.js';
 import { MovedKeys } from '../../../../src/statemachine/parts/shards/moved-keys.js';
+import { type ShardsFault, shardsProfileOf } from '../shards/shards-profile.js';
+import { simulateShards } from '../shards/shards-simulation.js';
 import { type Inside, type Plant, replace } from './plant.js';
+
+/** Two busy shards of one node send all values in pieces, and lose connections in hand-overs. */
+export function brokenHandOvers(seed: number): Promise<unknown> {
+  const usual = shardsProfileOf(seed);
+  const faults = [6, 9, 12].map(
+    (amount, number): ShardsFault => ({
+      ...usual.faults[0]!,
+      ...{ number, amount, atMs: 0, kind: 'reset-shards', isAimed: true },
+    }),
+  );
+  return simulateShards(seed, undefined, {
+    ...{ ...usual, faults, delayMs: 10, thinkMs: 12 },
+    shards: usual.shards.slice(0, 2).map((shard) => ({ ...shard, size: 1 })),
+    limits: { ...usual.limits, wholeValueBytesMax: 10, moveBatchBytes: 20_000 },
+  });
+}
 
 export const shardBugs = {
   'a source takes slots back without asking': replace(Mover, 'wasTaken', () => async () => false),
