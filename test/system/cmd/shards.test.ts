@@ -81,6 +81,13 @@ it.each([
   });
 });
 
+it('refuses a cluster that anybody could use', async () => {
+  const open = await startLocal();
+  const { error } = await run('shard', 'add', open.url).finally(() => open.stop());
+  expect(error).toContain('needs no password, unlike the shards (nothing was added)');
+  expect(await ranges()).toHaveLength(2);
+});
+
 it('adds a cluster, and balances', async () => {
   added = await startLocal({ nodes: 3, settings: { requirepass: password } });
   const admin = ['--user', 'admin', '--password', 'other'];
