@@ -97,6 +97,7 @@ export function createClientServer(
   const listeners = respListeners(config, served, logger, environment);
   return {
     parts: served,
+    derivedBytes: () => served.extensions.usedBytes,
     use,
     start: () => served.start(listeners),
     stop: async (drainMs) => {

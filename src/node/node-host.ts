@@ -393,7 +393,13 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   }
 
   get memory(): KeyspaceMemory {
-    return this.parts.state.machine.keyspace;
+    const { machine } = this.parts.state;
+    return {
+      allocatedBytes: machine.keyspace.allocatedBytes + this.server.derivedBytes(),
+      untouchedBytes: machine.keyspace.untouchedBytes,
+      // The limit of the keyspace lacks the share of what is derived from it.
+      maxmemory: Number(machine.clusterSetting('maxmemory')),
+    };
   }
 
   onKeysReleased(run: (bytes: number) => void): void {

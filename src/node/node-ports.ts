@@ -34,6 +34,8 @@ export interface NodeServices {
 export interface ClientServer {
   start(): Promise<unknown>;
   stop(drainMs: number): Promise<void>;
+  /** Returns the size of what it derives from the keys, which counts towards maxmemory. */
+  derivedBytes(): number;
   /** Delivers a message that was published at another node. */
   deliver(message: PublishedMessage): void;
   /** Answers a request of another node. Returns undefined if the kind of request is not known. */

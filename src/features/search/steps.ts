@@ -23,7 +23,7 @@ export function* sorted<Item>(
 }
 
 /** Returns the first `most` items of two sorted lists. */
-export function* merged<Item>(
+function* merged<Item>(
   one: readonly Item[],
   other: readonly Item[],
   order: Order<Item>,
@@ -36,5 +36,31 @@ export function* merged<Item>(
     all.push(isOne ? one[a++]! : other[b++]!);
     if (endsBatch(a + b)) yield;
   }
+  return all;
+}
+
+/** Like merged(), but it compares few items of `many` if `added` is short. */
+export function* inserted<Item>(
+  many: readonly Item[],
+  added: readonly Item[],
+  order: Order<Item>,
+  most: number,
+): Steps<Item[]> {
+  if (added.length > Math.min(BATCH, many.length)) return yield* merged(many, added, order, most);
+  const runs: Item[][] = [];
+  let from = 0;
+  for (const item of added) {
+    let to = from;
+    for (let end = many.length; to < end; ) {
+      const middle = (to + end) >>> 1;
+      if (order(many[middle]!, item) <= 0) to = middle + 1;
+      else end = middle;
+    }
+    runs.push(many.slice(from, to), [item]);
+    from = to;
+    yield;
+  }
+  const all = ([] as Item[]).concat(...runs, many.slice(from));
+  all.length = Math.min(all.length, most);
   return all;
 }

@@ -4,7 +4,7 @@
  */
 import { searchLimits } from '../limits.js';
 import { SearchError } from '../search-error.js';
-import { merged, type Order, type Steps, sorted } from '../steps.js';
+import { inserted, type Order, type Steps, sorted } from '../steps.js';
 import type { RowSet } from '../store/row-set.js';
 import type { Value } from '../syntax/filter-parser.js';
 
@@ -37,7 +37,10 @@ export class Ranking<Hit extends { readonly row: number }> {
   }
 
   remove(rows: RowSet): void {
-    this.best = this.best.filter(({ row }) => !rows.has(row));
+    const { best } = this;
+    let kept = 0;
+    for (const hit of best) if (!rows.has(hit.row)) best[kept++] = hit;
+    best.length = kept;
   }
 
   *settle(): Steps {
@@ -45,7 +48,7 @@ export class Ranking<Hit extends { readonly row: number }> {
     if (offered.length === 0) return;
     this.offered = [];
     const added = yield* sorted(offered, order, capacity + 1);
-    this.best = yield* merged(this.best, added, order, capacity + 1);
+    this.best = yield* inserted(this.best, added, order, capacity + 1);
     if (this.best.length > capacity) this.bar = this.best.pop()!;
   }
 }

@@ -113,13 +113,23 @@ class Attempt<Loaded> {
       const best =
         nearest === null ? ranking.best : yield* sorted(ranking.best.slice(0, nearest), this.order);
       const hits = best.slice(offset, offset + limit);
-      this.loadedBytes = hits.reduce((sum, { bytes }) => sum + bytes, 0);
-      for (const hit of hits) if (hit.loaded === null) yield* this.load(hit);
+      for (const hit of this.findUnloaded(hits)) yield* this.load(hit);
       const total = nearest === null ? this.matched.size : best.length;
       if (index.isCurrent) return { total, hits, bytes: this.loadedBytes };
       rows = yield* this.takeChanges();
     }
     return null;
+  }
+
+  /** Also counts the bytes of the others. One pass does both, as each round repeats it. */
+  private findUnloaded(hits: readonly Hit<Loaded>[]): Hit<Loaded>[] {
+    const unloaded: Hit<Loaded>[] = [];
+    this.loadedBytes = 0;
+    for (const hit of hits) {
+      if (hit.loaded === null) unloaded.push(hit);
+      else this.loadedBytes += hit.bytes;
+    }
+    return unloaded;
   }
 
   /** Updates the index, forgets the rows that have changed, and returns those that still exist. */
