@@ -25,7 +25,7 @@ const shard = ({ leader }: Cluster, ...words: string[]) =>
 const metrics = async ({ leader }: Cluster) =>
   (await leader.http('GET', '/metrics')).body.toString();
 
-it('a new shard gets the users, functions and settings, and later differences are reported', async () => {
+it('a new shard gets users, functions and settings, and differences are reported', async () => {
   const [a] = await startShards(1, one);
   const b = await startCluster({ ...one, seed: 2 });
   await a.leader.command('ACL', 'SETUSER', 'app', 'on', '>pw', '+@all');

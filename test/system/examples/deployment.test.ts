@@ -134,7 +134,7 @@ const manifests = () =>
     .map((each) => each.toJS() as Manifest);
 
 function manifestsOfShard(): Manifest[] {
-  const [command] = /^sed .* tgcache\.yaml/m.exec(read('kubernetes/README.md'))!;
+  const [command] = /^sed .* tgcache\.yaml/m.exec(read(path.join('kubernetes', 'README.md')))!;
   const text = execSync(command, { cwd: path.join(root, 'examples/kubernetes'), encoding: 'utf8' });
   return parseAllDocuments(text).map((each) => each.toJS() as Manifest);
 }
@@ -187,7 +187,9 @@ describe('Kubernetes', () => {
         return fields.get('spares') === 'tgcache-3' || null;
       });
       const { env, here } = podOf(0, basePort);
-      const orders = [...read('kubernetes/README.md').matchAll(/-- (tgcache-node shard .*)/g)];
+      const orders = [
+        ...read(path.join('kubernetes', 'README.md')).matchAll(/-- (tgcache-node shard .*)/g),
+      ];
       const outputs = orders.map(([, line]) =>
         execSync(`${here(line!)} --connect 127.0.0.1:${basePort}`, {
           env,

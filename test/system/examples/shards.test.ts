@@ -10,7 +10,7 @@ import { blocksOf, commandsOf, TypedPage } from '../../docs/typed-page.js';
 import { freeBasePort, program } from '../../harness/processes/clusters.js';
 import { needs, valkey9 } from '../../harness/processes/tools.js';
 
-it('a cluster gets a second shard and loses it again, without an error or a lost write', async () => {
+it('a cluster grows and shrinks without an error or a lost write', async () => {
   needs('redis-cli', 'valkey-9');
   const cwd = mkdtempSync(path.join(tmpdir(), 'tgcache-shards-'));
   const [first, second] = [await freeBasePort(3), await freeBasePort(3)];

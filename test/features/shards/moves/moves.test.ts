@@ -33,7 +33,7 @@ async function pauseHandOver(a: Cluster, b: Cluster): Promise<void> {
   await begun;
 }
 
-it('moves all databases with their TTLs, without events, and deletes them at the source', async () => {
+it('moves all databases with their TTLs and without events, and leaves no key', async () => {
   const [a, b] = await startShards(2, { nodes: 1, set: { 'notify-keyspace-events': 'KEAn' } });
   const [source, target] = [await a.leader.connect(), await b.leader.connect()];
   await source.pipeline([
@@ -137,7 +137,7 @@ it.each(firstInQuick(1, failures))(
   },
 );
 
-it('sends waiting clients, subscribers and caches to the new owner, which keeps their queue', async () => {
+it('sends waiting clients, subscribers and caches to the new owner', async () => {
   const [a, b] = await pair();
   await a.leader.command('XGROUP', 'CREATE', '{k}s', 'g', '$', 'MKSTREAM');
   const send = async (...words: string[]) => (await a.leader.connect()).reply(...words);
@@ -249,7 +249,7 @@ it('refuses wrong orders with their cause', async () => {
   expect(stateOf(a).moves).toHaveLength(1);
 });
 
-it('moves an index with the slot of its name, and refuses one for keys of several slots', async () => {
+it('moves an index with its slot, and refuses one for several slots', async () => {
   const [a, b] = await pair();
   const create = (name: string, prefix: string) =>
     a.leader.command('FT.CREATE', name, 'PREFIX', 1, prefix, 'SCHEMA', 't', 'TAG');

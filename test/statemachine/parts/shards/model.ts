@@ -337,7 +337,7 @@ class ShardModel {
     const { state } = place;
     const replace = (next: Place) => (world: World) => {
       Object.assign(world, { truth: null, backup: null }).at[shard] = copyOfPlace(next);
-      // Of its drivers only the messages remain that are on their way.
+      // Its drivers end, but their messages in flight may still arrive.
       const remains = ({ from, next }: Driver) => from !== shard || next === 'take';
       world.drivers = world.drivers.filter(remains);
       for (const driver of world.drivers) driver.isOld ||= driver.from === shard;
