@@ -11,7 +11,7 @@ import {
   type KeyspaceSpec,
   type ReadContext,
 } from '../specs/command-spec.js';
-import { whyLacking } from '../specs/lacking-types.js';
+import { indexesLevel, whyLacking } from '../specs/lacking-types.js';
 import { newerLevel } from '../specs/newer-options.js';
 import { slotRefusalInScript } from '../specs/slot-guard.js';
 import type { Rights, ScriptHost, ScriptMessage } from './host.js';
@@ -209,6 +209,7 @@ function refusalOf(rights: Rights, name: string, args: Args): string | null {
 }
 
 const unknown = 'ERR Unknown Redis command called from script';
+const notAllowed = 'ERR This Redis command is not allowed from script';
 const wrongCount = 'ERR Wrong number of args calling Redis command from script';
 const writesNothing = 'ERR Write commands are not allowed from read-only scripts.';
 
@@ -249,11 +250,11 @@ export function callCommand(
   const spec = commands.specOf(words);
   if (spec !== null) return execute(run, spec, words, reply);
   const why = commands.level >= newerLevel ? whyLacking(name, commands.level) : null;
-  if (why !== null) return `${unknown}: ${why}`;
+  // The server has commands of search, so they are not unknown.
+  const isOfServer = commands.level >= indexesLevel && name.startsWith('ft.');
+  if (why !== null) return `${isOfServer ? notAllowed : unknown}: ${why}`;
   // XREAD has this error until all members know streams.
-  return isForbidden(name, commands.level) || name === 'xread'
-    ? 'ERR This Redis command is not allowed from script'
-    : unknown;
+  return isForbidden(name, commands.level) || name === 'xread' ? notAllowed : unknown;
 }
 
 /** Does the same for a command of the keyspace. */
@@ -264,7 +265,7 @@ function execute(
   reply: ReplySink,
 ): string | null {
   if (!fitsArity(spec.arity, words.length)) return wrongCount;
-  if (spec.flags.includes('noscript')) return 'ERR This Redis command is not allowed from script';
+  if (spec.flags.includes('noscript')) return notAllowed;
   const args = run.args.of(words);
   const denial = run.rights && refusalOf(run.rights, fullName(spec), args);
   const refusal = denial ?? slotRefusalInScript(run.context.keyspace, spec, args);

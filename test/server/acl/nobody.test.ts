@@ -36,8 +36,8 @@ describe('a user without rights', () => {
     writes = countWrites(node);
   });
 
-  // TGCACHE ONCE needs the right to the command that it contains.
-  const free = ['auth', 'hello', 'quit', 'reset', 'tgcache|once'];
+  // TGCACHE ONCE needs the right to the command that it contains. SHARD-LOGIN is a login.
+  const free = ['auth', 'hello', 'quit', 'reset', 'tgcache|once', 'tgcache|shard-login'];
 
   function everyCommand(): { name: string; command: Command }[] {
     return existing()
