@@ -75,8 +75,9 @@ interface Request {
   readonly slots: SlotRanges;
 }
 
-export function requestsIn(args: Args): readonly Request[] {
-  const words = args.texts(2).map((word) => word.trim().toLowerCase());
+function requestsIn(args: Args): readonly Request[] {
+  // valkey-cli 9.1 sends a zero byte at the end of an argument.
+  const words = args.texts(2).map((_, nth) => args.printed(2 + nth).toLowerCase());
   const requests: Request[] = [];
   for (let at = 0; at < words.length; ) {
     const end = words.indexOf('node', at);
