@@ -37,8 +37,8 @@ async function everyCommand(): Promise<string[][]> {
   const names = (await cluster.node('n1').command('COMMAND', 'LIST')) as string[];
   const infos = (await cluster.node('n1').command('COMMAND', 'INFO', ...names)) as unknown[][];
   const containers = new Set(names.filter((name) => name.includes('|')).map(firstWord));
-  // The last one needs the right to the command behind it.
-  const free = ['auth', 'hello', 'quit', 'reset', 'tgcache|once'];
+  // Logins need no rights. The last one needs the right to the command behind it.
+  const free = ['auth', 'hello', 'tgcache|shard-login', 'quit', 'reset', 'tgcache|once'];
   return names.flatMap((name, at) => {
     const words = name.split('|');
     if (free.includes(name) || (containers.has(name) && words.length === 1)) return [];

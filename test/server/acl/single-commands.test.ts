@@ -55,5 +55,8 @@ itLong('no command is refused to a user who was given only that one', async () =
     if (/^-NOPERM/.test(answer!)) refused.push(`${words.join(' ')}: ${answer}`);
     user.close();
   }
-  expect(refused).toEqual([]);
+  // No right lets a user forge the steps of a move.
+  expect(refused).toEqual([
+    'tgcache shard-peer 1 1 1: -NOPERM only the nodes of other shards can send this command',
+  ]);
 });
