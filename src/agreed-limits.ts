@@ -226,8 +226,8 @@ export const agreedLimits = {
   /** Maximum number of moves of slots that a shard remembers. The oldest ended ones go first. */
   shardMovesMax: 64,
   /** Records that one command checks for keys of other shards, and keys that it deletes. */
-  shardSweepRecordsMax: 32_768,
-  shardSweepKeysMax: 4096,
+  shardSweepRecordsMax: 16_384,
+  shardSweepKeysMax: 2048,
 } as const;
 
 assert(

@@ -3,12 +3,14 @@
  * process may use the same share of a core. Like a cluster client, the load sends each key to the
  * leader of its shard.
  */
+
 import { HASH_SLOTS, type SlotRange, slotOf } from '../../src/statemachine/api/shards.js';
 import { CpuQuotas } from '../cpu-quota.js';
 import { LoadConnection } from '../load-connection.js';
 import { median } from '../load-result.js';
 import { encodeCommand, keyName } from '../loads.js';
 import { isInstalled } from '../peers/redis.js';
+import { takeTurns } from '../turns.js';
 import { type Deployment, move, startOwn, startValkey, stopAll, valkey } from './deployments.js';
 
 const counts = [1, 2, 4];
@@ -75,16 +77,15 @@ export async function benchShardShares(
     for (const deployment of all) {
       const measure = await prepare(deployment);
       // V8 compiles, and the journal grows. Both would take much of a limited share.
-      if (deployment.name === 'tgcache') await measure(4 * deployment.shards.length);
-      rows.push({ ...deployment, measure, rates: [] as number[] });
+      if (deployment.name === 'tgcache') await measure(6 + 4 * deployment.shards.length);
+      rows.push({ ...deployment, measure });
     }
     for (const shard of all.flatMap(({ shards }) => shards))
       for (const pid of shard.pids()) quotas.limit(pid, share);
-    for (let round = 0; round < rounds; round++)
-      for (const row of rows) row.rates.push(await row.measure(seconds));
+    const results = await takeTurns(rows, rounds, ({ measure }) => measure(seconds));
     console.log(`three processes for each shard, each with ${share} of a core`);
-    for (const { name, shards, rates } of rows) {
-      const one = rows.find((row) => row.name === name)!.rates;
+    for (const [{ name, shards }, rates] of results) {
+      const one = results.get(rows.find((row) => row.name === name)!)!;
       const ratio = median(rates.map((rate, round) => rate / one[round]!)).toFixed(2);
       console.log(
         `${name}, shards ${shards.length}: ${Math.round(median(rates))} SETs/s, ${ratio} times one`,

@@ -67,9 +67,7 @@ const rows: readonly Row[] = [
 
 /** Every 10 ms some writes begin, which follow MOVED. The result ends that, with the longest. */
 async function startWrites(shards: readonly Peer[], row: Row): Promise<() => Promise<number>> {
-  const clients = shards.map(
-    ({ ports }) => new Redis(ports[0]!, '127.0.0.1', { enableAutoPipelining: true }),
-  );
+  const clients = shards.map(({ ports }) => new Redis(ports[0]!, '127.0.0.1'));
   await Promise.all(clients.map((client) => client.ping()));
   const send = (words: Words, nth: number): Promise<unknown> =>
     clients[nth]!.call(...words).catch((error: Error) => {

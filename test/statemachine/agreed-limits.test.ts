@@ -108,8 +108,8 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
   },
   7: {
     shardMovesMax: 64,
-    shardSweepRecordsMax: 32_768,
-    shardSweepKeysMax: 4096,
+    shardSweepRecordsMax: 16_384,
+    shardSweepKeysMax: 2048,
   },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };

@@ -19,10 +19,10 @@ export const shardLimits = {
   /** Maximum number of slots in one step. Each step reads the names of all keys. */
   stepSlotsMax: 4096,
   /** Size of a batch of keys, and the maximum number of batches without an answer. */
-  moveBatchBytes: 512 * KiB,
-  moveBatchesInFlight: 4,
+  moveBatchBytes: 256 * KiB,
+  moveBatchesInFlight: 3,
   /** Maximum number of records that are checked in one event loop iteration. */
-  moveRecordsAtOnce: 32_768,
+  moveRecordsAtOnce: 16_384,
   /** Larger values are sent in pieces, and afterwards only their changes. */
   wholeValueBytesMax: 256 * KiB,
   /** The same holds from this size on for trees that change, up to a number of them. */
@@ -37,7 +37,7 @@ export const shardLimits = {
    * If writes outrun the copy, the slots are handed over after this number of batches with changes,
    * in addition to as many as the keys themselves took.
    */
-  catchUpBatchesMax: 64,
+  catchUpBatchesMax: 128,
   /** Maximum time that given slots wait for handed-out elements. Then the step begins again. */
   handedOutWaitMsMax: 3000,
   /** Maximum difference between the clocks of source and target, by which TTLs would change. */
