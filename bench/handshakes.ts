@@ -59,7 +59,10 @@ async function measure({ ca, cert, key }: Files, ioProcesses: number): Promise<L
     const before = threadSeconds(runner.pid);
     const cpuUse = watchCpu([]);
     await connectMany(tlsPort, context, measuredConnections, recorder);
-    return loadResult([recorder.stop()], { ...cpuUse(), peer: threadSeconds(runner.pid) - before });
+    return loadResult([recorder.stop()], {
+      ...cpuUse(),
+      peer: [threadSeconds(runner.pid) - before],
+    });
   } finally {
     await cluster.stop();
   }

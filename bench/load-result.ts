@@ -10,6 +10,8 @@ export interface LoadResult {
   readonly maxMs: number;
   /** CPU seconds of all processes of the peer per million operations. */
   readonly cpuSecondsPerMillion: number;
+  /** The same for each of them. */
+  readonly cpuSecondsByProcess: readonly number[];
   /** The same for this process, which makes the load. If it is higher, it may limit the rate. */
   readonly loadCpuSecondsPerMillion: number;
 }
@@ -48,16 +50,19 @@ export class Recorder {
   }
 }
 
-/** The CPU seconds that the peer and this process have used. */
+/** The CPU seconds that each process of the peer and this process have used. */
 export interface CpuUse {
-  readonly peer: number;
+  readonly peer: readonly number[];
   readonly load: number;
 }
 
 /** Returns a function that tells the use from now on. */
 export function watchCpu(pids: readonly number[]): () => CpuUse {
-  const [peer, load] = [cpuSeconds(pids), cpuSeconds([process.pid])];
-  return () => ({ peer: cpuSeconds(pids) - peer, load: cpuSeconds([process.pid]) - load });
+  const [peer, load] = [pids.map((pid) => cpuSeconds([pid])), cpuSeconds([process.pid])];
+  return () => ({
+    peer: pids.map((pid, nth) => cpuSeconds([pid]) - peer[nth]!),
+    load: cpuSeconds([process.pid]) - load,
+  });
 }
 
 /** A recorder that also looks at what the peer takes. */
@@ -89,13 +94,15 @@ export function loadResult(threads: readonly Recorded[], cpuUse: CpuUse): LoadRe
   }
   if (operations === 0) throw new Error('no operation was answered');
   const percentile = (p: number) => histogram.percentile(p) / 1e6;
+  const cpuSecondsByProcess = cpuUse.peer.map((used) => (used * 1e6) / operations);
   return {
     opsPerSecond,
     p50Ms: percentile(50),
     p99Ms: percentile(99),
     p999Ms: percentile(99.9),
     maxMs: histogram.max / 1e6,
-    cpuSecondsPerMillion: (cpuUse.peer * 1e6) / operations,
+    cpuSecondsPerMillion: cpuSecondsByProcess.reduce((sum, used) => sum + used, 0),
+    cpuSecondsByProcess,
     loadCpuSecondsPerMillion: (cpuUse.load * 1e6) / operations,
   };
 }
@@ -131,6 +138,9 @@ export function medianResult(results: readonly LoadResult[]): LoadResult {
     p999Ms: of((r) => r.p999Ms),
     maxMs: of((r) => r.maxMs),
     cpuSecondsPerMillion: of((r) => r.cpuSecondsPerMillion),
+    cpuSecondsByProcess: results[0]!.cpuSecondsByProcess.map((_, nth) =>
+      of((r) => r.cpuSecondsByProcess[nth]!),
+    ),
     loadCpuSecondsPerMillion: of((r) => r.loadCpuSecondsPerMillion),
   };
 }

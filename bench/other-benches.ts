@@ -10,6 +10,7 @@ import { layouts } from './client-memory/servers.js';
 import { benchCompaction } from './compaction.js';
 import { benchCost } from './cost.js';
 import { benchFailover } from './failover.js';
+import { benchFloor } from './floor/floor.js';
 import { benchGrowth } from './growth.js';
 import { benchHeadline } from './headline/headline.js';
 import { benchHits, type HitsOptions } from './hits/hits.js';
@@ -44,7 +45,17 @@ interface SizesArguments {
 }
 
 const adders = [
-  ...[addHeadline, addReads, addRounds, addSingle, addSizes, addCost, addMoves, addSearch],
+  ...[
+    addHeadline,
+    addReads,
+    addRounds,
+    addSingle,
+    addFloor,
+    addSizes,
+    addCost,
+    addMoves,
+    addSearch,
+  ],
   ...[addShares, addClients, addLong, addGrowth, addTls, addLinks, addImport, addQueues],
 ];
 
@@ -227,6 +238,18 @@ function addRounds(program: Command): void {
       const [rounds, seconds] = [Number(given.rounds), Number(given.seconds)];
       await benchRounds({ rounds, seconds, connections: given.connections.map(Number) });
     });
+}
+
+function addFloor(program: Command): void {
+  program
+    .command('floor')
+    .description('SETs beside three processes that do only what a replicated, synced SET needs')
+    .option('--rounds <n>', 'turns; figures are medians', Number, 9)
+    .option('--seconds <n>', 'length of each', Number, 1)
+    .option('--only <text>', 'rows whose title contains this text', '')
+    .option('--steps', 'also the floor with more and more parts of a node')
+    .option('--baseline <dist>', 'also an earlier build (its `dist`, with node_modules above)')
+    .action(benchFloor);
 }
 
 function addSingle(program: Command): void {

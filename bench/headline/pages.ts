@@ -27,10 +27,15 @@ function table(heads: readonly string[], rows: readonly (readonly string[])[]): 
 const digits = (value: number, maximumSignificantDigits: number) =>
   value.toLocaleString('en', { maximumSignificantDigits });
 
-function loadName({ command, connections, pipeline }: RateRow): string {
+function clientsOf({ connections, pipeline }: RateRow): string {
   const clients = connections === 1 ? '1 client' : `${connections} clients`;
-  return `${command}, ${clients}${pipeline === 1 ? '' : ', pipelined'}`;
+  return `${clients}${pipeline === 1 ? '' : ', pipelined'}`;
 }
+
+const loadName = (row: RateRow) => `${row.command}, ${clientsOf(row)}`;
+
+const shareOf = ({ results }: RateRow, other: Server) =>
+  digits(results.tgcache!.opsPerSecond / results[other]!.opsPerSecond, 2);
 
 function resultTable(rates: readonly RateRow[], cell: (result: LoadResult) => string): string {
   const rows = rates.map((row) => [
@@ -40,16 +45,24 @@ function resultTable(rates: readonly RateRow[], cell: (result: LoadResult) => st
   return table(['', ...Object.values(serverNames)], rows);
 }
 
-/** The README leaves out the loads with pipelines. */
+/** The README has only the fewest and the most clients, without pipelines. */
 function ratioTable(rates: readonly RateRow[]): string {
   const others = servers.slice(1);
   const rows = rates
-    .filter(({ pipeline }) => pipeline === 1)
-    .map((row) => {
-      const rate = (server: Server) => row.results[server]!.opsPerSecond;
-      return [loadName(row), ...others.map((other) => digits(rate('tgcache') / rate(other), 2))];
-    });
+    .filter(({ connections, pipeline }) => pipeline === 1 && connections !== 8)
+    .map((row) => [loadName(row), ...others.map((other) => shareOf(row, other))]);
   return table(['', ...others.map((server) => serverNames[server])], rows);
+}
+
+/** Compares SETs with a Redis that syncs them, and GETs with one that has no persistence. */
+function singleTable(rates: readonly RateRow[]): string {
+  const rows = [...new Set(rates.map(({ command }) => command))].map((command) => [
+    command,
+    ...rates
+      .filter((row) => row.command === command)
+      .map((row) => shareOf(row, command === 'SET' ? 'redisSynced' : 'redisInMemory')),
+  ]);
+  return table(['', ...new Set(rates.map(clientsOf))], rows);
 }
 
 function failoverTable({ failovers }: Headline): string {
@@ -81,6 +94,7 @@ export function partsOfPages(headline: Headline): Record<string, Record<string, 
       run: `${run}\n${turns} Load average before: ${load}.`,
       rates: resultTable(rates, ({ opsPerSecond }) => digits(opsPerSecond, 3)),
       latencies: resultTable(rates, ({ p99Ms }) => digits(p99Ms, 2)),
+      single: singleTable(rates),
       failovers: failoverTable(headline),
     },
   };

@@ -4,7 +4,7 @@ import type { LoadResult } from '../load-result.js';
 export type Server = 'tgcache' | 'redisSynced' | 'redisInMemory' | 'etcd';
 
 export interface RateRow {
-  readonly command: 'GET' | 'SET';
+  readonly command: 'GET' | 'GET with `lease-all`' | 'SET';
   readonly connections: number;
   readonly pipeline: number;
   /** Has no result for a server that cannot run this load. */

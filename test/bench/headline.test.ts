@@ -7,6 +7,7 @@ import type { Failover, Headline } from '../../bench/headline/results.js';
 
 const rate = (opsPerSecond: number) => ({
   ...{ opsPerSecond, p50Ms: 1, p99Ms: 2.345, p999Ms: 3, maxMs: 4, cpuSecondsPerMillion: 5 },
+  cpuSecondsByProcess: [5],
   loadCpuSecondsPerMillion: 1,
 });
 const run = (tookMs: number, lost: number): Failover => ({
@@ -41,6 +42,7 @@ it('replaces the figures of both pages', () => {
   expect(written('README.md')).toContain('| SET, 50 clients | 0.5 | 0.1 | 12 |');
   const page = written('docs/benchmarks.md');
   expect(page).toContain('| SET, 50 clients | 12,300 | 24,700 | 123,000 | 1,000 |');
+  expect(page).toContain('|  | 50 clients |\n| --- | ---: |\n| SET | 0.5 |');
   expect(page).toContain('| cut off: seconds | 0.20 (0.30) | 1.50 (2.00) | - |');
   expect(page).toContain('| cut off: lost writes | 0 / 0 / 0 | 20 / 3 / 7 | - |');
   expect(() => withParts('text', { rates: '' })).toThrow('lacks <!-- headline rates -->');

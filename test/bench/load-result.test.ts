@@ -10,9 +10,10 @@ describe('the result of a load in several threads', () => {
       for (let at = 0; at < 1000; at++) recorder.record(latencyMs, 16);
       return { ...recorder.stop(), seconds: 2 };
     });
-    const result = loadResult(threads, { peer: 0.064, load: 0.032 });
+    const result = loadResult(threads, { peer: [0.048, 0.016], load: 0.032 });
     expect(result.opsPerSecond).toBe(16_000);
     expect(result.cpuSecondsPerMillion).toBeCloseTo(2);
+    expect(result.cpuSecondsByProcess).toEqual([1.5, 0.5]);
     expect(result.loadCpuSecondsPerMillion).toBeCloseTo(1);
     expect(result.p50Ms).toBeCloseTo(1, 2);
     expect(result.p99Ms).toBeCloseTo(3, 1);
