@@ -122,7 +122,7 @@ export class Rows {
       const found = separator === '' ? -1 : text.indexOf(separator, start);
       const end = found < 0 ? text.length : found;
       const tag = tagOf(text.slice(start, end), flags.includes('CASESENSITIVE'));
-      if (tag !== '') this.postings.add(row, mark + tag);
+      if (tag !== '') this.postings.add(row, mark, tag);
       start = end + 1;
       if (endsBatch(nth)) yield;
     }
@@ -132,9 +132,9 @@ export class Rows {
     const hasStems = !flags.includes('NOSTEM');
     for (const words = new Words(text, this.definition.stopWords); ; yield) {
       for (const word of words.next()) {
-        this.postings.add(row, mark + word);
+        this.postings.add(row, mark, word);
         const stem = hasStems ? stemOf(word) : word;
-        if (stem !== word) this.postings.add(row, stemMark + stem);
+        if (stem !== word) this.postings.add(row, stemMark, stem);
         this.words++;
       }
       if (!words.hasMore) return;

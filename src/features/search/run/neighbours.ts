@@ -5,7 +5,7 @@ import { RowSet } from '../store/row-set.js';
 import { type BoundsReceiver, distance, type Probe, type Vectors } from '../store/vectors.js';
 import type { Nearness } from '../syntax/query.js';
 
-const PAGES_PER_STEP = 16;
+const PAGES_PER_STEP = 32;
 /** Further candidates are read from their keys, also if the final radius would exclude them. */
 const DOUBTFUL_MAX = 200_000;
 

@@ -10,15 +10,6 @@ const PAIR_BYTES = 8;
 /** The integers of a term. Its first bytes are among them, and only the others are in a list. */
 const [HASH, NEXT, LENGTH, HEAD, WIDTH] = [0, 1, 2, 3, 5];
 
-/** Returns four bytes of a text as an integer, with zeros after its end. */
-function packed(text: string, at: number): number {
-  let word = 0;
-  for (let nth = Math.min(text.length, at + 4) - 1; nth >= at; nth--) {
-    word = (word << 8) | text.charCodeAt(nth);
-  }
-  return word;
-}
-
 export class Dictionary {
   size = 0;
   /** All terms have lower numbers. */
@@ -28,6 +19,8 @@ export class Dictionary {
   private readonly buckets: Integers;
   private readonly facts: Integers;
   private readonly texts: PairLists;
+  /** The text that was read last, with four bytes in each integer and zeros after its end. */
+  private packed = new Int32Array(64);
 
   /** Without the random `seed`, a text could be made of words that share one bucket. */
   constructor(
@@ -40,10 +33,12 @@ export class Dictionary {
     this.buckets.set(0, NO_TERM);
   }
 
-  find(text: string): number {
-    const hash = this.hashOf(text);
+  /** The text may come in two parts, because joining them would take as long as all the rest. */
+  find(begin: string, end = ''): number {
+    const hash = this.read(begin, end);
+    const length = begin.length + end.length;
     let term = this.buckets.get(this.bucketOf(hash));
-    while (term !== NO_TERM && !(this.fact(term, HASH) === hash && this.equals(term, text))) {
+    while (term !== NO_TERM && !(this.fact(term, HASH) === hash && this.isRead(term, length))) {
       term = this.fact(term, NEXT);
     }
     return term;
@@ -54,14 +49,15 @@ export class Dictionary {
     let term = this.firstFree;
     if (term === NO_TERM) term = this.limit++;
     else this.firstFree = this.fact(term, NEXT);
-    this.facts.set(WIDTH * term + HASH, this.hashOf(text));
+    this.facts.set(WIDTH * term + HASH, this.read(text, ''));
+    const { packed } = this;
     this.facts.set(WIDTH * term + LENGTH, text.length);
-    this.facts.set(WIDTH * term + HEAD, packed(text, 0));
-    this.facts.set(WIDTH * term + HEAD + 1, packed(text, 4));
+    this.facts.set(WIDTH * term + HEAD, packed[0]!);
+    this.facts.set(WIDTH * term + HEAD + 1, packed[1]!);
     this.texts.create(term);
     this.texts.resize(term, Math.ceil(text.length / PAIR_BYTES) - 1);
     for (let at = PAIR_BYTES; at < text.length; at += PAIR_BYTES) {
-      this.texts.set(term, at / PAIR_BYTES - 1, packed(text, at), packed(text, at + 4));
+      this.texts.set(term, at / PAIR_BYTES - 1, packed[at / 4]!, packed[at / 4 + 1]!);
     }
     this.link(term);
     if (++this.size > this.bucketCount) {
@@ -114,10 +110,10 @@ export class Dictionary {
     return this.facts.get(WIDTH * term + which);
   }
 
-  private equals(term: number, text: string): boolean {
-    if (this.fact(term, LENGTH) !== text.length) return false;
-    for (let at = 0; at < text.length; at += 4) {
-      if (this.wordAt(term, at >>> 2) !== packed(text, at)) return false;
+  private isRead(term: number, length: number): boolean {
+    if (this.fact(term, LENGTH) !== length) return false;
+    for (let nth = 0; 4 * nth < length; nth++) {
+      if (this.wordAt(term, nth) !== this.packed[nth]) return false;
     }
     return true;
   }
@@ -137,12 +133,25 @@ export class Dictionary {
     return this.texts.page[at + (nth & 1)]!;
   }
 
-  private hashOf(text: string): number {
+  /** Sets `packed`, and returns the hash of the text. */
+  private read(begin: string, end: string): number {
+    const length = begin.length + end.length;
+    const last = length >>> 2;
+    if (last + 2 > this.packed.length) this.packed = new Int32Array(last + 2);
+    const { packed } = this;
     let hash = this.seed;
-    for (let at = 0; at < text.length; at++) {
-      hash = Math.imul(hash ^ text.charCodeAt(at), 0x9e3779b1);
+    let word = 0;
+    for (let at = 0; at < length; at++) {
+      const byte = at < begin.length ? begin.charCodeAt(at) : end.charCodeAt(at - begin.length);
+      hash = Math.imul(hash ^ byte, 0x9e3779b1);
       hash ^= hash >>> 15;
+      word |= byte << (8 * (at & 3));
+      if ((at & 3) < 3) continue;
+      packed[at >>> 2] = word;
+      word = 0;
     }
+    packed[last] = word;
+    packed[last + 1] = 0;
     return hash;
   }
 

@@ -1,9 +1,10 @@
 /** Loads the WebAssembly of kernel.wat. Its test assembles that file, and prints the new bytes. */
 
 export const kernelBase64 =
-  'AGFzbQEAAAABBwFgAn9/AX8DAgEABQQBAQICBxACBm1lbW9yeQIAA2RvdAAACoUBAYIBAgF/AXsDQCAA/QEDACAC/QAE' +
-  'AP26ASAA/QEDCCAC/QAEEP26Af2uASAA/QEDECAC/QAEIP26ASAA/QEDGCAC/QAEMP26Af2uAf2uASAD/a4BIQMgAkHA' +
-  'AGohAiAAQSBqIQAgACABSQ0ACyAD/RsAIAP9GwFqIAP9GwIgA/0bA2pqCw==';
+  'AGFzbQEAAAABCAFgBH9/f38AAwIBAAUEAQECAgcVAgZtZW1vcnkCAAhtdWx0aXBseQAACr4BAbsBAgN/AXsDQCAAIQQg' +
+  'ACACaiEFQQAhBv0MAAAAAAAAAAAAAAAAAAAAACEHA0AgBP0BAwAgBv0ABAD9ugEgBP0BAwggBv0ABBD9ugH9rgEgBP0B' +
+  'AxAgBv0ABCD9ugEgBP0BAxggBv0ABDD9ugH9rgH9rgEgB/2uASEHIAZBwABqIQYgBEEgaiEEIAQgBUkNAAsgACAH/RsA' +
+  'IAf9GwFqIAf9GwIgB/0bA2pqNgIAIAAgA2ohACAAIAFNDQALCw==';
 
 /** The types of Node.js do not describe this. */
 declare const WebAssembly: {
@@ -11,7 +12,7 @@ declare const WebAssembly: {
   Instance: new (
     module: object,
   ) => {
-    exports: { memory: { buffer: ArrayBuffer }; dot: Kernel['dot'] };
+    exports: { memory: { buffer: ArrayBuffer }; multiply: Kernel['multiply'] };
   };
 };
 
@@ -20,9 +21,10 @@ export const VECTORS_AT = 65_536;
 
 /** All searches share its memory, so nothing in it is valid after a pause. */
 export interface Kernel {
-  readonly dot: (at: number, end: number) => number;
+  readonly multiply: (first: number, last: number, width: number, stride: number) => void;
   readonly query: Int16Array;
   readonly bytes: Int8Array;
+  readonly products: Int32Array;
   readonly doubles: Float64Array;
 }
 
@@ -32,9 +34,15 @@ let loaded: Kernel | null = null;
 export function loadKernel(): Kernel {
   if (loaded !== null) return loaded;
   const module = new WebAssembly.Module(Buffer.from(kernelBase64, 'base64'));
-  const { memory, dot } = new WebAssembly.Instance(module).exports;
+  const { memory, multiply } = new WebAssembly.Instance(module).exports;
   const { buffer } = memory;
   const [query, bytes] = [new Int16Array(buffer), new Int8Array(buffer)];
-  loaded = { dot, query, bytes, doubles: new Float64Array(buffer) };
+  loaded = {
+    multiply,
+    query,
+    bytes,
+    products: new Int32Array(buffer),
+    doubles: new Float64Array(buffer),
+  };
   return loaded;
 }

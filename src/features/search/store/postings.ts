@@ -29,11 +29,11 @@ export class Postings {
   }
 
   /** Adds one occurrence. All terms of a row must be added one after the other. */
-  add(row: number, text: string): void {
+  add(row: number, mark: string, text = ''): void {
     const { byTerm, byRow, dictionary } = this;
-    let term = dictionary.find(text);
+    let term = dictionary.find(mark, text);
     if (term === NO_TERM) {
-      term = dictionary.add(text);
+      term = dictionary.add(mark + text);
       byTerm.create(term);
     }
     const rows = byTerm.length(term);

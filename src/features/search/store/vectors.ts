@@ -7,7 +7,8 @@ import type { Meter } from './pages.js';
 
 export type Metric = 'COSINE' | 'IP' | 'L2';
 
-const PAGE_BYTES = 32 * 1024;
+/** The copy of a page stays in the first cache of the processor. */
+const PAGE_BYTES = 16 * 1024;
 /** The doubles after the bytes of a vector. The unit is NaN in a row without a vector. */
 const [UNIT, ERROR, LENGTH] = [0, 1, 2];
 const FACTS_BYTES = 24;
@@ -122,7 +123,7 @@ export class Vectors {
       const first = rows[from]!;
       const pageEnd = first - (first % rowsPerPage) + rowsPerPage;
       // Rows that are near each other are copied together.
-      while (to < rows.length && rows[to]! < pageEnd && rows[to]! - rows[to - 1]! <= 3) to++;
+      while (to < rows.length && rows[to]! < pageEnd && rows[to]! - rows[to - 1]! <= 2) to++;
       bytes.set(this.view(first, rows[to - 1]! - first + 1), VECTORS_AT);
       this.scanCopied(probe, rows, from, to, receiver);
     }
@@ -135,14 +136,16 @@ export class Vectors {
     to: number,
     out: BoundsReceiver,
   ) {
-    const { dot, doubles } = loadKernel();
+    const { multiply, products, doubles } = loadKernel();
     const { width, stride } = this;
     const isL2 = this.metric === 'L2';
     const isCosine = this.metric === 'COSINE';
+    const first = rows[from]!;
+    multiply(VECTORS_AT, VECTORS_AT + (rows[to - 1]! - first) * stride, width, stride);
     for (let nth = from; nth < to; nth++) {
-      const at = VECTORS_AT + (rows[nth]! - rows[from]!) * stride;
+      const at = VECTORS_AT + (rows[nth]! - first) * stride;
       const factsAt = (at + width) >>> 3;
-      const product = dot(at, at + width) * doubles[factsAt + UNIT]! * probe.unit;
+      const product = products[at >>> 2]! * doubles[factsAt + UNIT]! * probe.unit;
       const error = doubles[factsAt + ERROR]!;
       const length = doubles[factsAt + LENGTH]!;
       const lengths = length * probe.length;
@@ -158,6 +161,7 @@ export class Vectors {
 
   private view(row: number, count: number): Int8Array {
     const at = (row % this.rowsPerPage) * this.stride;
-    return this.pages[Math.floor(row / this.rowsPerPage)]!.subarray(at, at + count * this.stride);
+    const page = this.pages[Math.floor(row / this.rowsPerPage)]!;
+    return count === this.rowsPerPage ? page : page.subarray(at, at + count * this.stride);
   }
 }
