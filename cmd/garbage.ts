@@ -55,6 +55,8 @@ const settledChecks = 10;
 export class GrowthLimit {
   /** Memory in use, with as little garbage as was ever seen since the last collection. */
   private leastBytes: number;
+  /** What keys and indexes held at that time. */
+  private heldThen = 0;
   private isCollecting = false;
   private idleChecks = 0;
 
@@ -66,26 +68,28 @@ export class GrowthLimit {
     this.leastBytes = used();
   }
 
-  check(isIdle: boolean): void {
+  /** `heldBytes` is what keys and indexes hold. Their growth alone is no reason for a pause. */
+  check(isIdle: boolean, heldBytes = 0): void {
     const bytes = this.used();
+    if (bytes <= this.leastBytes) this.heldThen = heldBytes;
     this.leastBytes = Math.min(this.leastBytes, bytes);
     const growth = bytes - this.leastBytes;
     const most = Math.max(growthBytesMin, this.leastBytes * growthOfUsed);
     const hasGrown = growth > most * earlyShare;
     if (hasGrown) this.idleChecks = 0;
-    if (growth > most) {
+    if (growth > most + Math.max(0, heldBytes - this.heldThen)) {
       this.collect();
-      this.leastBytes = this.used();
+      [this.leastBytes, this.heldThen] = [this.used(), heldBytes];
     } else if (isIdle && !this.isCollecting) {
-      if (hasGrown || ++this.idleChecks === lastCollectionChecks) void this.collectEarly();
+      if (hasGrown || ++this.idleChecks === lastCollectionChecks) void this.collectEarly(heldBytes);
     }
   }
 
-  private async collectEarly(): Promise<void> {
+  private async collectEarly(heldBytes: number): Promise<void> {
     this.isCollecting = true;
     await this.collectInSteps();
     this.isCollecting = false;
-    this.leastBytes = this.used();
+    [this.leastBytes, this.heldThen] = [this.used(), heldBytes];
   }
 }
 
@@ -250,7 +254,7 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
     const now = performance.eventLoopUtilization();
     const { utilization } = performance.eventLoopUtilization(now, before);
     load.check(utilization > busyUtilization, process.resourceUsage().minorPageFault);
-    limit.check(utilization < idleUtilization);
+    limit.check(utilization < idleUtilization, keyspace().allocatedBytes);
     shrinking.check();
     nearBound.check(keyspace().maxmemory, utilization < idleUtilization);
     before = now;

@@ -8,6 +8,8 @@ const MiB = 1024 * 1024;
 /** Memory with garbage in it, which a collection releases. */
 class Memory {
   used = 50;
+  /** The part of it that the node knows as keys and indexes. */
+  held = 0;
   garbage = 0;
   collections = 0;
   /** Number of collections in small steps that have begun. */
@@ -35,7 +37,7 @@ class Memory {
     for (let i = 0; i < mebibytes; i++) {
       this.garbage++;
       most = Math.max(most, this.garbage);
-      this.limit.check(isIdle);
+      this.limit.check(isIdle, this.held * MiB);
     }
     return most;
   }
@@ -66,6 +68,13 @@ it('does not collect again and again while all of the memory is in use', () => {
   }
   memory.waste(1);
   expect(memory.collections).toBe(1);
+});
+
+it('does not take new keys and indexes for garbage', () => {
+  const memory = new Memory();
+  [memory.used, memory.held] = [350, 300];
+  expect([memory.waste(64), memory.collections]).toEqual([64, 0]);
+  expect(memory.waste(1000)).toBe(65);
 });
 
 it('collects in small steps after an eighth of that, while the node is idle', async () => {
