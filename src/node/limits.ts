@@ -55,6 +55,13 @@ export const nodeLimits = {
    */
   snapshotRestShare: 3,
   snapshotRestMsMax: 50,
+  /**
+   * Entries whose commands have this average size count towards the next snapshot only with a part
+   * of their bytes. The log gets at most `uncountedLogBytesMax` longer by that.
+   */
+  longValueBytesMin: 4 * KiB,
+  longValueWeight: 1 / 4,
+  uncountedLogBytesMax: 512 * MiB,
   /** Long commands that have overtaken a snapshot continue at this share of its speed. */
   snapshotLeadShare: 0.75,
   /** Garbage is collected early when less than this is left of the bound (memory-bound.ts). */

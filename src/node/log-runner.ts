@@ -183,7 +183,7 @@ export class LogRunner {
       logClock,
       clockStarter,
       arrivals: this.arrivals,
-      onApplied: (index, bytes) => this.snapshotter.applied(index, bytes),
+      onApplied: (index, bytes, work) => this.snapshotter.applied(index, bytes, work),
       replayThrough,
       loadedThrough,
     });

@@ -470,7 +470,7 @@ const replicationRows: readonly Row[] = [
     name: 'snapshot-threshold-bytes',
     default: String(64 * MiB),
     schema: bytes(64 * KiB, 1024 * GiB),
-    doc: 'Bytes of log after which a snapshot is written.',
+    doc: 'Bytes of log after which a snapshot is written. With much data it takes more.',
   },
   {
     name: 'max-staleness-ms',

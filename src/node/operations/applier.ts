@@ -39,8 +39,8 @@ export interface ApplierOptions {
   readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
   readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
   readonly arrivals: Pick<Arrivals, 'take'>;
-  /** Called with the size of each applied entry in the log. */
-  readonly onApplied: (index: LogIndex, bytes: number) => void;
+  /** Called with the size of each applied entry in the log, and its amount of work. */
+  readonly onApplied: (index: LogIndex, bytes: number, work: number) => void;
   /** Entries up to this index were on this node's disk at its start. */
   readonly replayThrough: LogIndex;
   /** Index at which the state from before this node's start is restored. */
@@ -79,7 +79,7 @@ export class Applier implements EntryApplier {
     else work = this.applyCommands(entry);
     if (state.loading) state.loadingProgress.took(entry.data.length);
     this.observeTime(entry);
-    this.options.onApplied(entry.index, entry.data.length + entryOverheadBytes);
+    this.options.onApplied(entry.index, entry.data.length + entryOverheadBytes, work);
     return work;
   }
 

@@ -5,6 +5,7 @@
  */
 
 import type { SnapshotInfo } from '../../group/group.js';
+import { limits } from '../../limits.js';
 import type { Clock, LogStore, SnapshotStore, Transport } from '../../ports.js';
 import type { GroupId, LogIndex, NodeId, SnapshotMeta } from '../../raft/types.js';
 import type { Keyspace } from '../../statemachine/api/keys.js';
@@ -75,6 +76,8 @@ export class Snapshotter {
    */
   private appliedBytes = 0;
   private marks: Mark[] = [];
+  /** The part of the log since the last snapshot that consists of long values. */
+  private longValueBytes = 0;
   private bytesAtSnapshot = 0;
   private lastSnapshotBytes: number;
   /** The part of it that is the keyspace, or all of it if the snapshot was not written here. */
@@ -107,7 +110,7 @@ export class Snapshotter {
     this.lastKeyspaceBytes = loadedBytes;
     this.scheduler = new SnapshotScheduler({
       clock,
-      logBytes: () => (options.isLoading() ? 0 : this.appliedBytes - this.bytesAtSnapshot),
+      logBytes: () => (options.isLoading() ? 0 : this.weightedLogBytes),
       due: () => this.due,
       place: () => this.place(),
       stateBytes,
@@ -147,8 +150,11 @@ export class Snapshotter {
    * Counts an applied entry and starts a snapshot if one is due. Starts none while the log is being
    * loaded, because the next start would have to apply the entries after it again.
    */
-  applied(index: LogIndex, bytes: number): void {
+  applied(index: LogIndex, bytes: number, work: number): void {
     this.appliedBytes += bytes;
+    const hasLongValues = work > 0 && bytes >= work * nodeLimits.longValueBytesMin;
+    // Longer entries stay in the journal until a snapshot replaces them.
+    if (hasLongValues && bytes <= limits.movedEntryBytesMax) this.longValueBytes += bytes;
     const last = this.marks[this.marks.length - 1];
     if (last === undefined || this.appliedBytes - last.bytes >= nodeLimits.logMarkBytes) {
       this.marks.push({ index, bytes: this.appliedBytes });
@@ -171,12 +177,21 @@ export class Snapshotter {
     this.lastSnapshotBytes = bytes;
     this.lastKeyspaceBytes = bytes;
     this.bytesAtSnapshot = this.appliedBytes;
+    this.longValueBytes = 0;
     this.changesAtSnapshot = this.options.changes();
   }
 
   /** Size of the log at which a snapshot is due. At least half the size of the last snapshot. */
   private get due(): number {
     return Math.max(this.options.thresholdBytes(), this.lastSnapshotBytes / 2);
+  }
+
+  /** Size of the log since the last snapshot. Long values count less: a start applies them fast. */
+  private get weightedLogBytes(): number {
+    const { longValueWeight, uncountedLogBytesMax } = nodeLimits;
+    const most = Math.min(2 * this.lastSnapshotBytes, uncountedLogBytesMax);
+    const uncounted = Math.min(most, this.longValueBytes * (1 - longValueWeight));
+    return this.appliedBytes - this.bytesAtSnapshot - uncounted;
   }
 
   /** True if the last snapshot is far larger than a new one would be. */
@@ -232,6 +247,7 @@ export class Snapshotter {
     this.writtenBytes = 0;
     this.savingSinceMs = this.options.clock.monotonicMs();
     this.bytesAtSnapshot = this.appliedBytes;
+    this.longValueBytes = 0;
     // Waits for the end of this iteration, so that the view has the state of exactly one index.
     return new Promise((resolve) => {
       this.options.clock.endOfIteration(() => {

@@ -76,8 +76,8 @@ class World extends DriverWorld {
   /**
    * Counts `entries` entries of 1 MiB from index `from` on. A snapshot is taken where one is due.
    */
-  async grow(from: number, entries: number): Promise<void> {
-    for (let at = 0; at < entries; at++) this.snapshotter.applied(from + at, mib);
+  async grow(from: number, entries: number, commands = 8000): Promise<void> {
+    for (let at = 0; at < entries; at++) this.snapshotter.applied(from + at, mib, commands);
     this.clock.turn();
     await settle();
   }
@@ -130,6 +130,19 @@ describe('Snapshotter', () => {
     expect(world.snapshotter.info().taken).toBe(1);
   });
 
+  it.each([
+    [0, 64],
+    [10, 84],
+    [100, 256],
+    [400, 712],
+  ])('after one of %i MiB, the next is due after %i MiB of long values', async (last, due) => {
+    const world = new World(last * mib);
+    await world.grow(1, due - 1, 100);
+    expect(world.snapshotter.info().taken).toBe(0);
+    await world.grow(due, 1, 100);
+    expect(world.snapshotter.info().taken).toBe(1);
+  });
+
   it('is taken when somebody asks, one at a time, and says whether it worked', async () => {
     const world = new World();
     world.changes = 5;
@@ -175,7 +188,7 @@ describe('Snapshotter', () => {
     const world = new World();
     world.chunks = 3;
     await world.grow(1, 64);
-    for (let at = 65; at <= 128; at++) world.snapshotter.applied(at, mib);
+    for (let at = 65; at <= 128; at++) world.snapshotter.applied(at, mib, 8000);
     world.clock.turn();
     await settle();
     expect([world.chunks, world.snapshotter.info().taken]).toEqual([-1, 1]);
@@ -210,7 +223,7 @@ it('a snapshot is overtaken after half of maxmemory, until it is written', async
     return snapshotter.info().isOvertaken;
   };
   const taken = snapshotter.takeNow();
-  snapshotter.applied(1, 100 * mib);
+  snapshotter.applied(1, 100 * mib, 8000);
   expect([0, 200, 199].map(isOvertakenWith)).toEqual([false, false, true]);
   world.clock.turn();
   await taken;
