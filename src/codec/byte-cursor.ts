@@ -12,7 +12,9 @@ export class ByteReader {
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes = Buffer.isBuffer(bytes)
+      ? bytes
+      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   u8(): number {
@@ -100,7 +102,7 @@ export class ByteWriter {
   #at = 0;
 
   constructor(length: number) {
-    this.#bytes = Buffer.allocUnsafeSlow(length);
+    this.#bytes = Buffer.allocUnsafe(length);
   }
 
   get length(): number {

@@ -95,7 +95,8 @@ export function decodeEntry(bytes: Uint8Array, verify: boolean): Entry {
 
 /** Returns the checksum that is stored in the record. */
 export function checksumOf(record: Uint8Array): number {
-  return new DataView(record.buffer, record.byteOffset, record.byteLength).getUint32(crcAt, true);
+  const low = record[crcAt]! | (record[crcAt + 1]! << 8);
+  return low + 0x10000 * (record[crcAt + 2]! | (record[crcAt + 3]! << 8));
 }
 
 /** Returns whether the record is complete, whatever its version. */

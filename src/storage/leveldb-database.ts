@@ -158,7 +158,7 @@ export class LevelDb {
       this.bufferedPart = part;
       // A chained batch is not used, because its memory is freed only by a garbage collection,
       // which does not know its size. After a snapshot this was about 60 MB.
-      await this.db.batch(operations, { sync });
+      await this.db.batch(operations, batchOptions(sync));
       if (sync) await this.drive?.datasync();
     });
   }
@@ -323,6 +323,14 @@ export class LevelDb {
     this.#failed ??= writeFailed(this.path, error);
     return this.#failed;
   }
+}
+
+/**
+ * The binding copies each operation into a copy of the options. If that added fields, V8 would make
+ * a new hidden class for each operation, which costs more than all that LevelDB does with it.
+ */
+function batchOptions(sync: boolean) {
+  return { sync, type: '', key: null, value: null, keyEncoding: 'view', valueEncoding: 'view' };
 }
 
 /**

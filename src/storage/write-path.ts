@@ -15,6 +15,8 @@ const excessMsMax = 5;
 /** Number of writes in the pool after a slow one. */
 const restMin = 64;
 const restMax = 65_536;
+/** A delay is forgiven if this many quick writes came before it for each of its milliseconds. */
+const quickWritesPerMs = 20;
 
 export class WritePath {
   /** Writes that the pool does before the next try. */
@@ -39,7 +41,8 @@ export class WritePath {
       this.quick++;
       return;
     }
-    this.rest = this.quick > this.rest ? restMin : Math.min(restMax, 2 * this.rest);
+    const isRare = this.quick > Math.min(this.rest, quickWritesPerMs * this.excessMs);
+    this.rest = isRare ? restMin : Math.min(restMax, 2 * this.rest);
     this.left = this.rest;
     this.quick = 0;
     this.excessMs = 0;

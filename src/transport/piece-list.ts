@@ -10,6 +10,7 @@ import { transportLimits } from './limits.js';
 
 /** A payload of one frame needs one block. */
 const blockBytesMax = transportLimits.peerFrameBytesMax;
+const pooledBytesMax = 64;
 const noBlock = new Uint8Array(0);
 
 export class PieceList {
@@ -100,8 +101,9 @@ export class PieceList {
 }
 
 /**
- * Does not use the shared pool of Buffer, because a small part would keep the whole pool in memory.
+ * A part of the shared pool of Buffer is far cheaper than a buffer of its own, but keeps the whole
+ * pool in memory. So it is used only for payloads that are too short to contain an entry.
  */
 function allocate(bytes: number): Uint8Array {
-  return Buffer.allocUnsafeSlow(bytes);
+  return bytes <= pooledBytesMax ? Buffer.allocUnsafe(bytes) : Buffer.allocUnsafeSlow(bytes);
 }

@@ -76,6 +76,19 @@ itLong('leaves a disk to the pool that takes a few milliseconds for each write',
   expect(await directOf(5000)).toBeLessThan(30);
 });
 
+itLong('returns to a disk that was slow, although single writes are delayed', async () => {
+  disk.tookMs = 50;
+  await directOf(1000);
+  let direct = 0;
+  for (let round = 0; round < 12; round++) {
+    disk.tookMs = 6;
+    await directOf(1);
+    disk.tookMs = 0.1;
+    direct += await directOf(400);
+  }
+  expect(direct).toBeGreaterThan(3000);
+});
+
 it('reports a write that the disk refused, and takes no more', async () => {
   await directOf(200);
   disk.error = new Error('EIO: i/o error, write');

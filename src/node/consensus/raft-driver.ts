@@ -109,7 +109,7 @@ export class RaftDriver {
     this.writes = new LogWrites({
       logStore: options.logStore,
       clock: options.clock,
-      onWritten: (write, begunMs) => this.written(write, begunMs),
+      onWritten: (write, begunMs) => options.clock.promptly(() => this.written(write, begunMs)),
       onFailed: (error) => this.fail(storageFault(error, 'the log could not be written')),
     });
   }
@@ -307,7 +307,7 @@ export class RaftDriver {
     }
     const last = effects.committed.at(-1);
     if (last !== undefined) this.times.committed(last.index);
-    this.takeCommitted(effects.committed, effects.reads);
+    this.takeCommitted(effects);
     for (const wanted of effects.oldEntries) this.readOld(wanted.to, wanted.from, wanted.maxBytes);
     for (const to of effects.snapshots) this.options.sendSnapshot(to);
     if (effects.committedWanted !== null) this.readCommitted(effects.committedWanted);
@@ -344,14 +344,18 @@ export class RaftDriver {
   }
 
   /** Takes work that runs after work for the disk and for peers was started. */
-  private takeCommitted(entries: readonly Entry[], reads: readonly ReadReady[]): void {
+  private takeCommitted({ committed: entries, reads, write }: Effects): void {
     if (entries.length === 0 && reads.length === 0) return;
     if (entries.length > 0) this.options.applier.committed(entries);
     for (const entry of entries) this.entries.push(entry);
     for (const read of reads) this.reads.push(read);
     if (this.willApply) return;
     this.willApply = true;
-    this.options.clock.endOfIteration(this.applyNow, 'apply');
+    const { clock } = this.options;
+    // A quick write has ended already, and its acknowledgement should not wait for these entries.
+    const answersFirst = write !== null && write.afterwards.length > 0 && reads.length === 0;
+    if (answersFirst) clock.nextIteration(this.applyNow);
+    else clock.endOfIteration(this.applyNow, 'apply');
   }
 
   /** Drops committed entries that are not applied, because a snapshot replaces them. */
