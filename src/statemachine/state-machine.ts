@@ -501,5 +501,5 @@ export class StateMachineRestorer {
 export type FeatureState = Readonly<Pick<StateMachine, 'command' | 'handedOut' | 'homes'>> & {
   readonly sessions: Pick<Sessions, 'isOpen'>;
   readonly indexes: Pick<IndexDefinitions, 'inSlots'>;
-  readonly shards: Readonly<Pick<Shards, 'state' | 'keyspace' | 'facts'>>;
+  readonly shards: Readonly<Pick<Shards, 'state' | 'formerEpoch' | 'keyspace' | 'facts'>>;
 };

@@ -193,7 +193,9 @@ export class Locks implements AsyncDisposable {
   private async read(
     name: string,
   ): Promise<{ readonly holder: string | null; readonly token: bigint }> {
-    const reply = await this.keyspace.read(['TGCACHE', 'GET', this.keyspace.fullKey(name)]);
+    const key = this.keyspace.fullKey(name);
+    // A cluster that is no longer a shard returns its epoch only if the key is named twice.
+    const reply = await this.keyspace.read(['TGCACHE', 'GET', key, key]);
     const [text, holder] = reply as readonly Reply[];
     const { position, epoch } = parseReadPosition(String(text));
     const token = (BigInt(epoch - 1) << indexBits) + BigInt(position.index);

@@ -20,10 +20,17 @@ export class ShardLabel {
   /**
    * Returns what follows the position at which this key is read, once there is a second shard.
    * Libraries up to 0.5.0 then fail, instead of trusting the feed or the tokens of another log.
+   *
+   * They work again after `shard disable`, so then only locks get the epoch. These ask for it by
+   * naming their key twice, which nodes of all releases accept without a further permission.
    */
   suffixFor(args: Args, at: number): string {
-    const { state } = this.group.state.shards;
-    if (state === null || state.shards.length === 1) return '';
+    const { state, formerEpoch } = this.group.state.shards;
+    if (state === null || state.shards.length === 1) {
+      const isAsked =
+        formerEpoch > 1 && args.count === at + 2 && args.text(at) === args.text(at + 1);
+      return isAsked ? `@@${formerEpoch}` : '';
+    }
     const [, , epoch] = runOf(state.owners, slotOf(args.bytes, args.start(at), args.end(at)));
     return `@${this.id}@${epoch}`;
   }

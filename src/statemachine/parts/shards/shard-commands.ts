@@ -18,6 +18,7 @@ import { IndexDefinitions } from '../indexes/indexes-part.js';
 import { LinkState } from '../links/link-state.js';
 import { swept } from './giving.js';
 import { type Beginning, disableError, firstState } from './membership.js';
+import { highestEpoch } from './owners.js';
 import { type RuleName, rules } from './rules.js';
 import { Answer, ownSlots, type ShardState } from './shard-state.js';
 import { Shards, slotTable } from './shards.js';
@@ -53,8 +54,10 @@ function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
 
 function end(shards: Shards, state: ShardState): string {
   const error = disableError(state);
-  if (error === null) shards.use(null);
-  return error ?? Answer.ok;
+  if (error !== null) return error;
+  shards.formerEpoch = Math.max(shards.formerEpoch, highestEpoch(state.owners));
+  shards.use(null);
+  return Answer.ok;
 }
 
 function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: ApplyContext): string {

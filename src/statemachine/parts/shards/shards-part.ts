@@ -5,7 +5,6 @@ import type { Part, PartHost } from '../part.js';
 import { ChunkedText, tableView } from '../text-chunks.js';
 import { restored } from './repair.js';
 import { shardCommands } from './shard-commands.js';
-import type { ShardState } from './shard-state.js';
 import { Shards } from './shards.js';
 
 const chunkKind = 103;
@@ -15,7 +14,10 @@ class ShardsRestorer extends ChunkedText {
     const { text } = this;
     if (text.length !== Number(length ?? 0)) throw corrupt('state of the shard');
     const shards = new Shards(keyspace);
-    if (text !== '') shards.use(JSON.parse(text) as ShardState);
+    if (text === '') return shards;
+    const { state, formerEpoch } = JSON.parse(text) as Pick<Shards, 'state' | 'formerEpoch'>;
+    shards.formerEpoch = formerEpoch;
+    shards.use(state);
     return shards;
   }
 }
@@ -26,8 +28,8 @@ export const shardsPart: Part<Shards> = {
   stored: {
     name: 'shard-state',
     chunkKind,
-    openView({ state }) {
-      const text = state === null ? '' : jsonText(state);
+    openView({ state, formerEpoch }) {
+      const text = state === null && formerEpoch === 1 ? '' : jsonText({ state, formerEpoch });
       return tableView(chunkKind, text.length, [text]);
     },
     restorer: () => new ShardsRestorer(chunkKind),

@@ -19,6 +19,8 @@ export function slotTable(slots: SlotRanges): Uint8Array {
 export class Shards {
   /** Null unless the cluster is a shard. */
   state: ShardState | null = null;
+  /** The highest epoch when it last ceased to be one. Fencing tokens must not fall below it. */
+  formerEpoch = 1;
   /** Number of changes, without those that only count batches and records. */
   version = 0;
   private served = allSlots;
