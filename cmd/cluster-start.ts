@@ -9,13 +9,13 @@ import {
   tlsConnectionHelp,
 } from '../src/admin/local-cluster/connection-help.js';
 import {
+  connectShards,
   formShards,
   prepareShards,
   type ShardsOptions,
 } from '../src/admin/local-cluster/local-shards.js';
 import { prepareCluster } from '../src/admin/local-cluster/start.js';
 import { startNodes, supervise } from '../src/admin/local-cluster/supervise.js';
-import { shardStatus } from '../src/admin/shards/shards.js';
 import { shardsTable } from './shards-table.js';
 import { statusTable } from './status-table.js';
 import { StopSignals } from './stop-signals.js';
@@ -35,9 +35,8 @@ export async function startCluster(
   });
   const tookMs = performance.now() - beganMs;
   const { cluster, nodes } = started[0]!;
-  const table = shards
-    ? shardsTable((await shardStatus(cluster.nodes)).shards)
-    : statusTable(nodes);
+  const rows = shards && (await connectShards(shards));
+  const table = rows ? shardsTable(rows) : statusTable(nodes);
   const { client, http } = cluster.places[0]!;
   const hasPassword = cluster.login.password !== '';
   const help = cluster.usesTls

@@ -1,10 +1,21 @@
 /** Shards on this machine. Each is a cluster of its own in DIR/s1, DIR/s2 and so on. */
-import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, symlinkSync } from 'node:fs';
+import {
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  rmdirSync,
+  rmSync,
+  symlinkSync,
+} from 'node:fs';
 import path from 'node:path';
 import { formatHostPort } from '../../net/host-port.js';
 import { CommandError } from '../command-error.js';
 import { addShard, enableShards, shardName } from '../shards/membership.js';
 import { planMoves, runMoves } from '../shards/moves.js';
+import { shardNameAt } from '../shards/one-shard.js';
+import { repairShards } from '../shards/repair.js';
+import { askedShard, type ShardRow, shardStatus } from '../shards/shards.js';
 import { readClusterFile } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { readShardsFile, shardsFileIn, writeShardsFile } from './shards-file.js';
@@ -100,8 +111,40 @@ export async function formShards(
   writeShardsFile(dir, { names, isFormed: true });
 }
 
+/**
+ * Tells the running shards where the others are, as --tls and --no-tls change all addresses at
+ * once. Returns their status, or null if all of them were removed or disabled.
+ */
+export async function connectShards(
+  clusters: readonly LocalCluster[],
+): Promise<readonly ShardRow[] | null> {
+  const running = [];
+  for (const { nodes } of clusters) {
+    if ((await shardNameAt(nodes)) === null) continue;
+    const status = await shardStatus(nodes);
+    const own = askedShard(status);
+    if (!own.isRemoved) running.push({ nodes, own, shards: status.shards });
+  }
+  if (running.length === 0) return null;
+  const { nodes, shards } = running[0]!;
+  // What happens to a shard that was restored or lost is for the operator to decide.
+  const serving = running.flatMap(({ own }) => (own.report?.isRestored === false ? [own.id] : []));
+  const areAllHere = shards.every(({ id }) => serving.includes(id));
+  if (!areAllHere || shards.every(({ report }) => report !== null)) return shards;
+  const via = running.map((each) => each.nodes.find().addresses[0]!);
+  await repairShards(nodes, { lost: [], via }, () => {});
+  return (await shardStatus(nodes)).shards;
+}
+
 /** Deletes what is left after each shard was wiped. */
 export function wipeShards(dir: string): void {
+  for (const own of readShardsFile(dir)!.names.map((name) => path.join(dir, name))) {
+    // A shard that has returned to plain text still has its link to the certificates.
+    const link = path.join(own, 'tls');
+    if (!lstatSync(link, { throwIfNoEntry: false })?.isSymbolicLink()) continue;
+    rmSync(link);
+    if (readdirSync(own).length === 0) rmdirSync(own);
+  }
   rmSync(path.join(dir, 'tls'), { recursive: true, force: true });
   rmSync(shardsFileIn(dir));
   if (readdirSync(dir).length === 0) rmdirSync(dir);

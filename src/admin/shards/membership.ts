@@ -1,7 +1,6 @@
 /** Makes clusters shards, and removes them. Each command can be repeated after an interruption. */
-import { askAny } from '../client/leader-client.js';
 import { type Login, urlsIn } from '../client/login.js';
-import { type NodeFinder, type Nodes, parseConnect } from '../client/nodes.js';
+import { type NodeFinder, parseConnect } from '../client/nodes.js';
 import { isUserRefused } from '../client/refusals.js';
 import { CommandError } from '../command-error.js';
 import type { Operator } from '../operator.js';
@@ -35,11 +34,7 @@ export async function addShard(nodes: NodeFinder, servers: string, name?: string
   const words = ['JOIN', name ?? freeName(before), await shardOrder(nodes, 'INVITE')];
   const [url] = urlsIn(servers);
   const own = url?.password ? [{ user: url.user || undefined, password: url.password }] : [];
-  const login = added.find();
-  // Users are copied, but `requirepass` is a setting of each node.
-  const isCopied = (login.user ?? 'default') !== 'default';
-  if (!isCopied) await refuseOpen(nodes, added, 'nothing was added');
-  await join(added, words, isCopied ? [...own, login, { password: '' }] : [login]);
+  await join(added, words, [...own, added.find(), { password: '' }]);
   const status = await shardStatus(added);
   const shard = askedShard(status);
   const isOurs = status.shards.some(({ id }) => id === before.self) && !shard.isRemoved;
@@ -53,20 +48,7 @@ export async function addShard(nodes: NodeFinder, servers: string, name?: string
     );
     return late ? `${shard.name} was added, but the shard ${late.name} does not know it yet` : null;
   });
-  await refuseOpen(nodes, added, `${shard.name} was added`);
   return shard.name;
-}
-
-/** Throws CommandError if the shards need a login and the new cluster does not. */
-async function refuseOpen(nodes: NodeFinder, added: NodeFinder, outcome: string): Promise<void> {
-  const ping = ({ addresses, tls = null }: Nodes) =>
-    askAny({ addresses, tls, password: '' }, ['PING']);
-  const [theirs, own] = await Promise.all([ping(nodes.find()), ping(added.find())]);
-  if (own instanceof Error || !(theirs instanceof Error && isUserRefused(theirs))) return;
-  throw new CommandError(
-    `the new cluster needs no password, unlike the shards (${outcome}): start it with their ` +
-      'requirepass, and repeat the command',
-  );
 }
 
 /** Tries each login, as the cluster has its own users before it joins, and others afterwards. */

@@ -73,7 +73,7 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
   });
   const answers: Answers = {
     async news(told) {
-      if (told !== null) await news.learn(told);
+      if (told !== null) await log.learn(told);
       return newsOf(log.known());
     },
     report: () => ownReport(parts),

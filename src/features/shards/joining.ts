@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
 import { changeRefusal } from '../../group/refusals.js';
 import { Args } from '../../resp/args.js';
+import { passwordIsShared } from '../../server/acl/acl.js';
 import type { Server } from '../../server/server.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { isName, jsonIn, jsonText } from '../../statemachine/api/links.js';
@@ -37,6 +38,7 @@ const copiedSettings = [
   'max-ttl',
   'maxmemory-policy',
   'notify-keyspace-events',
+  passwordIsShared,
 ];
 
 const address = z.object({ host: z.string().min(1), port: z.number().int().min(0).max(65_535) });
@@ -49,7 +51,8 @@ export async function enable(parts: JoiningParts, name: string): Promise<string>
   const shard = await newShard(parts, name, true);
   const { id } = shard;
   const key = parts.chance.bytes(32).toString('hex');
-  return begin(parts, { id, key, shards: [shard], owners: [[0, HASH_SLOTS - 1, 1, id]] });
+  const epoch = parts.group.state.shards.formerEpoch;
+  return begin(parts, { id, key, shards: [shard], owners: [[0, HASH_SLOTS - 1, epoch, id]] });
 }
 
 /** Returns what another cluster needs to join. It contains the key of the shards. */
@@ -74,16 +77,24 @@ export async function join(parts: JoiningParts, name: string, text: string): Pro
   if (shards.some((known) => known.name === name && !known.isRemoved)) {
     throw new ShardError(`ERR there is a shard called ${name} already: choose another name`);
   }
+  if (setup.requirepass !== null && setup.requirepass !== parts.facts.requirepass) {
+    throw new ShardError('ERR the new cluster must be started with the requirepass of the shards');
+  }
   await adopt(parts, setup);
   return begin(parts, { id: shard.id, key, owners, shards: [...shards, shard] });
 }
 
-export function setupOf({ sharedSettings, report }: JoiningParts): Questions['setup']['answer'] {
+export function setupOf({
+  sharedSettings,
+  report,
+  facts,
+}: JoiningParts): Questions['setup']['answer'] {
   const settings: SettingPairs = [
     ...copiedSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? ''] as const),
     ...sharedSettings.clusterSettings(userPrefix),
   ];
-  return { settings, libraries: report.libraries() };
+  const requirepass = facts.usesRequirepass ? facts.requirepass : null;
+  return { settings, requirepass, libraries: report.libraries() };
 }
 
 /** Takes the functions and settings of the other shard, and its users in place of the own ones. */

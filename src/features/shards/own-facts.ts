@@ -1,7 +1,7 @@
 /** What this shard tells the others about its nodes and users. */
 import { createHash } from 'node:crypto';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
-import { userNameOf } from '../../server/acl/user-settings.js';
+import { storedRules, userNameOf } from '../../server/acl/user-settings.js';
 import type { Server } from '../../server/server.js';
 import {
   ownShard,
@@ -13,19 +13,39 @@ import {
 const digestOf = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 32);
 
 export class OwnFacts {
-  private usersDigest: string | null = null;
+  private known = { version: '', digest: '' };
 
-  constructor(private readonly parts: Pick<Server, 'group' | 'report' | 'sharedSettings'>) {
-    parts.sharedSettings.onSettings((changed) => {
-      const names = changed === null ? [userPrefix] : [...changed];
-      if (names.some((name) => name.startsWith(userPrefix))) this.usersDigest = null;
-    });
+  constructor(
+    private readonly parts: Pick<Server, 'acl' | 'group' | 'live' | 'report' | 'sharedSettings'>,
+  ) {}
+
+  /** A digest of the `requirepass` of this node, also if that is empty. */
+  get requirepass(): string {
+    return digestOf(this.parts.live.requirepassHash ?? '');
   }
 
-  /** Returns the name of each user with a digest of its rules and passwords. */
+  /** Whether `requirepass` decides who can log in as the default user. */
+  get usesRequirepass(): boolean {
+    const { acl } = this.parts;
+    return acl.defaultUser.enabled && !acl.sharesDefaultPassword;
+  }
+
+  /** Returns the name of each user with a digest of its rules and of the passwords at this node. */
   users(): SettingPairs {
-    const settings = [...this.parts.sharedSettings.clusterSettings(userPrefix)].sort();
-    return settings.map(([name, rules]) => [userNameOf(name), digestOf(rules)]);
+    const { acl, sharedSettings } = this.parts;
+    const settings = sharedSettings.clusterSettings(userPrefix);
+    const users = new Map(settings.map(([name, rules]) => [userNameOf(name), rules]));
+    if (this.usesRequirepass) users.set('default', storedRules(acl.effective(acl.defaultUser)));
+    return [...users].sort().map(([name, rules]) => [name, digestOf(rules)]);
+  }
+
+  private get usersDigest(): string {
+    const { acl, live } = this.parts;
+    const version = `${acl.version} ${this.usesRequirepass && live.requirepassHash}`;
+    if (version !== this.known.version) {
+      this.known = { version, digest: digestOf(JSON.stringify(this.users())) };
+    }
+    return this.known.digest;
   }
 
   present(): ShardFacts {
@@ -38,7 +58,6 @@ export class OwnFacts {
       return { id, host, port, tls, peerPort, httpAddress, zone, connected };
     });
     nodes.sort((one, other) => Number(other.id === leader) - Number(one.id === leader));
-    this.usersDigest ??= digestOf(JSON.stringify(this.users()));
     return { cluster: report.clusterId ?? '', nodes, users: this.usersDigest };
   }
 

@@ -76,7 +76,10 @@ async function askAll(
   for (const address of via) {
     const nodes = (hasTls ? [address, null] : [null]).map((tls) => ({ ...address, tls }));
     const news = await askOne(parts, state, { id: null, name: 'that was named', nodes });
-    if (news.id !== state.id) found.set(news.id, news);
+    if (news.id === state.id) continue;
+    found.set(news.id, news);
+    // Shards whose addresses have changed at the same time cannot tell each other.
+    await parts.log.learn(news);
   }
   const failures = new Map<string, ShardError>();
   const placeOf = ({ id, repairs, version }: Shard) => `${id} ${repairs} ${version}`;

@@ -9,6 +9,8 @@ import {
   type DetailsOf,
   noShardError,
   type RuleName,
+  rules,
+  type ShardNews,
   type ShardState,
   shardRuleSpec,
 } from '../../statemachine/api/shards.js';
@@ -77,6 +79,13 @@ export class ShardLog {
   /** Resolves with the answer of a rule when it is applied here. */
   apply<Name extends RuleName>(name: Name, details: DetailsOf<Name>): Promise<string> {
     return this.write(shardRuleSpec, name, jsonText(details ?? null));
+  }
+
+  /** Logs the news of another shard, unless all of it is known. */
+  async learn(news: ShardNews): Promise<void> {
+    const state = this.known();
+    const [next] = rules.learn(state, { news });
+    if (JSON.stringify(next) !== JSON.stringify(state)) await this.apply('learn', { news });
   }
 
   async write(spec: WriteSpec, ...words: readonly Word[]): Promise<string> {

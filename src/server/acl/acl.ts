@@ -72,7 +72,7 @@ export interface AclParts {
 const defaultRules = 'on\tnopass\t~*\t&*\t+@all';
 const defaultSetting = settingOf('default');
 /** The shared setting that exists if the log contains the passwords of the default user. */
-const passwordIsShared = 'default-password';
+export const passwordIsShared = 'default-password';
 
 export class Acl {
   readonly log: AclLog;

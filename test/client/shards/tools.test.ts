@@ -120,6 +120,34 @@ describe.each(firstInQuick(1, ['connect', 'ioredis']))('with a client of %s', (k
     expect(tokens.slice(1).every((token, at) => token > tokens[at]!)).toBe(true);
   });
 
+  it('tokens grow on when the last shard is disabled, restarts and is enabled again', async () => {
+    const [a, b] = await startShards(2, { nodes: 1 });
+    const manager = closing(locks(await clientAt(b)));
+    const node = b.leader;
+    let last = 0n;
+    const expectHigher = async () => {
+      const token = await manager.run('job', (lock) => lock.token);
+      expect(token).toBeGreaterThan(last);
+      last = token;
+    };
+    await moveSlots(a, b, [0, 16_383]);
+    await expectHigher();
+    await a.leader.command('TGCACHE', 'SHARD', 'LEAVE');
+    await agreed([a, b]);
+    await node.command('TGCACHE', 'SHARD', 'DISABLE');
+    await node.command('SAVE');
+    node.crash();
+    await node.start();
+    await expectHigher();
+    expect(String(await node.command('TGCACHE', 'GET', 'x', 'y'))).toMatch(/^\d+,,$/);
+    await node.command('TGCACHE', 'SHARD', 'ENABLE', 'b');
+    await expectHigher();
+    const c = await startCluster({ nodes: 1, seed: 3 });
+    await addShard(b, c, 'c');
+    await agreed([b, c]);
+    await expectHigher();
+  });
+
   it('a rate limit counts on, and a replica ends', async () => {
     const [a, b] = [await startCluster({ nodes: 1 }), await startCluster({ nodes: 1, seed: 2 })];
     const client = await clientAt(a);

@@ -66,6 +66,55 @@ it('refuses a cluster with keys, another secret or a name that is taken', async 
   await expect(addShard(a, b, 'b')).rejects.toThrow('this one has 1 keys');
 });
 
+it('needs the same requirepass, and reports when it differs later', async () => {
+  const [a] = await startShards(1, one);
+  const b = await startCluster({ ...one, seed: 2 });
+  const [atA, atB] = [await a.leader.connect(), await b.leader.connect()];
+  const join = ['TGCACHE', 'SHARD', 'JOIN', 'b', String(await shard(a, 'INVITE'))];
+  const different = async () =>
+    JSON.parse(String(await atB.call('TGCACHE', 'SHARD', 'STATUS'))).differentUsers;
+  await atA.call('CONFIG', 'SET', 'requirepass', 'pw');
+  await expect(b.leader.command(...join)).rejects.toThrow('with the requirepass of the shards');
+  await atB.call('CONFIG', 'SET', 'requirepass', 'pw');
+  await atB.call('ACL', 'SETUSER', 'default', '>own');
+  await atB.call(...join);
+  expect([b.leader.server.acl.defaultIsOpen, await different()]).toEqual([false, []]);
+  await atA.call('CONFIG', 'SET', 'requirepass', 'other');
+  expect(await different()).toEqual(['default']);
+  await until(() => new Set(stateOf(b).shards.map(({ users }) => users)).size === 2);
+});
+
+it('a new shard does not accept a requirepass that the others have replaced', async () => {
+  const [a] = await startShards(1, one);
+  const b = await startCluster({ ...one, seed: 2 });
+  const [atB, invitation] = [await b.leader.connect(), String(await shard(a, 'INVITE'))];
+  await a.leader.command('ACL', 'SETUSER', 'default', '>new');
+  await atB.call('CONFIG', 'SET', 'requirepass', 'old');
+  await atB.call('TGCACHE', 'SHARD', 'JOIN', 'b', invitation);
+  await expect(b.leader.command('AUTH', 'old')).rejects.toThrow('WRONGPASS');
+  expect(await b.leader.command('AUTH', 'new')).toBe('OK');
+});
+
+it('shards whose addresses have all changed find each other through a repair', async () => {
+  const [a, b] = await startShards(2, one);
+  const nodes = [a.leader, b.leader];
+  for (const node of nodes) node.crash();
+  for (const [at, node] of nodes.entries()) {
+    node.given = {
+      ...node.given,
+      'client-listen': `127.0.0.1:${7501 + at}`,
+      'peer-listen': node.peerAddress,
+    };
+    Object.assign(node, { port: 7501 + at });
+    await node.start();
+  }
+  await pass(3000);
+  await expect(shard(a, 'REPAIR')).rejects.toThrow('the shard b does not answer');
+  await shard(a, 'REPAIR', 'VIA', '127.0.0.1:7502');
+  await agreed([a, b]);
+  await expect(b.leader.command('GET', 'k')).rejects.toThrow(/^MOVED .*:7501/);
+});
+
 it('is refused while a member runs an older version', async () => {
   const cluster = placeCluster();
   cluster.node('n3').sim.level = 6;

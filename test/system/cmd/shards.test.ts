@@ -84,7 +84,7 @@ it.each([
 it('refuses a cluster that anybody could use', async () => {
   const open = await startLocal();
   const { error } = await run('shard', 'add', open.url).finally(() => open.stop());
-  expect(error).toContain('needs no password, unlike the shards (nothing was added)');
+  expect(error).toContain('must be started with the requirepass of the shards');
   expect(await ranges()).toHaveLength(2);
 });
 
@@ -171,10 +171,17 @@ it('gives up a shard only if it is lost', async () => {
   await run('cluster', 'stop', '--wipe');
 });
 
-it('starts shards with TLS, and deletes all their files', async () => {
+it('starts shards with TLS, resumes them without it, and deletes all their files', async () => {
   await start(...two(), '--tls');
   expect(await ranges()).toEqual(['0-8191', '8192-16383']);
   await shard('repair');
+  await run('cluster', 'stop');
+  expect((await start('--no-tls')).stdout).toMatch(/s2 +ok/);
+  await shard('remove', 's2');
+  await runAt('s2', 'cluster', 'stop', '--wipe');
+  await runAt('s1', 'shard', 'disable');
+  await run('cluster', 'stop');
+  expect((await start()).stdout).toMatch(/n1 +leader/);
   await run('cluster', 'stop', '--wipe');
   expect(readdirSync(home).sort()).toEqual(['backup', 'export']);
 });

@@ -1,13 +1,6 @@
 /** The leader exchanges news with each other shard, and logs what it did not know. */
 import type { Clock } from '../../../ports.js';
-import {
-  newsOf,
-  otherShards,
-  rules,
-  type ShardNews,
-  type ShardState,
-  shardOf,
-} from '../../../statemachine/api/shards.js';
+import { newsOf, otherShards, type ShardState, shardOf } from '../../../statemachine/api/shards.js';
 import { LeaderTask, type TaskParts } from '../leader-task.js';
 import { shardLimits } from '../limits.js';
 import type { PeerConnection, PeerConnections } from './peer-connections.js';
@@ -41,13 +34,6 @@ export class NewsExchange {
     for (const { id } of otherShards(state)) if (!this.contacts.has(id)) this.begin(id);
   }
 
-  async learn(news: ShardNews): Promise<void> {
-    const { log } = this.parts;
-    const state = log.known();
-    const [next] = rules.learn(state, { news });
-    if (JSON.stringify(next) !== JSON.stringify(state)) await log.apply('learn', { news });
-  }
-
   private begin(id: string): void {
     const task = new LeaderTask(this.parts, {
       name: 'exchanging news with another shard',
@@ -75,7 +61,7 @@ export class NewsExchange {
       throw error;
     });
     if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
-    await this.learn(news);
+    await log.learn(news);
     const { owners, shards } = log.known();
     const hasNews = owners !== sent.owners || shards !== sent.shards;
     if (!hasNews) await log.nextChange(shardLimits.newsIntervalMs);

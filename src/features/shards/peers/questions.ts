@@ -26,7 +26,12 @@ export interface Questions {
   /** What a new shard copies: shared settings with the users, and the sources of functions. */
   readonly setup: {
     details: null;
-    answer: { settings: SettingPairs; libraries: readonly string[] };
+    answer: {
+      settings: SettingPairs;
+      libraries: readonly string[];
+      /** A digest of this setting, which cannot be copied. Null if it has no effect. */
+      requirepass: string | null;
+    };
   };
 }
 
