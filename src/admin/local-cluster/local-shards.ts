@@ -13,7 +13,6 @@ import { formatHostPort } from '../../net/host-port.js';
 import { CommandError } from '../command-error.js';
 import { addShard, enableShards, shardName } from '../shards/membership.js';
 import { planMoves, runMoves } from '../shards/moves.js';
-import { shardNameAt } from '../shards/one-shard.js';
 import { repairShards } from '../shards/repair.js';
 import { askedShard, type ShardRow, shardStatus } from '../shards/shards.js';
 import { readClusterFile } from './cluster-file.js';
@@ -120,8 +119,12 @@ export async function connectShards(
 ): Promise<readonly ShardRow[] | null> {
   const running = [];
   for (const { nodes } of clusters) {
-    if ((await shardNameAt(nodes)) === null) continue;
-    const status = await shardStatus(nodes);
+    // INFO would not do, because a node that has just started may show an earlier state there.
+    const status = await shardStatus(nodes).catch((error: Error) => {
+      if (!error.message.startsWith('this cluster is no shard')) throw error;
+      return null;
+    });
+    if (status === null) continue;
     const own = askedShard(status);
     if (!own.isRemoved) running.push({ nodes, own, shards: status.shards });
   }
