@@ -44,6 +44,18 @@ it('one of several clients creates an index, and an isolated node does not answe
   }
 });
 
+it('a drop that is delayed leaves a newer index of the same name alone', async () => {
+  const node = await startNode();
+  await node.command(...create);
+  const { group } = node.server;
+  const write = vi.spyOn(group, 'write').mockReturnValueOnce('overloaded');
+  const delayed = node.command('FT.DROPINDEX', 'i').catch(String);
+  while (write.mock.calls.length === 0) await pass(1);
+  await ask(await node.pipe(), 'FT.DROPINDEX i', 'FT.CREATE i SCHEMA other TAG');
+  expect(await delayed).toBe('Error: Unknown Index name');
+  expect(await node.command('FT._LIST')).toEqual(['i']);
+});
+
 it('DD deletes the keys of the index, and a node without one listens to no write', async () => {
   const node = await startNode();
   const heard = vi.spyOn(node.use(search).indexes, 'slotChanged');

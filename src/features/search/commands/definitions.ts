@@ -13,11 +13,13 @@ import { SearchError, unsupported } from '../search-error.js';
 import { endsBatch, type Steps } from '../steps.js';
 import { Arguments } from '../syntax/arguments.js';
 import { parseDefinition } from '../syntax/definition.js';
-import type { Answer, Call, SearchCommand } from './call.js';
+import type { Call, SearchCommand } from './call.js';
 
 const NAME_BYTES_MAX = 1024;
 /** One DEL has about this size, with 64 bytes for each key in addition to its name. */
 const DELETED_BYTES = 32 * 1024;
+const indexExists = 'Index already exists';
+const unknownIndex = 'Unknown Index name';
 const deleteSpec = keyspaceSpecs.find(({ name }) => name === 'del')!;
 
 export const ftCreate: SearchCommand = {
@@ -32,14 +34,13 @@ export const ftCreate: SearchCommand = {
     if (client.database !== 0) throw new SearchError('Cannot create index on db != 0');
     if (name.length > NAME_BYTES_MAX) throw unsupported(`names above ${NAME_BYTES_MAX} bytes`);
     const definition = parseDefinition(words);
-    const check = () => {
-      call.checkRights('read', definition);
-      call.checkShard(definition);
-      if (indexes.find(name) !== null) throw new SearchError('Index already exists');
-      const most = searchLimits.searchIndexesMax;
-      if (indexes.all.length >= most) throw unsupported(`more than ${most} indexes`);
-    };
-    return store(call, storedText(words), check);
+    call.checkRights('read', definition);
+    call.checkShard(definition);
+    if (indexes.find(name) !== null) throw new SearchError(indexExists);
+    const most = searchLimits.searchIndexesMax;
+    if (indexes.all.length >= most) throw unsupported(`more than ${most} indexes`);
+    if (!(await replace(call, '', storedText(words)))) throw new SearchError(indexExists);
+    return (reply) => reply.ok();
   },
 };
 
@@ -50,25 +51,21 @@ export const ftDropIndex: SearchCommand = {
   syntax: 'index [DD]',
   summary: 'Deletes an index, and with DD its keys too.',
   async run(call) {
-    const open = () => call.open('Unknown Index name');
     // Some releases of redis-py send an empty argument in place of DD.
     const args = new Arguments(call.words.filter((word) => word !== ''));
     const deletesKeys = args.takes('DD');
     if (args.hasMore) throw args.unknown('FT.DROPINDEX');
+    const named = call.open(unknownIndex);
     // The definition goes last, so that the command can be repeated after an error.
-    if (deletesKeys) await deleteKeys(call, open());
-    return store(call, '', open);
+    if (deletesKeys) await deleteKeys(call, named);
+    if (!(await replace(call, named.text, ''))) throw new SearchError(unknownIndex);
+    return (reply) => reply.ok();
   },
 };
 
-/** Changes the definition, and checks again if another client has done so first. */
-async function store(call: Call, text: string, check: () => void): Promise<Answer> {
-  const { name, parts } = call;
-  for (;;) {
-    check();
-    const words = [Buffer.from(name, 'latin1'), parts.indexes.find(name)?.text ?? '', text];
-    if ((await write(call, indexSetSpec, words)) === '1') return (reply) => reply.ok();
-  }
+/** Returns false if another client has created or deleted the index since it was `known`. */
+async function replace(call: Call, known: string, text: string): Promise<boolean> {
+  return (await write(call, indexSetSpec, [Buffer.from(call.name, 'latin1'), known, text])) === '1';
 }
 
 async function write(call: Call, spec: KeyspaceSpec, words: readonly Word[]): Promise<string> {
