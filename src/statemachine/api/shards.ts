@@ -1,5 +1,5 @@
 /** For shards: the owners of hash slots, their rules, and keys that move. */
-export { HASH_SLOTS, slotOf } from '../bytes/hash-slot.js';
+export { HASH_SLOTS, slotOf, slotOfPrefix } from '../bytes/hash-slot.js';
 export { SlotUse } from '../keyspace/state/served-slots.js';
 export { TreeChanges, type TreeCopy } from '../keyspace/trees/tree-changes.js';
 export { slotOfElements } from '../parts/handed-out/hand-out-commands.js';

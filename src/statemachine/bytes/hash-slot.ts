@@ -45,6 +45,11 @@ export function slotOf(bytes: Uint8Array, start: number, end: number): number {
   return crc & (HASH_SLOTS - 1);
 }
 
+/** Returns the slot of all keys that begin with this text, or null if it has no whole hash tag. */
+export function slotOfPrefix(prefix: string): number | null {
+  return /^[^{]*\{[^}]+\}/.test(prefix) ? slotOf(latin1Bytes(prefix), 0, prefix.length) : null;
+}
+
 /** Returns the lowest number in braces that puts a key into this slot. */
 export function tagOfSlot(slot: number): string {
   for (let number = 0; ; number++) {

@@ -5,7 +5,7 @@
 
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { slotOf } from '../bytes/hash-slot.js';
+import { slotOf, slotOfPrefix } from '../bytes/hash-slot.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
 import { SlotUse, type SlotUses } from '../keyspace/state/served-slots.js';
 import type { ReadContext, ReadSpec, SpecBase } from './command-spec.js';
@@ -90,8 +90,7 @@ function patternRefusal({ keys }: SpecBase, args: Args, slot: number): string | 
   for (let at = 3; at < args.count; at++) {
     const isPattern = args.is(at - 1, 'BY') || args.is(at - 1, 'GET');
     if (!isPattern || !args.text(at).includes('*')) continue;
-    const hasTag = /^[^*{]*\{[^*}]+\}/.test(args.text(at));
-    if (hasTag && slotOf(args.bytes, args.start(at), args.end(at)) === slot) continue;
+    if (slotOfPrefix(args.text(at).split('*', 1)[0]!) === slot) continue;
     return (
       `ERR ${args.text(at - 1).toUpperCase()} option of SORT denied in Cluster mode when keys ` +
       'formed by the pattern may be in different slots.'

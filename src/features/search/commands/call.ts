@@ -11,7 +11,7 @@ import type { Client } from '../../../server/clients/client.js';
 import { type LocalSpec, local } from '../../../server/local-spec.js';
 import type { Server } from '../../../server/server.js';
 import { indexesLevel, slotOfIndex } from '../../../statemachine/api/entries.js';
-import { refusalOfSlot } from '../../../statemachine/api/shards.js';
+import { refusalOfSlot, slotOfPrefix } from '../../../statemachine/api/shards.js';
 import type { Indexes, NamedIndex } from '../index/indexes.js';
 import { searchLimits } from '../limits.js';
 import { SearchError, shown } from '../search-error.js';
@@ -70,8 +70,7 @@ export class Call {
     const slot = slotOfIndex(this.name);
     const refusal = refusalOfSlot(shard, slot);
     if (refusal !== null) throw new SearchError(refusal);
-    const isInSlot = (prefix: string) =>
-      /^[^{]*\{[^}]+\}/.test(prefix) && slotOfIndex(prefix) === slot;
+    const isInSlot = (prefix: string) => slotOfPrefix(prefix) === slot;
     if (definition === undefined || definition.prefixes.every(isInSlot)) return;
     throw new SearchError(
       'ERR with shards, the prefixes of an index need one hash tag, which is its name or part of ' +
