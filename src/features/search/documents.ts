@@ -286,7 +286,7 @@ function isStringPage({ bytes, start, end }: Page): boolean {
 function* copyJson(reader: Reader, place: Place, charge: Charge): Steps<Pieces> {
   const pieces: string[] = [];
   const out = new ByteBuffer();
-  const steps = new TextWriter(reader, out, compact).write(place);
+  const steps = new TextWriter(reader, out, compact, PIECE_BYTES).write(place);
   for (;;) {
     const { done } = steps.next();
     pieces.push(...(yield* copyPieces(() => out.view(), charge))!);

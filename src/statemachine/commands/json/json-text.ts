@@ -47,6 +47,8 @@ export class TextWriter {
     private readonly reader: Reader,
     private readonly out: ByteBuffer,
     private readonly layout: Layout,
+    /** The writer also pauses within a string, after each piece of this size. */
+    private readonly stringPieceBytes = Number.POSITIVE_INFINITY,
   ) {
     this.isCompact = layout.indent === '' && layout.newline === '';
   }
@@ -68,15 +70,22 @@ export class TextWriter {
     } else {
       const place = shown as Place;
       if (place.tag === Tag.arrayStub) yield* this.entries(OPEN_ARRAY, this.elements(place));
-      else if (place.tag !== Tag.objectStub) this.whole(place);
+      else if (place.tag === Tag.stringStub) yield* this.longString(place);
+      else if (place.tag !== Tag.objectStub) this.packed(place.bytes, place.at);
       else yield* this.entries(OPEN_OBJECT, this.reader.inOrder(place));
     }
   }
 
-  /** Writes a packed value or a string. */
-  whole(place: Place): void {
-    const { bytes, at } = this.reader.packedString(place);
-    this.packed(bytes, at);
+  /** Finds the string again after each pause, in which its page may have moved. */
+  private *longString(stub: Place): Generator<undefined> {
+    this.out.addByte(QUOTE);
+    for (let from = 0; ; yield) {
+      const bytes = this.reader.string(stub);
+      const to = Math.min(bytes.length, from + this.stringPieceBytes);
+      this.escaped(bytes, from, to);
+      if (to === bytes.length) return this.out.addByte(QUOTE);
+      from = to;
+    }
   }
 
   private *elements(array: Place): Generator<Place> {
@@ -169,9 +178,16 @@ export class TextWriter {
 
   private string(bytes: Uint8Array, start: number, end: number): void {
     const { out } = this;
-    let text = out.reserve(end - start + 2);
+    out.addByte(QUOTE);
+    this.escaped(bytes, start, end);
+    out.addByte(QUOTE);
+  }
+
+  /** Also reserves the byte for the closing quote. */
+  private escaped(bytes: Uint8Array, start: number, end: number): void {
+    const { out } = this;
+    let text = out.reserve(end - start + 1);
     let to = out.length;
-    text[to++] = QUOTE;
     for (let at = start; at < end; at++) {
       const byte = bytes[at]!;
       if (byte >= 0x20 && byte !== QUOTE && byte !== BACKSLASH) text[to++] = byte;
@@ -182,7 +198,6 @@ export class TextWriter {
         to = out.length;
       }
     }
-    text[to] = QUOTE;
-    out.length = to + 1;
+    out.length = to;
   }
 }

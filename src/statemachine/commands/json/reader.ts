@@ -215,12 +215,13 @@ export class Reader {
     const { count } = object;
     this.work.add(ORDER_STEPS * count);
     const leaves: Page[] = [];
-    this.addLeaves(leaves, this.page(object.rank), heightOf(object.bytes, object.at));
     // For each member: its leaf, its position there, and its rank.
     const found = new Int32Array(3 * count);
     const numbers = new Float64Array(count);
     let nth = 0;
-    for (const [leaf, { bytes, start, end, rank: leafRank }] of leaves.entries()) {
+    for (const page of this.leavesOf(this.page(object.rank), heightOf(object.bytes, object.at))) {
+      const { bytes, start, end, rank: leafRank } = page;
+      const leaf = leaves.push(page) - 1;
       for (let [entryAt, rank] = [start, leafRank + 1]; entryAt < end; ) {
         const at = endOf(bytes, endOf(bytes, entryAt));
         numbers[nth] = Number(numberAt(bytes, entryAt));
@@ -240,13 +241,13 @@ export class Reader {
     }
   }
 
-  private addLeaves(leaves: Page[], page: Page, level: number): void {
-    if (level === 0) leaves.push(page);
+  private *leavesOf(page: Page, level: number): Generator<Page> {
+    if (level === 0) yield page;
     for (let [at, rank] = [page.start, page.rank + 1]; level > 0 && at < page.end; ) {
       const child = this.page(rank);
       child.above = page;
       child.referenceAt = at;
-      this.addLeaves(leaves, child, level - 1);
+      yield* this.leavesOf(child, level - 1);
       rank += wordAt(page.bytes, at);
       at += REFERENCE_BYTES;
     }
