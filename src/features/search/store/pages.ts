@@ -6,6 +6,11 @@ export const PAGE_SHIFT = 11;
 export const PAGE_LENGTH = 1 << PAGE_SHIFT;
 export const PAGE_MASK = PAGE_LENGTH - 1;
 
+/** Half a page is spare, so that none comes and goes. */
+export function hasSurplus(pages: readonly ArrayBufferView[], neededPages: number): boolean {
+  return pages.length > neededPages + 1.5;
+}
+
 /** Counts the pages of one index. */
 export class Meter {
   bytes = 0;
@@ -19,9 +24,9 @@ export class Meter {
     this.bytes -= page.byteLength + PAGE_OVERHEAD_BYTES;
   }
 
-  /** Frees the pages that are not needed. Half a page is spare, so that none comes and goes. */
+  /** Frees the pages that are not needed. */
   shorten(pages: ArrayBufferView[], neededPages: number): void {
-    while (pages.length > neededPages + 1.5) this.remove(pages.pop()!);
+    while (hasSurplus(pages, neededPages)) this.remove(pages.pop()!);
   }
 }
 

@@ -2,7 +2,9 @@
  * The vectors of one field, rounded to a byte per number. The size of the rounding error is kept
  * too, so a scan yields certain bounds of each distance. The exact vector stays in its key.
  */
+
 import { loadKernel, VECTORS_AT } from './kernel.js';
+import { PageStack } from './page-stack.js';
 import type { Meter } from './pages.js';
 
 export type Metric = 'COSINE' | 'IP' | 'L2';
@@ -19,7 +21,7 @@ const facts = new Float64Array(FACTS_BYTES / 8);
 const factsAsBytes = new Int8Array(facts.buffer);
 
 /** Writes multiples of a unit, up to `most` units, and sets `facts`. */
-function round(vector: Float32Array, target: Int8Array | Int16Array, at: number, most: number) {
+function round(vector: Float32Array, target: Int8Array | Int16Array, most: number) {
   let largest = 0;
   for (let nth = 0; nth < vector.length; nth++) {
     const size = Math.abs(vector[nth]!);
@@ -33,7 +35,7 @@ function round(vector: Float32Array, target: Int8Array | Int16Array, at: number,
     const number = vector[nth]!;
     const units = Math.floor(number * perUnit + 0.5);
     const error = number - units * unit;
-    target[at + nth] = units;
+    target[nth] = units;
     errors += error * error;
     squares += number * number;
   }
@@ -76,41 +78,43 @@ export interface BoundsReceiver {
 
 export class Vectors {
   readonly rowsPerPage: number;
-  private readonly pages: Int8Array[] = [];
+  private readonly stack: PageStack;
+  /** A row is prepared here, because single bytes of a resizable buffer are slow to write. */
+  private readonly rounded: Int8Array;
   private readonly width: number;
   private readonly stride: number;
 
   constructor(
-    private readonly meter: Meter,
+    meter: Meter,
     dimensions: number,
     private readonly metric: Metric,
   ) {
     this.width = Math.ceil(dimensions / 32) * 32;
     this.stride = this.width + FACTS_BYTES;
     this.rowsPerPage = Math.ceil(PAGE_BYTES / this.stride);
+    this.stack = new PageStack(meter, this.rowsPerPage * this.stride);
+    this.rounded = meter.add(new Int8Array(this.stride));
   }
 
   set(row: number, vector: Float32Array | null): void {
-    const { pages, rowsPerPage, stride } = this;
-    if (row === pages.length * rowsPerPage) {
-      pages.push(this.meter.add(new Int8Array(rowsPerPage * stride)));
-    }
-    const bytes = this.view(row, 1);
+    const { stack, rounded } = this;
+    if (row === stack.pages.length * this.rowsPerPage) stack.add();
     if (vector === null) facts.fill(Number.NaN);
-    else round(vector, bytes, 0, 127);
-    bytes.set(factsAsBytes, this.width);
+    else round(vector, rounded, 127);
+    rounded.set(factsAsBytes, this.width);
+    this.view(row, 1).set(rounded);
   }
 
   /** Removes a row, whose number the last one gets. */
   replaceRow(row: number, last: number): void {
     this.view(row, 1).set(this.view(last, 1));
-    this.meter.shorten(this.pages, last / this.rowsPerPage);
+    this.stack.shorten(last / this.rowsPerPage);
   }
 
   probe(vector: Float32Array): Probe {
     const numbers = new Int16Array(this.width);
     // The sum of all products must fit into 31 bits, of which the stored numbers take 7.
-    round(vector, numbers, 0, Math.min(32_767, Math.floor(2 ** 24 / this.width)));
+    round(vector, numbers, Math.min(32_767, Math.floor(2 ** 24 / this.width)));
     return { numbers, unit: facts[UNIT]!, error: facts[ERROR]!, length: facts[LENGTH]! };
   }
 
@@ -161,7 +165,7 @@ export class Vectors {
 
   private view(row: number, count: number): Int8Array {
     const at = (row % this.rowsPerPage) * this.stride;
-    const page = this.pages[Math.floor(row / this.rowsPerPage)]!;
+    const page = this.stack.pages[Math.floor(row / this.rowsPerPage)]!;
     return count === this.rowsPerPage ? page : page.subarray(at, at + count * this.stride);
   }
 }

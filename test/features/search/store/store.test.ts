@@ -1,8 +1,10 @@
 /** The structures of an index, compared with plain ones. */
+
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import wabt from 'wabt';
 import { kernelBase64 } from '../../../../src/features/search/store/kernel.js';
+import { PageStack } from '../../../../src/features/search/store/page-stack.js';
 import { Meter } from '../../../../src/features/search/store/pages.js';
 import { Postings } from '../../../../src/features/search/store/postings.js';
 import { distance, Vectors } from '../../../../src/features/search/store/vectors.js';
@@ -72,4 +74,22 @@ it('postings stay right while they grow and shrink, and free their pages', () =>
   });
   expect(sizes[1]).toBeLessThan(sizes[0]! / 3);
   expect(sizes[3]).toBeLessThan(400_000);
+});
+
+it('pages of vectors keep their bytes, and their buffers shrink with them', () => {
+  const meter = new Meter();
+  const stack = new PageStack(meter, 100);
+  const { pages } = stack;
+  for (const left of [1500, 1088, 500, 64]) {
+    while (pages.length < 2200) {
+      stack.add();
+      pages.at(-1)!.fill(pages.length % 101);
+    }
+    expect(pages.map((page) => page[99])).toEqual(times(2200, (nth) => (nth + 1) % 101));
+    const buffers = [...new Set(pages.map(({ buffer }) => buffer))];
+    const bytesPerPage = meter.bytes / pages.length;
+    stack.shorten(left - 1);
+    expect(buffers.reduce((sum, { byteLength }) => sum + byteLength, 0)).toBe(100 * left);
+    expect(meter.bytes).toBe(bytesPerPage * left);
+  }
 });
