@@ -27,6 +27,8 @@ export const searchLimits = {
   searchQueryTermsMax: 4096,
   /** Maximum number of parentheses, negations and field names around a part of a query. */
   searchQueryDepthMax: 64,
+  /** Building an index may exceed even a small maxmemory by this size. */
+  searchExcessBytesMin: 16 * MiB,
   /** Each write of a key is compared with the prefixes of all indexes. */
   searchIndexesMax: 256,
 } as const;

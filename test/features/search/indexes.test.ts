@@ -146,3 +146,22 @@ itLong('keys and indexes share maxmemory at each node, and deletes free both', a
   await leader.command('FT.DROPINDEX', 'i');
   await until(() => leader.machine.keyspace.maxmemory === limit);
 });
+
+it.each([
+  ['maxmemory', '0'],
+  ['maxmemory-policy', 'allkeys-lru'],
+])('an index that does not fit waits, until %s becomes %s', async (setting, value) => {
+  const limit = 2 ** 20;
+  useLimits({ searchExcessBytesMin: 0, searchStepsPerMs: 32 });
+  const node = await startNode({
+    maxmemory: String(limit),
+    'maxmemory-policy': 'noeviction',
+  });
+  await fill(node, 2000);
+  await node.command(...create);
+  await expect(count(node)).rejects.toThrow('OOM the index does not fit');
+  expect(Number((await node.info('memory')).get('used_memory'))).toBeLessThan(1.25 * limit);
+  await node.command('CONFIG', 'SET', setting, value);
+  await pass(5000);
+  expect(await count(node)).toEqual([await node.command('DBSIZE')]);
+});

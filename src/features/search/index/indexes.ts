@@ -137,7 +137,10 @@ export class Indexes implements KeyListener {
 
   private reserveMemory(): void {
     const isBuilding = this.all.some(({ index }) => index.isWalking);
-    this.reserved.update(this.bytes, isBuilding);
+    const { bytes, reserved } = this;
+    reserved.update(bytes, isBuilding);
+    const hasMemory = reserved.allowsBuilding(bytes);
+    for (const { index } of this.all) index.allowBuilding(hasMemory);
   }
 
   private schedule(): void {

@@ -4,9 +4,12 @@
  */
 import type { Group, SharedSettings } from '../../../group/group.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
+import { searchLimits } from '../limits.js';
 
 /** A change by less than this share of maxmemory is not logged. */
 const ignoredShare = 1 / 200;
+/** Building may exceed maxmemory by this share, which is what causes the evictions. */
+const excessShare = 1 / 8;
 
 export class ReservedMemory {
   private isLogging = false;
@@ -15,6 +18,14 @@ export class ReservedMemory {
     private readonly group: Pick<Group, 'isLeader' | 'keyspace'>,
     private readonly settings: SharedSettings,
   ) {}
+
+  /** Without this limit, a new index could end all nodes of a cluster that evicts no keys. */
+  allowsBuilding(bytes: number): boolean {
+    const limit = Number(this.settings.clusterSetting('maxmemory'));
+    const free = Math.max(0, limit - this.group.keyspace().usedBytes);
+    const excess = Math.max(searchLimits.searchExcessBytesMin, limit * excessShare);
+    return limit === 0 || bytes <= free + excess;
+  }
 
   /** While `isBuilding`, the indexes will take more than they do now. */
   update(bytes: number, isBuilding: boolean): void {

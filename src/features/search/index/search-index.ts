@@ -25,6 +25,12 @@ export class SearchIndex {
   changed: RowSet | null = null;
   /** The next slot of the walk, or null if there is no walk. */
   private walkAt: number | null = 0;
+  /** While this is false, a walk adds no rows. It still removes some, which may free the memory. */
+  private hasMemory = true;
+  /** The first slot that the walk has skipped for that reason, or null. */
+  private skippedAt: number | null = null;
+  /** True if the walk has returned to that slot, and waits there. */
+  lacksMemory = false;
   /** The change in progress. It always runs to its end, also if the search that began it ends. */
   private change: Steps | null = null;
   private wallAheadMs: number;
@@ -58,6 +64,11 @@ export class SearchIndex {
     return this.change !== null || this.slots.markedCount > 0 || this.isWalking;
   }
 
+  /** True if no step can help before memory is free. */
+  get isStalled(): boolean {
+    return this.lacksMemory && this.change === null && this.slots.markedCount === 0;
+  }
+
   /** True if the rows say exactly what a read of all keys would find now. */
   get isCurrent(): boolean {
     const { nowMs, wallAheadMs } = this.keyspace();
@@ -79,7 +90,14 @@ export class SearchIndex {
   /** Compares all slots with their rows. Call it when keys have changed without a report. */
   beginWalk(): void {
     this.walkAt = 0;
+    this.skippedAt = null;
+    this.lacksMemory = false;
     this.walks++;
+  }
+
+  allowBuilding(hasMemory: boolean): void {
+    this.hasMemory = hasMemory;
+    if (hasMemory) this.lacksMemory = false;
   }
 
   /** Does a small part of what the index needs to become current. */
@@ -134,9 +152,13 @@ export class SearchIndex {
           deadlines.get(row) === dueMsOf(keyspace, slot, openKey(keyspace, slot))
         : row === NO_ROW;
       this.walkAt = slot + 1;
-      if (!isSame) return this.refresh(slot);
+      if (isSame) continue;
+      if (this.hasMemory || row !== NO_ROW) return this.refresh(slot);
+      this.skippedAt ??= slot;
     }
-    if (end === this.walkEnd) this.walkAt = null;
+    if (end < this.walkEnd) return null;
+    [this.walkAt, this.skippedAt] = [this.skippedAt, null];
+    this.lacksMemory = this.isWalking && !this.hasMemory;
     return null;
   }
 

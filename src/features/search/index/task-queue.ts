@@ -19,7 +19,7 @@ export class TaskQueue {
   constructor(readonly index: SearchIndex) {}
 
   get hasWork(): boolean {
-    return this.tasks.length > 0 || this.index.isBehind;
+    return (this.tasks.length > 0 || this.index.isBehind) && !this.index.isStalled;
   }
 
   get isAwaited(): boolean {
@@ -57,6 +57,7 @@ export class TaskQueue {
   }
 
   private get whyLate(): string {
+    if (this.index.lacksMemory) return 'OOM the index does not fit into maxmemory';
     if (this.index.isWalking) return 'LOADING the index is being built';
     return this.index.isBehind
       ? 'TRYAGAIN the search did not catch up with the writes in time'
