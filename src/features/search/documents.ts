@@ -34,7 +34,15 @@ const PIECE_BYTES = 64 * 1024;
 
 /** A text of any length, in pieces that are each copied in one step. */
 export type Pieces = readonly string[];
-export type Content = (readonly [name: Pieces, value: Pieces])[];
+export type Content = (readonly [name: Pieces, value: Pieces | null])[];
+
+export interface CopiedField {
+  /** Null stands for the null of JSON. */
+  readonly text: Pieces | null;
+  /** True for a number of JSON. As in Redis, true and false are the numbers 1 and 0. */
+  readonly isNumber: boolean;
+}
+
 /** Is told the size of each piece before it is kept, and throws if that is too much. */
 export type Charge = (bytes: number) => void;
 
@@ -59,7 +67,7 @@ export interface KeyReader {
   /** Returns false if there is no vector of this length. */
   readVector(at: Locator, into: Float32Array): boolean;
   /** Returns a field as replies have it, or null if there is none. */
-  copy(at: Locator, charge: Charge): Steps<Pieces | null>;
+  copy(at: Locator, charge: Charge): Steps<CopiedField | null>;
   copyAll(charge: Charge): Steps<Content>;
 }
 
@@ -150,8 +158,9 @@ class HashReader extends BoundedReader implements KeyReader {
     return !this.isWrong;
   }
 
-  copy(at: Locator, charge: Charge): Steps<Pieces | null> {
-    return copyPieces(() => this.find(at), charge);
+  *copy(at: Locator, charge: Charge): Steps<CopiedField | null> {
+    const text = yield* copyPieces(() => this.find(at), charge);
+    return text && { text, isNumber: false };
   }
 
   *copyAll(charge: Charge): Steps<Content> {
@@ -236,7 +245,7 @@ class JsonReader extends BoundedReader implements KeyReader {
     return !this.isWrong;
   }
 
-  *copy({ path }: Locator, charge: Charge): Steps<Pieces | null> {
+  *copy({ path }: Locator, charge: Charge): Steps<CopiedField | null> {
     // The writer keeps pages across pauses, in which compaction may move them. Only a string has a
     // long page, which is not kept.
     const page = (rank: number) => {
@@ -250,16 +259,15 @@ class JsonReader extends BoundedReader implements KeyReader {
       const [place] = new Selection(reader, reader.root()).select(path.segments);
       if (place === undefined) return null;
       reader.work.stepsMax = Number.POSITIVE_INFINITY;
-      const isBare = place.kind === 'string' && !path.isRoot;
-      if (isBare) return yield* copyPieces(() => reader.string(place), charge);
-      return yield* copyJson(reader, place, charge);
+      if (!path.isRoot) return yield* copyValue(reader, place, charge);
+      return { text: yield* copyJson(reader, place, charge), isNumber: false };
     } catch (error) {
       throw error instanceof Refusal ? new SearchError(error.message) : error;
     }
   }
 
   *copyAll(charge: Charge): Steps<Content> {
-    return [[['$'], (yield* this.copy(root, charge))!]];
+    return [[['$'], (yield* this.copy(root, charge))!.text]];
   }
 
   /** Visits the values that a path selects, and the elements in place of an array. */
@@ -281,6 +289,17 @@ class JsonReader extends BoundedReader implements KeyReader {
 function isStringPage({ bytes, start, end }: Page): boolean {
   const place = placeOf(bytes, start);
   return place.kind === 'string' && place.end === end;
+}
+
+function* copyValue(reader: Reader, place: Place, charge: Charge): Steps<CopiedField> {
+  const { kind } = place;
+  if (kind === 'null') return { text: null, isNumber: false };
+  if (kind === 'string') {
+    return { text: yield* copyPieces(() => reader.string(place), charge), isNumber: false };
+  }
+  const text = yield* copyJson(reader, place, charge);
+  if (kind === 'boolean') return { text: [text[0] === 'true' ? '1' : '0'], isNumber: true };
+  return { text, isNumber: kindsByType.NUMERIC.includes(kind) };
 }
 
 function* copyJson(reader: Reader, place: Place, charge: Charge): Steps<Pieces> {

@@ -8,7 +8,7 @@ let node: ScenarioNode;
 const run = (line: string, ...more: string[]) => node.command(...line.split(' '), ...more);
 const utf8 = (text: string) => Buffer.from(text).toString('latin1');
 const find = (query: string) =>
-  run('FT.SEARCH i', query, 'NOCONTENT', 'PARAMS', '4', 'q', blob(1, 0), 'low', '7');
+  run('FT.SEARCH i', query, 'NOCONTENT', 'PARAMS', '6', 'q', blob(1, 0), 'low', '7', 'xy', 'x\\ y');
 
 beforeAll(async () => {
   node = await startNode();
@@ -30,6 +30,11 @@ it.each([
   ['@t:"ann\\-1.notes"', [3]],
   [utf8('äpfel @g:{VOILÀ} @g:{x\\ y} @g:{vo*}'), [3]],
   ['@n>=$low @n!=12', [1]],
+  ["(red'shoes) | (man's)", [1]],
+  ['shoes -5', []],
+  ['@g:{a\\ * | x\\ *}', [3]],
+  ['@g:{$xy}', [3]],
+  ['the=>[KNN 1 @v $q]', [2]],
   ['*=>[KNN 5 @v $q]', [2, 1]],
 ])('%s finds %j', async (query, keys) => {
   expect(await find(query)).toEqual([keys.length, ...keys.map((key) => `d:${key}`)]);
@@ -39,6 +44,9 @@ it.each([
   ['Syntax error at offset 4 near )', 'red )'],
   ['Unknown field at offset 2 near z', '@z:red'],
   ['No such parameter `z`', '@g:{$z}'],
+  ['empty values', '@g:{""}'],
+  ['empty values', '@t:""'],
+  ['* as the text of a field', '@t:(*)'],
   ['fuzzy', '%red%'],
   ['dialect 1', '-red shoes'],
   ['dialect 1', '@t:red shoes'],
@@ -62,6 +70,8 @@ it.each([
   ['FT.SEARCH x *', 'x: no such index'],
   ['FT.SEARCH i * HIGHLIGHT', 'does not support the argument `HIGHLIGHT`'],
   ['FT.AGGREGATE i * GROUPBY 1 @z', 'Property `z` not loaded'],
+  ['FT.SEARCH i * SORTBY n SORTBY g', 'several SORTBY'],
+  ['FT.AGGREGATE i * GROUPBY 1 @g REDUCE COUNT 0 AS g', '`g` specified more than once'],
   ['FT.ALTER i', "'FT.ALTER': tgcache does not support this command of search"],
   ["EVAL redis.call('FT.SEARCH') 0", 'does not support search in scripts'],
 ])('%s is refused', async (line, error) => {
@@ -96,6 +106,34 @@ it('FT.AGGREGATE runs its stages in order', async () => {
     '[:1 [g a __generated_aliascount 2 SUM 14 MIN 6 MAX 8 AVG 7]]',
     '[:3 [__key d:1 n 8]]',
   ]);
+});
+
+it('values of JSON keep their types, and sortable texts are grouped in lower case', async () => {
+  const pipe = await node.pipe();
+  await ask(
+    pipe,
+    'FT.CREATE vj ON JSON PREFIX 1 v: SCHEMA $.t TAG',
+    'FT.CREATE vh PREFIX 1 v: SCHEMA g TAG SORTABLE',
+    ...['10', '"1x"', '9', 'true', 'null'].map((m, nth) => `JSON.SET v:${nth} $ {"m":${m}}`),
+    'HSET v:a g Ab',
+    'HSET v:b g aB',
+  );
+  expect(await run('FT.SEARCH vj * RETURN 2 $.m __key LIMIT 3 2')).toEqual([
+    5,
+    'v:3',
+    ['$.m', '1', '__key', 'v:3'],
+    'v:4',
+    ['$.m', null, '__key', 'v:4'],
+  ]);
+  expect(
+    await ask(
+      pipe,
+      'FT.AGGREGATE vj * LOAD 3 $.m AS m SORTBY 1 @m MAX 4',
+      'FT.AGGREGATE vh * GROUPBY 1 @g REDUCE COUNT 0 AS c',
+      'FT.AGGREGATE vh * LOAD 2 g g',
+    ),
+  ).toEqual(['[:5 [m 1] [m 9] [m 10] [m 1x]]', '[:1 [g ab c 2]]', '[:2 [g Ab] [g aB]]']);
+  await ask(pipe, 'FT.DROPINDEX vj DD', 'FT.DROPINDEX vh DD');
 });
 
 it('returns long values whole, and refuses results above its limits', async () => {

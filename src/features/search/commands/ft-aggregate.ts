@@ -1,6 +1,6 @@
 /** FT.AGGREGATE: it copies the needed values of all matches, and passes them through stages. */
 
-import type { Charge, KeyReader } from '../documents.js';
+import type { Charge, CopiedField, KeyReader, Locator } from '../documents.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { type Hit, search } from '../run/search.js';
 import {
@@ -12,7 +12,7 @@ import {
   type Stage,
   sortRows,
 } from '../run/stages.js';
-import { unknownProperty, unsupported } from '../search-error.js';
+import { SearchError, shown, unknownProperty, unsupported } from '../search-error.js';
 import type { Steps } from '../steps.js';
 import { type Arguments, badArgument, parseNumber } from '../syntax/arguments.js';
 import {
@@ -21,6 +21,7 @@ import {
   type Wanted,
   withoutAt,
 } from '../syntax/common-options.js';
+import { sortsInLowerCase } from '../syntax/definition.js';
 import { parseFilter, type Row, type Value } from '../syntax/filter-parser.js';
 import type { Query } from '../syntax/query.js';
 import { parseQuery } from '../syntax/query-parser.js';
@@ -44,6 +45,14 @@ const SORT_KEYS_MAX = 8;
 const STAGES_MAX = 16;
 /** A value is compared and sent in one step. */
 const VALUE_BYTES_MAX = 1024 * 1024;
+
+interface Source {
+  readonly source: string;
+  readonly at: Locator | null;
+  readonly isNumeric: boolean;
+  /** As in Redis, a sortable text is in lower case unless LOAD names it. */
+  readonly isFolded: boolean;
+}
 
 class Pipeline {
   /** What is read of each key. */
@@ -109,26 +118,24 @@ class Pipeline {
   }
 
   private *loaderOf({ near }: Query) {
-    const sources: { source: string; at: ReturnType<typeof locate>; isNumeric: boolean }[] = [];
-    for (const { source } of this.loaded) {
-      const isNumeric = this.index.definition.fields.get(source)?.type === 'NUMERIC';
-      sources.push({ source, at: locate(this.index, source), isNumeric });
+    const sources: Source[] = [];
+    for (const { source, name } of this.loaded) {
+      const field = this.index.definition.fields.get(source);
+      const isNumeric = field?.type === 'NUMERIC';
+      const isFolded =
+        field !== undefined && sortsInLowerCase(field) && this.implied.includes(name);
+      sources.push({ source, at: locate(this.index, source), isNumeric, isFolded });
       yield;
     }
     return function* (key: KeyReader, hit: Hit<unknown>, charge: Charge): Steps<Row> {
       const row: Value[] = [];
-      for (const { source, at, isNumeric } of sources) {
+      for (const { source, at, isNumeric, isFolded } of sources) {
         charge(0);
         if (source === near?.alias) row.push(Math.fround(hit.distance));
         else if (source === '__key') row.push(hit.key);
         else if (at !== null && isNumeric) {
           row.push(key.values(at, 'NUMERIC').map(parseNumber)[0] ?? null);
-        } else {
-          const pieces = at && (yield* key.copy(at, charge));
-          const length = pieces?.reduce((sum, piece) => sum + piece.length, 0) ?? 0;
-          if (length > VALUE_BYTES_MAX) throw unsupported('values above 1 MiB in FT.AGGREGATE');
-          row.push(pieces?.join('') ?? null);
-        }
+        } else row.push(valueIn(at && (yield* key.copy(at, charge)), isFolded));
         yield;
       }
       return row;
@@ -169,8 +176,10 @@ class Pipeline {
     if (args.takes('*')) throw unsupported('LOAD *');
     if (this.grouped !== null) throw unsupported('LOAD after GROUPBY');
     const known = new Set(this.loaded.map(({ name }) => name));
-    const wanted = readWanted(args.list('LOAD'), withoutAt);
-    this.loaded.push(...wanted.filter(({ name }) => !known.has(name)));
+    for (const wanted of readWanted(args.list('LOAD'), withoutAt)) {
+      if (!known.has(wanted.name)) this.loaded.push(wanted);
+      known.add(wanted.name);
+    }
   }
 
   private readSort(outer: Arguments): void {
@@ -194,11 +203,24 @@ class Pipeline {
       if (given.length !== Number(name !== 'COUNT')) throw badArgument(name, 'wrong count');
       reducers.push({ name, column: name === 'COUNT' ? 0 : this.columnOf(given[0]!) });
       const generated = `__generated_alias${lowerCase(name + given.join())}`;
-      names.push(args.takes('AS') ? args.text('AS') : generated);
+      const alias = args.takes('AS') ? args.text('AS') : generated;
+      if (names.includes(alias)) {
+        throw new SearchError(`Property \`${shown(alias)}\` specified more than once`);
+      }
+      names.push(alias);
     }
     this.add((rows) => groupRows(rows, columns, reducers));
     this.grouped = names;
   }
+}
+
+function valueIn(field: CopiedField | null, isFolded: boolean): Value {
+  if (field === null || field.text === null) return null;
+  const length = field.text.reduce((sum, piece) => sum + piece.length, 0);
+  if (length > VALUE_BYTES_MAX) throw unsupported('values above 1 MiB in FT.AGGREGATE');
+  const text = field.text.join('');
+  if (field.isNumber) return Number(text);
+  return isFolded ? lowerCase(text) : text;
 }
 
 /** A group shows a missing value as null, and a key leaves it out. */

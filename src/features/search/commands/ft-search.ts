@@ -53,6 +53,7 @@ class SearchOptions {
         this.offset = args.count('LIMIT');
         this.limit = args.count('LIMIT');
       } else if (args.takes('SORTBY')) {
+        if (this.sortBy !== null) throw unsupported('several SORTBY in FT.SEARCH');
         this.sortBy = withoutAt(args.text('SORTBY'));
         this.isDescending = !args.takes('ASC') && args.takes('DESC');
       } else if (!args.takes('WITHCOUNT')) common.read(args, 'FT.SEARCH');
@@ -99,19 +100,23 @@ function* loaderOf(
 ): Steps<Plan<Content>['load']> {
   // As in Redis, a whole key comes after its distance and the value by which it is sorted.
   const leading = [near?.alias ?? [], sortBy ?? []].flat().map((name) => ({ source: name, name }));
-  const sources = new Map<string, Locator | 'distance'>();
+  const sources = new Map<string, Locator | 'distance' | 'key'>();
   for (const { source, name } of returned ?? leading) {
     const at = source === near?.alias ? 'distance' : locate(index, source);
-    if (at !== null) sources.set(name, at);
+    if (source === '__key') sources.set(name, 'key');
+    else if (at !== null) sources.set(name, at);
     yield;
   }
-  return function* (key, { distance }, charge) {
+  return function* (key, hit, charge) {
     const content: Content = [];
     for (const [name, at] of sources) {
       charge(name.length);
-      const value =
-        at === 'distance' ? [numberText(Math.fround(distance))] : yield* key.copy(at, charge);
-      if (value !== null) content.push([[name], value]);
+      if (at === 'distance') content.push([[name], [numberText(Math.fround(hit.distance))]]);
+      else if (at === 'key') content.push([[name], [hit.key]]);
+      else {
+        const field = yield* key.copy(at, charge);
+        if (field !== null) content.push([[name], field.text]);
+      }
       yield;
     }
     if (returned !== null) return content;

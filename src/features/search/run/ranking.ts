@@ -8,11 +8,12 @@ import { inserted, type Order, type Steps, sorted } from '../steps.js';
 import type { RowSet } from '../store/row-set.js';
 import type { Value } from '../syntax/filter-parser.js';
 
-/** Missing values come last in both directions. */
+/** Missing values come last in both directions. A number is less than any text. */
 export function compareValues(one: Value, other: Value, isDescending: boolean): number {
   if (one === other) return 0;
   if (one === null || other === null) return one === null ? 1 : -1;
-  return one < other === isDescending ? 1 : -1;
+  const isLess = typeof one === typeof other ? one < other : typeof one === 'number';
+  return isLess === isDescending ? 1 : -1;
 }
 
 export class Ranking<Hit extends { readonly row: number }> {

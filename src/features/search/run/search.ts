@@ -9,7 +9,7 @@ import { searchLimits } from '../limits.js';
 import { SearchError } from '../search-error.js';
 import { type Order, type Steps, sorted } from '../steps.js';
 import { RowSet } from '../store/row-set.js';
-import type { Field } from '../syntax/definition.js';
+import { type Field, sortsInLowerCase } from '../syntax/definition.js';
 import type { Value } from '../syntax/filter-parser.js';
 import type { Query } from '../syntax/query.js';
 import { lowerCase } from '../syntax/words.js';
@@ -190,8 +190,7 @@ class Attempt<Loaded> {
     }
     const whole = this.index.open(row)?.values(locators.get(field)!, 'TAG')[0];
     if (whole === undefined) return null;
-    const isFolded = field.flags.includes('SORTABLE') && !field.flags.includes('UNF');
-    const text = isFolded ? lowerCase(whole) : whole;
+    const text = sortsInLowerCase(field) ? lowerCase(whole) : whole;
     if (text.length <= SORTED_BYTES_MAX) return text;
     // A slice would keep the whole text in memory.
     return Buffer.from(text.slice(0, SORTED_BYTES_MAX), 'latin1').toString('latin1');

@@ -59,6 +59,10 @@ export interface Definition {
   readonly fields: ReadonlyMap<string, Field>;
 }
 
+export function sortsInLowerCase({ flags }: Field): boolean {
+  return flags.includes('SORTABLE') && !flags.includes('UNF');
+}
+
 export function parseDefinition(words: readonly string[]): Definition {
   if (words.join(' ').length > DEFINITION_BYTES_MAX) {
     throw new SearchError(`ERR a definition has at most ${DEFINITION_BYTES_MAX} bytes`);

@@ -20,7 +20,9 @@ const patterns = {
   quoted: /"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'/sy,
   tag: /(\*?)((?:\\.|[^\\|{}*])+)(\*?)/sy,
   value: /\$?[\w.+-]+/y,
-  punctuation: /[ \t-\r.,!?#&+/^`]+/y,
+  /** An apostrophe directly after a word begins no quotation. */
+  punctuation: /(?:[ \t-\r.,!?#&+/^`]|(?<=[\w\x80-\xff])')+/y,
+  negativeNumber: /-\d+(?:\.\d+)?(?![\\*\w\x80-\xff])/y,
   endOfSequence: /(?=[|)]|=>|$)/y,
   wordOrUnion: /(?=[|"'$\\\w\x80-\xff])/y,
 };
@@ -32,6 +34,9 @@ const lacking = [
 ] as const;
 /** These choose how a graph is searched, and do not change an exact result. */
 const tunings = /^(EF_RUNTIME|EPSILON|HYBRID_POLICY|BATCH_SIZE)$/i;
+const emptyValues = 'a search for empty values (INDEXEMPTY)';
+/** Redis removes these backslashes also from a tag that is a parameter. */
+const tagEscapes = /\\([\t-\r -/:-@[-`{-~])/g;
 
 type Fields = readonly Field[];
 /** Null stands for stop words, which are left out. */
@@ -60,8 +65,9 @@ class QueryParser {
   query(): Query {
     const { scanner } = this;
     const texts = [...this.definition.fields.values()].filter(({ type }) => type === 'TEXT');
-    const condition = (scanner.take(/$/y) ? null : this.union(texts)) ?? nothing;
+    const filter = scanner.take(/$/y) ? null : this.union(texts);
     if (scanner.take(/=>/y)) this.nearest();
+    const condition = filter ?? (this.near === null ? nothing : everything);
     scanner.expect(/$/y);
     return { condition, near: this.near, scored: this.scored };
   }
@@ -101,6 +107,8 @@ class QueryParser {
 
   private unit(fields: Fields): Parsed {
     const { scanner } = this;
+    const number = scanner.take(patterns.negativeNumber);
+    if (number !== null) return this.word(fields, number[0], true);
     if (scanner.take(/-/y)) return this.negation(fields);
     if (scanner.take(/@/y)) return this.inFields(fields);
     if (scanner.take(/\(/y)) {
@@ -131,11 +139,12 @@ class QueryParser {
 
   private quoted(fields: Fields, [, phrase, loose]: RegExpExecArray): Parsed {
     const text = phrase ?? loose!;
+    if (text === '') throw unsupported(emptyValues);
     const words = new Words(text, this.definition.stopWords).next(text.length);
     const isExact = phrase !== undefined || this.options.isVerbatim;
     const parts = words.map((word) => this.word(fields, word, isExact));
     if (phrase !== undefined && words.length > 1) parts.push({ is: 'phrase', fields, words });
-    return text === '' ? nothing : joined('and', parts);
+    return joined('and', parts);
   }
 
   private word(fields: Fields, word: string, isExact: boolean): Parsed {
@@ -178,7 +187,7 @@ class QueryParser {
   }
 
   private inFields(outer: Fields): Parsed {
-    const { scanner } = this;
+    const { scanner, near } = this;
     const field = this.field();
     const operator = scanner.take(/[=!]=|[<>]=?/y);
     if (operator !== null) return this.comparison(this.ofType('NUMERIC', field), operator[0]);
@@ -190,6 +199,7 @@ class QueryParser {
     scanner.expect(/:/y);
     const isEnclosed = scanner.take(/(?=\()/y) !== null;
     const inner = scanner.nested(() => this.unit(outer.filter((each) => named.has(each))));
+    if (inner === everything && this.near === near) throw unsupported('* as the text of a field');
     scanner.take(patterns.punctuation);
     if (!isEnclosed && scanner.take(patterns.wordOrUnion)) this.refuseInDialect1();
     return inner;
@@ -205,14 +215,21 @@ class QueryParser {
       scanner.countTerms(1);
       const quoted = scanner.take(patterns.quoted);
       const found = quoted ?? scanner.expect(patterns.tag);
-      const text = quoted ? unescaped(quoted[1] ?? quoted[2]!) : this.resolved(found[2]!);
-      const tag = tagOf(text, isCaseSensitive);
-      const affix = quoted ? null : this.affix([field], tag, found);
-      if (affix === null) texts.push(field.mark + tag);
+      const text = quoted ? unescaped(quoted[1] ?? quoted[2]!) : this.tagText(found[2]!);
+      if (text === '') throw unsupported(emptyValues);
+      const affix = quoted
+        ? null
+        : this.affix([field], isCaseSensitive ? text : lowerCase(text), found);
+      if (affix === null) texts.push(field.mark + tagOf(text, isCaseSensitive));
       else affixes.push(affix);
     } while (scanner.take(/\|/y));
     scanner.expect(/\}/y);
     return joined('or', [{ is: 'terms', texts }, ...affixes]);
+  }
+
+  private tagText(given: string): string {
+    const text = this.resolved(given);
+    return given.startsWith('$') ? text.replace(tagEscapes, '$1') : text;
   }
 
   private range(field: Field): Condition {
