@@ -238,3 +238,11 @@ it('export lists keys that the version cannot read, and overwrites only RDB file
   const other = await call('export', fileWith('notes'), ...connect);
   expect(other).toMatchObject({ code: 2, error: expect.stringContaining('is not an RDB file') });
 });
+
+it('export lists the search indexes that it leaves out, and writes their keys', async () => {
+  await run('HSET h f v', 'FT.CREATE shop:items SCHEMA f TAG');
+  const { code, error } = await call('export', fileWith(dump), ...connect);
+  expect(code).toBe(1);
+  expect(error).toMatch(/^the search index 'shop:items' is left out: .*FT.CREATE\nWrote 1 keys/);
+  expect(error).toContain('indexes were left out, as listed');
+});
