@@ -83,7 +83,9 @@ export function compare(
   const between = own.between.filter((text) => !redis.between.includes(text));
   passed += changed + otherEncodings;
   const total = passed + failures.length + ignored.length;
-  const refused = [...failures, ...ignored].filter(({ test }) => reasonOf(unit, test)?.refused);
+  const refused = [...failures, ...ignored].filter(
+    ({ test, why }) => reasonOf(unit, test, why)?.refused,
+  );
   const counts = { passed, newer: changed, otherEncodings, total };
   return { unit, ...counts, refused: refused.length, ignored, failures, between };
 }

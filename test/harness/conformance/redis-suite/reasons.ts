@@ -5,6 +5,8 @@ interface Reason {
   readonly unit: string;
   /** Matches the name of the test. */
   readonly test: RegExp;
+  /** If present, it must match the error of the test too. */
+  readonly error?: RegExp;
   readonly reason: string;
   /** It needs what every client is refused here, and cannot pass. */
   readonly refused?: true;
@@ -43,6 +45,38 @@ const noMigration = {
   reason: 'keys do not migrate: all of them are on all nodes',
   refused: true,
 } as const;
+
+/** These name the errors, so that a wrong answer in the same test stays unexplained. */
+const ofSearch: readonly Omit<Reason, 'unit'>[] = [
+  {
+    test: /./,
+    error: /tgcache does not support /,
+    reason: 'needs a part of search that is refused by its name',
+    refused: true,
+  },
+  {
+    test: /::test_index_definition$/,
+    error: /Unknown Index name/,
+    reason: 'FILTER of FT.CREATE is refused by its name, and the test then drops the index',
+    refused: true,
+  },
+  {
+    test: /::test_search_commands_in_pipeline$/,
+    error: /not allowed inside a transaction/,
+    reason: 'a search takes many steps, so a transaction cannot contain its commands',
+    refused: true,
+  },
+  {
+    test: /::test_client$|^INFO client\.ft\.info /,
+    error: /'max_doc_id' in|'undefined'\s+- 'number'/,
+    reason: 'FT.INFO has fewer statistics',
+  },
+  {
+    test: /::test_scorer$/,
+    error: /assert 1\.0 == /,
+    reason: 'text is ranked by BM25, also if SCORER names TFIDF',
+  },
+];
 
 const reasons: readonly Reason[] = [
   {
@@ -205,9 +239,13 @@ const reasons: readonly Reason[] = [
     reason: 'takes slots away and gives them back; here all nodes have all keys',
     refused: true,
   },
+  ...['redis-py-search-resp2', 'redis-py-search-resp3', 'node-redis-search'].flatMap((unit) =>
+    ofSearch.map((reason) => ({ unit, ...reason })),
+  ),
 ];
 
 /** Null: nothing explains it. */
-export function reasonOf(unit: string, test: string): Reason | null {
-  return reasons.find((each) => each.unit === unit && each.test.test(test)) ?? null;
+export function reasonOf(unit: string, test: string, why = ''): Reason | null {
+  const fits = (each: Reason) => each.test.test(test) && (each.error?.test(why) ?? true);
+  return reasons.find((each) => each.unit === unit && fits(each)) ?? null;
 }

@@ -8,7 +8,7 @@ export function tellUnit({ unit, passed, total, ...more }: UnitResult) {
   const encodings = more.otherEncodings > 0 ? `, ${more.otherEncodings} with other encodings` : '';
   console.log(`${unit}: ${passed}/${total}${newer}${encodings}`);
   for (const { test, why } of [...more.failures, ...more.ignored]) {
-    const reason = reasonOf(unit, test);
+    const reason = reasonOf(unit, test, why);
     console.log(`  - ${test}: ${reason?.reason ?? `UNEXPLAINED: ${why.slice(0, 300)}`}`);
   }
   for (const text of more.between) console.log(`  between tests: ${text.slice(0, 300)}`);
