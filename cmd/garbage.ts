@@ -55,8 +55,9 @@ const settledChecks = 10;
 export class GrowthLimit {
   /** Memory in use, with as little garbage as was ever seen since the last collection. */
   private leastBytes: number;
-  /** What keys and indexes held at that time. */
+  /** What keys and indexes held at that time, and at the last check. */
   private heldThen = 0;
+  private heldNow = 0;
   private isCollecting = false;
   private idleChecks = 0;
 
@@ -71,6 +72,7 @@ export class GrowthLimit {
   /** `heldBytes` is what keys and indexes hold. Their growth alone is no reason for a pause. */
   check(isIdle: boolean, heldBytes = 0): void {
     const bytes = this.used();
+    this.heldNow = heldBytes;
     if (bytes <= this.leastBytes) this.heldThen = heldBytes;
     this.leastBytes = Math.min(this.leastBytes, bytes);
     const growth = bytes - this.leastBytes;
@@ -81,15 +83,15 @@ export class GrowthLimit {
       this.collect();
       [this.leastBytes, this.heldThen] = [this.used(), heldBytes];
     } else if (isIdle && !this.isCollecting) {
-      if (hasGrown || ++this.idleChecks === lastCollectionChecks) void this.collectEarly(heldBytes);
+      if (hasGrown || ++this.idleChecks === lastCollectionChecks) void this.collectEarly();
     }
   }
 
-  private async collectEarly(heldBytes: number): Promise<void> {
+  private async collectEarly(): Promise<void> {
     this.isCollecting = true;
     await this.collectInSteps();
     this.isCollecting = false;
-    [this.leastBytes, this.heldThen] = [this.used(), heldBytes];
+    [this.leastBytes, this.heldThen] = [this.used(), this.heldNow];
   }
 }
 

@@ -56,10 +56,11 @@ export const nodeLimits = {
   snapshotRestShare: 3,
   snapshotRestMsMax: 50,
   /**
-   * Entries whose commands have this average size count towards the next snapshot only with a part
-   * of their bytes. The log gets at most `uncountedLogBytesMax` longer by that.
+   * Entries whose commands have this average size, and were applied at this speed, count towards
+   * the next snapshot only with a part of their bytes. The uncounted rest is limited too.
    */
   longValueBytesMin: 4 * KiB,
+  longValueBytesPerMsMin: 128 * KiB,
   longValueWeight: 1 / 4,
   uncountedLogBytesMax: 512 * MiB,
   /** Long commands that have overtaken a snapshot continue at this share of its speed. */

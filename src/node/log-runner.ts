@@ -182,8 +182,10 @@ export class LogRunner {
       logWatch,
       logClock,
       clockStarter,
+      clock: this.options.clock,
       arrivals: this.arrivals,
-      onApplied: (index, bytes, work) => this.snapshotter.applied(index, bytes, work),
+      onApplied: (index, bytes, hasLongValues) =>
+        this.snapshotter.applied(index, bytes, hasLongValues),
       replayThrough,
       loadedThrough,
     });

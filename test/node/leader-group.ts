@@ -67,6 +67,7 @@ export function leaderGroup(
     ...parts,
     logClock,
     clockStarter: { isLeaderOlder: false },
+    clock,
     arrivals: new Arrivals(),
     onApplied: () => {},
     replayThrough: 0,

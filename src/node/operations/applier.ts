@@ -4,8 +4,10 @@
  * they are applied (requirements 27, 29). Then the parts that follow the log are notified: shared
  * settings, the log clock, snapshots, and whatever waited for this index.
  */
+
 import { assert } from '../../errors.js';
 import type { Origin } from '../../group/group.js';
+import type { Clock } from '../../ports.js';
 import type { ReadReady } from '../../raft/effects.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
 import { nullSink } from '../../resp/reply-sink.js';
@@ -13,6 +15,7 @@ import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { LogWatch } from '../consensus/log-watch.js';
 import type { EntryApplier } from '../consensus/raft-driver.js';
+import { nodeLimits } from '../limits.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Arrivals } from '../time/arrivals.js';
 import type { ClockStarter } from '../time/clock-starter.js';
@@ -27,6 +30,7 @@ import type { WaitingReads } from './waiting-reads.js';
 const entryOverheadBytes = 64;
 
 export interface ApplierOptions {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly consensus: Pick<Consensus, 'isLeader' | 'core'>;
   readonly state: AppliedState;
   readonly hooks: Pick<Hooks, 'meter' | 'applyingOrigin'>;
@@ -39,8 +43,8 @@ export interface ApplierOptions {
   readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
   readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
   readonly arrivals: Pick<Arrivals, 'take'>;
-  /** Called with the size of each applied entry in the log, and its amount of work. */
-  readonly onApplied: (index: LogIndex, bytes: number, work: number) => void;
+  /** Called with the size of each applied entry in the log, and whether it has plain long values. */
+  readonly onApplied: (index: LogIndex, bytes: number, hasLongValues: boolean) => void;
   /** Entries up to this index were on this node's disk at its start. */
   readonly replayThrough: LogIndex;
   /** Index at which the state from before this node's start is restored. */
@@ -72,14 +76,21 @@ export class Applier implements EntryApplier {
   }
 
   apply(entry: Entry): number | null {
-    const { state } = this.options;
+    const { state, clock } = this.options;
+    const { longValueBytesMin, longValueBytesPerMsMin } = nodeLimits;
+    const bytes = entry.data.length;
+    const begunMs = bytes < longValueBytesMin ? 0 : clock.monotonicMs();
     let work = 0;
     if (entry.kind !== 'command') state.machine.skipEntry(entry.index);
     else if (!state.machine.prepare(entry.data)) return null;
     else work = this.applyCommands(entry);
-    if (state.loading) state.loadingProgress.took(entry.data.length);
+    if (state.loading) state.loadingProgress.took(bytes);
     this.observeTime(entry);
-    this.options.onApplied(entry.index, entry.data.length + entryOverheadBytes, work);
+    // Documents and the payloads of RESTORE are long too, but take far more time than a copy.
+    const hasLongValues =
+      bytes >= longValueBytesMin * Math.max(1, work) &&
+      bytes >= longValueBytesPerMsMin * (clock.monotonicMs() - begunMs);
+    this.options.onApplied(entry.index, bytes + entryOverheadBytes, hasLongValues);
     return work;
   }
 

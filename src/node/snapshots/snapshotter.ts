@@ -150,9 +150,8 @@ export class Snapshotter {
    * Counts an applied entry and starts a snapshot if one is due. Starts none while the log is being
    * loaded, because the next start would have to apply the entries after it again.
    */
-  applied(index: LogIndex, bytes: number, work: number): void {
+  applied(index: LogIndex, bytes: number, hasLongValues: boolean): void {
     this.appliedBytes += bytes;
-    const hasLongValues = work > 0 && bytes >= work * nodeLimits.longValueBytesMin;
     // Longer entries stay in the journal until a snapshot replaces them.
     if (hasLongValues && bytes <= limits.movedEntryBytesMax) this.longValueBytes += bytes;
     const last = this.marks[this.marks.length - 1];

@@ -76,8 +76,8 @@ class World extends DriverWorld {
   /**
    * Counts `entries` entries of 1 MiB from index `from` on. A snapshot is taken where one is due.
    */
-  async grow(from: number, entries: number, commands = 8000): Promise<void> {
-    for (let at = 0; at < entries; at++) this.snapshotter.applied(from + at, mib, commands);
+  async grow(from: number, entries: number, hasLongValues = false): Promise<void> {
+    for (let at = 0; at < entries; at++) this.snapshotter.applied(from + at, mib, hasLongValues);
     this.clock.turn();
     await settle();
   }
@@ -137,9 +137,9 @@ describe('Snapshotter', () => {
     [400, 712],
   ])('after one of %i MiB, the next is due after %i MiB of long values', async (last, due) => {
     const world = new World(last * mib);
-    await world.grow(1, due - 1, 100);
+    await world.grow(1, due - 1, true);
     expect(world.snapshotter.info().taken).toBe(0);
-    await world.grow(due, 1, 100);
+    await world.grow(due, 1, true);
     expect(world.snapshotter.info().taken).toBe(1);
   });
 
@@ -188,7 +188,7 @@ describe('Snapshotter', () => {
     const world = new World();
     world.chunks = 3;
     await world.grow(1, 64);
-    for (let at = 65; at <= 128; at++) world.snapshotter.applied(at, mib, 8000);
+    for (let at = 65; at <= 128; at++) world.snapshotter.applied(at, mib, false);
     world.clock.turn();
     await settle();
     expect([world.chunks, world.snapshotter.info().taken]).toEqual([-1, 1]);
@@ -223,7 +223,7 @@ it('a snapshot is overtaken after half of maxmemory, until it is written', async
     return snapshotter.info().isOvertaken;
   };
   const taken = snapshotter.takeNow();
-  snapshotter.applied(1, 100 * mib, 8000);
+  snapshotter.applied(1, 100 * mib, false);
   expect([0, 200, 199].map(isOvertakenWith)).toEqual([false, false, true]);
   world.clock.turn();
   await taken;
