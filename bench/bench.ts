@@ -9,7 +9,7 @@ import { closedLoop } from './closed-loop.js';
 import { benchDocuments } from './documents.js';
 import { etcdLoop } from './etcd-loop.js';
 import { fillKeys } from './fill.js';
-import { type LoadResult, medianResult } from './load-result.js';
+import { type LoadResult, median, medianResult } from './load-result.js';
 import { makeLoad } from './loads.js';
 import { openLoop } from './open-loop.js';
 import { addOtherBenches } from './other-benches.js';
@@ -116,17 +116,21 @@ class Bench {
   ): void {
     this.progress.clear();
     console.log(tableHead(title(scenario)));
-    const own = medianResult(results.get(peers[0]!)!);
+    const own = results.get(peers[0]!)!;
     for (const peer of peers) {
       const result = medianResult(results.get(peer)!);
       const row = { scenario: title(scenario), peer: peer.name, result };
       this.report.rows.push(row);
       console.log(tableRow(row));
       if (peer === peers[0]) continue;
+      // The speed of a machine drifts, so each turn is compared with that of the same round.
+      const shares = results
+        .get(peer)!
+        .map((turn, at) => own[at]!.opsPerSecond / turn.opsPerSecond);
       const ratio: Ratio = {
         scenario: title(scenario),
         to: peer.name,
-        value: own.opsPerSecond / result.opsPerSecond,
+        value: median(shares),
         aim: scenario.aims[peer.name] ?? null,
       };
       this.report.ratios.push(ratio);
