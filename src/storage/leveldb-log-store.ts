@@ -43,7 +43,7 @@ const removedBytesMax = 4 * MiB;
  * Entries are removed in steps of about this size. LevelDB maps all tables of a step into memory,
  * and writes no new table meanwhile.
  */
-const removalStepBytes = 32 * MiB;
+const removalStepBytes = 16 * MiB;
 /** Size of the entries that a start reads at a time. */
 const scannedAtOnceBytes = MiB;
 /** Maximum size of entries that stay mapped into memory after they were read. */

@@ -7,8 +7,8 @@ import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
 
 /** The header of each chunk: crc u32, sequence u32. */
 const chunkHeaderBytes = 8;
-/** Chunks that are removed in one step. LevelDB writes no table of the log during a step. */
-const removedAtOnce = 64;
+/** Chunks that are removed in one step. LevelDB maps their tables, and writes none of the log. */
+const removedAtOnce = 16;
 /**
  * How much of a snapshot stays mapped into memory while it is read. Each release takes longer the
  * more tables there are, so a large snapshot gets a share of its size.

@@ -16,12 +16,18 @@ const pauseMs = 3;
  * and the node may have to wait for that, so it must find only an arena or two each time.
  */
 const returnedBytesPerMs = 128 * 1024;
+/** Maximum number of steps without a pause while the keyspace grows faster than that. */
+const hurriedStepsMax = 32;
 
 type Memory = Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory' | 'allocatedBytes' | 'maxmemory'>;
 
 export class SurplusMemory {
   private cancel: () => void;
   private isWaiting = true;
+  private isStopped = false;
+  private isHurried = false;
+  /** What the keyspace may hold. After `maxmemory` was lowered, this falls only as it shrinks. */
+  private allowedBytes = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly clock: Pick<Clock, 'after'>,
@@ -31,18 +37,22 @@ export class SurplusMemory {
   }
 
   stop(): void {
-    this.isWaiting = false;
+    this.isStopped = true;
     this.cancel();
   }
 
   /** Call it often under load. Values of another size cannot use the pages of evicted ones. */
   check(): void {
     const keyspace = this.keyspace();
-    if (!this.isWaiting || keyspace.maxmemory === 0) return;
-    const isExcessive = keyspace.allocatedBytes > allocatedBytesMax(keyspace.maxmemory);
-    if (!isExcessive || !keyspace.hasSurplusMemory) return;
-    this.stop();
-    this.cancel = this.clock.after(pauseMs, () => this.step());
+    const most = allocatedBytesMax(keyspace.maxmemory) || Number.POSITIVE_INFINITY;
+    const bytes = keyspace.maxmemory === 0 ? 0 : keyspace.allocatedBytes;
+    this.allowedBytes = Math.max(most, Math.min(this.allowedBytes, bytes));
+    if (this.isStopped || this.isHurried || bytes <= most || !keyspace.hasSurplusMemory) return;
+    this.isHurried = bytes > this.allowedBytes;
+    if (!this.isWaiting && !this.isHurried) return;
+    this.isWaiting = false;
+    this.cancel();
+    this.cancel = this.clock.after(this.isHurried ? 0 : pauseMs, () => this.step());
   }
 
   private wait(hadSurplus: boolean): () => void {
@@ -55,9 +65,14 @@ export class SurplusMemory {
 
   private step(): void {
     this.isWaiting = false;
+    this.isHurried = false;
     const keyspace = this.keyspace();
     const before = keyspace.allocatedBytes;
-    const hasMore = keyspace.returnMemory();
+    let hasMore = keyspace.returnMemory();
+    for (let steps = 1; hasMore && steps < hurriedStepsMax; steps++) {
+      if (keyspace.allocatedBytes <= this.allowedBytes) break;
+      hasMore = keyspace.returnMemory();
+    }
     const waitMs = Math.max(pauseMs, (before - keyspace.allocatedBytes) / returnedBytesPerMs);
     this.cancel = hasMore ? this.clock.after(waitMs, () => this.step()) : this.wait(false);
   }

@@ -50,3 +50,28 @@ it.each([
   surplus.check();
   expect(pausesMs.slice(1)).toEqual(expected);
 });
+
+it('keeps pace with writers that replace the values by those of another size', () => {
+  const keyspace = {
+    allocatedBytes: 100,
+    maxmemory: 100,
+    hasSurplusMemory: true,
+    returnMemory: () => --keyspace.allocatedBytes > 0,
+  };
+  const due: (() => void)[] = [];
+  const after = (delayMs: number, run: () => void) => {
+    if (delayMs === 0) due.push(run);
+    return () => {};
+  };
+  const surplus = new SurplusMemory({ after }, () => keyspace);
+  const grow = (bytes: number) => {
+    keyspace.allocatedBytes += bytes;
+    surplus.check();
+    surplus.check();
+    for (const run of due.splice(0)) run();
+    return keyspace.allocatedBytes;
+  };
+  expect([20, 20, 20, 50, 0].map(grow)).toEqual([120, 125, 125, 143, 125]);
+  keyspace.maxmemory = 10;
+  expect([0, 20].map(grow)).toEqual([125, 125]);
+});
