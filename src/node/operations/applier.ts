@@ -43,7 +43,7 @@ export interface ApplierOptions {
   readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
   readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
   readonly arrivals: Pick<Arrivals, 'take'>;
-  /** Called with the size of each applied entry in the log, and whether it has plain long values. */
+  /** Called with the size of each applied entry in the log, and whether it has long values. */
   readonly onApplied: (index: LogIndex, bytes: number, hasLongValues: boolean) => void;
   /** Entries up to this index were on this node's disk at its start. */
   readonly replayThrough: LogIndex;
