@@ -69,6 +69,19 @@ async function empty(page: Page): Promise<void> {
   unused.push(page);
 }
 
+/**
+ * Like page.route(), which may return before the page uses the route: on a busy machine, about one
+ * in 200 of the requests that follow at once reaches the server.
+ */
+export async function intercept(page: Page, ...route: Parameters<Page['route']>): Promise<void> {
+  const probe = '**/is-intercepted';
+  await page.route(...route);
+  await page.route(probe, (each) => each.fulfill({ status: 204 }));
+  const status = () => page.evaluate("fetch('is-intercepted').then(({ status }) => status)");
+  await expect.poll(status).toBe(204);
+  await page.unroute(probe);
+}
+
 /** Saves a picture as dist/pictures/NAME.png, if PICTURES=1 is set. */
 export async function picture(page: Page, name: string): Promise<void> {
   if (process.env.PICTURES !== '1') return;

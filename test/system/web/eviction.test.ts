@@ -3,7 +3,14 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
-import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
+import {
+  type ConsolePage,
+  expectAccessible,
+  intercept,
+  looks,
+  openConsole,
+  picture,
+} from './console.js';
 
 let nodes: HttpCluster;
 let browser: Browser;
@@ -188,7 +195,7 @@ describe('in the console', () => {
       await page.keyboard.press('Escape');
       const error = 'UNCERTAIN leadership was lost after the command was logged';
       const lost = { status: 504, json: { error } };
-      await page.route('**/v1/command?*', (route) => route.fulfill(lost), { times: 1 });
+      await intercept(page, '**/v1/command?*', (route) => route.fulfill(lost), { times: 1 });
       expect(await answer('SET n 7')).toMatch(
         /UNCERTAIN[\s\S]*Result unknown: the command may still take effect/,
       );

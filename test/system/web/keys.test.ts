@@ -6,7 +6,14 @@ import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { waitFor } from '../../harness/processes/clusters.js';
 import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
-import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
+import {
+  type ConsolePage,
+  expectAccessible,
+  intercept,
+  looks,
+  openConsole,
+  picture,
+} from './console.js';
 
 const profile = (plan: string, seats: number, locale: string) =>
   JSON.stringify({ id: 1042, name: 'Sample User', plan, seats, locale, tags: ['a', 'b'] });
@@ -135,7 +142,7 @@ describe('the page Keys', () => {
     const held = new Promise<void>((resolve) => {
       letGo = resolve;
     });
-    await page.route('**/v1/keys/long', async (route) => {
+    await intercept(page, '**/v1/keys/long', async (route) => {
       await held;
       await route.continue();
     });
@@ -367,7 +374,7 @@ describe('the page Keys', () => {
     // What a node answers that has lost the leader after it sent the write there.
     const error = 'UNCERTAIN the leader was lost; it may or may not take effect';
     const lost = '**/v1/keys/fragile*';
-    await page.route(lost, (route) =>
+    await intercept(page, lost, (route) =>
       route.request().method() === 'PUT'
         ? route.fulfill({ status: 504, json: { error } })
         : route.fallback(),

@@ -11,7 +11,7 @@ import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { withoutLeader } from '../../harness/processes/no-leader.js';
 import { type RealNode, startRealNode } from '../../harness/scenario/real-node.js';
 import { expiry, moduleValue, rdb, string } from '../../move/rdb/made-files.js';
-import { openConsole, pictures } from './console.js';
+import { intercept, openConsole, pictures } from './console.js';
 
 describe('many keys', () => {
   let node: RealNode;
@@ -76,7 +76,7 @@ describe('many keys', () => {
     const held = new Promise<void>((resolve) => {
       letGo = resolve;
     });
-    await page.route('**/v1/jobs', async (route) => {
+    await intercept(page, '**/v1/jobs', async (route) => {
       await held;
       await route.continue();
     });

@@ -5,7 +5,14 @@ import type { ClusterNodes } from '../../../src/features/inspection/shapes/nodes
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { defaultElections, waitFor } from '../../harness/processes/clusters.js';
 import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
-import { type ConsolePage, expectAccessible, looks, openConsole, picture } from './console.js';
+import {
+  type ConsolePage,
+  expectAccessible,
+  intercept,
+  looks,
+  openConsole,
+  picture,
+} from './console.js';
 
 describe('the page Nodes', () => {
   let nodes: HttpCluster;
@@ -97,7 +104,7 @@ describe('the page Nodes', () => {
     const { page } = opened;
     const expiresAtMs = Date.now() + 5.5 * 86_400_000;
     const certificate = { use: 'server', name: 'node', serial: '1', expiresAtMs, isDue: true };
-    await page.route('**/v1/cluster/nodes', async (route) => {
+    await intercept(page, '**/v1/cluster/nodes', async (route) => {
       const response = await route.fetch();
       const shape: ClusterNodes = await response.json();
       const rows = shape.nodes.map((node) =>
