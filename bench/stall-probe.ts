@@ -3,7 +3,7 @@
  * of that the main thread spent computing and how much waiting for a CPU that others had. One JSON
  * line each to `stalls.jsonl` in the node's working directory.
  */
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, openSync, readSync } from 'node:fs';
 
 export interface Stall {
   readonly atMs: number;
@@ -15,19 +15,23 @@ export interface Stall {
 export const stallsFile = 'stalls.jsonl';
 const periodMs = 2;
 const notedMs = 4;
+const line = Buffer.alloc(128);
 
 /** Linux: nanoseconds that the main thread ran, and that it was runnable and did not run. */
-function scheduled(): readonly [number, number] {
-  const [ran, waited] = readFileSync('/proc/self/schedstat', 'latin1').split(' ');
+function scheduled(file: number): readonly [number, number] {
+  const length = readSync(file, line, 0, line.length, 0);
+  const [ran, waited] = line.toString('latin1', 0, length).split(' ');
   return [Number(ran) / 1e6, Number(waited) / 1e6];
 }
 
 export function watchStalls(): void {
+  // The file stays open, because the time of the probe counts as that of the node.
+  const file = openSync('/proc/self/schedstat', 'r');
   let before = performance.now();
-  let [ranBefore, waitedBefore] = scheduled();
+  let [ranBefore, waitedBefore] = scheduled(file);
   setInterval(() => {
     const now = performance.now();
-    const [ran, waited] = scheduled();
+    const [ran, waited] = scheduled(file);
     const lateMs = now - before - periodMs;
     if (lateMs >= notedMs) {
       const stall: Stall = {
