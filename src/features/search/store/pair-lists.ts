@@ -6,12 +6,19 @@
 import { Integers, type Meter } from './pages.js';
 
 /** Number of pairs in the largest block and in a page of a long list. */
-export const RUN_PAIRS = 512;
+const RUN_SHIFT = 9;
+export const RUN_PAIRS = 1 << RUN_SHIFT;
 const POOL_PAGE_INTEGERS = 2048;
 const capacities = [0, 1, 2, 4, 8, 16, 32, 48, 64, 96, 128, 256, RUN_PAIRS];
 const poolByLength = Uint8Array.from({ length: RUN_PAIRS + 1 }, (_, length) =>
   capacities.findIndex((capacity) => capacity >= length),
 );
+
+/** A list keeps its memory while this stays the same. A long one is checked at each half page. */
+function sizeClassOf(length: number): number {
+  if (length <= RUN_PAIRS) return poolByLength[length]!;
+  return capacities.length + ((length - 1) >>> (RUN_SHIFT - 1));
+}
 
 /** Each block begins with its owner. */
 class Pool {
@@ -34,13 +41,18 @@ class Pool {
   }
 }
 
+interface LongList {
+  owner: number;
+  readonly pages: Int32Array[];
+}
+
 export class PairLists {
   /** The page in which locate() has found a pair. */
   page: Int32Array = new Int32Array(0);
-  /** The length of each list, and its block. */
+  /** The length of each list, and its block or its position in `long`. */
   private readonly heads: Integers;
   private readonly pools = capacities.map((capacity) => new Pool(capacity));
-  private readonly long = new Map<number, Int32Array[]>();
+  private readonly long: LongList[] = [];
 
   constructor(private readonly meter: Meter) {
     this.heads = new Integers(meter);
@@ -58,12 +70,12 @@ export class PairLists {
   /** Returns the position in `page`. The pairs up to the next multiple of RUN_PAIRS follow it. */
   locate(owner: number, nth: number): number {
     const length = this.length(owner);
+    const block = this.heads.get(2 * owner + 1);
     if (length > RUN_PAIRS) {
-      this.page = this.long.get(owner)![Math.floor(nth / RUN_PAIRS)]!;
-      return 2 * (nth % RUN_PAIRS);
+      this.page = this.long[block]!.pages[nth >>> RUN_SHIFT]!;
+      return 2 * (nth & (RUN_PAIRS - 1));
     }
     const pool = this.pools[poolByLength[length]!]!;
-    const block = this.heads.get(2 * owner + 1);
     this.page = pool.page(block);
     return pool.start(block) + 1 + 2 * nth;
   }
@@ -82,35 +94,19 @@ export class PairLists {
   /** Keeps the first pairs. New ones have any content. */
   resize(owner: number, length: number): void {
     const before = this.length(owner);
-    const [from, to] = [this.poolFor(before), this.poolFor(length)];
-    if (from === to) {
-      if (to === null) this.resizeLong(owner, length);
-      return this.heads.set(2 * owner, length);
-    }
-    const sourceAt = before === 0 ? 0 : this.locate(owner, 0);
-    const source = this.page;
-    const block = this.heads.get(2 * owner + 1);
-    this.heads.set(2 * owner, length);
-    if (length > 0) {
-      if (to === null) this.resizeLong(owner, length);
-      else this.allocate(to, owner);
-      const at = this.locate(owner, 0);
-      copy(source, sourceAt, this.page, at, 2 * Math.min(before, length));
-    }
-    if (from === null) this.resizeLong(owner, 0);
-    else if (before > 0) this.free(from, block);
+    if (sizeClassOf(before) === sizeClassOf(length)) this.heads.set(2 * owner, length);
+    else this.reallocate(owner, before, length);
   }
 
   /** Passes a list to an owner whose list is empty. */
   move(from: number, to: number): void {
     const length = this.length(from);
     this.heads.set(2 * to, length);
-    this.heads.set(2 * to + 1, this.heads.get(2 * from + 1));
+    const block = this.heads.get(2 * from + 1);
+    this.heads.set(2 * to + 1, block);
     this.heads.set(2 * from, 0);
-    if (length > RUN_PAIRS) {
-      this.long.set(to, this.long.get(from)!);
-      this.long.delete(from);
-    } else if (length > 0) {
+    if (length > RUN_PAIRS) this.long[block]!.owner = to;
+    else if (length > 0) {
       const at = this.locate(to, 0);
       this.page[at - 1] = to;
     }
@@ -125,15 +121,43 @@ export class PairLists {
     return length > RUN_PAIRS ? null : this.pools[poolByLength[length]!]!;
   }
 
-  private resizeLong(owner: number, length: number): void {
-    const pages = this.long.get(owner) ?? [];
-    if (pages.length === 0) this.long.set(owner, pages);
+  private reallocate(owner: number, before: number, length: number): void {
+    const from = this.poolFor(before);
+    const to = this.poolFor(length);
+    const block = this.heads.get(2 * owner + 1);
+    const sourceAt = before === 0 ? 0 : this.locate(owner, 0);
+    const source = this.page;
+    this.heads.set(2 * owner, length);
+    if (from === null && to === null) return this.fitPages(this.long[block]!.pages, length);
+    if (length > 0) {
+      if (to === null) this.allocateLong(owner, length);
+      else this.allocate(to, owner);
+      const at = this.locate(owner, 0);
+      copy(source, sourceAt, this.page, at, 2 * Math.min(before, length));
+    }
+    if (from === null) this.freeLong(block);
+    else if (before > 0) this.free(from, block);
+  }
+
+  private fitPages(pages: Int32Array[], length: number): void {
     while (pages.length * RUN_PAIRS < length) {
       pages.push(this.meter.add(new Int32Array(2 * RUN_PAIRS)));
     }
-    if (length > 0) return this.meter.shorten(pages, length / RUN_PAIRS);
-    for (const page of pages) this.meter.remove(page);
-    this.long.delete(owner);
+    this.meter.shorten(pages, length / RUN_PAIRS);
+  }
+
+  private allocateLong(owner: number, length: number): void {
+    const pages: Int32Array[] = [];
+    this.fitPages(pages, length);
+    this.heads.set(2 * owner + 1, this.long.push({ owner, pages }) - 1);
+  }
+
+  private freeLong(position: number): void {
+    for (const page of this.long[position]!.pages) this.meter.remove(page);
+    const last = this.long.pop()!;
+    if (position === this.long.length) return;
+    this.long[position] = last;
+    this.heads.set(2 * last.owner + 1, position);
   }
 
   private allocate(pool: Pool, owner: number): void {
