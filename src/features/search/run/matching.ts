@@ -7,6 +7,10 @@ import { RowSet } from '../store/row-set.js';
 import type { Condition, NumberRange, Phrase } from '../syntax/query.js';
 import { Words } from '../syntax/words.js';
 
+/** What one step of the search for a phrase skips, and what it reads, at most. */
+const PHRASE_STEP_BYTES = 4096;
+const PHRASE_STEP_WORDS = 256;
+
 /** Returns those of the rows `among` that match, which may be the same set. */
 export function* matching(index: SearchIndex, condition: Condition, among: RowSet): Steps<RowSet> {
   if (among.size === 0) return among;
@@ -179,14 +183,20 @@ function* withPhrase(index: SearchIndex, phrase: Phrase, among: RowSet): Steps<R
 }
 
 function* hasPhrase(text: Words, phrase: readonly string[]): Steps<boolean> {
-  for (let words: string[] = []; text.hasMore; ) {
-    yield;
-    words = words.slice(1 - phrase.length).concat(text.next());
-    for (let at = 0; at + phrase.length <= words.length; at++) {
-      let nth = 0;
-      while (nth < phrase.length && words[at + nth] === phrase[nth]) nth++;
-      if (nth === phrase.length) return true;
-    }
+  // These are the words from the first one at which the phrase may still begin.
+  for (let words: string[] = []; text.hasMore; yield) {
+    if (words.length === 0) text.skipTo(phrase[0]!, PHRASE_STEP_BYTES);
+    words = words.concat(text.next(Math.min(phrase.length, PHRASE_STEP_WORDS)));
+    const from = words.findIndex((_, at) => beginsPhrase(words, at, phrase));
+    if (from >= 0 && from + phrase.length <= words.length) return true;
+    words = from < 0 ? [] : words.slice(from);
   }
   return false;
+}
+
+/** Returns true if the words from `at` on equal the phrase, until one of both ends. */
+function beginsPhrase(words: readonly string[], at: number, phrase: readonly string[]): boolean {
+  const length = Math.min(phrase.length, words.length - at);
+  for (let nth = 0; nth < length; nth++) if (words[at + nth] !== phrase[nth]) return false;
+  return true;
 }

@@ -55,6 +55,8 @@ export function tagOf(text: string, isCaseSensitive: boolean): string {
 /** Reads the words of a text in lower case. A backslash makes the next byte a part of the word. */
 export class Words {
   private at = 0;
+  /** True if the word that scan() has found needs no conversion. */
+  private isPlain = true;
 
   constructor(
     private readonly text: string,
@@ -65,27 +67,46 @@ export class Words {
     return this.at < this.text.length;
   }
 
+  /** Skips words that certainly are not this one, within the next `bytes`. It copies none. */
+  skipTo(word: string, bytes: number): void {
+    const { text } = this;
+    for (const end = Math.min(text.length, this.at + bytes); this.at < end; ) {
+      const start = this.scan();
+      if (this.isPlain && (this.at - start !== word.length || !text.startsWith(word, start)))
+        continue;
+      this.at = start;
+      return;
+    }
+  }
+
   /** Reads up to `most` words, and returns those that are no stop words. */
   next(most = 256): string[] {
-    const { text } = this;
     const words: string[] = [];
-    let { at } = this;
-    for (let left = most; left > 0; left--) {
-      while (at < text.length && kinds[text.charCodeAt(at)] === SEPARATOR) at++;
-      if (at >= text.length) break;
-      const start = at;
-      let kind = PLAIN;
-      while (at < text.length) {
-        const byte = text.charCodeAt(at);
-        if (kinds[byte] === SEPARATOR) break;
-        kind |= kinds[byte]!;
-        at += byte === BACKSLASH ? 2 : 1;
-      }
-      const given = text.slice(start, at);
-      const word = kind === PLAIN ? given : lowerCase(unescaped(given));
+    for (let left = most; left > 0 && this.hasMore; left--) {
+      const start = this.scan();
+      if (start === this.at) break;
+      const given = this.text.slice(start, this.at);
+      const word = this.isPlain ? given : lowerCase(unescaped(given));
       if (!this.stopWords.has(word)) words.push(word);
     }
-    this.at = at;
     return words;
+  }
+
+  /** Moves to the end of the next word, and returns its start. Without one, both are the same. */
+  private scan(): number {
+    const { text } = this;
+    let { at } = this;
+    while (at < text.length && kinds[text.charCodeAt(at)] === SEPARATOR) at++;
+    const start = at;
+    let kind = PLAIN;
+    while (at < text.length) {
+      const byte = text.charCodeAt(at);
+      if (kinds[byte] === SEPARATOR) break;
+      kind |= kinds[byte]!;
+      at += byte === BACKSLASH ? 2 : 1;
+    }
+    this.at = at;
+    this.isPlain = kind === PLAIN;
+    return start;
   }
 }

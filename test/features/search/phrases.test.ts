@@ -1,0 +1,32 @@
+/** Phrases in long texts, compared with a plain reading. */
+import { expect, it } from 'vitest';
+import { startNode } from '../../harness/scenario/index.js';
+import { Dice, times } from './searches.js';
+
+it('finds a phrase wherever it stands, also across stop words and capitals', async () => {
+  const { below, pick } = new Dice(3);
+  const node = await startNode();
+  await node.command(...'FT.CREATE i SCHEMA t TEXT'.split(' '));
+  const words = ['x', 'xy', 'y', 'z9'];
+  const spelled = (word: string) => pick([word, word, word.toUpperCase(), `\\${word}`]);
+  const texts = times(30, () =>
+    times(below(60), () =>
+      below(80) === 0 ? times(below(1500), () => 'xyz') : pick(words),
+    ).flat(),
+  );
+  texts.push([...times(700, () => 'x'), 'y']);
+  for (const [nth, text] of texts.entries()) {
+    const written = text.map((word) => spelled(word) + pick([' ', ', ', ' the ', '\n']));
+    await node.command('HSET', nth, 't', written.join('').trimEnd());
+  }
+  const phrases = times(25, () => times(2 + below(3), () => pick(words)));
+  phrases.push(...[600, 700, 701].map((count) => [...times(count, () => 'x'), 'y']));
+  for (const phrase of phrases.map((each) => each.join(' '))) {
+    const reply = await node.command('FT.SEARCH', 'i', `"${phrase}"`, 'NOCONTENT', 'LIMIT', 0, 99);
+    const found = (reply as string[]).slice(1).map(Number);
+    const wanted = [...texts.keys()].filter((nth) =>
+      ` ${texts[nth]!.join(' ')} `.includes(` ${phrase} `),
+    );
+    expect(found.sort((a, b) => a - b)).toEqual(wanted);
+  }
+});
