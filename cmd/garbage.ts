@@ -55,9 +55,10 @@ const settledChecks = 10;
 export class GrowthLimit {
   /** Memory in use, with as little garbage as was ever seen since the last collection. */
   private leastBytes: number;
-  /** What keys and indexes held at that time, and at the last check. */
+  /** What keys and indexes held at that time, at the last check, and at most in between. */
   private heldThen = 0;
   private heldNow = 0;
+  private heldMost = 0;
   private isCollecting = false;
   private idleChecks = 0;
 
@@ -69,19 +70,22 @@ export class GrowthLimit {
     this.leastBytes = used();
   }
 
-  /** `heldBytes` is what keys and indexes hold. Their growth alone is no reason for a pause. */
+  /**
+   * `heldBytes` is what keys and indexes hold. Their growth alone is no reason for a pause, nor is
+   * their release, which ShrinkLimit collects in steps.
+   */
   check(isIdle: boolean, heldBytes = 0): void {
     const bytes = this.used();
     this.heldNow = heldBytes;
-    if (bytes <= this.leastBytes) this.heldThen = heldBytes;
-    this.leastBytes = Math.min(this.leastBytes, bytes);
+    this.heldMost = Math.max(this.heldMost, heldBytes);
+    if (bytes <= this.leastBytes) this.measureFrom(bytes);
     const growth = bytes - this.leastBytes;
     const most = Math.max(growthBytesMin, this.leastBytes * growthOfUsed);
     const hasGrown = growth > most * earlyShare;
     if (hasGrown) this.idleChecks = 0;
-    if (growth > most + Math.max(0, heldBytes - this.heldThen)) {
+    if (growth > most + this.heldMost - this.heldThen) {
       this.collect();
-      [this.leastBytes, this.heldThen] = [this.used(), heldBytes];
+      this.measureFrom(this.used());
     } else if (isIdle && !this.isCollecting) {
       if (hasGrown || ++this.idleChecks === lastCollectionChecks) void this.collectEarly();
     }
@@ -91,7 +95,13 @@ export class GrowthLimit {
     this.isCollecting = true;
     await this.collectInSteps();
     this.isCollecting = false;
-    [this.leastBytes, this.heldThen] = [this.used(), this.heldNow];
+    this.measureFrom(this.used());
+  }
+
+  private measureFrom(bytes: number): void {
+    this.leastBytes = bytes;
+    this.heldThen = this.heldNow;
+    this.heldMost = this.heldNow;
   }
 }
 
@@ -256,9 +266,10 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
     const now = performance.eventLoopUtilization();
     const { utilization } = performance.eventLoopUtilization(now, before);
     load.check(utilization > busyUtilization, process.resourceUsage().minorPageFault);
-    limit.check(utilization < idleUtilization, keyspace().allocatedBytes);
+    const { allocatedBytes, maxmemory } = keyspace();
+    limit.check(utilization < idleUtilization, allocatedBytes);
     shrinking.check();
-    nearBound.check(keyspace().maxmemory, utilization < idleUtilization);
+    nearBound.check(maxmemory, utilization < idleUtilization);
     before = now;
   }, checkMs).unref();
   const young = new BufferLimit(

@@ -77,6 +77,16 @@ it('does not take new keys and indexes for garbage', () => {
   expect(memory.waste(1000)).toBe(65);
 });
 
+it('does not pause for keys and indexes that were just added and released again', () => {
+  const memory = new Memory();
+  [memory.used, memory.held] = [350, 300];
+  memory.waste(1);
+  [memory.used, memory.held, memory.garbage] = [50, 0, 300];
+  expect([memory.waste(64), memory.collections]).toEqual([364, 0]);
+  expect([memory.waste(1), memory.collections]).toEqual([365, 1]);
+  expect(memory.waste(1000)).toBe(65);
+});
+
 it('collects in small steps after an eighth of that, while the node is idle', async () => {
   const memory = new Memory();
   memory.waste(8, true);
