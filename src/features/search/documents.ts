@@ -31,9 +31,12 @@ export type KeyType = keyof typeof typeCodes;
 const INDEXED_BYTES_MAX = 1024 * 1024;
 const PATH_STEPS_MAX = 100_000;
 const PIECE_BYTES = 64 * 1024;
+/** A longer piece is a buffer. In the heap, each collection of young objects would copy it. */
+const STRING_PIECE_BYTES_MAX = 4096;
 
 /** A text of any length, in pieces that are each copied in one step. */
-export type Pieces = readonly string[];
+export type Piece = string | Uint8Array;
+export type Pieces = readonly Piece[];
 export type Content = (readonly [name: Pieces, value: Pieces | null])[];
 
 export interface CopiedField {
@@ -113,12 +116,17 @@ function latin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 }
 
+export function textOfPiece(piece: Piece): string {
+  return typeof piece === 'string' ? piece : latin1(piece);
+}
+
 /** Calls `find` again after each pause, because compaction may have moved the bytes. */
 function* copyPieces(find: () => Uint8Array | null, charge: Charge): Steps<Pieces | null> {
-  const pieces: string[] = [];
+  const pieces: Piece[] = [];
   for (let at = 0, bytes = find(); bytes !== null; at += PIECE_BYTES, bytes = find()) {
     if (at === 0) charge(bytes.length);
-    pieces.push(latin1(bytes.subarray(at, at + PIECE_BYTES)));
+    const piece = bytes.subarray(at, at + PIECE_BYTES);
+    pieces.push(piece.length > STRING_PIECE_BYTES_MAX ? Buffer.from(piece) : latin1(piece));
     if (at + PIECE_BYTES >= bytes.length) return pieces;
     yield;
   }
@@ -303,7 +311,7 @@ function* copyValue(reader: Reader, place: Place, charge: Charge): Steps<CopiedF
 }
 
 function* copyJson(reader: Reader, place: Place, charge: Charge): Steps<Pieces> {
-  const pieces: string[] = [];
+  const pieces: Piece[] = [];
   const out = new ByteBuffer();
   const steps = new TextWriter(reader, out, compact, PIECE_BYTES).write(place);
   for (;;) {

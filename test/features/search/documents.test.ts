@@ -23,8 +23,14 @@ async function copy(value: unknown) {
   return { pages, bytes };
 }
 
-it('writes a long string in pieces', async () => {
-  const { bytes } = await copy({ before: 1, long: times(100_000, String).join('"'), after: 2 });
+const long = times(100_000, String).join('"');
+
+it.each([
+  ['string', long],
+  ['name', { [long]: [1], other: long }],
+  ['array', times(100_000, String)],
+])('writes a long %s in pieces', async (_, value) => {
+  const { bytes } = await copy({ before: 1, value, after: 2 });
   expect(Math.max(...bytes)).toBeLessThan(100_000);
 });
 

@@ -1,6 +1,12 @@
 /** FT.AGGREGATE: it copies the needed values of all matches, and passes them through stages. */
 
-import type { Charge, CopiedField, KeyReader, Locator } from '../documents.js';
+import {
+  type Charge,
+  type CopiedField,
+  type KeyReader,
+  type Locator,
+  textOfPiece,
+} from '../documents.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { type Hit, search } from '../run/search.js';
 import {
@@ -218,7 +224,7 @@ function valueIn(field: CopiedField | null, isFolded: boolean): Value {
   if (field === null || field.text === null) return null;
   const length = field.text.reduce((sum, piece) => sum + piece.length, 0);
   if (length > VALUE_BYTES_MAX) throw unsupported('values above 1 MiB in FT.AGGREGATE');
-  const text = field.text.join('');
+  const text = field.text.map(textOfPiece).join('');
   if (field.isNumber) return Number(text);
   return isFolded ? lowerCase(text) : text;
 }

@@ -1,5 +1,5 @@
 /** FT.SEARCH: its options, and what it returns of each key. */
-import type { Content, Locator } from '../documents.js';
+import { type Content, type Locator, textOfPiece } from '../documents.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { type Plan, search } from '../run/search.js';
 import { unknownProperty, unsupported } from '../search-error.js';
@@ -122,7 +122,7 @@ function* loaderOf(
     if (returned !== null) return content;
     const named = new Set(content.map(([[name]]) => name));
     for (const pair of yield* key.copyAll(charge)) {
-      if (!named.has(pair[0][0])) content.push(pair);
+      if (!named.has(textOfPiece(pair[0][0]!))) content.push(pair);
       yield;
     }
     return content;

@@ -112,8 +112,10 @@ class ResultsReply implements StreamedReply {
     const length = pieces.reduce((sum, piece) => sum + piece.length, 0);
     const isWhole = pieces.length === 1;
     for (const piece of isWhole ? pieces : [`$${length}\r\n`, ...pieces, '\r\n']) {
-      if (isWhole) this.reply.text(piece);
-      else this.reply.raw(Buffer.from(piece, 'latin1'));
+      const isString = typeof piece === 'string';
+      if (!isWhole) this.reply.raw(isString ? Buffer.from(piece, 'latin1') : piece);
+      else if (isString) this.reply.text(piece);
+      else this.reply.bulk(piece, 0, piece.length);
       this.leftBytes -= piece.length;
       yield;
     }

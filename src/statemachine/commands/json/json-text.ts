@@ -42,14 +42,16 @@ export class TextWriter {
   taken = 0;
   private depth = 0;
   private readonly isCompact: boolean;
+  private readonly pieceBytes: number;
 
   constructor(
     private readonly reader: Reader,
     private readonly out: ByteBuffer,
     private readonly layout: Layout,
-    /** The writer also pauses within a string, after each piece of this size. */
+    /** If it is given, pieces have this size, and may end within a string or a name. */
     private readonly stringPieceBytes = Number.POSITIVE_INFINITY,
   ) {
+    this.pieceBytes = Math.min(stringPieceBytes, agreedLimits.streamedPieceBytes);
     this.isCompact = layout.indent === '' && layout.newline === '';
   }
 
@@ -70,17 +72,18 @@ export class TextWriter {
     } else {
       const place = shown as Place;
       if (place.tag === Tag.arrayStub) yield* this.entries(OPEN_ARRAY, this.elements(place));
-      else if (place.tag === Tag.stringStub) yield* this.longString(place);
+      else if (place.tag === Tag.stringStub)
+        yield* this.longString(() => this.reader.string(place));
       else if (place.tag !== Tag.objectStub) this.packed(place.bytes, place.at);
       else yield* this.entries(OPEN_OBJECT, this.reader.inOrder(place));
     }
   }
 
   /** Finds the string again after each pause, in which its page may have moved. */
-  private *longString(stub: Place): Generator<undefined> {
+  private *longString(find: () => Uint8Array): Generator<undefined> {
     this.out.addByte(QUOTE);
     for (let from = 0; ; yield) {
-      const bytes = this.reader.string(stub);
+      const bytes = find();
       const to = Math.min(bytes.length, from + this.stringPieceBytes);
       this.escaped(bytes, from, to);
       if (to === bytes.length) return this.out.addByte(QUOTE);
@@ -104,11 +107,15 @@ export class TextWriter {
       if (place !== null) {
         const { bytes, tag } = place;
         this.beginEntry(count++);
-        if (opening === OPEN_OBJECT) this.name(bytes, contentOf(bytes, place.nameAt), place.at);
+        if (opening === OPEN_OBJECT) {
+          const start = contentOf(bytes, place.nameAt);
+          if (place.at - start > this.stringPieceBytes) yield* this.longName(place);
+          else this.name(bytes, start, place.at);
+        }
         if (isStub(tag)) yield* this.write(place);
         else this.packed(bytes, place.at);
       }
-      if (place !== null && this.out.length < agreedLimits.streamedPieceBytes) continue;
+      if (place !== null && this.out.length < this.pieceBytes) continue;
       this.checkLength();
       yield;
     }
@@ -172,6 +179,15 @@ export class TextWriter {
 
   private name(bytes: Uint8Array, start: number, end: number): void {
     this.string(bytes, start, end);
+    this.endName();
+  }
+
+  private *longName(member: Place): Generator<undefined> {
+    yield* this.longString(() => this.reader.name(member));
+    this.endName();
+  }
+
+  private endName(): void {
     this.out.addByte(COLON);
     if (this.layout.space !== '') this.out.addText(this.layout.space);
   }

@@ -23,6 +23,7 @@ const COPY_STEPS = 4;
 const ORDER_STEPS = 8;
 /** Number of members whose order is found without a pause. */
 const MEMBERS_AT_ONCE = 8192;
+const endsStep = (nth: number) => (nth + 1) % MEMBERS_AT_ONCE === 0;
 
 export class Reader {
   /** Number of elements before the leaf that leafFor() found. */
@@ -230,7 +231,7 @@ export class Reader {
         found[3 * nth + 2] = rank;
         rank += weightOf(bytes, at);
         entryAt = endOf(bytes, at);
-        if (++nth % MEMBERS_AT_ONCE === 0) yield null;
+        if (endsStep(nth++)) yield null;
       }
     }
     for (const member of yield* orderOf(numbers)) {
@@ -262,16 +263,23 @@ function* orderOf(numbers: Float64Array): Generator<null, Int32Array> {
   for (let nth = 0; nth < length; nth++) {
     order[nth] = nth;
     greatest = Math.max(greatest, numbers[nth]!);
+    if (endsStep(nth)) yield null;
   }
   const radix = 2 ** (32 - Math.clz32(length));
   for (let unit = 1; unit <= greatest; unit *= radix) {
     const digitOf = (nth: number) => (numbers[nth]! / unit) & (radix - 1);
     const starts = new Int32Array(radix + 1);
-    for (let nth = 0; nth < length; nth++) starts[digitOf(nth) + 1]!++;
-    for (let digit = 1; digit < radix; digit++) starts[digit]! += starts[digit - 1]!;
+    for (let nth = 0; nth < length; nth++) {
+      starts[digitOf(nth) + 1]!++;
+      if (endsStep(nth)) yield null;
+    }
+    for (let digit = 1; digit < radix; digit++) {
+      starts[digit]! += starts[digit - 1]!;
+      if (endsStep(digit)) yield null;
+    }
     for (let nth = 0; nth < length; nth++) {
       next[starts[digitOf(order[nth]!)]!++] = order[nth]!;
-      if ((nth + 1) % MEMBERS_AT_ONCE === 0) yield null;
+      if (endsStep(nth)) yield null;
     }
     [order, next] = [next, order];
   }
