@@ -10,14 +10,16 @@ export const searchLimits = {
   searchStepsPerMs: 4096,
   /** Time after which a search without TIMEOUT ends with an error. */
   searchTimeoutMs: 5000,
-  /** Maximum number of searches that wait for one index. */
-  searchesWaitingMax: 4096,
+  /** Maximum size of the searches that wait at a node. Each counts 8 KiB more than its command. */
+  searchWaitingBytesMax: 32 * MiB,
   /** Maximum number of matches that one search orders or aggregates. */
   searchHitsMax: 100_000,
   /** Number of further matches that a search keeps, to replace those that change meanwhile. */
   searchSpareHits: 8,
   /** Maximum size of the values that one search copies from keys. */
   searchReplyBytesMax: 64 * MiB,
+  /** The same for the running searches of all indexes together. */
+  searchCopiedBytesMax: 96 * MiB,
   /** Maximum size of a command, and the number of its arguments. */
   searchCommandBytesMax: MiB,
   searchArgumentsMax: 4096,

@@ -94,6 +94,43 @@ it('a search waits for a slow index, and gets an error in place of a part', asyn
   expect(await dropped).toContain('i: no such index');
 });
 
+it('bounds the searches that wait at a node, whichever index they ask', async () => {
+  const node = await startNode();
+  useLimits({ searchStepsPerMs: 0.1, searchWaitingBytesMax: 30_000 });
+  slowDown(node);
+  await fill(node, 300);
+  const names = ['a', 'b', 'c', 'd'];
+  for (const name of names) await node.command('FT.CREATE', name, ...create.slice(2));
+  const find = async (name: string, padding = '') => {
+    const query = ['FT.SEARCH', name, `word${padding}`, 'LIMIT', 0, 0];
+    return String(await node.command(...query).catch(String));
+  };
+  const refused = 'Error: TRYAGAIN too many searches wait at this node';
+  expect(await Promise.all(names.map((name) => find(name)))).toEqual([
+    ...times(3, () => '300'),
+    refused,
+  ]);
+  expect(await find('d', ' '.repeat(25_000))).toBe(refused);
+  expect(await find('d', ' '.repeat(20_000))).toBe('300');
+});
+
+it('ends the largest search if those of all indexes have copied too much', async () => {
+  const node = await startNode();
+  useLimits({ searchStepsPerMs: 1, searchCopiedBytesMax: 1_500_000 });
+  slowDown(node);
+  for (let key = 0; key < 10; key++) await node.command('HSET', `k:${key}`, 'v', 'x'.repeat(1e5));
+  for (const name of ['a', 'b']) await node.command('FT.CREATE', name, ...create.slice(2));
+  const find = async (name: string) => {
+    const found = node.command('FT.SEARCH', name, '*');
+    return found.then((reply) => String((reply as unknown[]).length), String);
+  };
+  expect((await Promise.all([find('a'), find('b')])).sort()).toEqual([
+    '21',
+    'Error: TRYAGAIN too many large searches run at this node',
+  ]);
+  expect([await find('a'), await find('b')]).toEqual(['21', '21']);
+});
+
 it.each([
   ['keys', (key: string, atMs: number) => ['PEXPIREAT', key, atMs]],
   ['fields', (key: string, atMs: number) => ['HPEXPIREAT', key, atMs, 'FIELDS', 1, 't']],

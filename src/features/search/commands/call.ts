@@ -40,6 +40,7 @@ export class Call {
   /** The name of the index, and the arguments after it. */
   readonly name: string;
   readonly words: readonly string[];
+  readonly bytes: number;
 
   constructor(
     readonly parts: CommandParts,
@@ -50,6 +51,7 @@ export class Call {
     const all = Array.from({ length: args.count }, (_, at) => args.text(at));
     this.name = all[1] ?? '';
     this.words = all.slice(2);
+    this.bytes = args.byteLength;
   }
 
   may(use: 'read' | 'write', { prefixes }: Definition): boolean {

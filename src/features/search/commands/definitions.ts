@@ -82,7 +82,7 @@ async function deleteKeys(call: Call, named: NamedIndex): Promise<void> {
   let hasDeleted = false;
   try {
     do {
-      const keys = await call.parts.indexes.run(named, call.client, nextKeys(index, cursor));
+      const keys = await call.parts.indexes.run(named, call, nextKeys(index, cursor));
       call.checkRights('write', index.definition);
       if (keys.length > 0) await write(call, deleteSpec, keys);
       hasDeleted ||= keys.length > 0;

@@ -48,7 +48,7 @@ export const ftInfo: SearchCommand = {
     }
     const waitMs = named.index.isWalking ? buildMsMax : searchLimits.searchTimeoutMs;
     try {
-      return await call.parts.indexes.run(named, call.client, whenCurrent(), waitMs);
+      return await call.parts.indexes.run(named, call, whenCurrent(), waitMs);
     } catch (error) {
       const { index } = open();
       if (!(error instanceof TimeIsOver)) throw error;

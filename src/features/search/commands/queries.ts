@@ -24,7 +24,7 @@ export async function runQuery(call: Call, prepare: Prepare): Promise<Answer> {
   const steps = prepare(named.index, new Arguments(call.words), common);
   // The rights may change while the search waits. Then not even its error is shown.
   const results = await parts.indexes
-    .run(named, client, steps, common.timeoutMs)
+    .run(named, call, steps, common.timeoutMs)
     .catch((error: unknown) => {
       if (error instanceof TimeIsOver) parts.indexes.timeouts++;
       throw error;

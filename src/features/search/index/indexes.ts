@@ -27,6 +27,15 @@ export interface NamedIndex {
   readonly queue: TaskQueue;
 }
 
+/** The command for which an index works. */
+export interface Caller {
+  readonly client: Task['client'];
+  readonly bytes: number;
+}
+
+/** Approximate memory of a search that waits, in addition to its command. */
+const WAITING_OVERHEAD_BYTES = 8 * 1024;
+
 export const noSuchIndex = (name: string) => `${shown(name)}: no such index`;
 
 export class Indexes implements KeyListener {
@@ -37,6 +46,7 @@ export class Indexes implements KeyListener {
   /** Time that this node has spent on indexing and searching. */
   workedMs = 0;
   private readonly reserved: ReservedMemory;
+  private waitingBytes = 0;
   private isScheduled = false;
   private isStopped = false;
   /** The position of the index that works next. */
@@ -63,18 +73,27 @@ export class Indexes implements KeyListener {
   }
 
   /** Runs the steps when it is their turn. Meanwhile the rows change only if they ask for it. */
-  run<Result>(
+  async run<Result>(
     named: NamedIndex,
-    client: Task['client'],
+    { client, bytes }: Caller,
     steps: Steps<Result>,
     withinMs: number = searchLimits.searchTimeoutMs,
   ): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      if (!this.all.includes(named)) throw new SearchError(noSuchIndex(named.name));
-      const untilMs = this.parts.clock.monotonicMs() + withinMs;
-      named.queue.add({ steps, untilMs, client, resolve, reject });
-      this.schedule();
-    });
+    if (!this.all.includes(named)) throw new SearchError(noSuchIndex(named.name));
+    const cost = bytes + WAITING_OVERHEAD_BYTES;
+    if (this.waitingBytes + cost > searchLimits.searchWaitingBytesMax) {
+      throw new SearchError('TRYAGAIN too many searches wait at this node');
+    }
+    const untilMs = this.parts.clock.monotonicMs() + withinMs;
+    this.waitingBytes += cost;
+    this.schedule();
+    try {
+      return await new Promise((resolve, reject) => {
+        named.queue.add({ steps, untilMs, client, resolve, reject });
+      });
+    } finally {
+      this.waitingBytes -= cost;
+    }
   }
 
   followDefinitions(): void {
@@ -88,7 +107,7 @@ export class Indexes implements KeyListener {
     const names = [...wanted.keys()].sort();
     this.all = names.map((name) => kept.get(name) ?? this.create(name, wanted.get(name)!));
     this.parts.listeners.use(this, this.all.length > 0);
-    if (this.all.length > 0) this.schedule();
+    if (this.all.length > 0) this.schedule(this.workLater);
   }
 
   /** Call it periodically. */
@@ -113,14 +132,14 @@ export class Indexes implements KeyListener {
     for (const { index } of this.all) {
       if (!index.hasPrefixOf(keyspace, slot)) continue;
       index.slots.mark(slot);
-      this.schedule();
+      this.schedule(this.workLater);
     }
   }
 
   /** The walk begins after the entry, so it also finds what an undone flush has brought back. */
   flushed(): void {
     for (const { index } of this.all) index.beginWalk();
-    this.schedule();
+    this.schedule(this.workLater);
   }
 
   settled(): void {}
@@ -143,11 +162,14 @@ export class Indexes implements KeyListener {
     for (const { index } of this.all) index.allowBuilding(hasMemory);
   }
 
-  private schedule(): void {
+  private schedule(work = this.work): void {
     if (this.isScheduled) return;
     this.isScheduled = true;
-    this.parts.clock.nextIteration(this.work);
+    this.parts.clock.nextIteration(work);
   }
+
+  /** Leaves out one iteration, so that the first turn does not lengthen the pause of an entry. */
+  private readonly workLater = (): void => this.parts.clock.nextIteration(this.work);
 
   private readonly work = (): void => {
     const { clock, group } = this.parts;
@@ -168,10 +190,18 @@ export class Indexes implements KeyListener {
         return this.rebuild(named, error);
       }
     }
+    this.boundCopies();
     this.workedMs += clock.monotonicMs() - beganMs;
     if (this.all.some(({ queue }) => queue.hasWork)) this.schedule();
     this.reserveMemory();
   };
+
+  /** Ends the search that has copied most, if those of all indexes together have too much. */
+  private boundCopies(): void {
+    if (this.sum(({ copiedBytes }) => copiedBytes) <= searchLimits.searchCopiedBytesMax) return;
+    const largest = this.all.reduce((a, b) => (b.index.copiedBytes > a.index.copiedBytes ? b : a));
+    largest.queue.endRunning('TRYAGAIN too many large searches run at this node');
+  }
 
   /** An index is derived from the keys, so a bug in it need not end the node. */
   private rebuild(broken: NamedIndex, error: unknown): void {

@@ -23,6 +23,8 @@ export class SearchIndex {
   walks = 0;
   /** Collects the rows that change, for the search that runs. */
   changed: RowSet | null = null;
+  /** Size of what the search that runs has copied from keys. */
+  copiedBytes = 0;
   /** The next slot of the walk, or null if there is no walk. */
   private walkAt: number | null = 0;
   /** While this is false, a walk adds no rows. It still removes some, which may free the memory. */

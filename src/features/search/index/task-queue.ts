@@ -1,5 +1,4 @@
 /** The searches of one index. They take turns, because the rows must not change during a scan. */
-import { searchLimits } from '../limits.js';
 import { SearchError, TimeIsOver } from '../search-error.js';
 import type { Steps } from '../steps.js';
 import type { SearchIndex } from './search-index.js';
@@ -27,8 +26,7 @@ export class TaskQueue {
   }
 
   add(task: Task): void {
-    if (this.tasks.length < searchLimits.searchesWaitingMax) this.tasks.push(task);
-    else task.reject(new SearchError('TRYAGAIN too many searches wait for this index'));
+    this.tasks.push(task);
   }
 
   /** Throws only after a bug, which may have damaged the index. */
@@ -44,12 +42,18 @@ export class TaskQueue {
       task.reject(error);
     }
     this.tasks.shift();
+    this.index.copiedBytes = 0;
   }
 
   /** Ends the tasks whose time is over, or whose client has gone. */
   endLate(nowMs: number): void {
     this.end(({ client }) => client.closed, 'ERR the client has gone');
     this.end(({ untilMs }) => nowMs >= untilMs, this.whyLate, TimeIsOver);
+  }
+
+  endRunning(error: string): void {
+    const [running] = this.tasks;
+    this.end((task) => task === running, error);
   }
 
   endAll(error: string): void {
@@ -67,6 +71,7 @@ export class TaskQueue {
   private end(isEnded: (task: Task) => boolean, error: string, Kind = SearchError): void {
     const ended = this.tasks.filter(isEnded);
     if (ended.length === 0) return;
+    if (ended[0] === this.tasks[0]) this.index.copiedBytes = 0;
     this.tasks = this.tasks.filter((task) => !isEnded(task));
     const reason = new Kind(error);
     for (const task of ended) {

@@ -75,7 +75,6 @@ class Attempt<Loaded> {
   private readonly nearest: number | null;
   /** Number of the best matches that decide the result. */
   private readonly needed: number;
-  private loadedBytes = 0;
 
   constructor(
     private readonly index: SearchIndex,
@@ -115,7 +114,7 @@ class Attempt<Loaded> {
       const hits = best.slice(offset, offset + limit);
       for (const hit of this.findUnloaded(hits)) yield* this.load(hit);
       const total = nearest === null ? this.matched.size : best.length;
-      if (index.isCurrent) return { total, hits, bytes: this.loadedBytes };
+      if (index.isCurrent) return { total, hits, bytes: index.copiedBytes };
       rows = yield* this.takeChanges();
     }
     return null;
@@ -124,10 +123,10 @@ class Attempt<Loaded> {
   /** Also counts the bytes of the others. One pass does both, as each round repeats it. */
   private findUnloaded(hits: readonly Hit<Loaded>[]): Hit<Loaded>[] {
     const unloaded: Hit<Loaded>[] = [];
-    this.loadedBytes = 0;
+    this.index.copiedBytes = 0;
     for (const hit of hits) {
       if (hit.loaded === null) unloaded.push(hit);
-      else this.loadedBytes += hit.bytes;
+      else this.index.copiedBytes += hit.bytes;
     }
     return unloaded;
   }
@@ -204,9 +203,9 @@ class Attempt<Loaded> {
     if (key === null) return;
     const charge: Charge = (bytes) => {
       hit.bytes += bytes + TEXT_OVERHEAD_BYTES;
-      this.loadedBytes += bytes + TEXT_OVERHEAD_BYTES;
+      index.copiedBytes += bytes + TEXT_OVERHEAD_BYTES;
       const most = searchLimits.searchReplyBytesMax;
-      if (this.loadedBytes <= most) return;
+      if (index.copiedBytes <= most) return;
       throw new SearchError(
         `ERR a search reads at most ${most} bytes: ask for fewer keys or fields`,
       );
