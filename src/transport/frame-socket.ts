@@ -26,6 +26,11 @@ export interface FrameSocketEvents {
   onClose(reason: string): void;
 }
 
+/** A part that waits would keep a whole pool of Buffer in memory, which no limit counts. */
+function outsidePool(part: Uint8Array): Uint8Array {
+  return part.buffer.byteLength === Buffer.poolSize ? new Uint8Array(part) : part;
+}
+
 export class FrameSocket {
   readonly #socket: Socket;
   readonly #reader: FrameReader;
@@ -134,7 +139,7 @@ export class FrameSocket {
 
   #stream(parts: readonly Uint8Array[]): void {
     this.#socket.cork();
-    for (const part of parts) this.#socket.write(part);
+    for (const part of parts) this.#socket.write(outsidePool(part));
     this.#socket.uncork();
   }
 
