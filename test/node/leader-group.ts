@@ -6,7 +6,7 @@ import { newestLevel } from '../../src/levels.js';
 import type { RaftDriver } from '../../src/node/consensus/raft-driver.js';
 import { ClusterView } from '../../src/node/members/cluster-view.js';
 import { NodeParts } from '../../src/node/node-parts.js';
-import { Applier } from '../../src/node/operations/applier.js';
+import { Applier, type ApplierOptions } from '../../src/node/operations/applier.js';
 import type { ReadConsistency } from '../../src/node/operations/read-path.js';
 import { ClusterLevel } from '../../src/node/shared-settings/cluster-level.js';
 import { Arrivals } from '../../src/node/time/arrivals.js';
@@ -31,7 +31,11 @@ export function leaderGroup(
   clock: FakeClock,
   propose: (data: Uint8Array) => Proposal,
   readConsistency: ReadConsistency = 'linearizable',
-  more: { readonly leaseValid?: () => boolean; readonly askRound?: () => void } = {},
+  more: {
+    readonly leaseValid?: () => boolean;
+    readonly askRound?: () => void;
+    readonly onApplied?: ApplierOptions['onApplied'];
+  } = {},
 ): LeaderGroup {
   const logClock = new LogClock(clock, () => clock.wallMs());
   logClock.start(clock.wallMs());
@@ -69,7 +73,7 @@ export function leaderGroup(
     clockStarter: { isLeaderOlder: false },
     clock,
     arrivals: new Arrivals(),
-    onApplied: () => {},
+    onApplied: more.onApplied ?? (() => {}),
     replayThrough: 0,
     loadedThrough: 0,
   });

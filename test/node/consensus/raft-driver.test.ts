@@ -36,7 +36,7 @@ async function leader(): Promise<DriverWorld> {
   return world;
 }
 
-function appendTo(world: DriverWorld, term: number, index: number): void {
+function appendTo(world: DriverWorld, term: number, index: number, leaderCommit = 1): void {
   world.driver.step([
     {
       kind: 'append-request',
@@ -46,7 +46,7 @@ function appendTo(world: DriverWorld, term: number, index: number): void {
       term,
       prevLogIndex: index - 1,
       prevLogTerm: 1,
-      leaderCommit: 1,
+      leaderCommit,
       entries: [{ term, index, kind: 'command', data: new Uint8Array(1), configuration: null }],
     },
   ]);
@@ -72,6 +72,21 @@ describe('RaftDriver', () => {
     world.clock.turn();
     const told = world.sent.filter(({ to }) => to === 'n2');
     expect(told).toMatchObject([{ kind: 'heartbeat-request', round: 0, leaderCommit: index }]);
+  });
+
+  it('acknowledges a quick write before it applies the entries that came with it', async () => {
+    const world = follower();
+    const { clock, sent, applied } = world;
+    const nextIteration: (() => void)[] = [];
+    clock.nextIteration = (run) => void nextIteration.push(run);
+    appendTo(world, world.driver.core.term, 5, 4);
+    world.endWrite!();
+    await settle();
+    clock.turn();
+    expect(sent.at(-1)).toMatchObject({ kind: 'append-response', success: true, index: 5 });
+    expect(applied).not.toContain(4);
+    for (const run of nextIteration) run();
+    expect(applied.at(-1)).toBe(4);
   });
 
   describe('requirement 9', () => {
