@@ -55,7 +55,7 @@ const settledChecks = 10;
 export class GrowthLimit {
   /** Memory in use, with as little garbage as was ever seen since the last collection. */
   private leastBytes: number;
-  /** What keys and indexes held at that time, at the last check, and at most in between. */
+  /** What keys and indexes held at that time, at the last check, and at most without a collection. */
   private heldThen = 0;
   private heldNow = 0;
   private heldMost = 0;
@@ -72,7 +72,7 @@ export class GrowthLimit {
 
   /**
    * `heldBytes` is what keys and indexes hold. Their growth alone is no reason for a pause, nor is
-   * their release, which ShrinkLimit collects in steps.
+   * their release, until collectShrunk() has ended.
    */
   check(isIdle: boolean, heldBytes = 0): void {
     const bytes = this.used();
@@ -83,12 +83,19 @@ export class GrowthLimit {
     const most = Math.max(growthBytesMin, this.leastBytes * growthOfUsed);
     const hasGrown = growth > most * earlyShare;
     if (hasGrown) this.idleChecks = 0;
-    if (growth > most + this.heldMost - this.heldThen) {
+    if (growth > most + Math.max(0, this.heldMost - this.heldThen)) {
       this.collect();
       this.measureFrom(this.used());
     } else if (isIdle && !this.isCollecting) {
       if (hasGrown || ++this.idleChecks === lastCollectionChecks) void this.collectEarly();
     }
+  }
+
+  /** Collects in steps what keys and indexes no longer hold. */
+  async collectShrunk(): Promise<void> {
+    const heldBefore = this.heldNow;
+    await this.collectInSteps();
+    this.heldMost = Math.max(heldBefore, this.heldNow);
   }
 
   private async collectEarly(): Promise<void> {
@@ -252,7 +259,10 @@ export function boundGarbage(keyspace: () => KeyspaceMemory): void {
   const collect = collector();
   const used = () => usedBytes() - keyspace().untouchedBytes;
   const limit = new GrowthLimit(used, collect, collectInSteps);
-  const shrinking = new ShrinkLimit(() => keyspace().allocatedBytes, collectInSteps);
+  const shrinking = new ShrinkLimit(
+    () => keyspace().allocatedBytes,
+    () => void limit.collectShrunk(),
+  );
   const nearBound = new NearBound({
     residentBytes,
     bufferBytes: () => getHeapStatistics().external_memory - keyspace().untouchedBytes,

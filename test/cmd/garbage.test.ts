@@ -14,7 +14,7 @@ class Memory {
   collections = 0;
   /** Number of collections in small steps that have begun. */
   begun = 0;
-  private readonly limit = new GrowthLimit(
+  readonly limit = new GrowthLimit(
     () => (this.used + this.garbage) * MiB,
     () => {
       this.garbage = 0;
@@ -84,6 +84,17 @@ it('does not pause for keys and indexes that were just added and released again'
   [memory.used, memory.held, memory.garbage] = [50, 0, 300];
   expect([memory.waste(64), memory.collections]).toEqual([364, 0]);
   expect([memory.waste(1), memory.collections]).toEqual([365, 1]);
+  expect(memory.waste(1000)).toBe(65);
+});
+
+it('returns to the small limit when released keys have been collected', async () => {
+  const memory = new Memory();
+  [memory.used, memory.held] = [2050, 2000];
+  memory.waste(1);
+  [memory.used, memory.held, memory.garbage] = [52, 0, 2000];
+  memory.waste(1);
+  await memory.limit.collectShrunk();
+  expect(memory.collections).toBe(0);
   expect(memory.waste(1000)).toBe(65);
 });
 

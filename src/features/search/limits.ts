@@ -10,7 +10,10 @@ export const searchLimits = {
   searchStepsPerMs: 4096,
   /** Time after which a search without TIMEOUT ends with an error. */
   searchTimeoutMs: 5000,
-  /** Maximum size of the searches that wait at a node. Each counts 8 KiB more than its command. */
+  /**
+   * Maximum size of the searches that wait at a node. Each counts 8 KiB more than its command.
+   * Above it, an index may still use this size divided by the maximum number of indexes.
+   */
   searchWaitingBytesMax: 32 * MiB,
   /** Maximum number of matches that one search orders or aggregates. */
   searchHitsMax: 100_000,

@@ -94,7 +94,7 @@ it('a search waits for a slow index, and gets an error in place of a part', asyn
   expect(await dropped).toContain('i: no such index');
 });
 
-it('bounds the searches that wait at a node, whichever index they ask', async () => {
+it('bounds the searches that wait at a node, and leaves each index a share', async () => {
   const node = await startNode();
   useLimits({ searchStepsPerMs: 0.1, searchWaitingBytesMax: 30_000 });
   slowDown(node);
@@ -112,6 +112,11 @@ it('bounds the searches that wait at a node, whichever index they ask', async ()
   ]);
   expect(await find('d', ' '.repeat(25_000))).toBe(refused);
   expect(await find('d', ' '.repeat(20_000))).toBe('300');
+
+  setLimits({ searchIndexesMax: 3 });
+  await fill(node, 300);
+  const found = await Promise.all([...'aaaabb'].map((name) => find(name)));
+  expect(found).toEqual(['300', '300', '300', refused, '300', refused]);
 });
 
 it('ends the largest search if those of all indexes have copied too much', async () => {

@@ -1,5 +1,8 @@
 /** Phrases in long texts, compared with a plain reading. */
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { search } from '../../../src/features/search/feature.js';
+import { matching } from '../../../src/features/search/run/matching.js';
+import { RowSet } from '../../../src/features/search/store/row-set.js';
 import { startNode } from '../../harness/scenario/index.js';
 import { Dice, times } from './searches.js';
 
@@ -29,4 +32,21 @@ it('finds a phrase wherever it stands, also across stop words and capitals', asy
     );
     expect(found.sort((a, b) => a - b)).toEqual(wanted);
   }
+});
+
+it.each(['red shoes', 'shoes red'])('reads one key in a step if all have "%s"', async (text) => {
+  const node = await startNode();
+  await node.command(...'FT.CREATE i SCHEMA t TEXT'.split(' '));
+  for (let key = 0; key < 20; key++) await node.command('HSET', key, 't', text);
+  expect(await node.command('FT.SEARCH', 'i', 'red', 'LIMIT', 0, 0)).toEqual([20]);
+  const { index } = node.use(search).indexes.find('i')!;
+  const fields = [...index.definition.fields.values()];
+  const opened = vi.spyOn(index, 'open');
+  const keysByStep: number[] = [];
+  const phrase = { is: 'phrase', fields, words: ['red', 'shoes'] } as const;
+  for (const _ of matching(index, phrase, RowSet.all(20))) {
+    keysByStep.push(opened.mock.calls.length);
+    opened.mockClear();
+  }
+  expect(Math.max(...keysByStep)).toBe(1);
 });

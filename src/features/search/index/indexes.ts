@@ -46,7 +46,6 @@ export class Indexes implements KeyListener {
   /** Time that this node has spent on indexing and searching. */
   workedMs = 0;
   private readonly reserved: ReservedMemory;
-  private waitingBytes = 0;
   private isScheduled = false;
   private isStopped = false;
   /** The position of the index that works next. */
@@ -73,27 +72,22 @@ export class Indexes implements KeyListener {
   }
 
   /** Runs the steps when it is their turn. Meanwhile the rows change only if they ask for it. */
-  async run<Result>(
+  run<Result>(
     named: NamedIndex,
-    { client, bytes }: Caller,
+    caller: Caller,
     steps: Steps<Result>,
     withinMs: number = searchLimits.searchTimeoutMs,
   ): Promise<Result> {
-    if (!this.all.includes(named)) throw new SearchError(noSuchIndex(named.name));
-    const cost = bytes + WAITING_OVERHEAD_BYTES;
-    if (this.waitingBytes + cost > searchLimits.searchWaitingBytesMax) {
-      throw new SearchError('TRYAGAIN too many searches wait at this node');
-    }
-    const untilMs = this.parts.clock.monotonicMs() + withinMs;
-    this.waitingBytes += cost;
-    this.schedule();
-    try {
-      return await new Promise((resolve, reject) => {
-        named.queue.add({ steps, untilMs, client, resolve, reject });
-      });
-    } finally {
-      this.waitingBytes -= cost;
-    }
+    return new Promise((resolve, reject) => {
+      if (!this.all.includes(named)) throw new SearchError(noSuchIndex(named.name));
+      const bytes = caller.bytes + WAITING_OVERHEAD_BYTES;
+      if (!this.mayWait(named, bytes)) {
+        throw new SearchError('TRYAGAIN too many searches wait at this node');
+      }
+      const untilMs = this.parts.clock.monotonicMs() + withinMs;
+      named.queue.add({ steps, untilMs, bytes, client: caller.client, resolve, reject });
+      this.schedule();
+    });
   }
 
   followDefinitions(): void {
@@ -143,6 +137,13 @@ export class Indexes implements KeyListener {
   }
 
   settled(): void {}
+
+  /** Each index may use its share in any case, so that a slow one does not lock out the others. */
+  private mayWait({ queue }: NamedIndex, bytes: number): boolean {
+    const { searchWaitingBytesMax: most, searchIndexesMax } = searchLimits;
+    if (queue.bytes + bytes <= most / searchIndexesMax) return true;
+    return this.all.reduce((sum, each) => sum + each.queue.bytes, bytes) <= most;
+  }
 
   private create(name: string, text: string): NamedIndex {
     const { group, chance } = this.parts;

@@ -7,12 +7,16 @@ export interface Task {
   readonly steps: Steps<unknown>;
   /** The monotonic time at which it ends with an error. */
   readonly untilMs: number;
+  /** Approximate memory of its command. */
+  readonly bytes: number;
   readonly client: { readonly closed: boolean };
   resolve(result: unknown): void;
   reject(error: unknown): void;
 }
 
 export class TaskQueue {
+  /** The sum of all tasks. */
+  bytes = 0;
   private tasks: Task[] = [];
 
   constructor(readonly index: SearchIndex) {}
@@ -27,6 +31,7 @@ export class TaskQueue {
 
   add(task: Task): void {
     this.tasks.push(task);
+    this.bytes += task.bytes;
   }
 
   /** Throws only after a bug, which may have damaged the index. */
@@ -42,6 +47,7 @@ export class TaskQueue {
       task.reject(error);
     }
     this.tasks.shift();
+    this.bytes -= task.bytes;
     this.index.copiedBytes = 0;
   }
 
@@ -75,6 +81,7 @@ export class TaskQueue {
     this.tasks = this.tasks.filter((task) => !isEnded(task));
     const reason = new Kind(error);
     for (const task of ended) {
+      this.bytes -= task.bytes;
       task.steps.return(undefined);
       task.reject(reason);
     }

@@ -184,7 +184,8 @@ function* withPhrase(index: SearchIndex, phrase: Phrase, among: RowSet): Steps<R
 
 function* hasPhrase(text: Words, phrase: readonly string[]): Steps<boolean> {
   // These are the words from the first one at which the phrase may still begin.
-  for (let words: string[] = []; text.hasMore; yield) {
+  for (let words: string[] = []; text.hasMore; ) {
+    yield;
     if (words.length === 0) text.skipTo(phrase[0]!, PHRASE_STEP_BYTES);
     words = words.concat(text.next(Math.min(phrase.length, PHRASE_STEP_WORDS)));
     const from = words.findIndex((_, at) => beginsPhrase(words, at, phrase));

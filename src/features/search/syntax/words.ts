@@ -67,13 +67,15 @@ export class Words {
     return this.at < this.text.length;
   }
 
-  /** Skips words that certainly are not this one, within the next `bytes`. It copies none. */
+  /** Skips other words than this one, within the next `bytes`. It copies no plain ones. */
   skipTo(word: string, bytes: number): void {
     const { text } = this;
     for (const end = Math.min(text.length, this.at + bytes); this.at < end; ) {
       const start = this.scan();
-      if (this.isPlain && (this.at - start !== word.length || !text.startsWith(word, start)))
-        continue;
+      const isFound = this.isPlain
+        ? this.at - start === word.length && text.startsWith(word, start)
+        : this.wordFrom(start) === word;
+      if (!isFound) continue;
       this.at = start;
       return;
     }
@@ -85,11 +87,15 @@ export class Words {
     for (let left = most; left > 0 && this.hasMore; left--) {
       const start = this.scan();
       if (start === this.at) break;
-      const given = this.text.slice(start, this.at);
-      const word = this.isPlain ? given : lowerCase(unescaped(given));
+      const word = this.wordFrom(start);
       if (!this.stopWords.has(word)) words.push(word);
     }
     return words;
+  }
+
+  private wordFrom(start: number): string {
+    const given = this.text.slice(start, this.at);
+    return this.isPlain ? given : lowerCase(unescaped(given));
   }
 
   /** Moves to the end of the next word, and returns its start. Without one, both are the same. */
