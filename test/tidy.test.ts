@@ -215,6 +215,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     ...['src/statemachine/state-machine', 'src/statemachine/api/keys'],
     // The size of the process decides when garbage is collected.
     ...['src/server/metrics/memory', 'src/node/memory/memory-bound'],
+    'src/node/memory/garbage-limits',
   ],
   // It looks at the program from outside: what it takes from src are words on the wire (a relay
   // reads who calls), names of types, and the generator of random numbers.

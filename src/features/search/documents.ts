@@ -34,8 +34,8 @@ const PIECE_BYTES = 64 * 1024;
 /** A longer piece is a buffer. In the heap, each collection of young objects would copy it. */
 const STRING_PIECE_BYTES_MAX = 4096;
 
-/** A text of any length, in pieces that are each copied in one step. */
 export type Piece = string | Uint8Array;
+/** A text of any length, in pieces that are each copied in one step. */
 export type Pieces = readonly Piece[];
 export type Content = (readonly [name: Pieces, value: Pieces | null])[];
 

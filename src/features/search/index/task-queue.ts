@@ -15,7 +15,7 @@ export interface Task {
 }
 
 export class TaskQueue {
-  /** The sum of all tasks. */
+  /** Approximate memory of the commands of all tasks. */
   bytes = 0;
   private tasks: Task[] = [];
 

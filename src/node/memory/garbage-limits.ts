@@ -1,0 +1,114 @@
+/** Decides when the whole heap is collected. cmd/garbage.ts checks every 100 ms, and collects. */
+
+/** V8 alone collects earlier than this in a node with little data and short values. */
+const growthBytesMin = 64 * 1024 * 1024;
+/**
+ * The allocator keeps the memory that garbage has taken at its peak. So this share of it is enough
+ * for a collection in small steps, while the event loop is nearly idle.
+ */
+const earlyShare = 1 / 8;
+/**
+ * Number of idle checks after the last growth at which one more collection begins. By then the node
+ * has released its unused buffers (limits.idleBuffersMs).
+ */
+const lastCollectionChecks = 150;
+/** A collection looks at all objects, so with much data it is worth it only for more garbage. */
+const growthOfUsed = 1 / 8;
+export const shrinkBytesMin = 4 * 1024 * 1024;
+/**
+ * Another thread frees the buffers that a collection has found, in about a ms per 10 MiB. But V8
+ * lets the node wait for it at the next collection of young objects, so it must not get many.
+ */
+const shrinkBytesMax = 48 * 1024 * 1024;
+const shrinkOfHeld = 1 / 16;
+/** The keyspace has stopped shrinking after this number of checks without a change. */
+const settledChecks = 10;
+
+/** Decides when memory has grown so much that what is garbage in it must be found. */
+export class GrowthLimit {
+  /** Memory in use, with as little garbage as was ever seen since the last collection. */
+  private leastBytes: number;
+  /** What keys and indexes held at that time, and at the last check. */
+  private heldThen = 0;
+  private heldNow = 0;
+  /** The most that they have held since then, until what they released is collected. */
+  private heldMost = 0;
+  private isCollecting = false;
+  private idleChecks = 0;
+
+  constructor(
+    private readonly used: () => number,
+    private readonly collect: () => void,
+    private readonly collectInSteps: () => Promise<unknown>,
+  ) {
+    this.leastBytes = used();
+  }
+
+  /**
+   * `heldBytes` is what keys and indexes hold. Their growth alone is no reason for a pause, nor is
+   * their release, until collectShrunk() has ended.
+   */
+  check(isIdle: boolean, heldBytes = 0): void {
+    const bytes = this.used();
+    this.heldNow = heldBytes;
+    this.heldMost = Math.max(this.heldMost, heldBytes);
+    if (bytes <= this.leastBytes) this.measureFrom(bytes);
+    const growth = bytes - this.leastBytes;
+    const most = Math.max(growthBytesMin, this.leastBytes * growthOfUsed);
+    const hasGrown = growth > most * earlyShare;
+    if (hasGrown) this.idleChecks = 0;
+    if (growth > most + Math.max(0, this.heldMost - this.heldThen)) {
+      this.collect();
+      this.measureFrom(this.used());
+    } else if (isIdle && !this.isCollecting) {
+      if (hasGrown || ++this.idleChecks === lastCollectionChecks) void this.collectEarly();
+    }
+  }
+
+  /** Collects in steps what keys and indexes no longer hold. */
+  async collectShrunk(): Promise<void> {
+    const heldBefore = this.heldNow;
+    await this.collectInSteps();
+    this.heldMost = Math.max(heldBefore, this.heldNow);
+  }
+
+  private async collectEarly(): Promise<void> {
+    this.isCollecting = true;
+    await this.collectInSteps();
+    this.isCollecting = false;
+    this.measureFrom(this.used());
+  }
+
+  private measureFrom(bytes: number): void {
+    this.leastBytes = bytes;
+    this.heldThen = this.heldNow;
+    this.heldMost = this.heldNow;
+  }
+}
+
+/** Decides when the keyspace has let go of so much memory that it must go back to the system. */
+export class ShrinkLimit {
+  /** The most that the keyspace has held since the last collection, and what it held last. */
+  private mostBytes = 0;
+  private lastBytes = 0;
+  private checksSinceShrinking = 0;
+
+  constructor(
+    private readonly held: () => number,
+    private readonly collect: () => void,
+  ) {}
+
+  /** Much memory goes back in parts. The rest waits until the keyspace has stopped shrinking. */
+  check(): void {
+    const bytes = this.held();
+    this.checksSinceShrinking = bytes < this.lastBytes ? 0 : this.checksSinceShrinking + 1;
+    this.lastBytes = bytes;
+    this.mostBytes = Math.max(this.mostBytes, bytes);
+    const released = this.mostBytes - bytes;
+    const isWorthIt = released > Math.max(shrinkBytesMin, bytes * shrinkOfHeld);
+    const isSettled = this.checksSinceShrinking >= settledChecks;
+    if (released < shrinkBytesMax && !(isWorthIt && isSettled)) return;
+    this.collect();
+    this.mostBytes = bytes;
+  }
+}
