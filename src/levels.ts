@@ -80,6 +80,7 @@ export const levels: readonly Level[] = [
       'links write copies that a reader has linked by a longer or shorter prefix; ' +
       'shards',
   },
+  { level: 8, brought: 'nested prefixes of links have one home' },
 ];
 
 export const firstLevel = 1;

@@ -25,6 +25,7 @@ const commits = {
   '0.3.0': '7f41d8fd71c5ed9b39717ba2fe49f15012112a92',
   '0.4.0': 'e205af47ce85c5c7b2d5084b9c0827e469a5f992',
   '0.5.0': '3348d26f60dd8a6cfd4960f7915fb190013ae679',
+  '0.6.0': '1b713be1d0e2c2a58f8f16a8a31eadbde1fe329f',
 } as const;
 export type Release = keyof typeof commits;
 
@@ -35,6 +36,7 @@ export const releases: readonly (readonly [Release, level: number])[] = [
   ['0.3.0', 4],
   ['0.4.0', 5],
   ['0.5.0', 6],
+  ['0.6.0', 7],
 ];
 
 const root = compiled('..');
