@@ -27,6 +27,11 @@ it.each([
   ['"shoes running"', [1]],
   ['"running shoes"', []],
   ['the', []],
+  ['@g:{a} the', [1, 2]],
+  ['@g:{a} @t:"the"', []],
+  ['@g:{a} @t:"--"', []],
+  ['"shoes for"', [1]],
+  ['"will shoes"', []],
   ['@t:"ann\\-1.notes"', [3]],
   [utf8('äpfel @g:{VOILÀ} @g:{x\\ y} @g:{vo*}'), [3]],
   ['@n>=$low @n!=12', [1]],
@@ -92,6 +97,19 @@ it('replies have the shapes of Redis in both protocols', async () => {
   expect(two[1]).toContain('[identifier n attribute n type NUMERIC SORTABLE UNF]');
   expect(three[1]).toContain('[identifier n attribute n type NUMERIC flags [SORTABLE UNF]]');
   expect(two[1]).toMatch(/num_docs :3 .* hash_indexing_failures :1 indexing :0 percent_indexed 1/);
+});
+
+it.each(['', 'STOPWORDS 1 x '])('node-redis 4 can read FT.INFO by position %s', async (option) => {
+  await run(`FT.CREATE old PREFIX 1 d: ${option}SCHEMA n NUMERIC`);
+  const info = (await run('FT.INFO old')) as unknown[];
+  await run('FT.DROPINDEX old');
+  expect([9, 39, 41, 43].map((at) => info[at])).toEqual([3, 1, 0, '1']);
+  expect([20, 44, 46].map((at) => info[at])).toEqual([
+    'percent_indexed',
+    'gc_stats',
+    'cursor_stats',
+  ]);
+  expect(info.indexOf('stopwords_list')).toBe(option === '' ? -1 : 22);
 });
 
 it('FT.AGGREGATE runs its stages in order', async () => {

@@ -43,7 +43,7 @@ it.each(['red shoes', 'shoes red'])('reads one key in a step if all have "%s"', 
   const fields = [...index.definition.fields.values()];
   const opened = vi.spyOn(index, 'open');
   const keysByStep: number[] = [];
-  const phrase = { is: 'phrase', fields, words: ['red', 'shoes'] } as const;
+  const phrase = { is: 'phrase', fields, words: ['red', 'shoes'], skipped: new Set() } as const;
   for (const _ of matching(index, phrase, RowSet.all(20))) {
     keysByStep.push(opened.mock.calls.length);
     opened.mockClear();

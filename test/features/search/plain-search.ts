@@ -4,22 +4,17 @@ import { ReplyBuffer } from '../../../src/resp/reply-buffer.js';
 import { commandOf } from '../../../src/resp/words.js';
 import { keyspaceSpecs } from '../../../src/statemachine/api/commands.js';
 import type { ScenarioNode, Value } from '../../harness/scenario/index.js';
+import { drawTree, holds, type PlainValues, print, tags, words } from './query-trees.js';
 import { blob, type Dice, times } from './searches.js';
 
 export type KeyType = 'HASH' | 'JSON';
 
-export interface PlainKey {
+export interface PlainKey extends PlainValues {
   readonly name: string;
   readonly content: readonly string[];
-  readonly words: readonly string[];
-  readonly tags: readonly string[];
-  readonly numbers: readonly number[];
   readonly vector: readonly number[] | null;
 }
 
-const words = ['red', 'rest', 'shoe', 'shoes', 'blue', 'blues'];
-const tags = ['a', 'b', 'c', 'd'];
-const stemOf = (word: string) => word.replace(/s$/, '');
 const drawVector = ({ below }: Dice) => times(3, () => (below(2001) - 1000) / 8);
 
 export function definitionOf(type: KeyType): string[] {
@@ -85,31 +80,6 @@ function ofHash(texts: readonly string[]) {
   return { t, g: g?.split(','), n, v: vector };
 }
 
-type Condition = readonly [text: string, holds: (key: PlainKey) => boolean];
-
-function drawCondition(dice: Dice, depth: number): Condition {
-  const { below, pick } = dice;
-  if (depth > 0 && below(2) === 0) {
-    const [[a, isA], [b, isB]] = [drawCondition(dice, depth - 1), drawCondition(dice, depth - 1)];
-    return pick<Condition>([
-      [`(${a} ${b})`, (key) => isA(key) && isB(key)],
-      [`(${a} | ${b})`, (key) => isA(key) || isB(key)],
-      [`-${a}`, (key) => !isA(key)],
-    ]);
-  }
-  const [word, next, tag, low] = [pick(words), pick(words), pick(tags), below(15)];
-  const [begin, end] = [word.slice(0, 2), word.slice(-2)];
-  return pick<Condition>([
-    ['(*)', () => true],
-    [word, (key) => key.words.map(stemOf).includes(stemOf(word))],
-    [`@t:"${word} ${next}"`, (key) => ` ${key.words.join(' ')} `.includes(` ${word} ${next} `)],
-    [`${begin}*`, (key) => key.words.some((each) => each.startsWith(begin))],
-    [`*${end}`, (key) => key.words.some((each) => each.endsWith(end))],
-    [`@g:{${tag} | D}`, (key) => key.tags.includes(tag) || key.tags.includes('d')],
-    [`@n:[(${low} ${low + 6}]`, (key) => key.numbers.some((n) => n > low && n <= low + 6)],
-  ]);
-}
-
 export interface PlainSearch {
   readonly args: readonly (string | number)[];
   answer(keys: readonly PlainKey[]): Value;
@@ -117,9 +87,11 @@ export interface PlainSearch {
 
 export function drawSearch(dice: Dice): PlainSearch {
   const { below, pick } = dice;
-  const [text, holds] = drawCondition(dice, 2);
+  const tree = drawTree(dice, 2);
   const [offset, limit, count, radius] = [below(3), pick([0, 1, 4, 100]), below(8), below(30_000)];
   const [vector, sign] = [drawVector(dice), pick([1, -1])];
+  const parameters = ['q', blob(...vector)];
+  const text = print(tree, dice, parameters);
   const kind = pick(['number', 'nearest', 'within'] as const);
   const distance = (key: PlainKey) =>
     key.vector!.reduce((sum, n, at) => sum + (n - vector[at]!) ** 2, 0);
@@ -130,11 +102,22 @@ export function drawSearch(dice: Dice): PlainSearch {
     within: [`@v:[VECTOR_RANGE ${radius} $q]=>{$YIELD_DISTANCE_AS: d} ${text}`],
   }[kind];
   return {
-    args: [...query, 'LIMIT', offset, limit, 'PARAMS', 2, 'q', blob(...vector), 'DIALECT', 2],
+    args: [
+      ...query,
+      'LIMIT',
+      offset,
+      limit,
+      'PARAMS',
+      parameters.length,
+      ...parameters,
+      'DIALECT',
+      2,
+    ],
     answer(keys) {
       const by = kind === 'number' ? rank : distance;
       const found = keys
-        .filter((key) => holds(key) && (kind === 'number' || key.vector !== null))
+        .filter((key) => holds(tree, key) ?? kind !== 'number')
+        .filter((key) => kind === 'number' || key.vector !== null)
         .filter((key) => kind !== 'within' || distance(key) <= radius)
         .sort((one, other) => by(one) - by(other))
         .slice(0, kind === 'nearest' ? count : undefined);

@@ -57,9 +57,13 @@ export const ftInfo: SearchCommand = {
   },
 };
 
+/**
+ * node-redis 4 reads the reply by position. The fields up to `stopwords_list` have their released
+ * positions, and each later one stands where that client looks for its figure.
+ */
 function describe({ name, client }: Call, index: SearchIndex): Answer {
   const { keyType, prefixes, fields, stopWords } = index.definition;
-  const { count, postings } = index.rows;
+  const { count, postings, tableMeter } = index.rows;
   const all = {
     index_name: name,
     index_options: [],
@@ -72,7 +76,22 @@ function describe({ name, client }: Call, index: SearchIndex): Answer {
     hash_indexing_failures: index.failures,
     indexing: Number(index.isBehind),
     percent_indexed: doubleOf(index.progress),
-    stopwords_list: stopWords === defaultStopWords ? undefined : [...stopWords],
+    ...(stopWords === defaultStopWords
+      ? { offset_vectors_sz_mb: doubleOf(0) }
+      : { stopwords_list: [...stopWords] }),
+    doc_table_size_mb: doubleOf(tableMeter.bytes / MiB),
+    // An index has no copies for sorting, no positions of words, and no garbage.
+    sortable_values_size_mb: doubleOf(0),
+    key_table_size_mb: doubleOf(index.slots.meter.bytes / MiB),
+    records_per_doc_avg: doubleOf(count && postings.size / count),
+    bytes_per_record_avg: doubleOf(postings.size && postings.meter.bytes / postings.size),
+    offsets_per_term_avg: doubleOf(0),
+    offset_bits_per_record_avg: doubleOf(0),
+    failed_keys: index.failures,
+    is_behind: Number(index.isBehind),
+    build_progress: doubleOf(index.progress),
+    gc_stats: fieldsOf({ bytes_collected: 0, total_ms_run: 0, total_cycles: 0 }),
+    cursor_stats: fieldsOf({ global_idle: 0, global_total: 0 }),
   };
   return (reply) => writeFields(reply, all);
 }

@@ -5,7 +5,7 @@
 import { type KeyReader, Locator } from '../documents.js';
 import { endsBatch, type Steps } from '../steps.js';
 import { Deadlines } from '../store/deadlines.js';
-import { Doubles, Integers, type Meter } from '../store/pages.js';
+import { Doubles, Integers, Meter } from '../store/pages.js';
 import { Postings } from '../store/postings.js';
 import { Vectors } from '../store/vectors.js';
 import { parseNumber } from '../syntax/arguments.js';
@@ -19,6 +19,8 @@ export class Rows {
   count = 0;
   /** Number of words in all rows. */
   words = 0;
+  /** Counts the four columns that every index has. */
+  readonly tableMeter: Meter;
   readonly slots: Integers;
   readonly versions: Integers;
   readonly wordCounts: Integers;
@@ -36,11 +38,12 @@ export class Rows {
     meter: Meter,
     seed: number,
   ) {
-    this.slots = new Integers(meter);
-    this.versions = new Integers(meter);
-    this.wordCounts = new Integers(meter);
-    this.deadlines = new Deadlines(meter);
-    this.postings = new Postings(meter, seed);
+    this.tableMeter = new Meter(meter);
+    this.slots = new Integers(this.tableMeter);
+    this.versions = new Integers(this.tableMeter);
+    this.wordCounts = new Integers(this.tableMeter);
+    this.deadlines = new Deadlines(this.tableMeter);
+    this.postings = new Postings(new Meter(meter), seed);
     this.fields = [...definition.fields.values()];
     for (const field of this.fields) {
       const { type, path, vector } = field;

@@ -15,7 +15,7 @@ import { Rows } from './rows.js';
 
 export class SearchIndex {
   readonly meter = new Meter();
-  readonly slots = new SlotTable(this.meter);
+  readonly slots = new SlotTable(new Meter(this.meter));
   readonly rows: Rows;
   /** Number of keys that are left out because of a wrong value. */
   failures = 0;

@@ -164,7 +164,7 @@ function* inRange(index: SearchIndex, range: NumberRange, among: RowSet): Steps<
 
 /** The index has no positions of words, so this reads the keys. */
 function* withPhrase(index: SearchIndex, phrase: Phrase, among: RowSet): Steps<RowSet> {
-  const { rows, definition } = index;
+  const { rows } = index;
   const found = new RowSet(rows.count);
   const indexed = phrase.fields.filter(({ flags }) => !flags.includes('NOINDEX'));
   for (const batch of among.batches()) {
@@ -174,7 +174,7 @@ function* withPhrase(index: SearchIndex, phrase: Phrase, among: RowSet): Steps<R
         (field) => key?.values(rows.locators.get(field)!, 'TEXT') ?? [],
       );
       for (const text of texts) {
-        if (yield* hasPhrase(new Words(text, definition.stopWords), phrase.words)) found.add(row);
+        if (yield* hasPhrase(new Words(text, phrase.skipped), phrase.words)) found.add(row);
       }
     }
     yield;

@@ -11,17 +11,22 @@ export function hasSurplus(pages: readonly ArrayBufferView[], neededPages: numbe
   return pages.length > neededPages + 1.5;
 }
 
-/** Counts the pages of one index. */
+/** Counts the pages of one index, or of a part of it. */
 export class Meter {
   bytes = 0;
 
+  /** `whole` counts these pages too. */
+  constructor(private readonly whole: Meter | null = null) {}
+
   add<Page extends ArrayBufferView>(page: Page): Page {
     this.bytes += page.byteLength + PAGE_OVERHEAD_BYTES;
+    this.whole?.add(page);
     return page;
   }
 
   remove(page: ArrayBufferView): void {
     this.bytes -= page.byteLength + PAGE_OVERHEAD_BYTES;
+    this.whole?.remove(page);
   }
 
   /** Frees the pages that are not needed. */

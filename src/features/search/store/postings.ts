@@ -18,7 +18,10 @@ export class Postings {
   /** Pairs of a term and the position in its list. */
   private readonly byRow: PairLists;
 
-  constructor(meter: Meter, seed: number) {
+  constructor(
+    readonly meter: Meter,
+    seed: number,
+  ) {
     this.dictionary = new Dictionary(meter, seed);
     this.byTerm = new PairLists(meter);
     this.byRow = new PairLists(meter);

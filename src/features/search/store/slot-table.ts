@@ -12,7 +12,7 @@ export class SlotTable {
   private readonly emptied = new Set<number>();
   private readonly marked: Integers;
 
-  constructor(private readonly meter: Meter) {
+  constructor(readonly meter: Meter) {
     this.marked = new Integers(meter);
   }
 

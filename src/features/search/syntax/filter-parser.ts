@@ -2,7 +2,7 @@
 import { unsupported } from '../search-error.js';
 import { parseNumber } from './arguments.js';
 import { Scanner } from './scanner.js';
-import { unescaped } from './words.js';
+import { literalOf } from './words.js';
 
 /** Null stands for a field that the key does not have. */
 export type Value = string | number | null;
@@ -67,7 +67,7 @@ export function parseFilter(text: string, columnOf: (name: string) => number): T
     }
     const quoted = scanner.take(/"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'/sy);
     const value = quoted
-      ? unescaped(quoted[1] ?? quoted[2]!)
+      ? literalOf(quoted[1] ?? quoted[2]!)
       : parseNumber(expect(/[+-]?(\d+(\.\d*)?(e[+-]?\d+)?|inf)/iy)[0]);
     return () => value;
   }

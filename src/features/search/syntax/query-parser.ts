@@ -5,7 +5,7 @@ import { parseCount, parseNumber } from './arguments.js';
 import type { Definition, Field } from './definition.js';
 import { type Condition, everything, type Nearness, nothing, type Query } from './query.js';
 import { Scanner } from './scanner.js';
-import { lowerCase, stemOf, tagOf, unescaped, Words } from './words.js';
+import { literalOf, lowerCase, stemOf, tagOf, unescaped, Words } from './words.js';
 
 export interface QueryOptions {
   readonly parameters: ReadonlyMap<string, string>;
@@ -35,11 +35,9 @@ const lacking = [
 /** These choose how a graph is searched, and do not change an exact result. */
 const tunings = /^(EF_RUNTIME|EPSILON|HYBRID_POLICY|BATCH_SIZE)$/i;
 const emptyValues = 'a search for empty values (INDEXEMPTY)';
-/** Redis removes these backslashes also from a tag that is a parameter. */
-const tagEscapes = /\\([\t-\r -/:-@[-`{-~])/g;
 
 type Fields = readonly Field[];
-/** Null stands for stop words, which are left out. */
+/** Null stands for bare stop words, such as the AND of libraries. Nothing else is left out. */
 type Parsed = Condition | null;
 
 export function parseQuery(text: string, definition: Definition, options: QueryOptions): Query {
@@ -126,7 +124,10 @@ class QueryParser {
       return everything;
     }
     const word = lowerCase(this.resolved(found[2]!));
-    return this.affix(fields, word, found) ?? this.word(fields, word, this.options.isVerbatim);
+    const affix = this.affix(fields, word, found);
+    if (affix !== null) return affix;
+    const condition = this.word(fields, word, this.options.isVerbatim);
+    return this.definition.stopWords.has(word) && !found[2]!.startsWith('$') ? null : condition;
   }
 
   private negation(fields: Fields): Parsed {
@@ -137,19 +138,29 @@ class QueryParser {
     return part && { is: 'not', part };
   }
 
-  private quoted(fields: Fields, [, phrase, loose]: RegExpExecArray): Parsed {
+  /** The index has no stop words, so they are looked for in the keys that the other words find. */
+  private quoted(fields: Fields, [, phrase, loose]: RegExpExecArray): Condition {
     const text = phrase ?? loose!;
     if (text === '') throw unsupported(emptyValues);
-    const words = new Words(text, this.definition.stopWords).next(text.length);
+    const { stopWords } = this.definition;
+    const words = new Words(text, new Set()).next(text.length);
+    const named = new Set(words.filter((word) => stopWords.has(word)));
+    if (named.size > 0 || words.length === 0) this.scanner.countTerms(named.size);
     const isExact = phrase !== undefined || this.options.isVerbatim;
-    const parts = words.map((word) => this.word(fields, word, isExact));
-    if (phrase !== undefined && words.length > 1) parts.push({ is: 'phrase', fields, words });
-    return joined('and', parts);
+    const parts = words.flatMap((word) =>
+      named.has(word) ? [] : this.word(fields, word, isExact),
+    );
+    if (parts.length === 0) return nothing;
+    if (words.length === 1) return parts[0]!;
+    const skipped = { has: (word: string) => stopWords.has(word) && !named.has(word) };
+    const phrases = phrase === undefined ? [...named].map((word) => [word]) : [words];
+    for (const each of phrases) parts.push({ is: 'phrase', fields, words: each, skipped });
+    return { is: 'and', parts };
   }
 
-  private word(fields: Fields, word: string, isExact: boolean): Parsed {
+  private word(fields: Fields, word: string, isExact: boolean): Condition {
     this.scanner.countTerms(fields.length);
-    if (this.definition.stopWords.has(word)) return null;
+    if (this.definition.stopWords.has(word)) return nothing;
     const stem = stemOf(word);
     const texts: string[] = [];
     for (const { mark, stemMark, flags, weight } of fields) {
@@ -215,7 +226,7 @@ class QueryParser {
       scanner.countTerms(1);
       const quoted = scanner.take(patterns.quoted);
       const found = quoted ?? scanner.expect(patterns.tag);
-      const text = quoted ? unescaped(quoted[1] ?? quoted[2]!) : this.tagText(found[2]!);
+      const text = quoted ? literalOf(quoted[1] ?? quoted[2]!) : this.tagText(found[2]!);
       if (text === '') throw unsupported(emptyValues);
       const affix = quoted
         ? null
@@ -228,8 +239,9 @@ class QueryParser {
   }
 
   private tagText(given: string): string {
-    const text = this.resolved(given);
-    return given.startsWith('$') ? text.replace(tagEscapes, '$1') : text;
+    if (given.startsWith('$')) return literalOf(this.resolved(given));
+    // Some programs escape all bytes but ASCII letters and digits.
+    return given.replace(/\\([^a-zA-Z\d])/g, '$1');
   }
 
   private range(field: Field): Condition {

@@ -1,5 +1,6 @@
 /** A query after it was parsed. */
 import type { Field } from './definition.js';
+import type { StopWords } from './words.js';
 
 export type Condition =
   | { readonly is: 'and' | 'or'; readonly parts: readonly Condition[] }
@@ -15,6 +16,8 @@ export interface Phrase {
   readonly is: 'phrase';
   readonly fields: readonly Field[];
   readonly words: readonly string[];
+  /** The stop words that may stand between them: all that the phrase does not name. */
+  readonly skipped: StopWords;
 }
 
 export interface NumberRange {

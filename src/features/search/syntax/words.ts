@@ -2,6 +2,8 @@
 import { isUtf8 } from 'node:buffer';
 import { stem } from 'porter2';
 
+export type StopWords = Pick<ReadonlySet<string>, 'has'>;
+
 export const defaultStopWords: ReadonlySet<string> = new Set(
   (
     'a an and are as at be but by for if in into is it no not of on or such that the their then ' +
@@ -39,6 +41,11 @@ export function unescaped(text: string): string {
   return bytes.toString('latin1', 0, length);
 }
 
+/** As in Redis, a backslash in a literal escapes only punctuation and spaces. Others are kept. */
+export function literalOf(text: string): string {
+  return text.replace(/\\([\t-\r -/:-@[-`{-~])/g, '$1');
+}
+
 export function stemOf(word: string): string {
   return word.length < STEMMED_BYTES_MIN || word.length > STEMMED_BYTES_MAX ? word : stem(word);
 }
@@ -60,7 +67,7 @@ export class Words {
 
   constructor(
     private readonly text: string,
-    private readonly stopWords: ReadonlySet<string>,
+    private readonly stopWords: StopWords,
   ) {}
 
   get hasMore(): boolean {
