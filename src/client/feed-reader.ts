@@ -8,6 +8,7 @@
  * After a disconnect it continues after the last ID, at any node. A connection that is silent for
  * too long is closed, and the next one goes to another node.
  */
+import { elapsedMs } from './clock.js';
 import {
   type Command,
   codeOf,
@@ -91,7 +92,7 @@ const unreportedMax = { lost: 1, silent: 3 };
 
 export class FeedReader {
   /**
-   * The time, on the clock of `performance.now()`, up to which all acknowledged changes have been
+   * The time, on the clock of `elapsedMs()`, up to which all acknowledged changes have been
    * received.
    */
   provenAtMs = Number.NEGATIVE_INFINITY;
@@ -215,7 +216,7 @@ export class FeedReader {
   }
 
   private request(connection: OwnConnection, blockMs: number | null): Request {
-    const sentAtMs = performance.now();
+    const sentAtMs = elapsedMs();
     const command = FeedReader.command(this.options.stream, this.next, blockMs);
     const answer = this.ask(connection, command);
     // Avoids an unhandled rejection if the connection is closed before the answer is awaited.
@@ -251,7 +252,7 @@ export class FeedReader {
    * not know the command.
    */
   private reportStats(connection: OwnConnection): void {
-    const nowMs = performance.now();
+    const nowMs = elapsedMs();
     if (nowMs - this.statsSentAtMs < statsEveryMs) return;
     this.statsSentAtMs = nowMs;
     const stats = this.user.stats();

@@ -2,7 +2,9 @@
  * Manages the versions of tags in the cluster (see tagged.ts). The tags of a value need versions
  * before it is written. Cached versions are used at once and checked in parallel with the write.
  */
+
 import { randomBytes } from 'node:crypto';
+import { elapsedMs } from './clock.js';
 import type { Reply } from './driver/driver.js';
 import type { Keyspace } from './keyspace.js';
 import { tagKey, tagOf, type Versions } from './tagged.js';
@@ -10,7 +12,7 @@ import { tagKey, tagOf, type Versions } from './tagged.js';
 interface Known {
   readonly version: string;
   /**
-   * The time, on the clock of `performance.now()`, until which the key of the tag exists at least.
+   * The time, on the clock of `elapsedMs()`, until which the key of the tag exists at least.
    */
   readonly dueMs: number;
 }
@@ -42,7 +44,7 @@ export class TagVersions {
     tags: readonly string[],
     ttlMs: number | null,
   ): Promise<{ versions: Versions; isSure: boolean }> {
-    const dueMs = ttlMs === null ? Number.POSITIVE_INFINITY : performance.now() + ttlMs;
+    const dueMs = ttlMs === null ? Number.POSITIVE_INFINITY : elapsedMs() + ttlMs;
     const missing = tags.filter((tag) => !((this.known.get(tag)?.dueMs ?? 0) >= dueMs));
     const fetched = new Map(
       await Promise.all(
@@ -77,7 +79,7 @@ export class TagVersions {
     const made = randomBytes(9).toString('base64url');
     const keyTtlMs = ttlMs === null ? Number.POSITIVE_INFINITY : 2 * ttlMs;
     const expiry = ttlMs === null ? [] : ['PX', String(keyTtlMs)];
-    const dueMs = performance.now() + keyTtlMs;
+    const dueMs = elapsedMs() + keyTtlMs;
     const [found] = await Promise.all([
       this.keyspace.write(['SET', key, made, ...expiry, 'NX', 'GET']),
       this.keyspace.write(

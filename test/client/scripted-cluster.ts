@@ -16,7 +16,7 @@ import {
 /** Stops the clock. Time passes only when a test advances it, until `vi.useRealTimers()`. */
 export function takeTheClock(): void {
   vi.useFakeTimers({
-    toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'],
+    toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance', 'Date'],
   });
 }
 

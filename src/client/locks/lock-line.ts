@@ -4,6 +4,7 @@
  * other process comes in between. Programs with the library of 0.3.0 find the lock taken all the
  * time.
  */
+import { elapsedMs } from '../clock.js';
 import { isRefused } from '../connect/outcome.js';
 import type { Command } from '../driver/driver.js';
 import type { Keyspace } from '../keyspace.js';
@@ -101,7 +102,7 @@ export class LockLine {
 
   /** The time in ms until this process must call `take` again to keep its place in line. */
   get dueInMs(): number {
-    return this.stayedAtMs + this.placeMs / renewalsPerPlace - performance.now();
+    return this.stayedAtMs + this.placeMs / renewalsPerPlace - elapsedMs();
   }
 
   /**
@@ -110,7 +111,7 @@ export class LockLine {
    */
   async take(waits: boolean): Promise<boolean> {
     this.isKnown = true;
-    if (waits) this.stayedAtMs = performance.now();
+    if (waits) this.stayedAtMs = elapsedMs();
     const alone = ['SET', this.key, this.id, 'NX', 'PX', this.ttl];
     const isTaken = await this.run(takeScript, [this.ttl, String(waits ? this.placeMs : 0)], alone);
     if (!isTaken && !waits) this.isKnown = false;

@@ -1,6 +1,6 @@
 /** A lock that this process holds. It is renewed until it is released. */
+import { elapsedMs } from '../clock.js';
 import { TgcacheError } from '../errors.js';
-import { timerMsMax } from '../waiting.js';
 
 /** A lock is renewed at least this many times within its TTL. */
 const renewalsPerTtl = 3;
@@ -13,10 +13,9 @@ const certainShare = 0.98;
 /** A lock that this process holds. */
 export class Lock implements AsyncDisposable {
   private readonly lost = new AbortController();
-  private readonly renewals: NodeJS.Timeout;
-  /** Fires before the lock can expire, unless it is renewed. */
-  private expiry: NodeJS.Timeout;
-  private heldUntilMs = 0;
+  private timer: NodeJS.Timeout | undefined;
+  /** When the last renewal was sent. */
+  private renewalMs = elapsedMs();
   private isReleased = false;
 
   /** Created by `acquire`. */
@@ -26,13 +25,13 @@ export class Lock implements AsyncDisposable {
     /** The fencing token. It is higher than those of all holders before. */
     readonly token: bigint,
     /** When the command was sent that set the TTL. */
-    sentAtMs: number,
+    private sentAtMs: number,
     private readonly ttlMs: number,
     private readonly commands: { renew(): Promise<boolean>; release(): Promise<boolean> },
+    /** Timers stop during a suspend, so the lock reads the clock at least at this interval. */
+    private readonly checkEveryMs = 100,
   ) {
-    const everyMs = Math.min(ttlMs / renewalsPerTtl, timerMsMax);
-    this.renewals = setInterval(() => void this.renew(), everyMs).unref();
-    this.expiry = this.expireAfter(sentAtMs);
+    this.check();
   }
 
   /**
@@ -40,14 +39,14 @@ export class Lock implements AsyncDisposable {
    */
   get signal(): AbortSignal {
     // After a pause of the process, the timer has not fired yet.
-    if (performance.now() >= this.heldUntilMs) this.lose();
+    if (elapsedMs() >= this.heldUntilMs) this.lose();
     return this.lost.signal;
   }
 
   /** Releases the lock. Resolves with false if it had expired and another process may hold it. */
   async release(): Promise<boolean> {
     this.isReleased = true;
-    this.stop();
+    clearTimeout(this.timer);
     return this.commands.release();
   }
 
@@ -55,38 +54,35 @@ export class Lock implements AsyncDisposable {
     await this.release();
   }
 
-  private async renew(): Promise<void> {
-    const sentAtMs = performance.now();
+  private get heldUntilMs(): number {
+    return this.sentAtMs + this.ttlMs * certainShare;
+  }
+
+  /** Gives the lock up or renews it if that is due, and plans the next check. */
+  private check(): void {
+    const nowMs = elapsedMs();
+    if (nowMs >= this.heldUntilMs) return this.lose();
+    const renewEveryMs = this.ttlMs / renewalsPerTtl;
+    if (nowMs >= this.renewalMs + renewEveryMs) void this.renew(nowMs);
+    const dueMs = Math.min(this.heldUntilMs, this.renewalMs + renewEveryMs);
+    const delayMs = Math.min(Math.ceil(dueMs - nowMs), this.checkEveryMs);
+    this.timer = setTimeout(() => this.check(), delayMs).unref();
+  }
+
+  private async renew(sentAtMs: number): Promise<void> {
+    this.renewalMs = sentAtMs;
     try {
-      const isHeld = await this.commands.renew();
-      if (this.isReleased || this.lost.signal.aborted) return;
-      if (!isHeld) return this.lose();
-      clearTimeout(this.expiry);
-      this.expiry = this.expireAfter(sentAtMs);
+      if (await this.commands.renew()) this.sentAtMs = Math.max(this.sentAtMs, sentAtMs);
+      else this.lose();
     } catch {
       // The cluster does not answer. The lock is held until it expires, and the next attempt
       // follows.
     }
   }
 
-  private expireAfter(sentAtMs: number): NodeJS.Timeout {
-    this.heldUntilMs = sentAtMs + this.ttlMs * certainShare;
-    const leftMs = this.heldUntilMs - performance.now();
-    if (leftMs <= timerMsMax) return setTimeout(() => this.lose(), leftMs).unref();
-    const resume = () => {
-      this.expiry = this.expireAfter(sentAtMs);
-    };
-    return setTimeout(resume, timerMsMax).unref();
-  }
-
-  private stop(): void {
-    clearInterval(this.renewals);
-    clearTimeout(this.expiry);
-  }
-
   private lose(): void {
     if (this.isReleased || this.lost.signal.aborted) return;
-    this.stop();
+    clearTimeout(this.timer);
     this.lost.abort(new TgcacheError('LOCK_LOST', `the lock ${this.name} has expired`));
   }
 }

@@ -5,7 +5,9 @@
  * token that is higher than those of all holders before it, and the protected resource can refuse
  * tokens that are lower than the highest it has seen.
  */
+
 import { randomUUID } from 'node:crypto';
+import { elapsedMs } from '../clock.js';
 import { CommandSender } from '../command-sender.js';
 import type { Driver, Reply } from '../driver/driver.js';
 import { driverOf, type RedisClient } from '../driver/driver-of.js';
@@ -181,7 +183,7 @@ export class Locks implements AsyncDisposable {
     waits: boolean,
   ): Promise<Lock | null> {
     if (this.isClosed) throw new TgcacheError('CLOSED', 'the lock manager was closed');
-    const sentAtMs = performance.now();
+    const sentAtMs = elapsedMs();
     if (!(await line.take(waits))) return null;
     // The lock may have expired since. If not, its position is higher than those of all holders
     // before, as the log position of the cluster only grows.

@@ -10,7 +10,7 @@ export class Entry {
   /** The number of recent uses, at most 3. */
   uses = 0;
   /**
-   * The time, on the clock of `performance.now()`, at which the key expires in the cluster. NaN if
+   * The time, on the clock of `elapsedMs()`, at which the key expires in the cluster. NaN if
    * it was not requested.
    */
   dueMs = Number.NaN;

@@ -5,6 +5,7 @@
  * stored. With `singleFlight: 'cluster'` a process that finds the lease of another one waits for
  * the value that the other one loads.
  */
+import { elapsedMs } from '../clock.js';
 import { codeOf } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
 import { loadKey, noTags, tagKey, type Versions, withTags } from '../tagged.js';
@@ -339,7 +340,7 @@ export function isYoung(
   plan: Pick<LoadPlan, 'staleMs' | 'missMs'>,
 ): boolean {
   if (value === undefined) return false;
-  return plan.staleMs === 0 || isMiss(value, plan) || performance.now() < dueMs - plan.staleMs;
+  return plan.staleMs === 0 || isMiss(value, plan) || elapsedMs() < dueMs - plan.staleMs;
 }
 
 /** Returns true if the value stands for a missing one and is cached for `missTtl`. */

@@ -5,6 +5,7 @@
  * which the two arrive does not matter.
  */
 
+import { elapsedMs } from '../clock.js';
 import type { Codec } from '../codecs.js';
 import { CommandSender } from '../command-sender.js';
 import type { Driver } from '../driver/driver.js';
@@ -154,7 +155,7 @@ export class NearStore<T> implements FeedsUser {
    * ago.
    */
   get stalenessMs(): number {
-    return performance.now() - this.feeds.provenAtMs;
+    return elapsedMs() - this.feeds.provenAtMs;
   }
 
   /**
@@ -188,7 +189,7 @@ export class NearStore<T> implements FeedsUser {
   fresh(key: string): Entry | undefined {
     const entry = this.entries.get(key);
     if (entry === undefined) return undefined;
-    const since = this.clock.now() - this.promiseMs;
+    const since = elapsedMs(this.clock) - this.promiseMs;
     if (this.feeds.provenAtMs < since && this.asOfMs(entry) < since) return undefined;
     this.entries.use(entry);
     return entry;
@@ -198,7 +199,7 @@ export class NearStore<T> implements FeedsUser {
   any(key: string): { readonly entry: Entry; readonly ageMs: number } | null {
     const entry = this.entries.get(key);
     if (entry === undefined) return null;
-    return { entry, ageMs: performance.now() - this.asOfMs(entry) };
+    return { entry, ageMs: elapsedMs() - this.asOfMs(entry) };
   }
 
   /** A value needs only the feeds of its own shards, and none if it was just read. */
@@ -307,7 +308,7 @@ export class NearStore<T> implements FeedsUser {
   }
 
   private async dueMs(key: string): Promise<number> {
-    const nowMs = performance.now();
+    const nowMs = elapsedMs();
     const leftMs = Number(await this.keyspace.read(['PTTL', this.keyspace.fullKey(key)]));
     return leftMs < 0 ? Number.POSITIVE_INFINITY : nowMs + leftMs;
   }

@@ -5,6 +5,7 @@
  * Until then the value counts as read when its write was sent. If there were more changes, it is
  * unknown which was the last, and the entry is removed.
  */
+import { elapsedMs } from '../clock.js';
 import type { LogPosition } from '../log-position.js';
 import type { Entry } from './entry.js';
 
@@ -42,7 +43,7 @@ export class OwnWrites {
     if (this.waiting.size >= writesMax) return null;
     const write: OwnWrite = {
       key,
-      sentAtMs: performance.now(),
+      sentAtMs: elapsedMs(),
       doneAtMs: Number.POSITIVE_INFINITY,
       changes: 0,
       ownChanges: before?.changes === 0 ? before.ownChanges + 1 : 1,
@@ -56,7 +57,7 @@ export class OwnWrites {
   /** Registers the acknowledgement. Returns false if the value may have changed already. */
   done(write: OwnWrite, entry: Entry): boolean {
     if (this.waiting.get(write.key) !== write || hasOtherChanges(write)) return false;
-    write.doneAtMs = performance.now();
+    write.doneAtMs = elapsedMs();
     write.entry = entry;
     return true;
   }

@@ -3,6 +3,7 @@
  * command. While an answer is in flight, the feed may report changes. A value that is older than
  * such a change is a correct answer for the caller, but it must not be cached.
  */
+import { elapsedMs } from '../clock.js';
 import { isRefused, isUnknownCommand } from '../connect/outcome.js';
 import type { Reply } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
@@ -130,7 +131,7 @@ class Batch implements Answer {
   private async run(onSend: () => void): Promise<Answer> {
     // Other callers in this event loop iteration may add keys.
     await new Promise<void>((resolve) => process.nextTick(resolve));
-    this.sentAtMs = performance.now();
+    this.sentAtMs = elapsedMs();
     onSend();
     await this.keyspace.bySlot([...this.keys.keys()], async (fullKeys, keys) => {
       this.take(keys, await this.keyspace.read(['TGCACHE', 'GET', ...fullKeys]));

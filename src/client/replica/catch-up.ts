@@ -2,6 +2,7 @@
  * Makes the next reads of a replica linearizable: it requests the changes after the position of the
  * replica and applies them up to a mark. Callers share a request that was not sent yet.
  */
+import { elapsedMs } from '../clock.js';
 import { codeOf } from '../driver/driver.js';
 import { type FeedEntry, parseFeedEntries } from '../feed-entries.js';
 import { FeedReader } from '../feed-reader.js';
@@ -17,7 +18,7 @@ export interface CatchUpParts {
 
 export class CatchUp {
   /**
-   * The time, on the clock of `performance.now()`, up to which all acknowledged changes are in the
+   * The time, on the clock of `elapsedMs()`, up to which all acknowledged changes are in the
    * replica.
    */
   provenAtMs = Number.NEGATIVE_INFINITY;
@@ -38,7 +39,7 @@ export class CatchUp {
     for (let isProven = false; !isProven; ) {
       await state.whole();
       const { generation, id } = state;
-      const sentAtMs = performance.now();
+      const sentAtMs = elapsedMs();
       const reply = await keyspace
         .read(FeedReader.command(stream, id, null))
         .catch((error: unknown) => {

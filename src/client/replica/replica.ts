@@ -5,6 +5,7 @@
  */
 
 import { EventEmitter } from 'node:events';
+import { elapsedMs } from '../clock.js';
 import { type Codec, checkCodec, codecs } from '../codecs.js';
 import { CommandSender } from '../command-sender.js';
 import { isRefused, refusesLogin } from '../connect/outcome.js';
@@ -137,7 +138,7 @@ export class Replica<T>
    * Infinity until the first contact with the cluster.
    */
   get stalenessMs(): number {
-    return performance.now() - Math.max(this.reader.provenAtMs, this.catchUp.provenAtMs);
+    return elapsedMs() - Math.max(this.reader.provenAtMs, this.catchUp.provenAtMs);
   }
 
   /** Returns the value of a key, or `undefined` if the key does not exist. */

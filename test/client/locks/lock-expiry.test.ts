@@ -1,10 +1,13 @@
 /** A lock says that it is lost before the cluster can give it to another process. */
+
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { elapsedMs } from '../../../src/client/clock.js';
 import { Lock } from '../../../src/client/locks/lock.js';
+import { timerMsMax } from '../../../src/client/waiting.js';
 
 beforeEach(() => {
   vi.useFakeTimers({
-    toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'],
+    toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance', 'Date'],
   });
 });
 afterEach(() => {
@@ -16,12 +19,15 @@ const shortMs = 9000;
 const longMs = 100 * 86_400_000;
 
 /** `holds` is null while the cluster is silent. */
-function hold(cluster: { holds: boolean | null }, ttlMs: number, sentAtMs = performance.now()) {
+function hold(cluster: { holds: boolean | null }, ttlMs: number, sentAtMs = elapsedMs()) {
   const renew = vi.fn(async () => {
     if (cluster.holds === null) throw new Error('no node responds');
     return cluster.holds;
   });
-  return { lock: new Lock('a', 1n, sentAtMs, ttlMs, { renew, release: async () => true }), renew };
+  const commands = { renew, release: async () => true };
+  // Years of the usual checks would take too long.
+  const checkEveryMs = ttlMs === longMs ? timerMsMax : undefined;
+  return { lock: new Lock('a', 1n, sentAtMs, ttlMs, commands, checkEveryMs), renew };
 }
 
 it.each([shortMs, longMs])(
@@ -36,13 +42,13 @@ it.each([shortMs, longMs])(
     expect(signal.aborted).toBe(false);
     const renewals = renew.mock.calls.length;
     while (renew.mock.calls.length === renewals) await vi.advanceTimersToNextTimerAsync();
-    const renewedAtMs = performance.now();
+    const renewedAtMs = elapsedMs();
     cluster.holds = null;
     await vi.advanceTimersByTimeAsync(ttlMs * 0.97);
     expect(signal.aborted).toBe(false);
     let lostAtMs = Number.POSITIVE_INFINITY;
     signal.addEventListener('abort', () => {
-      lostAtMs = performance.now();
+      lostAtMs = elapsedMs();
     });
     await vi.advanceTimersByTimeAsync(ttlMs);
     expect(lostAtMs - renewedAtMs).toBeLessThan(ttlMs);
@@ -51,7 +57,7 @@ it.each([shortMs, longMs])(
 );
 
 it('when the command that took it was answered too late', () => {
-  const { lock } = hold({ holds: true }, shortMs, performance.now() - shortMs);
+  const { lock } = hold({ holds: true }, shortMs, elapsedMs() - shortMs);
   expect(lock.signal.aborted).toBe(true);
 });
 
@@ -61,4 +67,20 @@ it('but not after it was released', async () => {
   expect(await lock.release()).toBe(true);
   await vi.advanceTimersByTimeAsync(2 * shortMs);
   expect([signal.aborted, renew.mock.calls.length]).toEqual([false, 0]);
+});
+
+it.each([shortMs, -shortMs])('after the wall clock has jumped by %i ms', async (jumpMs) => {
+  const asked = hold({ holds: null }, shortMs).lock;
+  const passedOn = hold({ holds: null }, shortMs).lock.signal;
+  vi.setSystemTime(Date.now() + jumpMs);
+  expect(asked.signal.aborted).toBe(true);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(passedOn.aborted).toBe(true);
+});
+
+it('but not after a suspend that leaves time for a renewal', async () => {
+  const { lock } = hold({ holds: true }, shortMs);
+  vi.setSystemTime(Date.now() + 0.9 * shortMs);
+  await vi.advanceTimersByTimeAsync(shortMs);
+  expect(lock.signal.aborted).toBe(false);
 });

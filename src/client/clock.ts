@@ -1,0 +1,28 @@
+/**
+ * The clock by which locks, cached values and replicas age. The monotonic clock stops while a
+ * machine is suspended, and a jump of the wall clock may be the only sign of that. So each jump
+ * counts as time that has passed: a lock or a value may end early, but never late.
+ */
+
+/** Smaller changes between the two clocks come from rounding. */
+const jumpMsMin = 10;
+
+let wallAheadMs: number | null = null;
+let jumpedMs = 0;
+
+/** Returns a time in ms that never goes back. Hot paths pass a `performance` that they keep. */
+export function elapsedMs(monotonic: { now(): number } = performance): number {
+  const beforeMs = monotonic.now();
+  const aheadMs = Date.now() - beforeMs;
+  if (wallAheadMs !== null && Math.abs(aheadMs - wallAheadMs) <= jumpMsMin) {
+    return beforeMs + jumpedMs;
+  }
+  // The process may have been interrupted between the two readings, which is no jump.
+  const afterMs = monotonic.now();
+  const leastAheadMs = aheadMs - (afterMs - beforeMs);
+  wallAheadMs ??= leastAheadMs;
+  const nearestMs = Math.min(Math.max(wallAheadMs, leastAheadMs), aheadMs);
+  jumpedMs += Math.abs(nearestMs - wallAheadMs);
+  wallAheadMs = nearestMs;
+  return afterMs + jumpedMs;
+}
