@@ -34,7 +34,7 @@ export class CommandSender {
     nodes: KnownNodes,
   ) {
     this.router = driver.isSafe ? null : routerOver(driver, nodes);
-    const ask = async () => shardsIn(await driver.send(listShards)) ?? this.directory.shards;
+    const ask = async () => shardsIn(await driver.send(listShards));
     this.directory = this.router?.directory ?? new ShardDirectory(ask);
   }
 

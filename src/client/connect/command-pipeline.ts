@@ -201,7 +201,9 @@ export class CommandPipeline implements Traffic {
     if (this.alone !== null && this.inFlight.has(this.alone)) return false;
     const attempt = this.attemptOf(operation);
     if (attempt === null) return false;
-    this.alone = operation.losses >= losses.together ? operation : null;
+    // No later command may pass a transaction that first checks whether MULTI is allowed.
+    const checksMulti = connection.refusesMulti !== null && operation.kind.name === 'exec';
+    this.alone = checksMulti || operation.losses >= losses.together ? operation : null;
     this.send(operation, connection, attempt);
     return true;
   }

@@ -45,7 +45,7 @@ export class Connection {
   refusesReadsSinceMs: number | null = null;
   /** The response times in ms of the newest commands of timed(). */
   private timesMs: readonly number[] = [];
-  /** The error if this user has no permission for MULTI. Null if MULTI is allowed. */
+  /** The error of the last tryMulti(), or null if transactions are allowed. */
   refusesMulti: Error | null = null;
   /** True from WATCH until the next transaction or unwatch(). */
   isWatching = false;
@@ -101,11 +101,14 @@ export class Connection {
 
   /**
    * Checks whether the user may use MULTI. The commands of a transaction are sent without waiting
-   * for the reply to MULTI, so this must be known before.
+   * for the reply to MULTI, so this must be known before. A refusal may be temporary, as that of a
+   * node that is loading, so each transaction after one checks again.
    */
-  private async tryMulti(): Promise<void> {
+  async tryMulti(): Promise<void> {
     try {
       await Promise.all([this.send(['MULTI']), this.send(['EXEC'])]);
+      this.refusesMulti = null;
+      this.isWatching = false;
     } catch (error) {
       if (!isRefusal(error as Error)) throw error;
       this.refusesMulti = error as Error;

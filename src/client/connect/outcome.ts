@@ -41,7 +41,9 @@ const outcomes: ReadonlyMap<string, Outcome> = new Map([
 ]);
 
 export function outcomeOf({ message }: Error): Outcome {
-  return outcomes.get(message.split(' ', 1)[0]!) ?? 'answered';
+  // A refusal of EXEC itself carries its cause.
+  const cause = message.replace(/^EXECABORT Transaction discarded because of: /, '');
+  return outcomes.get(cause.split(' ', 1)[0]!) ?? 'answered';
 }
 
 /** Returns what MOVED names, or null for other errors. IPv6 addresses may lack their brackets. */

@@ -22,6 +22,7 @@ export function transaction(parts: TransactionParts): Send {
   let wasSent = false;
   let mayBeDone = false;
   return async (connection, attempt) => {
+    if (connection.refusesMulti !== null) await connection.tryMulti();
     if (connection !== watchedOn && !wasSent) watchedOn?.unwatch();
     const isWatched = connection === watchedOn && connection.isWatching && !wasSent;
     const isFree = watchedOn === null ? mayRepeat || !mayBeDone : isWatched;

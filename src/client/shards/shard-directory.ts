@@ -1,5 +1,7 @@
 /** The shards with their slots and nodes, as last reported. It is a hint that may be old. */
+
 import type { KnownShard } from '../connect/cluster-map.js';
+import { isOutage } from '../connect/outcome.js';
 import { nameOf } from '../connect/servers.js';
 import { type Address, codeOf } from '../driver/driver.js';
 import { TgcacheError } from '../errors.js';
@@ -21,7 +23,8 @@ export class ShardDirectory {
   private wasAnswered = false;
   private problem: unknown = null;
 
-  constructor(private readonly ask: () => Promise<readonly KnownShard[]>) {}
+  /** `ask` resolves with null if the node knows no slots yet, as while it is loading. */
+  constructor(private readonly ask: () => Promise<readonly KnownShard[] | null>) {}
 
   get isSharded(): boolean {
     return this.shards.length > 0;
@@ -62,10 +65,12 @@ export class ShardDirectory {
   refresh(): Promise<void> {
     this.asking ??= this.ask()
       .then(
-        (shards) => this.learn(shards),
+        (shards) => {
+          if (shards !== null) this.learn(shards);
+        },
         (error: unknown) => {
           this.problem = error;
-          this.wasAnswered ||= codeOf(error) !== null;
+          this.wasAnswered ||= codeOf(error) !== null && !isOutage(error as Error);
         },
       )
       .finally(() => {

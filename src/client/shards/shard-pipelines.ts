@@ -103,12 +103,12 @@ export class ShardPipelines {
   }
 
   /** Shards with slots are asked first, because a removed one gets no more news. */
-  private async askForShards(): Promise<readonly KnownShard[]> {
+  private async askForShards(): Promise<readonly KnownShard[] | null> {
     const { directory, home } = this;
     if (this.isClosed) return directory.shards;
     if (!directory.isSharded) {
-      const shards = shardsIn(await home.ask(...listShards)) ?? [];
-      if (shards.length > 0 && !directory.isSharded) home.route.map.bind(shards[0]!);
+      const shards = shardsIn(await home.ask(...listShards));
+      if (shards?.length && !directory.isSharded) home.route.map.bind(shards[0]!);
       return shards;
     }
     const owners = directory.shards.filter(({ slots }) => slots.length > 0);

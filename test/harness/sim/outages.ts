@@ -24,6 +24,8 @@ interface Outage {
   readonly oneLags: boolean;
   /** Time after its election at which the first leader dies, or null if it does not. */
   readonly leaderDiesMs: number | null;
+  /** The time that each node needs to load its data. Empty if all start quickly. */
+  readonly loadsMs: readonly number[];
   readonly nodes: readonly {
     readonly wallOffsetMs: number;
     readonly startMs: number;
@@ -51,10 +53,20 @@ export function outageProfileOf(
   };
   // With other rates the wall clocks would all be wrong after days.
   const cluster = { ...quietProfile(seed), voters, driftPpm: 0, settings };
-  return { cluster, faults: [0, 1].map((number) => outageOf(number, voters, random)) };
+  const outages = [0, 1].map((number) => outageOf(number, voters, random));
+  return {
+    cluster,
+    faults: outages.map((each) => ({ ...each, loadsMs: loadsOf(voters, random) })),
+  };
 }
 
-function outageOf(number: number, voters: number, random: Random): Outage {
+/** After one of eight outages, starts take up to three minutes, as those of large nodes do. */
+function loadsOf(voters: number, random: Random): number[] {
+  const length = random(8) === 0 ? voters : 0;
+  return Array.from({ length }, () => random([5000, 180_000][random(2)]!));
+}
+
+function outageOf(number: number, voters: number, random: Random): Omit<Outage, 'loadsMs'> {
   const spreadMs = [1, 100, 3000][random(3)]!;
   return {
     number,
@@ -114,6 +126,8 @@ class Outages {
   private readonly written: Written[] = [];
   private readonly counts = { outages: 0, stalls: 0, deadLeaders: 0, found: 0, expired: 0 };
   private names = 0;
+  /** The time until which the slowest node is loading. */
+  private loadedMs = 0;
 
   constructor(profile: Profile) {
     this.simulation = new Simulation(profile, []);
@@ -145,19 +159,22 @@ class Outages {
     for (const key of this.written) key.downMs += downMs;
   }
 
-  private async comeBack({ nodes: plans, leaderDiesMs }: Outage): Promise<void> {
+  private async comeBack({ nodes: plans, leaderDiesMs, loadsMs }: Outage): Promise<void> {
     const { nodes, nemesis, scheduler } = this.simulation;
+    this.loadedMs = scheduler.now + Math.max(0, ...loadsMs);
     let isOver = false;
     const use = () => {
       if (isOver) return;
       for (const node of nodes) if (node.up && !node.paused) this.read(node);
       if (this.random(8) === 0) this.write(500 + this.random(4000));
-      scheduler.after(1 + this.random(2 * readEveryMs), use);
+      const everyMs = Math.max(readEveryMs, (this.loadedMs - scheduler.now) / 20);
+      scheduler.after(1 + this.random(2 * Math.floor(everyMs)), use);
     };
     use();
     const lastStartMs = Math.max(...plans.map(({ startMs }) => startMs));
     for (const [at, { wallOffsetMs, startMs, stall }] of plans.entries()) {
       nodes[at]!.wallOffsetMs = wallOffsetMs;
+      nodes[at]!.disk.nextLoadMs = loadsMs[at] ?? 0;
       scheduler.after(startMs, () => nodes[at]!.start());
       if (!stall.atElection) this.stall(nodes[at]!, lastStartMs + stall.atMs, stall.forMs);
     }
@@ -196,7 +213,8 @@ class Outages {
   }
 
   private async reach(what: string, isReached: () => boolean): Promise<void> {
-    if (await this.simulation.waitFor(20_000, isReached)) return;
+    const loadingMs = Math.max(0, this.loadedMs - this.simulation.scheduler.now);
+    if (await this.simulation.waitFor(loadingMs + 20_000, isReached)) return;
     throw new SimFailure('liveness', `no ${what} within 20 seconds`);
   }
 

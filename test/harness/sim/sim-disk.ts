@@ -38,6 +38,8 @@ export class SimDisk {
   snapshots = 0;
   /** The maximum delay of an operation in ms. */
   delayMs = 1;
+  /** The time in ms that the next start needs to read the log, as with gigabytes of data. */
+  nextLoadMs = 0;
   /** False if synced writes are only passed to the operating system (`durability os`). */
   syncs = true;
   /** True if the next start finds a flipped bit. */
@@ -101,10 +103,10 @@ export class SimDisk {
   }
 
   /** Runs a read in parallel with all other operations. */
-  later<T>(life: Life, perform: () => Promise<T>): Promise<T> {
+  later<T>(life: Life, perform: () => Promise<T>, longerMs = 0): Promise<T> {
     if (!life.alive) return new Promise(() => {});
     return new Promise<T>((resolve, reject) => {
-      this.scheduler.after(this.delay(), () => {
+      this.scheduler.after(this.delay() + longerMs, () => {
         if (life.alive) this.settle(life, perform(), resolve, reject);
       });
     });
@@ -184,10 +186,13 @@ export class SimLogStore implements LogStore {
     windowBytesMax: number,
     look?: (index: LogIndex, bytes: number) => void,
   ): Promise<RestoredLog> {
-    return this.disk.later(this.life, async () => {
+    const { nextLoadMs } = this.disk;
+    this.disk.nextLoadMs = 0;
+    const load = async () => {
       this.verify();
       return this.inner.load(windowBytesMax, look);
-    });
+    };
+    return this.disk.later(this.life, load, nextLoadMs);
   }
 
   write(write: LogWrite): Promise<void> {
