@@ -1,6 +1,8 @@
 /** Reads and writes the keys under a prefix in the cluster. */
+
 import type { CommandSender } from './command-sender.js';
 import { type Argument, type Command, codeOf, type Reply } from './driver/driver.js';
+import { TgcacheError } from './errors.js';
 import { checkName } from './names.js';
 import { hashTagFor, hashTagOf, slotOf } from './shards/hash-slots.js';
 import type { ShardDirectory } from './shards/shard-directory.js';
@@ -53,10 +55,21 @@ export class Keyspace {
     try {
       return await run();
     } catch (error) {
-      if (wasSharded || codeOf(error) !== 'CROSSSLOT') throw error;
+      if (codeOf(error) !== 'CROSSSLOT') throw error;
+      if (wasSharded) throw this.prefixFault(error) ?? error;
       await this.directory.expectShards();
-      return run();
+      return this.adapting(run);
     }
+  }
+
+  /** Only the first brace of a key counts, so one in the prefix hides the tags of beside(). */
+  private prefixFault(cause: unknown): TgcacheError | null {
+    const { prefix } = this;
+    if (!prefix.includes('{') || hashTagOf(Buffer.from(prefix)) !== null) return null;
+    const text =
+      `the prefix '${prefix}' does not work with shards, because its first '{' begins no hash ` +
+      "tag: remove the brace, or use a tag such as '{app}'";
+    return new TgcacheError('UNSUPPORTED', text, cause);
   }
 
   /** Calls `run` with all keys, or with those of each slot if there are shards. */

@@ -61,6 +61,17 @@ describe.each(firstInQuick(1, ['connect', 'ioredis']))('with a client of %s', (k
     for (const { leader } of [a, b]) expect(await leader.command('DBSIZE')).toBe(0);
   });
 
+  it.each(['p{}:', 'p{:'])('the prefix %s is refused with the cause', async (prefix) => {
+    const [a] = await startShards(1, { nodes: 1 });
+    const client = await clientAt(a);
+    const refusal = { code: 'UNSUPPORTED', message: expect.stringContaining(`'${prefix}'`) };
+    const cache = closing(nearCache(client, { prefix }));
+    const limit = closing(rateLimit(client, { prefix, limit: 1, window: '1s' }));
+    await expect(closing(locks(client, { prefix })).acquire('k')).rejects.toMatchObject(refusal);
+    await expect(limit.request('k')).rejects.toMatchObject(refusal);
+    await expect(cache.getOrLoad('k', () => 1)).rejects.toMatchObject(refusal);
+  });
+
   it('a value is not stored if a new process deletes it while it is loaded', async () => {
     const [a] = await startShards(1, { nodes: 1 });
     const client = await clientAt(a);
