@@ -408,6 +408,12 @@ const replicationRows: readonly Row[] = [
     doc: 'Whether an element of BLPOP returns if its reply is not sent, or also after a reset.',
   },
   {
+    name: 'pubsub-counts',
+    default: 'cluster',
+    schema: oneOf('cluster', 'node'),
+    doc: 'Whether PUBSUB counts the subscribers of all nodes, or as in Redis Cluster of this node.',
+  },
+  {
     name: 'follower-writes',
     default: 'auto',
     schema: oneOf('auto', 'redirect', 'forward'),

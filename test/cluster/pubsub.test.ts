@@ -1,6 +1,12 @@
 /** Messages between nodes, with ioredis. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type Cluster, type ScenarioNode, startCluster, until } from '../harness/scenario/index.js';
+import {
+  type Cluster,
+  pass,
+  type ScenarioNode,
+  startCluster,
+  until,
+} from '../harness/scenario/index.js';
 
 let cluster: Cluster;
 beforeEach(async () => {
@@ -58,6 +64,21 @@ describe('publish and subscribe', () => {
       expect(await asking.pubsub('NUMPAT')).toBe(1);
       const channels = await asking.pubsub('CHANNELS');
       expect(new Set(channels)).toEqual(new Set(['news', 'only n1', 'only n2', 'only n3']));
+    }
+  });
+
+  it('with pubsub-counts node, the counts of all nodes add up to the subscribers', async () => {
+    const { nodes, leader } = await startCluster({ set: { 'pubsub-counts': 'node' } });
+    await clientAt(leader).subscribe('news');
+    await clientAt(leader).psubscribe('n*');
+    await clientAt(leader).ssubscribe('news');
+    await pass(1000);
+    for (const node of nodes) {
+      const own = node === leader ? 1 : 0;
+      expect(await node.command('PUBSUB', 'NUMSUB', 'news')).toEqual(['news', own]);
+      expect(await node.command('PUBSUB', 'SHARDNUMSUB', 'news')).toEqual(['news', own]);
+      expect(await node.command('PUBSUB', 'NUMPAT')).toBe(own);
+      expect(await node.command('PUBSUB', 'CHANNELS')).toEqual(['news']);
     }
   });
 

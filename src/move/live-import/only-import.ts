@@ -1,6 +1,6 @@
 /**
  * Makes sure that no two imports copy the same keys into a cluster at once. Each one subscribes to
- * a channel that is named after its keys, and the cluster counts the subscribers at all nodes.
+ * a channel that is named after its keys, and the cluster lists the channels of all nodes.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,6 +11,7 @@ import { followersFirst, rankedNodes } from '../../admin/client/status.js';
 import { CommandError } from '../../admin/command-error.js';
 import type { Reply } from '../../resp/reply.js';
 
+const channelPrefix = 'tgcache:import:';
 const answerMs = 5000;
 /** The connection of an import that was killed may last a moment longer. */
 const triesMax = 10;
@@ -25,7 +26,7 @@ export class OnlyImport {
     private readonly nodes: NodeFinder,
     keys: string,
   ) {
-    this.channel = `tgcache:import:${keys}`;
+    this.channel = channelPrefix + keys;
   }
 
   /** Throws CommandError if another import copies the same keys. */
@@ -42,9 +43,14 @@ export class OnlyImport {
   }
 
   private async isTaken(writer: OnceWriter): Promise<boolean> {
-    // A user who may not subscribe is not noticed by others either.
-    const reply = await writer.ask(['PUBSUB', 'NUMSUB', this.channel]).catch(() => ['', '0']);
-    return String((reply as readonly Reply[])[1]) !== '0';
+    const names = await writer
+      .ask(['PUBSUB', 'CHANNELS', `${channelPrefix}*`])
+      .catch((error: Error) => {
+        // A user who may not subscribe is not noticed by others either.
+        if (error.message.includes('NOPERM')) return [];
+        throw error;
+      });
+    return (names as readonly Reply[]).map(String).includes(this.channel);
   }
 
   /** Subscribes again if the connection was lost. Call it regularly. */

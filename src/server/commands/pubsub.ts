@@ -7,6 +7,7 @@ import { matchesGlob } from '../../group/glob-names.js';
 import { encodePush } from '../../resp/push.js';
 import { writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import type { SettingsAccess } from '../../settings/settings-access.js';
 import { allKeys, oneKey } from '../../statemachine/api/specs.js';
 import type { Client } from '../clients/client.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
@@ -15,6 +16,7 @@ import type { PubSub } from '../pushes/pubsub.js';
 /** The parts of the server that these commands use. */
 export interface PubSubCommandParts {
   readonly pubsub: PubSub;
+  readonly settings: SettingsAccess;
 }
 
 const shared = {
@@ -47,15 +49,15 @@ export function pubsubCommands(parts: PubSubCommandParts): LocalSpec[] {
       { ...shared, since: '2.8.0', summary: 'A container for Pub/Sub commands.' },
       [
         channelsSpec(pubsub, 'channels', 'channels'),
-        countsSpec(pubsub, 'numsub', 'channels'),
+        countsSpec(parts, 'numsub', 'channels'),
         local(
           'numpat',
           2,
           { ...shared, summary: 'Returns the number of patterns with subscribers.' },
-          (_client, _args, reply) => reply.integer(pubsub.clusterNames('patterns').size),
+          (_client, _args, reply) => reply.integer(countPatterns(parts)),
         ),
         channelsSpec(pubsub, 'shardchannels', 'shards'),
-        countsSpec(pubsub, 'shardnumsub', 'shards'),
+        countsSpec(parts, 'shardnumsub', 'shards'),
       ],
     ),
   ];
@@ -160,14 +162,26 @@ function channelsSpec(pubsub: PubSub, name: string, kind: SubscriptionKind): Loc
   });
 }
 
-function countsSpec(pubsub: PubSub, name: string, kind: SubscriptionKind): LocalSpec {
+/** Cluster clients add up the counts of all nodes, while other clients ask only one. */
+const countsOwnOnly = ({ settings }: PubSubCommandParts) =>
+  settings.redisValue('pubsub-counts') === 'node';
+
+function countPatterns(parts: PubSubCommandParts): number {
+  const { pubsub } = parts;
+  return countsOwnOnly(parts)
+    ? [...pubsub.names('patterns')].length
+    : pubsub.clusterNames('patterns').size;
+}
+
+function countsSpec(parts: PubSubCommandParts, name: string, kind: SubscriptionKind): LocalSpec {
   const described = {
     ...shared,
     summary: 'Returns the number of subscribers of channels.',
     syntax: '[channel [channel ...]]',
   };
   return local(name, -2, described, (_client, args, reply) => {
-    const counts = args.texts(2).map((name) => [name, pubsub.clusterCount(kind, name)]);
+    const count = countsOwnOnly(parts) ? 'listeners' : 'clusterCount';
+    const counts = args.texts(2).map((name) => [name, parts.pubsub[count](kind, name)]);
     writeValue(reply, counts.flat());
   });
 }

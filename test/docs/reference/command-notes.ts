@@ -141,7 +141,7 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
   ['script|flush function|delete function|flush', 'Applies to the whole cluster.'],
   ['config|set', 'Changes [shared settings](settings.md) at all nodes, and others at this node.'],
   ['publish spublish', 'Reaches and counts the subscribers of all nodes that can be reached.'],
-  ['pubsub|numsub', 'Includes all nodes, so ask only one.'],
+  ['pubsub|numsub', 'Includes all nodes, unless `pubsub-counts` is `node`.'],
   ['select', 'Clients in cluster mode use only database 0.'],
   ['client|list client|kill', 'Has all filters of Valkey 9.1, also with `NOT-`.'],
   [

@@ -19,6 +19,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
   'http-allow-origin':
     'They are separated by spaces, and look like `https://app.example`. See [HTTP](../http.md).',
   'cluster-enabled': 'See [Clients](../clients.md).',
+  'pubsub-counts': 'See [Clients](../clients.md#clients-that-count-subscribers).',
   'cluster-masters': 'See [Clients](../clients.md).',
   durability:
     'With `os` a write survives the end of the process, but after a power failure a node may ' +
