@@ -22,6 +22,8 @@ const answerMs = 1000;
 /** The pause in ms while two shards name each other as the owner. */
 const retryMs = 20;
 
+type Run = (command: Command, to: CommandPipeline | null) => Promise<unknown>;
+
 export class Router {
   readonly pipelines: ShardPipelines;
   readonly directory: ShardDirectory;
@@ -53,13 +55,11 @@ export class Router {
   }
 
   /** Calls `run` once, or for each shard if the command concerns all of them. */
-  spread(
-    command: Command,
-    run: (command: Command, to: CommandPipeline | null) => Promise<unknown>,
-  ): Promise<unknown> {
+  spread(command: Command, run: Run): Promise<unknown> {
     const { directory, pipelines } = this;
-    const runAtAll = directory.isSharded ? forAllShards(command) : null;
+    const runAtAll = directory.isSharded || !directory.wasAnswered ? forAllShards(command) : null;
     if (runAtAll === null) return run(command, null);
+    if (!directory.isSharded) return this.spreadLater(command, run);
     const senders = () =>
       directory.shards.map(
         ({ id }) =>
@@ -75,6 +75,26 @@ export class Router {
       this.lookups--;
       return directory.isSharded ? runAtAll(senders()) : run(command, null);
     });
+  }
+
+  /**
+   * Runs a command for all shards while it is unknown whether there are any, because the node was
+   * loading. The node can say so once it has answered, and the other shards follow then.
+   */
+  private async spreadLater(command: Command, run: Run): Promise<unknown> {
+    const { directory } = this;
+    const { home } = this.pipelines;
+    this.lookups++;
+    try {
+      const reply = await run(command, null);
+      await directory.known();
+      if (!directory.isSharded) return reply;
+      return await this.spread(command, (each, to) =>
+        to === home && each === command ? Promise.resolve(reply) : run(each, to),
+      );
+    } finally {
+      this.lookups--;
+    }
   }
 
   /** Fails an operation that was not sent yet. */

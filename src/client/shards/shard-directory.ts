@@ -18,9 +18,10 @@ export class ShardDirectory {
   version = 0;
   /** They are called after each report, unless there are no shards and were none. */
   readonly listeners = new Set<() => void>();
+  /** False until the cluster has said whether it has shards, or that this user may not ask. */
+  wasAnswered = false;
   private owners: string[] = [];
   private asking: Promise<void> | null = null;
-  private wasAnswered = false;
   private problem: unknown = null;
 
   /** `ask` resolves with null if the node knows no slots yet, as while it is loading. */

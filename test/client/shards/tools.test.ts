@@ -69,7 +69,10 @@ describe.each(firstInQuick(1, ['connect', 'ioredis']))('with a client of %s', (k
     const limit = closing(rateLimit(client, { prefix, limit: 1, window: '1s' }));
     await expect(closing(locks(client, { prefix })).acquire('k')).rejects.toMatchObject(refusal);
     await expect(limit.request('k')).rejects.toMatchObject(refusal);
-    await expect(cache.getOrLoad('k', () => 1)).rejects.toMatchObject(refusal);
+    const errors: Error[] = [];
+    cache.on('error', (error) => errors.push(error));
+    expect(await cache.getOrLoad('k', () => 1)).toBe(1);
+    expect(errors).toMatchObject([refusal]);
   });
 
   it('a value is not stored if a new process deletes it while it is loaded', async () => {
