@@ -307,6 +307,8 @@ function adviceFor(trouble: DiskTrouble | null, dataDir: string): string {
       return `Make the user that runs the node the owner of ${dataDir} and its contents`;
     case 'no-files':
       return 'Raise the limit of open files (ulimit -n)';
+    case 'no-locks':
+      return `The file system of ${dataDir} has no file locks: enable them, or use a local disk`;
     case 'device':
       return `The disk of ${dataDir} is failing: check the system log and repair or replace it`;
     case null:

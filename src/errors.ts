@@ -45,7 +45,7 @@ export function assert(condition: boolean, message: string): asserts condition {
 }
 
 /** Reasons for which the system refuses to read or write. The stored data is not damaged then. */
-export type DiskTrouble = 'full' | 'read-only' | 'no-rights' | 'no-files' | 'device';
+export type DiskTrouble = 'full' | 'read-only' | 'no-rights' | 'no-files' | 'no-locks' | 'device';
 
 /**
  * Error codes of Node.js and error texts of LevelDB for each reason. LevelDB reports only the text
@@ -56,6 +56,11 @@ const troubles: readonly (readonly [DiskTrouble, readonly string[], RegExp])[] =
   ['read-only', ['EROFS'], /: Read-only file system$/],
   ['no-rights', ['EACCES', 'EPERM'], /: (Permission denied|Operation not permitted)$/],
   ['no-files', ['EMFILE', 'ENFILE'], /: (Too many open files.*|No file descriptors available)$/],
+  [
+    'no-locks',
+    ['ENOLCK'],
+    /lock .*: (No locks available|Function not implemented|(Operation n|N)ot supported)$/,
+  ],
   [
     'device',
     ['EIO', 'ENXIO', 'ENODEV', 'ESTALE', 'ENOMEM'],

@@ -391,5 +391,9 @@ function usedByAnother(path: string): TgError {
 function openError(path: string, error: unknown): TgError {
   const cause = error instanceof Error ? error.cause : undefined;
   const locked = cause instanceof Error && 'code' in cause && cause.code === 'LEVEL_LOCKED';
-  return locked ? usedByAnother(path) : readFailed(path, error);
+  if (!locked) return readFailed(path, error);
+  // The binding has one code for every failure to lock. POSIX allows EACCES for a held lock.
+  const trouble = diskTrouble(cause);
+  if (trouble === null || trouble === 'no-rights') return usedByAnother(path);
+  return new TgError('STORAGE_FAILED', `${path} cannot be locked: ${cause.message}`, { cause });
 }

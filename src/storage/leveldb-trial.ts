@@ -9,8 +9,8 @@ import path from 'node:path';
 import { writeFailed } from '../errors.js';
 
 const prefix = 'trial-';
-/** The errors of file systems without symbolic links, such as exFAT. */
-const withoutLinks = ['EPERM', 'ENOTSUP', 'ENOSYS'];
+/** The errors of file systems without symbolic links, such as exFAT or a `nosymfollow` mount. */
+const withoutLinks = ['EPERM', 'ENOTSUP', 'ENOSYS', 'ELOOP'];
 
 /**
  * Returns the new folder. `files` must be only those that belong to the database, because LevelDB
@@ -38,11 +38,18 @@ async function giveToOwnerOf(database: string, trial: string): Promise<void> {
 }
 
 async function linkOrCopy(database: string, trial: string, name: string): Promise<void> {
+  const file = path.join(trial, name);
   try {
-    await symlink(path.join('..', name), path.join(trial, name));
+    await symlink(path.join('..', name), file);
+    // A mount may create links that it does not follow.
+    await stat(file);
   } catch (error) {
-    if (!withoutLinks.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
-    if (name !== 'LOCK') await copyFile(path.join(database, name), path.join(trial, name));
+    const { code = '', syscall } = error as NodeJS.ErrnoException;
+    // LevelDB creates a missing lock, and reports other missing files itself.
+    if (code === 'ENOENT' && syscall === 'stat') return;
+    if (!withoutLinks.includes(code)) throw error;
+    await rm(file, { force: true });
+    if (name !== 'LOCK') await copyFile(path.join(database, name), file);
   }
 }
 

@@ -1,4 +1,5 @@
 /** When the databases of a directory are created, and what an opening may change. */
+
 import {
   cpSync,
   mkdirSync,
@@ -14,6 +15,7 @@ import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { hasDataToLose, nodeIn, openSurvivor } from '../../src/admin/restore/data-directories.js';
 import { writeNewCluster } from '../../src/admin/restore/new-cluster.js';
+import { diskTrouble } from '../../src/errors.js';
 import { Loading } from '../../src/node/consensus/loading.js';
 import { recover } from '../../src/node/snapshots/recovery.js';
 import type { NodeConfig } from '../../src/settings/node-config.js';
@@ -28,12 +30,15 @@ import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { memoryDir } from './memory-dir.js';
 import { afterAllVerbs, contentsOf } from './unchanged.js';
 
-const system = vi.hoisted(() => ({ hasLinks: true }));
+const system = vi.hoisted(() => ({ hasLinks: true, followsLinks: true }));
 vi.mock('node:fs/promises', async (original) => {
   const real = await original<typeof import('node:fs/promises')>();
   const refusal = Object.assign(new Error('no links'), { code: 'EPERM' });
+  // A link to itself fails with ELOOP, as all links do on a `nosymfollow` mount.
   const symlink = (target: string, name: string) =>
-    system.hasLinks ? real.symlink(target, name) : Promise.reject(refusal);
+    system.hasLinks
+      ? real.symlink(system.followsLinks ? target : name, name)
+      : Promise.reject(refusal);
   return { ...real, symlink };
 });
 
@@ -49,6 +54,7 @@ beforeEach(() => {
   root = mkdtempSync(path.join(memoryDir, 'tgcache-opening-'));
   dir = path.join(root, 'n1');
   system.hasLinks = true;
+  system.followsLinks = true;
   setLimits(real, { journalBytes: 16 * blockBytes });
 });
 afterEach(() => rmSync(root, { recursive: true }));
@@ -190,6 +196,24 @@ it('without symbolic links the files are copied, and another user of them is not
   await expect(database.endTrial()).rejects.toMatchObject(locked);
   await database.close();
   expect(await start()).toBe(3);
+});
+
+it('a mount that does not follow symbolic links opens again', async () => {
+  system.followsLinks = false;
+  await start(3);
+  expect(await start()).toBe(3);
+});
+
+it('a file system without locks is not taken for another process', async () => {
+  await start(3);
+  const text = `IO error: lock ${at('log/LOCK')}: No locks available`;
+  const cause = Object.assign(new Error(text), { code: 'LEVEL_LOCKED' });
+  const open = vi.spyOn(ClassicLevel.prototype as unknown as { _open(): unknown }, '_open');
+  open.mockRejectedValue(cause);
+  const error = await start().catch((refusal: unknown) => refusal);
+  open.mockRestore();
+  expect(error).toMatchObject({ code: 'STORAGE_FAILED', message: expect.stringContaining(text) });
+  expect(diskTrouble(error)).toBe('no-locks');
 });
 
 it('without symbolic links a recovery notices a start before its confirmation', async () => {
