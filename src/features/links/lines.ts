@@ -15,6 +15,16 @@ export interface Standing {
   /** The clusters of its line that have links for the prefix from here. */
   readonly readers: readonly string[];
   readonly past: Past;
+  /** From where the home `of` gets keys under overlapping prefixes (nesting.ts). */
+  readonly origins?: { readonly of: string; readonly all: readonly Origin[] } | undefined;
+}
+
+/** Says that some keys of a prefix come from the home of another prefix. */
+export interface Origin {
+  readonly prefix: string;
+  readonly home: string;
+  /** What these keys begin with: the longest prefix on their way. */
+  readonly keys: string;
 }
 
 /** What a cluster remembers when its links are gone. */
@@ -74,7 +84,7 @@ function left(standing: Standing): Standing {
   const last = Math.max(epoch, lastEpochOf(standing));
   const epochs = line === undefined ? past.epochs : { ...past.epochs, [line]: last };
   const role = home.home === own ? { home: own, epoch, via: [], line } : past.home;
-  return { ...standing, home: null, readers: [], past: { home: role, epochs } };
+  return { ...standing, home: null, readers: [], origins: undefined, past: { home: role, epochs } };
 }
 
 function lastEpochOf({ home, past }: Standing): number {

@@ -34,10 +34,11 @@ import { foundEmpty } from './lines.js';
 import { LinkConnection, type LinkConnectionParts } from './link-connection.js';
 import { LinkHomes, type LinkHomesParts, Outdated } from './link-homes.js';
 import type { BatchHead, LinkRequest } from './link-messages.js';
-import { batchHeadIn, type Opened, openedIn } from './link-messages.js';
+import { batchHeadIn, type Opened, openedIn, originsIn } from './link-messages.js';
 import { homesIn, type LinkDefinition, ownName, positionOf } from './link-settings.js';
+import { nestingError } from './nesting.js';
 import { hasKeys, visitPrefixes } from './prefix-scan.js';
-import { standingsIn, stored } from './standings.js';
+import { allStandings, standingsIn, stored } from './standings.js';
 
 export interface LinkClientParts extends LinkConnectionParts, LinkHomesParts {
   readonly report: Pick<GroupReport, 'clusterId'>;
@@ -121,7 +122,8 @@ export class LinkClient {
   }
 
   get status(): LinkStatus {
-    const { name, error, share, behindEntries, keys, copies, connection } = this;
+    const { name, share, behindEntries, keys, copies, connection } = this;
+    const error = this.error ?? this.nestingError;
     const isConnected = this.session !== null;
     return {
       ...{ name, error, share, behindEntries, keys, copies },
@@ -130,6 +132,14 @@ export class LinkClient {
       behindMs: this.behindMs,
       bytes: this.bytes + (connection?.bytes ?? 0),
     };
+  }
+
+  private get nestingError(): string | null {
+    const { session } = this;
+    if (session === null) return null;
+    const all = allStandings(this.parts.sharedSettings);
+    const errorOf = (prefix: string) => nestingError(all, prefix, originsIn(session, prefix));
+    return this.definition.prefixes.map(errorOf).find((error) => error !== null) ?? null;
   }
 
   /** A link that was never current is behind since it began, as far as this leader knows. */
@@ -144,7 +154,7 @@ export class LinkClient {
     if (isLate === this.isLate) return;
     this.isLate = isLate;
     if (isLate) {
-      const details = { link: this.name, delayMs: Math.round(delayMs), error: this.error };
+      const details = { link: this.name, delayMs: Math.round(delayMs), error: this.status.error };
       logger.warn(details, 'the keys of a link are not current');
     } else logger.info({ link: this.name }, 'the keys of the link are current again');
   }

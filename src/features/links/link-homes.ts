@@ -2,6 +2,7 @@
  * The homes as one connection of a link knows them. It stores what the source says about them. If
  * anything else changes them, the connection is outdated, and none of its batches may be written.
  */
+
 import type { Group, SharedSettings } from '../../group/group.js';
 import { type Home, linesLevel, versionSetting } from '../../statemachine/api/links.js';
 import { reasonText } from './line-texts.js';
@@ -16,7 +17,8 @@ import {
   told,
 } from './lines.js';
 import type { LinkChanges } from './link-changes.js';
-import type { Opened, SentHome } from './link-messages.js';
+import { type Opened, originsIn, type SentHome } from './link-messages.js';
+import { withOrigins } from './nesting.js';
 import { prefixesOf, standingsIn, stored } from './standings.js';
 
 export interface LinkHomesParts {
@@ -92,11 +94,14 @@ export class LinkHomes {
   }
 
   /** Stores the answer to the request. The position must have lost the prefixes that begin here. */
-  open({ homes, moved, served }: Opened): Promise<void> {
-    const found = this.usable(homes ?? moved);
-    return this.store([...this.bases.keys()], (standing, prefix) =>
-      answered(standing, this.link, found.get(prefix), served.includes(prefix)),
-    );
+  open(opened: Opened): Promise<void> {
+    const { link } = this;
+    const found = this.usable(opened.homes ?? opened.moved);
+    return this.store([...this.bases.keys()], (standing, prefix) => {
+      const theirs = found.get(prefix);
+      const next = answered(standing, link, theirs, opened.served.includes(prefix));
+      return theirs ? withOrigins(next, link, theirs.home, originsIn(opened, prefix)) : next;
+    });
   }
 
   /** Takes the homes of a batch before its keys. Those of served prefixes wait for all keys. */

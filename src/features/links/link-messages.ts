@@ -12,7 +12,7 @@ import {
   type KeptAtHome,
 } from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
-import { type Reason, reasons } from './lines.js';
+import { type Origin, type Reason, reasons } from './lines.js';
 import type { PrefixDigest } from './prefix-digest.js';
 
 /** What the other cluster asks for, as JSON. */
@@ -65,8 +65,16 @@ export interface SentHome extends Home {
   readonly kept?: KeptAtHome;
 }
 
+interface WithOrigins {
+  /** The origins of the prefixes that have some (nesting.ts). Releases up to 0.6.0 send none. */
+  readonly origins?: Readonly<Record<string, readonly Origin[]>>;
+}
+
+export const originsIn = ({ origins = {} }: WithOrigins, prefix: string): readonly Origin[] =>
+  Object.hasOwn(origins, prefix) ? origins[prefix]! : [];
+
 /** The answer to an open request. */
-export interface Opened {
+export interface Opened extends WithOrigins {
   readonly cluster: string;
   readonly isLeader: boolean;
   readonly served: readonly string[];
@@ -81,7 +89,7 @@ export interface Opened {
 }
 
 /** The answer to the question for homes. */
-export interface KnownHomes {
+export interface KnownHomes extends WithOrigins {
   readonly homes: Readonly<Record<string, Home>>;
 }
 
@@ -107,11 +115,17 @@ const byPrefix =
     Object.entries(found ?? { '': null }).every(([key, each]) => isPrefixText(key) && check(each));
 const areHomes = byPrefix((home) => isHome(home) && optional(isName)(home.line));
 const areReasons = byPrefix((reason) => reasons.includes(reason as Reason));
+const areOrigins = byPrefix(
+  (all) =>
+    Array.isArray(all) &&
+    all.length <= linkLimits.linkPrefixesMax &&
+    all.every((each) => isName(each?.home) && arePrefixes([each.prefix, each.keys])),
+);
 /** A position in the changes, and the next slot of a copy. */
 const isPlace = matches(/^\d{1,15}(-\d{1,10})?(\/\d{1,15})?$/);
 const isCluster = matches(/^[\w.-]{0,64}$/);
 
-function isOrigin(found: unknown): boolean {
+function isPosition(found: unknown): boolean {
   if (typeof found !== 'object') return false;
   const from = found as { cluster?: unknown; at?: unknown } | null;
   return from === null || (isCluster(from.cluster) && isPlace(from.at));
@@ -133,7 +147,7 @@ export function requestIn(text: string): LinkRequest | string {
   const request = read<LinkRequest>(
     {
       ...{ reader: isName, source: isName, linked: arePrefixes, prefixes: arePrefixes },
-      ...{ from: isOrigin, has: arePrefixes, copies: arePrefixes, copiesAgain: isBoolean },
+      ...{ from: isPosition, has: arePrefixes, copies: arePrefixes, copiesAgain: isBoolean },
       ...{ bytesPerSecond: (found) => isNumber(found) && (found as number) >= 0, homes: areHomes },
       lastHomeOf: optional(arePrefixes),
       takesRefused: optional(isBoolean),
@@ -152,6 +166,7 @@ export const openedIn = (text: string): Opened | string =>
       takesEvicted: optional(isBoolean),
       homes: optional(areHomes),
       refused: optional(areReasons),
+      origins: optional(areOrigins),
     },
     text,
   );
@@ -166,7 +181,7 @@ export const batchHeadIn = (text: string): BatchHead | string =>
   );
 
 export const knownHomesIn = (text: string): KnownHomes | string =>
-  read<KnownHomes>({ homes: areHomes }, text);
+  read<KnownHomes>({ homes: areHomes, origins: optional(areOrigins) }, text);
 
 export const digestIn = (text: string): PrefixDigest | string =>
   read<PrefixDigest>({ keys: isNumber, digest: matches(/^[0-9a-f]+$/) }, text);

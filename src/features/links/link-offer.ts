@@ -1,16 +1,33 @@
 /** What this cluster answers to the request of a link, by the rules of homes (lines.ts). */
-import type { Home } from '../../statemachine/api/links.js';
-import { offerTo, type Reason, refusalOf } from './lines.js';
-import type { LinkRequest, Opened } from './link-messages.js';
-import type { Settings } from './link-settings.js';
-import { callerOf, standingsIn } from './standings.js';
 
-export type Offer = Required<Pick<Opened, 'served' | 'moved' | 'homes' | 'refused'>>;
+import type { Home } from '../../statemachine/api/links.js';
+import { linkLimits } from './limits.js';
+import { offerTo, type Reason, refusalOf } from './lines.js';
+import { type LinkRequest, type Opened, originsIn } from './link-messages.js';
+import type { Settings } from './link-settings.js';
+import { originsFor, ringIn } from './nesting.js';
+import { allStandings, callerOf, standingsIn } from './standings.js';
+
+export type Offer = Required<Pick<Opened, 'served' | 'moved' | 'homes' | 'refused' | 'origins'>>;
+
+export function originsOf(
+  settings: Settings,
+  prefixes: readonly string[],
+  reader: string,
+): Offer['origins'] {
+  const all = allStandings(settings);
+  const found = prefixes.map(
+    (prefix) =>
+      [prefix, originsFor(all, prefix, reader).slice(0, linkLimits.linkPrefixesMax)] as const,
+  );
+  return Object.fromEntries(found.filter(([, origins]) => origins.length > 0));
+}
 
 export function offerOf(settings: Settings, asked: LinkRequest): Offer {
   const standingOf = standingsIn(settings);
   const [homes, moved] = [new Map<string, Home>(), new Map<string, Home>()];
   const refused = new Map<string, Reason>();
+  const origins = originsOf(settings, asked.linked, asked.reader);
   for (const prefix of asked.linked) {
     const [standing, caller] = [standingOf(prefix), callerOf(asked, prefix)];
     const reason = refusalOf(standing, caller);
@@ -18,7 +35,8 @@ export function offerOf(settings: Settings, asked: LinkRequest): Offer {
     if (reason !== null || standing.home === null || !standing.readers.includes(caller.name))
       continue;
     const home = offerTo(standing, caller);
-    homes.set(prefix, home);
+    const isRing = ringIn(originsIn({ origins }, prefix), prefix, caller.name) !== undefined;
+    homes.set(prefix, isRing ? { ...home, via: [] } : home);
     const isLost = caller.home?.home === caller.name && home.epoch > caller.home.epoch;
     if (isLost && home.home !== caller.name) moved.set(prefix, { ...home, via: [] });
   }
@@ -27,12 +45,20 @@ export function offerOf(settings: Settings, asked: LinkRequest): Offer {
     moved: Object.fromEntries(moved),
     homes: Object.fromEntries(homes),
     refused: Object.fromEntries(refused),
+    origins,
   };
 }
 
 /** Returns whether a connection can go on. Within their lines, homes may move meanwhile. */
 export function areAlike(one: Offer, other: Offer): boolean {
-  const termsOf = ({ served, homes, refused }: Offer) =>
-    JSON.stringify([served, refused, Object.values(homes).map(({ line }) => line)]);
+  const termsOf = ({ served, homes, refused, origins }: Offer) =>
+    JSON.stringify([
+      served,
+      refused,
+      origins,
+      Object.values(homes).map(({ line }) => line),
+      // Origins are stored together with the home that they belong to.
+      Object.keys(origins).map((prefix) => homes[prefix]?.home),
+    ]);
   return termsOf(one) === termsOf(other);
 }

@@ -3,7 +3,8 @@
  * describes the link from another one, `link-position:NAME` how far it has come, `link-reader:NAME`
  * a cluster that copies keys from here, `link-home:PREFIX` where keys are written,
  * `link-past:PREFIX` what is remembered of removed links, `link-move:PREFIX` a move that is being
- * prepared, and `link-version` counts their changes. Prefixes are texts of encodePrefix().
+ * prepared, `link-origins:PREFIX` the homes of overlapping prefixes from which its keys come, and
+ * `link-version` counts their changes. Prefixes are texts of encodePrefix().
  */
 
 import type { SharedSettings } from '../../group/group.js';
@@ -20,6 +21,7 @@ import {
 
 export const readerPrefix = 'link-reader:';
 export const pastPrefix = 'link-past:';
+export const originsPrefix = 'link-origins:';
 export const movePrefix = 'link-move:';
 
 /** A link that brings keys from another cluster. */

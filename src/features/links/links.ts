@@ -20,9 +20,10 @@ import {
   positionPrefix,
 } from '../../statemachine/api/links.js';
 import { linkLimits } from './limits.js';
-import { added, forced, given, isPending, removed } from './lines.js';
+import { added, forced, given, isPending, type Origin, removed } from './lines.js';
 import type { LinkChanges, SettingChange } from './link-changes.js';
-import { digestIn, type KnownHomes, knownHomesIn } from './link-messages.js';
+import { digestIn, type KnownHomes, knownHomesIn, originsIn } from './link-messages.js';
+import { originsOf } from './link-offer.js';
 import { type LinkReaders, sleep } from './link-readers.js';
 import {
   definitionText,
@@ -38,9 +39,10 @@ import {
   readersIn,
 } from './link-settings.js';
 import { type LinkClients, linkStatuses, NoAnswer } from './link-status.js';
+import { addRefusal, forceRefusal, isHomeAround, moveRefusal } from './nesting.js';
 import { digestOf, type PrefixDigest } from './prefix-digest.js';
 import { hasKeys, type PrefixScanParts } from './prefix-scan.js';
-import { prefixesOf, standingsIn, stored } from './standings.js';
+import { allStandings, prefixesOf, standingsIn, stored } from './standings.js';
 
 export interface LinksParts extends PrefixScanParts {
   readonly group: Group;
@@ -69,8 +71,11 @@ export interface NewLink {
   readonly drops: boolean;
 }
 
-/** The homes that the source of a link has named. Null means that it has none for the prefix. */
-type SourceHomes = ReadonlyMap<string, Home | null>;
+/** What the source of a link has said about each prefix. Its home is null if it has none. */
+type SourceHomes = ReadonlyMap<
+  string,
+  { readonly home: Home | null; readonly origins: readonly Origin[] }
+>;
 
 /** Maximum time that another cluster may need for the last changes before it becomes the home. */
 const copiedWithinMs = 4000;
@@ -100,8 +105,10 @@ export class Links {
       );
     }
     const { sharedSettings, linkChanges, clock } = this.parts;
-    const homes = homesIn(sharedSettings);
-    const shared = link.replaces ? link.prefixes.filter((prefix) => homes.has(prefix)) : [];
+    const all = allStandings(sharedSettings);
+    const shared = link.prefixes.filter(
+      (prefix) => (link.replaces && all.has(prefix)) || isHomeAround(all, prefix),
+    );
     const theirs = await Promise.race([this.askHomes(link, shared), sleep(clock, contactMs)]);
     const error = await linkChanges.change(() => this.withLink(link, theirs ?? new Map()));
     if (error === null) await this.firstContact(link);
@@ -142,7 +149,7 @@ export class Links {
     const theirs = await this.askHomes(link, shared);
     // Two copies from the same home are equal. A cluster without a home for the prefix sends none.
     const isCopy = (prefix: string) => {
-      const home = theirs.get(prefix);
+      const home = theirs.get(prefix)?.home;
       if (home === undefined) return false;
       return home === null || home.epoch === 0 || home.home === standingOf(prefix).home?.home;
     };
@@ -160,7 +167,12 @@ export class Links {
     const answer = reply instanceof Error ? reply.message : knownHomesIn(String(reply));
     if (typeof answer === 'string') return new Map();
     const homes = new Map(Object.entries(answer.homes));
-    return new Map(prefixes.map((prefix) => [prefix, homes.get(prefix) ?? null]));
+    return new Map(
+      prefixes.map((prefix) => [
+        prefix,
+        { home: homes.get(prefix) ?? null, origins: originsIn(answer, prefix) },
+      ]),
+    );
   }
 
   /** Returns the homes that this cluster knows for these prefixes, or an error text. */
@@ -173,7 +185,8 @@ export class Links {
       const known = home ?? past.home;
       return known === undefined ? [] : [[prefix, known] as const];
     });
-    return { homes: Object.fromEntries(homes) };
+    const origins = originsOf(this.parts.sharedSettings, prefixes, '');
+    return { homes: Object.fromEntries(homes), origins };
   }
 
   private withLink(link: NewLink, theirs: SourceHomes): readonly SettingChange[] | string {
@@ -199,6 +212,11 @@ export class Links {
     const fresh = prefixes.filter((prefix) => !present?.prefixes.includes(prefix));
     const circle = overlapIn([...new Set([...this.copiedBy(name), ...fresh])]);
     if (circle !== null) return `${circle}: a link back needs the same prefix as that in '${name}'`;
+    const all = allStandings(sharedSettings);
+    for (const prefix of fresh) {
+      const nested = addRefusal(all, own, prefix, theirs.get(prefix)?.origins ?? []);
+      if (nested !== null) return nested;
+    }
     const definition: LinkDefinition = {
       ...{ servers, user, password, tls, prefixes, bytesPerSecond },
       // Someone may have paused it to keep keys that the other cluster does not have any more.
@@ -228,7 +246,7 @@ export class Links {
     const read = new Map(Object.entries(reader?.prefixes ?? {}));
     const changes: SettingChange[] = [];
     for (const prefix of prefixes) {
-      const next = added(standingOf(prefix), name, theirs.get(prefix), replaces);
+      const next = added(standingOf(prefix), name, theirs.get(prefix)?.home, replaces);
       if (typeof next === 'string') {
         return (
           `ERR the cluster '${name}' has '${prefix}' in another line than this one, which shares ` +
@@ -484,6 +502,8 @@ export class Links {
     if (home !== own) {
       return `ERR the home has just moved to the cluster '${home}': send this again`;
     }
+    const nested = moveRefusal(allStandings(sharedSettings), prefix);
+    if (nested !== null) return nested;
     const copies = readersIn(sharedSettings).some(
       ({ name, prefixes }) => name === to && prefix in prefixes,
     );
@@ -522,6 +542,8 @@ export class Links {
     return linkChanges.change(() => {
       const standing = standingsIn(sharedSettings)(prefix);
       if (standing.home === null && standing.past.home === undefined) return noPrefix(prefix);
+      const nested = forceRefusal(allStandings(sharedSettings), prefix);
+      if (nested !== null) return nested;
       const nowMs = Math.floor(this.parts.clock.wallMs());
       return stored(prefix, forced(standing, nowMs, linkChanges.newLine()));
     });

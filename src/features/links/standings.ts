@@ -1,4 +1,5 @@
 /** Reads what the rules of homes need (lines.ts) from the shared settings, and writes it back. */
+
 import { homePrefix, homeText, jsonIn, jsonText } from '../../statemachine/api/links.js';
 import { bringerOf, type Caller, isPending, type Standing, settled } from './lines.js';
 import type { SettingChange } from './link-changes.js';
@@ -6,11 +7,13 @@ import type { LinkRequest } from './link-messages.js';
 import {
   homesIn,
   linksIn,
+  originsPrefix,
   ownName,
   pastPrefix,
   readersIn,
   type Settings,
 } from './link-settings.js';
+import type { Standings } from './nesting.js';
 
 /** Returns a function that gives the standing of any prefix. `own` is the name of this cluster. */
 export function standingsIn(
@@ -28,15 +31,26 @@ export function standingsIn(
         Object.hasOwn(prefixes, prefix) ? [name] : [],
       ),
       past: jsonIn(settings.clusterSetting(pastPrefix + prefix) ?? '') ?? {},
+      origins: (jsonIn(settings.clusterSetting(originsPrefix + prefix) ?? '') ??
+        undefined) as Standing['origins'],
     });
 }
 
-/** Returns the settings with the home and the past. Links and readers have their own. */
-export function stored(prefix: string, { home, past }: Standing): readonly SettingChange[] {
+export function allStandings(settings: Settings): Standings {
+  const standingOf = standingsIn(settings);
+  return new Map([...homesIn(settings).keys()].map((prefix) => [prefix, standingOf(prefix)]));
+}
+
+/** Returns the settings of a standing. Links and readers have their own. */
+export function stored(
+  prefix: string,
+  { home, past, origins }: Standing,
+): readonly SettingChange[] {
   const pastText = jsonText(past);
   return [
     [homePrefix + prefix, home === null ? '' : homeText(home)],
     [pastPrefix + prefix, pastText === '{}' ? '' : pastText],
+    [originsPrefix + prefix, origins === undefined ? '' : jsonText(origins)],
   ];
 }
 

@@ -47,7 +47,7 @@ export class OnlyImport {
       .ask(['PUBSUB', 'CHANNELS', `${channelPrefix}*`])
       .catch((error: Error) => {
         // A user who may not subscribe is not noticed by others either.
-        if (error.message.includes('NOPERM')) return [];
+        if (/no permissions/i.test(error.message)) return [];
         throw error;
       });
     return (names as readonly Reply[]).map(String).includes(this.channel);

@@ -168,6 +168,57 @@ describe('a part of a linked prefix', () => {
     },
   );
 
+  async function chain(): Promise<void> {
+    await add('us', 'eu');
+    await addPart('ap', 'us');
+    await follows('ap', 'us');
+  }
+
+  it('is not forced away from a copy, also while that is down', async () => {
+    await chain();
+    nodes.us.crash();
+    const forced = link('ap', 'HOME', 'k:a:', 'ap', 'FORCE');
+    await expect(forced).rejects.toThrow(/the cluster 'eu'.* move the home of 'k:' instead/);
+  });
+
+  it('closes no ring', async () => {
+    await chain();
+    await expect(addPart('eu', 'ap')).rejects.toThrow(/use the prefix 'k:' in all links/);
+    expect(await run('eu', 'SET', 'k:a:1', 'v')).toBe('OK');
+  });
+
+  itLong('says so and copies nothing if it has closed a ring unawares', async () => {
+    await chain();
+    nodes.ap.crash();
+    await addPart('eu', 'ap');
+    await nodes.ap.start();
+    await says('eu', 'ap', /remove this link, which closes a ring/);
+    expect(statusOf('eu', 'ap')).toMatchObject({ state: 'waits', copies: 0 });
+    await link('eu', 'REMOVE', 'ap');
+    await run('eu', 'SET', 'k:a:1', 'v');
+    await pass(2000);
+    expect(await run('ap', 'GET', 'k:a:1')).toBe('v');
+  });
+
+  itLong('says so if it was forced while the whole prefix moved', async () => {
+    await add('us', 'eu');
+    await add('eu', 'us');
+    await addPart('ap', 'eu');
+    await follows('ap', 'eu');
+    await link('ap', 'PAUSE', 'eu');
+    await link('us', 'HOME', 'k:', 'us');
+    await link('ap', 'HOME', 'k:a:', 'ap', 'FORCE');
+    await link('ap', 'RESUME', 'eu');
+    await pass(2000);
+    for (const name of ['us', 'ap'] as const)
+      expect(await typed(name, 'list')).toMatch(/waits.*two homes/s);
+    await link('ap', 'REMOVE', 'eu');
+    await add('ap', 'eu', 'REPLACE');
+    await follows('ap', 'eu');
+    await follows('eu', 'us');
+    await until(() => statusOf('us', 'eu')?.state === 'idle');
+  });
+
   it('gets no link back, as its keys would go in a circle', async () => {
     await add('us', 'eu');
     await expect(addPart('eu', 'us')).rejects.toThrow(/a link back needs the same prefix/);

@@ -118,7 +118,7 @@ export class World {
     return `line${this.state.lines + 1}`;
   }
 
-  private store(standing: Standing): void {
+  store(standing: Standing): void {
     const { state, rules } = this;
     const { own, home, links, readers } = standing;
     const before = this.at(own);
