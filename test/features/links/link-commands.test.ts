@@ -374,7 +374,7 @@ it('replaces copies by those from the same home without a question', async () =>
   await hearOf('j:', 'sa');
   expect(
     JSON.parse(String(await reader.call('TGCACHE', 'LINK-READ', 'HOMES', 'j:', 'k:'))),
-  ).toEqual({ homes: { 'j:': { ...known, line: expect.any(String) } } });
+  ).toEqual({ homes: { 'j:': { ...known, line: expect.any(String) } }, origins: {} });
   const ask = vi.spyOn(node.use(features.links).linkClients, 'ask');
   onTestFinished(() => ask.mockRestore());
   const add = () => link('ADD', 'oc', 'host:1', 'PREFIX', 'j:');
