@@ -80,7 +80,13 @@ export const levels: readonly Level[] = [
       'links write copies that a reader has linked by a longer or shorter prefix; ' +
       'shards',
   },
-  { level: 8, brought: 'nested prefixes of links have one home' },
+  {
+    level: 8,
+    brought:
+      'search fields of the type GEO, with INDEXEMPTY or INDEXMISSING, or with other vectors ' +
+      'than FLOAT32; ' +
+      'nested prefixes of links have one home',
+  },
 ];
 
 export const firstLevel = 1;

@@ -20,7 +20,8 @@ const blockingWrites = new Set([
   ...['blpop', 'brpop', 'blmove', 'brpoplpush', 'blmpop', 'bzpopmin', 'bzpopmax', 'bzmpop'],
   'xreadgroup',
 ]);
-const indexWrites = ['ft.create', 'ft.dropindex'];
+/** These change an index or a cursor, and cannot be numbered. */
+const indexWrites = ['ft.create', 'ft.dropindex', 'ft.cursor'];
 const unnumbered = new Set(['publish', 'spublish', 'acl', 'tgcache', ...indexWrites]);
 const reads = new Set([
   ...['exists', 'get', 'getrange', 'mget', 'pttl', 'scan', 'strlen', 'ttl'],

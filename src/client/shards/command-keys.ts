@@ -12,8 +12,8 @@ const withoutKeys = names(
 );
 /** Their first key follows a subcommand, an operation, or the number of keys. */
 const keyIsSecond = names(
-  'bitop json.debug lmpop memory msetex object sintercard tgcache xgroup xinfo zdiff zinter ' +
-    'zintercard zmpop zunion',
+  'bitop ft.cursor json.debug lmpop memory msetex object sintercard tgcache xgroup xinfo zdiff ' +
+    'zinter zintercard zmpop zunion',
 );
 const countIsSecond = names('blmpop bzmpop eval eval_ro evalsha evalsha_ro fcall fcall_ro');
 

@@ -23,6 +23,7 @@ import {
 } from '../../statemachine/api/typed-reads.js';
 import { SearchError, shown } from './search-error.js';
 import type { Steps } from './steps.js';
+import type { VectorBuffer } from './store/vector-buffer.js';
 
 export const typeCodes = { HASH: hashCode, JSON: jsonCode } as const;
 export type KeyType = keyof typeof typeCodes;
@@ -30,6 +31,7 @@ export type KeyType = keyof typeof typeCodes;
 /** A key is in no result if its indexed fields are larger, or their paths take more steps. */
 const INDEXED_BYTES_MAX = 1024 * 1024;
 const PATH_STEPS_MAX = 100_000;
+const PATH_STEP_BYTES = 16;
 const PIECE_BYTES = 64 * 1024;
 /** A longer piece is a buffer. In the heap, each collection of young objects would copy it. */
 const STRING_PIECE_BYTES_MAX = 4096;
@@ -66,22 +68,26 @@ export interface KeyReader {
   readonly isWrong: boolean;
   /** The log's time at which a field expires, or 0 if none does. */
   readonly fieldDueMs: number;
-  values(at: Locator, type: 'TEXT' | 'TAG' | 'NUMERIC'): string[];
+  /** The work of the reads so far, as a number of bytes that take as long. */
+  readonly workBytes: number;
+  /** As in Redis, the null of JSON and an empty array are there. */
+  has(at: Locator): boolean;
+  values(at: Locator, type: keyof typeof kindsByType): string[];
   /** Returns false if there is no vector of this length. */
-  readVector(at: Locator, into: Float32Array): boolean;
+  readVector(at: Locator, into: VectorBuffer): boolean;
   /** Returns a field as replies have it, or null if there is none. */
   copy(at: Locator, charge: Charge): Steps<CopiedField | null>;
   copyAll(charge: Charge): Steps<Content>;
 }
 
-export function openKey(keyspace: StreamedView, slot: number): KeyReader {
-  const isHash = keyspace.typeOf(slot) === hashCode;
-  return isHash ? new HashReader(keyspace, slot) : new JsonReader(keyspace, slot);
+export function openKey(keyspace: StreamedView, record: number): KeyReader {
+  const isHash = keyspace.typeOf(record) === hashCode;
+  return isHash ? new HashReader(keyspace, record) : new JsonReader(keyspace, record);
 }
 
-export function keyName(keyspace: StreamedView, slot: number): string {
-  const start = keyspace.keyStart(slot);
-  return latin1(keyspace.keyBuffer(slot).subarray(start, start + keyspace.keyLength(slot)));
+export function keyName(keyspace: StreamedView, record: number): string {
+  const start = keyspace.keyStart(record);
+  return latin1(keyspace.keyBuffer(record).subarray(start, start + keyspace.keyLength(record)));
 }
 
 /** Throws if a path is wrong. `isSingle` is true if it selects at most one value. */
@@ -97,19 +103,6 @@ export function checkPath(text: string): { readonly isSingle: boolean } {
   } catch (error) {
     throw error instanceof Refusal ? new SearchError(`Invalid JSONPath '${shown(text)}'`) : error;
   }
-}
-
-/** Returns false if the length is wrong, or a number is not finite. */
-export function vectorOfBytes(bytes: Uint8Array, into: Float32Array): boolean {
-  if (bytes.length !== into.byteLength) return false;
-  new Uint8Array(into.buffer).set(bytes);
-  return isFiniteVector(into);
-}
-
-function isFiniteVector(vector: Float32Array): boolean {
-  let sum = 0;
-  for (let nth = 0; nth < vector.length; nth++) sum += vector[nth]!;
-  return Number.isFinite(sum);
 }
 
 function latin1(bytes: Uint8Array): string {
@@ -135,11 +128,11 @@ function* copyPieces(find: () => Uint8Array | null, charge: Charge): Steps<Piece
 
 class BoundedReader {
   isWrong = false;
-  private readBytes = 0;
+  protected readBytes = 0;
 
   constructor(
     protected readonly keyspace: StreamedView,
-    protected readonly slot: number,
+    protected readonly record: number,
   ) {}
 
   protected mayRead(bytes: number): boolean {
@@ -154,15 +147,23 @@ class HashReader extends BoundedReader implements KeyReader {
     return this.open().nextDueMs;
   }
 
+  get workBytes(): number {
+    return this.readBytes;
+  }
+
+  has(at: Locator): boolean {
+    return this.find(at) !== null;
+  }
+
   values(at: Locator): string[] {
     const bytes = this.find(at);
     return bytes !== null && this.mayRead(bytes.length) ? [latin1(bytes)] : [];
   }
 
-  readVector(at: Locator, into: Float32Array): boolean {
+  readVector(at: Locator, into: VectorBuffer): boolean {
     const bytes = this.find(at);
     if (bytes === null || !this.mayRead(bytes.length)) return false;
-    this.isWrong = !vectorOfBytes(bytes, into);
+    this.isWrong = !into.decode(bytes);
     return !this.isWrong;
   }
 
@@ -185,7 +186,7 @@ class HashReader extends BoundedReader implements KeyReader {
 
   private open(): HashItems {
     const hash = this.keyspace.collection(HashItems);
-    this.keyspace.openTree(this.slot, hash);
+    this.keyspace.openTree(this.record, hash);
     return hash;
   }
 
@@ -210,18 +211,26 @@ class HashReader extends BoundedReader implements KeyReader {
 
 const root = new Locator('$');
 const kindsByType = {
-  TEXT: ['string'],
-  TAG: ['string', 'boolean'],
-  NUMERIC: ['integer', 'number'],
+  texts: ['string'],
+  tags: ['string', 'boolean'],
+  numbers: ['integer', 'number'],
 };
 
 class JsonReader extends BoundedReader implements KeyReader {
   readonly fieldDueMs = 0;
   private readonly reader = new Reader(this, new Work(PATH_STEPS_MAX));
 
+  get workBytes(): number {
+    return this.readBytes + PATH_STEP_BYTES * this.reader.work.steps;
+  }
+
+  has(at: Locator): boolean {
+    return this.eachSelected(at, () => {}) > 0;
+  }
+
   page(rank: number): Page {
     const document = this.keyspace.collection(Document);
-    this.keyspace.openTree(this.slot, document);
+    this.keyspace.openTree(this.record, document);
     return document.page(rank);
   }
 
@@ -232,7 +241,7 @@ class JsonReader extends BoundedReader implements KeyReader {
       const { kind } = place;
       if (kind === 'null') return;
       if (!kindsByType[type].includes(kind)) this.isWrong = true;
-      else if (type === 'NUMERIC') values.push(String(numberAt(place.bytes, place.at)));
+      else if (type === 'numbers') values.push(String(numberAt(place.bytes, place.at)));
       else {
         const bytes = kind === 'string' ? reader.string(place) : textOf(reader, place, compact);
         if (this.mayRead(bytes.length)) values.push(latin1(bytes));
@@ -242,14 +251,14 @@ class JsonReader extends BoundedReader implements KeyReader {
     return values;
   }
 
-  readVector(at: Locator, into: Float32Array): boolean {
+  readVector(at: Locator, into: VectorBuffer): boolean {
     let count = 0;
     this.eachValue(at, ({ kind, bytes, at: start }) => {
       const isNumber = kind === 'number' || kind === 'integer';
-      into[count++] = isNumber ? Number(numberAt(bytes, start)) : Number.NaN;
+      into.set(count++, isNumber ? Number(numberAt(bytes, start)) : Number.NaN);
     });
     if (count === 0) return false;
-    this.isWrong ||= count !== into.length || !isFiniteVector(into);
+    this.isWrong ||= count !== into.numbers.length || !into.isValid;
     return !this.isWrong;
   }
 
@@ -279,16 +288,24 @@ class JsonReader extends BoundedReader implements KeyReader {
   }
 
   /** Visits the values that a path selects, and the elements in place of an array. */
-  private eachValue({ path }: Locator, visit: (place: Place) => void): void {
+  private eachValue(at: Locator, visit: (place: Place) => void): void {
+    this.eachSelected(at, (place) => {
+      if (place.kind === 'array') this.reader.forEach(place, visit);
+      else if (place.kind !== 'null') visit(place);
+    });
+  }
+
+  /** Returns the number of values that the path selects. */
+  private eachSelected({ path }: Locator, visit: (place: Place) => void): number {
     const { reader } = this;
     try {
-      for (const place of new Selection(reader, reader.root()).select(path.segments)) {
-        if (place.kind === 'array') reader.forEach(place, visit);
-        else if (place.kind !== 'null') visit(place);
-      }
+      const places = new Selection(reader, reader.root()).select(path.segments);
+      for (const place of places) visit(place);
+      return places.length;
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
       this.isWrong = true;
+      return 0;
     }
   }
 }
@@ -307,7 +324,7 @@ function* copyValue(reader: Reader, place: Place, charge: Charge): Steps<CopiedF
   }
   const text = yield* copyJson(reader, place, charge);
   if (kind === 'boolean') return { text: [text[0] === 'true' ? '1' : '0'], isNumber: true };
-  return { text, isNumber: kindsByType.NUMERIC.includes(kind) };
+  return { text, isNumber: kindsByType.numbers.includes(kind) };
 }
 
 function* copyJson(reader: Reader, place: Place, charge: Charge): Steps<Pieces> {

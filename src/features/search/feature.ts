@@ -6,10 +6,12 @@ import type { HttpFeature } from '../http/http-feature.js';
 import { specOf } from './commands/call.js';
 import { ftCreate, ftDropIndex } from './commands/definitions.js';
 import { ftAggregate } from './commands/ft-aggregate.js';
+import { ftCursor } from './commands/ft-cursor.js';
 import { ftInfo, ftList } from './commands/ft-info.js';
 import { ftSearch } from './commands/ft-search.js';
 import { Indexes } from './index/indexes.js';
 import { indexesRoute, searchMetrics } from './reports.js';
+import { kernelFailure } from './store/kernel.js';
 
 export interface Search extends Extension {
   readonly indexes: Indexes;
@@ -21,23 +23,36 @@ export const search: HttpFeature<Search> = {
   metrics: searchMetrics,
 };
 
-function create({ server }: FeatureHost): Search {
+function create({ server, logger }: FeatureHost): Search {
   const { group, sharedSettings, clock, dispatcher } = server;
   const indexes = new Indexes(server);
   const parts = { group, sharedSettings, clock, dispatcher, indexes };
-  const commands = [ftCreate, ftDropIndex, ftSearch, ftAggregate, ftInfo, ftList];
+  const commands = [ftCreate, ftDropIndex, ftSearch, ftAggregate, ftCursor, ftInfo, ftList];
   const fields = () =>
     [
-      ['search_number_of_indexes', indexes.all.length],
+      ['search_number_of_indexes', indexes.count],
       ['search_used_memory_indexes', indexes.bytes],
+      ['search_cursors', indexes.cursors.size],
+      ['search_used_memory_cursors', indexes.cursors.bytes],
     ] as const;
+  let hasWarned = false;
+  const warnOfSlowVectors = () => {
+    const cause = kernelFailure();
+    if (hasWarned || cause === null) return;
+    hasWarned = true;
+    logger.warn(
+      { cause },
+      'WebAssembly cannot be loaded, so searches for vectors are several times slower: ' +
+        'remove any limit of the address space (ulimit -v, LimitAS)',
+    );
+  };
   return {
     indexes,
     module: 'search',
     commands: commands.map((command) => specOf(parts, command)),
     info: [{ section: 'Modules', fields }],
     usedBytes: () => indexes.bytes,
-    checks: [() => indexes.check()],
+    checks: [() => indexes.check(), warnOfSlowVectors],
     start: () => indexes.followDefinitions(),
     stop: () => indexes.stop(),
   };

@@ -12,16 +12,17 @@ export const searchLimits = {
   searchTimeoutMs: 5000,
   /**
    * Maximum size of the searches that wait at a node. Each counts 8 KiB more than its command.
-   * Above it, an index may still use this size divided by the maximum number of indexes.
+   * As much again is divided into shares, of which each index may use one.
    */
   searchWaitingBytesMax: 32 * MiB,
+  searchWaitingShares: 256,
   /** Maximum number of matches that one search orders or aggregates. */
   searchHitsMax: 100_000,
   /** Number of further matches that a search keeps, to replace those that change meanwhile. */
   searchSpareHits: 8,
   /** Maximum size of the values that one search copies from keys. */
   searchReplyBytesMax: 64 * MiB,
-  /** The same for the running searches of all indexes together. */
+  /** The same for all running searches and cursors together. Cursors may take half of it. */
   searchCopiedBytesMax: 96 * MiB,
   /** Maximum size of a command, and the number of its arguments. */
   searchCommandBytesMax: MiB,
@@ -34,6 +35,14 @@ export const searchLimits = {
   searchQueryDepthMax: 64,
   /** Building an index may exceed even a small maxmemory by this size. */
   searchExcessBytesMin: 16 * MiB,
-  /** Each write of a key is compared with the prefixes of all indexes. */
-  searchIndexesMax: 256,
+  /** Maximum number of VECTOR_RANGE in a query. */
+  searchVectorRangesMax: 8,
+  /** Searches run in their order, until one has waited for this long. Then cheap ones go first. */
+  searchInOrderMs: 10,
+  /** Time for which a client that has closed its side of the connection may hold up others. */
+  searchAbandonedMs: 100,
+  /** Time after which a cursor that nobody reads is deleted. */
+  searchCursorIdleMsMax: 300_000,
+  /** To be built, each index reads the names of all keys. */
+  searchIndexesMax: 4096,
 } as const;

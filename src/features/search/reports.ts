@@ -21,7 +21,7 @@ function rowOf({ name, index }: NamedIndex): IndexRow {
     fields: [...fields.values()].map((field) => ({ name: encoded(field.name), type: field.type })),
     keys: index.rows.count,
     failures: index.failures,
-    pending: index.slots.markedCount,
+    pending: index.records.markedCount,
     bytes: index.meter.bytes,
     progress: index.progress,
   };
@@ -50,10 +50,10 @@ export const indexesRoute: Route<Parts> = {
 /** They are sums, because a user of the metrics may have no right to know a single index. */
 export function searchMetrics({ parts: { indexes } }: Exchange<Parts>): readonly Metric[] {
   const building = indexes.sum(({ isWalking }) => Number(isWalking));
-  const pending = indexes.sum(({ slots }) => slots.markedCount);
+  const pending = indexes.sum(({ records }) => records.markedCount);
   const failed = indexes.sum(({ failures }) => failures);
   return [
-    gauge('search_indexes', 'Search indexes.', indexes.all.length),
+    gauge('search_indexes', 'Search indexes.', indexes.count),
     gauge('search_building_indexes', 'Search indexes that this node is building.', building),
     gauge('search_memory_bytes', 'Memory of the search indexes.', indexes.bytes),
     gauge('search_pending_keys', 'Changed keys that wait to be indexed.', pending),

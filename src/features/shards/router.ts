@@ -27,6 +27,7 @@ const heldTooLong =
 
 function slotOfCommand(spec: ClientCommand, args: Args): number {
   // The name of an index has the slot of its keys.
+  if (spec.name === 'ft.cursor') return slotOfKeys({ keys: oneKey }, args.from(1));
   if (spec.group === 'search' && args.count > 1) return slotOfKeys({ keys: oneKey }, args);
   const channels = spec.kind === 'local' ? (spec as LocalSpec).shardChannels : undefined;
   if (channels === undefined) return slotOfKeys(spec, args);

@@ -2,7 +2,7 @@
 import { beforeAll, expect, it } from 'vitest';
 import { type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
-import { blob, times, useLimits } from './searches.js';
+import { blob, blobOf, times, useLimits } from './searches.js';
 
 let node: ScenarioNode;
 const run = (line: string, ...more: string[]) => node.command(...line.split(' '), ...more);
@@ -27,6 +27,12 @@ it.each([
   ['"shoes running"', [1]],
   ['"running shoes"', []],
   ['the', []],
+  ['@g:{a} ~shoes', [2, 1]],
+  ['red | shoes', [1, 2]],
+  ['red=>{$weight: 0} | shoes', [2, 1]],
+  ['red | (@t:(shoes) => { $weight: $low; })=>{$weight:9}', [2, 1]],
+  ['~@g:{$xy}', [3, 1, 2]],
+  ['@v:[VECTOR_RANGE 2 $q] @v:[VECTOR_RANGE 0.5 $q]', [2]],
   ['@g:{a} the', [1, 2]],
   ['@g:{a} @t:"the"', []],
   ['@g:{a} @t:"--"', []],
@@ -49,9 +55,17 @@ it.each([
   ['Syntax error at offset 4 near )', 'red )'],
   ['Unknown field at offset 2 near z', '@z:red'],
   ['No such parameter `z`', '@g:{$z}'],
-  ['empty values', '@g:{""}'],
-  ['empty values', '@t:""'],
+  ['Use `INDEXEMPTY`', '@g:{""}'],
+  ['Use `INDEXEMPTY`', '@t:""'],
   ['* as the text of a field', '@t:(*)'],
+  ["to be defined with 'INDEXMISSING'", 'ismissing(@g)'],
+  ['Invalid value (-1)', 'red=>{$weight: -1}'],
+  ['the attribute slop', 'red=>{$slop: 1}'],
+  ['dialect 1', '~red shoes'],
+  ['after ~', '~@v:[VECTOR_RANGE 1 $q]'],
+  ['more than 8 VECTOR_RANGE', '@v:[VECTOR_RANGE 1 $q] '.repeat(9)],
+  ['KNN and VECTOR_RANGE', '@v:[VECTOR_RANGE 1 $q]=>[KNN 1 @v $q]'],
+  ['Expected a TAG field', '@n:{1}'],
   ['fuzzy', '%red%'],
   ['dialect 1', '-red shoes'],
   ['dialect 1', '@t:red shoes'],
@@ -68,8 +82,8 @@ it.each([
 
 it.each([
   ['FT.CREATE i SCHEMA t TEXT', 'Index already exists'],
-  ['FT.CREATE x SCHEMA p GEO', 'does not support the field type GEO'],
-  ['FT.CREATE x SCHEMA t TAG INDEXMISSING', 'does not support INDEXMISSING'],
+  ['FT.CREATE x SCHEMA p GEOSHAPE', 'does not support the field type GEOSHAPE'],
+  ['FT.CREATE x SCHEMA t NUMERIC INDEXEMPTY', 'does not support INDEXEMPTY for the type NUMERIC'],
   ['FT.INFO x', 'Unknown index name'],
   ['FT.DROPINDEX x', 'Unknown Index name'],
   ['FT.SEARCH x *', 'x: no such index'],
@@ -77,6 +91,11 @@ it.each([
   ['FT.AGGREGATE i * GROUPBY 1 @z', 'Property `z` not loaded'],
   ['FT.SEARCH i * SORTBY n SORTBY g', 'several SORTBY'],
   ['FT.AGGREGATE i * GROUPBY 1 @g REDUCE COUNT 0 AS g', '`g` specified more than once'],
+  ['FT.AGGREGATE i * APPLY year(@n) AS y', 'see `year(@n)`'],
+  ['FT.AGGREGATE i * APPLY @g+1 AS y', 'Could not convert value to a number'],
+  ['FT.AGGREGATE i * APPLY @__score AS y', '`__score` not loaded'],
+  ['FT.SEARCH i * GEOFILTER n 1 1 1 m', 'needs a GEO field'],
+  ['FT.CURSOR GC i 0', 'does not support FT.CURSOR GC'],
   ['FT.ALTER i', "'FT.ALTER': tgcache does not support this command of search"],
   ["EVAL redis.call('FT.SEARCH') 0", 'does not support search in scripts'],
 ])('%s is refused', async (line, error) => {
@@ -124,6 +143,53 @@ it('FT.AGGREGATE runs its stages in order', async () => {
     '[:1 [g a __generated_aliascount 2 SUM 14 MIN 6 MAX 8 AVG 7]]',
     '[:3 [__key d:1 n 8]]',
   ]);
+});
+
+it('APPLY computes columns before and after GROUPBY', async () => {
+  expect(
+    await ask(
+      await node.pipe(),
+      'FT.AGGREGATE i red APPLY 20-@n/2*3-1 AS x APPLY -(@x+.5) AS n LOAD 1 z APPLY @z+1 AS y',
+      'FT.AGGREGATE i * APPLY 0/0 AS x GROUPBY 1 @x REDUCE COUNT 0 AS c APPLY @c*2 FILTER @c+1==4',
+    ),
+  ).toEqual(['[:1 [n -7.5 x 7]]', '[:1 [x nan c 3 @c*2 6]]']);
+});
+
+it('ranks by the score and by several distances together', async () => {
+  const near = (name: string) => `@v:[VECTOR_RANGE 2 $${name}]=>{$YIELD_DISTANCE_AS: ${name}}`;
+  const best = async (formula: string) => {
+    const options = `ADDSCORES LOAD 3 __key a b APPLY ${formula} AS x SORTBY 2 @x DESC MAX 1`;
+    const query = [
+      `${near('a')} ${near('b')} ~red`,
+      'PARAMS',
+      '4',
+      'a',
+      blob(1, 0),
+      'b',
+      blob(0, 1),
+    ];
+    return String(await run('FT.AGGREGATE i', ...query, ...options.split(' ')));
+  };
+  expect(await best('@__score-@a-@b')).toMatch(/^2,__key,d:1,a,1,b,0,__score,0\.\d+,x,/);
+  expect(await best('@__score/9-@a-@b')).toMatch(/^2,__key,d:2,.*,__score,0,x,-0.58/);
+});
+
+it('checks a radius, and tells doubles apart that FLOAT32 cannot', async () => {
+  await run(
+    'FT.CREATE p PREFIX 1 p: SCHEMA p GEO v VECTOR FLAT 6 TYPE FLOAT64 DIM 1 DISTANCE_METRIC L2',
+  );
+  for (const [nth, number] of [1, 1 + 2 ** -40, 1e59, 1e61, 1e-61].entries()) {
+    await run(`HSET p:${nth} p`, `${nth}, 0`, 'v', blobOf('FLOAT64', [number]));
+  }
+  const nearest = ['*=>[KNN 9 @v $q]', 'NOCONTENT', 'PARAMS', '2', 'q', blobOf('FLOAT64', [2])];
+  expect(await run('FT.SEARCH p', ...nearest)).toEqual([3, 'p:1', 'p:0', 'p:2']);
+  const within = (circle: string) => run(`FT.SEARCH p * NOCONTENT GEOFILTER p ${circle}`);
+  expect(await within('0 0 111226 m')).toEqual([1, 'p:0']);
+  expect(await within('0 0 111227 m')).toEqual([2, 'p:0', 'p:1']);
+  for (const wrong of ['181 0 1 m', '0 x 1 m', '0 0 0 m', '0 0 1 yd']) {
+    await expect(within(wrong)).rejects.toThrow('Invalid GeoFilter');
+  }
+  await run('FT.DROPINDEX p DD');
 });
 
 it('values of JSON keep their types, and sortable texts are grouped in lower case', async () => {

@@ -15,7 +15,7 @@ async function copy(value: unknown) {
   const { index } = node.use(search).indexes.find('i')!;
   const reads = vi.spyOn(index.keyspace(), 'openTree');
   const [pages, bytes]: [number[], number[]] = [[], []];
-  const key = openKey(index.keyspace(), index.rows.slots.get(0));
+  const key = openKey(index.keyspace(), index.rows.records.get(0));
   for (const _ of key.copyAll((size) => bytes.push(size))) {
     pages.push(reads.mock.calls.length);
     reads.mockClear();

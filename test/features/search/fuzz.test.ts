@@ -9,10 +9,11 @@ import { Dice, times } from './searches.js';
 const pieces = [
   ...'()[]{}|-*@:$"\'\\%~=>;,. \r\n\0\xff\xc3',
   ...['', '=>', '$q', '@v', '@n', '@g:{', 'KNN', 'inf', '1e999', '0', '9'.repeat(19), '$..*'],
-  ...['AS', 'LIMIT', 'RETURN', 'SORTBY', 'WITHSCORES', '__proto__'],
+  ...['AS', 'LIMIT', 'RETURN', 'SORTBY', 'WITHSCORES', '__proto__', 'GEOFILTER', 'ismissing(', '+'],
 ];
 const stages =
-  '* LOAD 2 t $.g GROUPBY 1 @g REDUCE AVG 1 n AS m FILTER !(@m>3&&@g=="a")||@m<1 SORTBY 2 @m DESC';
+  '* LOAD 2 t $.g GROUPBY 1 @g REDUCE AVG 1 n AS m FILTER !(@m>3&&@g=="a")||@m<1 ' +
+  'SORTBY 2 @m DESC ADDSCORES APPLY -(@m+1)*2/@m AS z WITHCURSOR COUNT 99 MAXIDLE 1';
 
 it('damaged queries, options and definitions harm nothing', { timeout: 300_000 }, async () => {
   const dice = new Dice(1);
@@ -31,6 +32,7 @@ it('damaged queries, options and definitions harm nothing', { timeout: 300_000 }
     const command = pick([
       ...times(4, () => ['FT.SEARCH', type, ...drawSearch(dice).args.map(String)]),
       ['FT.AGGREGATE', type, ...stages.split(' ')],
+      ['FT.CURSOR', 'READ', type, '1', 'COUNT', '1'],
       ['FT.CREATE', 'new', ...definitionOf(type).slice(2)],
     ]);
     for (let left = 1 + below(2); left > 0; left--) {

@@ -32,6 +32,28 @@ it('FT.CREATE needs all members to know it, and scripts keep their old error', a
   expect(await leader.command('EVAL', script, 0)).toMatch(/does not support search$/);
 });
 
+it('newer kinds of fields are refused beside 0.6.0, and later raise the level', async () => {
+  const cluster = await startMixed(7);
+  const [follower, old] = [cluster.node('n2'), cluster.node('n3')];
+  const vector = (type: string) => `VECTOR FLAT 6 TYPE ${type} DIM 2 DISTANCE_METRIC L2`;
+  const createWith = (node: ScenarioNode, name: string, kind: string) =>
+    node.command(...`FT.CREATE ${name} SCHEMA t TAG f ${kind}`.split(' '));
+  const vectors = ['FLOAT16', 'BFLOAT16', 'FLOAT64'].map(vector);
+  for (const kind of ['GEO', 'TEXT INDEXEMPTY', 'NUMERIC INDEXMISSING', ...vectors]) {
+    for (const node of [cluster.leader, follower]) {
+      await expect(createWith(node, 'new', kind)).rejects.toThrow('n3 runs an older');
+    }
+  }
+  await old.stop();
+  old.sim.level = follower.sim.level;
+  await old.start();
+  await cluster.ready();
+  await createWith(follower, 'old', vector('FLOAT32'));
+  expect(follower.group.level).toBe(7);
+  await createWith(follower, 'new', 'GEO');
+  expect(follower.group.level).toBeGreaterThan(7);
+});
+
 it('one of several clients creates an index, and an isolated node does not answer', async () => {
   const cluster = await startCluster();
   const outcomes = await Promise.all(
@@ -113,7 +135,7 @@ it('bounds the searches that wait at a node, and leaves each index a share', asy
   expect(await find('d', ' '.repeat(25_000))).toBe(refused);
   expect(await find('d', ' '.repeat(20_000))).toBe('300');
 
-  setLimits({ searchIndexesMax: 3 });
+  setLimits({ searchWaitingShares: 3 });
   await fill(node, 300);
   const found = await Promise.all([...'aaaabb'].map((name) => find(name)));
   expect(found).toEqual(['300', '300', '300', refused, '300', refused]);

@@ -1,7 +1,7 @@
 /** Phrases in long texts, compared with a plain reading. */
 import { expect, it, vi } from 'vitest';
 import { search } from '../../../src/features/search/feature.js';
-import { matching } from '../../../src/features/search/run/matching.js';
+import { Phrase } from '../../../src/features/search/fields/phrase.js';
 import { RowSet } from '../../../src/features/search/store/row-set.js';
 import { startNode } from '../../harness/scenario/index.js';
 import { Dice, times } from './searches.js';
@@ -11,7 +11,6 @@ it('finds a phrase wherever it stands, also across stop words and capitals', asy
   const node = await startNode();
   await node.command(...'FT.CREATE i SCHEMA t TEXT'.split(' '));
   const words = ['x', 'xy', 'y', 'z9'];
-  const spelled = (word: string) => pick([word, word, word.toUpperCase(), `\\${word}`]);
   const texts = times(30, () =>
     times(below(60), () =>
       below(80) === 0 ? times(below(1500), () => 'xyz') : pick(words),
@@ -19,6 +18,8 @@ it('finds a phrase wherever it stands, also across stop words and capitals', asy
   );
   texts.push([...times(700, () => 'x'), 'y']);
   for (const [nth, text] of texts.entries()) {
+    const spelled = (word: string) =>
+      pick([word, word.toUpperCase(), nth % 2 === 0 ? word : `\\${word}`]);
     const written = text.map((word) => spelled(word) + pick([' ', ', ', ' the ', '\n']));
     await node.command('HSET', nth, 't', written.join('').trimEnd());
   }
@@ -34,19 +35,23 @@ it('finds a phrase wherever it stands, also across stop words and capitals', asy
   }
 });
 
-it.each(['red shoes', 'shoes red'])('reads one key in a step if all have "%s"', async (text) => {
+it.each([
+  ['red shoes', 2000, 1],
+  ['shoes, red hats', 2000, 1],
+  ['red shoes', 100, 20],
+])('a step reads few keys with "%s" %i times', async (words, count, most) => {
+  const text = `${words} `.repeat(count);
   const node = await startNode();
   await node.command(...'FT.CREATE i SCHEMA t TEXT'.split(' '));
-  for (let key = 0; key < 20; key++) await node.command('HSET', key, 't', text);
-  expect(await node.command('FT.SEARCH', 'i', 'red', 'LIMIT', 0, 0)).toEqual([20]);
+  for (let key = 0; key < 40; key++) await node.command('HSET', key, 't', text);
+  expect(await node.command('FT.SEARCH', 'i', 'red', 'LIMIT', 0, 0)).toEqual([40]);
   const { index } = node.use(search).indexes.find('i')!;
-  const fields = [...index.definition.fields.values()];
+  const { at } = index.definition.fields.get('t')!;
   const opened = vi.spyOn(index, 'open');
   const keysByStep: number[] = [];
-  const phrase = { is: 'phrase', fields, words: ['red', 'shoes'], skipped: new Set() } as const;
-  for (const _ of matching(index, phrase, RowSet.all(20))) {
+  for (const _ of new Phrase([at], ['red', 'shoes'], new Set()).match(index, RowSet.all(40))) {
     keysByStep.push(opened.mock.calls.length);
     opened.mockClear();
   }
-  expect(Math.max(...keysByStep)).toBe(1);
+  expect(Math.max(...keysByStep, opened.mock.calls.length)).toBeLessThanOrEqual(most);
 });

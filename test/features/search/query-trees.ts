@@ -8,14 +8,20 @@ export interface PlainValues {
   readonly words: readonly string[];
   readonly tags: readonly string[];
   readonly numbers: readonly number[];
+  readonly places: readonly Place[];
+  /** The names of the fields that the key has. */
+  readonly fields: readonly string[];
 }
 
+export type Place = readonly [longitude: number, latitude: number];
 type Spelling = 'bare' | 'quoted' | 'parameter';
 
 export type Tree =
-  | { is: 'all' }
+  | { is: 'all' | 'empty' }
+  | { is: 'missing'; field: string }
+  | { is: 'circle'; center: Place; metres: number }
   | { is: 'and' | 'or'; parts: Tree[] }
-  | { is: 'not'; part: Tree }
+  | { is: 'not' | 'optional' | 'weighted'; part: Tree }
   | { is: 'word'; word: string; spelling: Exclude<Spelling, 'quoted'> }
   | { is: 'phrase' | 'loose'; words: string[] }
   | { is: 'prefix' | 'suffix'; text: string }
@@ -24,9 +30,28 @@ export type Tree =
 
 const stopWords = ['will', 'it'];
 export const words = ['red', 'rest', 'shoe', 'shoes', 'blue', 'blues', ...stopWords];
-export const tags = ['a', 'it', 'c\\d', 'cd', 'c-d', '"e" | $f*'];
+export const tags = ['', 'a', 'it', 'c\\d', 'cd', 'c-d', '"e" | $f*'];
 const stemOf = (word: string) => word.replace(/s$/, '');
 const isStop = (word: string) => stopWords.includes(word);
+
+/** Some are near a pole, or on both sides of the date line. */
+export const drawPlace = ({ below, pick }: Dice): Place => [
+  pick([-180, 0, 176]) + below(17) / 4,
+  pick([-2, 81]) + below(17) / 4,
+];
+
+/** Measures by the straight line through the earth, which is not the formula of the server. */
+function metresBetween(...places: [Place, Place]): number {
+  const [one, other] = places.map((place) => {
+    const [east, north] = [(place[0] * Math.PI) / 180, (place[1] * Math.PI) / 180];
+    return [Math.cos(north) * Math.cos(east), Math.cos(north) * Math.sin(east), Math.sin(north)];
+  });
+  return (
+    2 *
+    6372797.560856 *
+    Math.asin(Math.min(1, Math.hypot(...one!.map((x, at) => x - other![at]!)) / 2))
+  );
+}
 
 export function drawTree(dice: Dice, depth: number): Tree {
   const { below, pick } = dice;
@@ -36,12 +61,14 @@ export function drawTree(dice: Dice, depth: number): Tree {
     return pick<Tree>([
       { is: 'and', parts },
       { is: 'or', parts },
-      { is: 'not', part: parts[0]! },
+      { is: pick(['not', 'not', 'optional', 'weighted']), part: parts[0]! },
     ]);
   }
   const [word, above] = [pick(words), below(15)];
   return pick<Tree>([
-    { is: 'all' },
+    { is: pick(['all', 'empty']) },
+    { is: 'missing', field: pick([...'tgnpv']) },
+    { is: 'circle', center: drawPlace(dice), metres: 1000 * (1 + below(pick([600, 25_000]))) },
     { is: 'word', word, spelling: 'bare' },
     { is: 'word', word: pick([word, word, '--', '*']), spelling: 'parameter' },
     { is: pick(['phrase', 'phrase', 'loose']), words: times(below(4), () => pick(words)) },
@@ -59,7 +86,7 @@ export function print(tree: Tree, dice: Dice, parameters: string[]): string {
   const inText = (text: string) => pick([text, `@t:${text}`, `@t:(${text})`]);
   const cased = (text: string) => pick([text, text.toUpperCase()]);
   const spelled = (text: string, spelling: Spelling) => {
-    if (spelling === 'bare') return text.replace(pick([/\W/g, /[^\w\\]/g]), '\\$&');
+    if (spelling === 'bare') return text.replace(pick([/\W/g, /[^\w\\]/g]), '\\$&') || '""';
     if (spelling === 'quoted') return `"${text.replace(pick([/"/g, /\W/g]), '\\$&')}"`;
     parameters.push(`p${parameters.length}`, text);
     return `$${parameters.at(-2)}`;
@@ -67,6 +94,19 @@ export function print(tree: Tree, dice: Dice, parameters: string[]): string {
   switch (tree.is) {
     case 'all':
       return '(*)';
+    case 'empty':
+      return inText('""');
+    case 'missing':
+      return `ismissing(@${tree.field})`;
+    case 'circle': {
+      const [unit, metres] = pick(Object.entries({ m: 1, km: 1000, ft: 0.3048, mi: 1609.34 }));
+      const values = [...tree.center, tree.metres / metres, cased(unit)].map(String);
+      return `@p:[${values.map((text) => pick([text, spelled(text, 'parameter')])).join(' ')}]`;
+    }
+    case 'optional':
+      return `~${inner(tree.part)}`;
+    case 'weighted':
+      return `(${inner(tree.part)}=>{$weight: ${pick([0, 2.5])}})`;
     case 'and':
       return `(${tree.parts.map(inner).join(pick([' ', ' AND ']))})`;
     case 'or':
@@ -98,6 +138,16 @@ export function holds(tree: Tree, key: PlainValues): boolean | null {
   switch (tree.is) {
     case 'all':
       return true;
+    case 'empty':
+      return key.words.includes('');
+    case 'missing':
+      return !key.fields.includes(tree.field);
+    case 'circle':
+      return key.places.some((place) => metresBetween(place, tree.center) <= tree.metres);
+    case 'optional':
+      return holds(tree.part, key) === null ? null : true;
+    case 'weighted':
+      return holds(tree.part, key);
     case 'and':
     case 'or': {
       const all = tree.parts.map((part) => holds(part, key)).filter((each) => each !== null);

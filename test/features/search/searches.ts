@@ -8,6 +8,17 @@ import { currentLimits, type Limits, setLimits } from '../../harness/set-limits.
 export const blob = (...numbers: number[]) =>
   Buffer.from(Float32Array.from(numbers).buffer).toString('latin1');
 
+/** A type of 16 bits must hold the numbers exactly. They are made from the bits of FLOAT32. */
+export function blobOf(type: string, numbers: readonly number[]): string {
+  if (type === 'FLOAT32') return blob(...numbers);
+  if (type === 'FLOAT64') return Buffer.from(Float64Array.from(numbers).buffer).toString('latin1');
+  const scaled = Float32Array.from(numbers, (n) => (type === 'FLOAT16' ? n * 2 ** -112 : n));
+  const short = Uint16Array.from(new Uint32Array(scaled.buffer), (bits) =>
+    type === 'FLOAT16' ? ((bits >>> 31) << 15) | (bits >>> 13) : bits >>> 16,
+  );
+  return Buffer.from(short.buffer).toString('latin1');
+}
+
 export const times = <Item>(count: number, make: (nth: number) => Item) =>
   Array.from({ length: count }, (_, nth) => make(nth));
 

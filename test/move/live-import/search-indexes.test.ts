@@ -17,7 +17,7 @@ it('follows the indexes of a source, and lists those that the cluster refuses', 
   const [old, cluster] = [await (await startNode()).connect(), await (await startNode()).connect()];
   // Its numbers become positions, which only Redis has.
   const must = async (_: number, words: readonly Word[]) =>
-    JSON.parse(JSON.stringify(await send(old, words)).replace('NUMERIC', 'GEO'));
+    JSON.parse(JSON.stringify(await send(old, words)).replace('NUMERIC', 'GEOSHAPE'));
   const ask = (_: number, all: readonly (readonly Word[])[]) =>
     Promise.all(all.map((words) => must(0, words)));
   const verdict = new Verdict();
@@ -28,7 +28,7 @@ it('follows the indexes of a source, and lists those that the cluster refuses', 
   await old.call('FT.CREATE', 'places', 'SCHEMA', 'p', 'NUMERIC');
   expect([await copy(), await copy()]).toEqual([['i'], []]);
   expect(await cluster.call('FT.INFO', 'i')).toEqual(await old.call('FT.INFO', 'i'));
-  expect(verdict.report().join()).toMatch(/'places' was refused: .* GEO/);
+  expect(verdict.report().join()).toMatch(/'places' was refused: .* GEOSHAPE/);
 
   await cluster.call('FLUSHALL');
   await cluster.call('FT.CREATE', 'own', 'SCHEMA', 't', 'TAG');

@@ -28,6 +28,8 @@ export interface SearchCommand {
   readonly name: string;
   readonly arity: number;
   readonly access: 'read' | 'write';
+  /** The position of the name of the index, if that is not the first argument. */
+  readonly nameAt?: number;
   readonly syntax: string;
   readonly summary: string;
   run(call: Call): Answer | Promise<Answer>;
@@ -37,7 +39,7 @@ export interface SearchCommand {
 export const noArguments = commandOf('ft');
 
 export class Call {
-  /** The name of the index, and the arguments after it. */
+  /** The name of the index, and the other arguments. */
   readonly name: string;
   readonly words: readonly string[];
   readonly bytes: number;
@@ -47,10 +49,11 @@ export class Call {
     readonly client: Client,
     private readonly spec: LocalSpec,
     args: Args,
+    nameAt = 1,
   ) {
     const all = Array.from({ length: args.count }, (_, at) => args.text(at));
-    this.name = all[1] ?? '';
-    this.words = all.slice(2);
+    this.name = all.splice(nameAt, 1)[0] ?? '';
+    this.words = all.slice(1);
     this.bytes = args.byteLength;
   }
 
@@ -89,8 +92,8 @@ export class Call {
     return named;
   }
 
-  refusalText(refusal: Refusal): string {
-    const spec = { ...this.spec, level: indexesLevel };
+  refusalText(refusal: Refusal, level = indexesLevel): string {
+    const spec = { ...this.spec, level };
     return refusalText(refusal, seenBy(this.client, this.parts.group), spec, noArguments);
   }
 }
@@ -143,7 +146,7 @@ export function specOf(parts: CommandParts, command: SearchCommand): LocalSpec {
     if (args.count > count || args.byteLength > bytes) {
       return reply.error(`ERR a command of search has at most ${count} arguments, ${bytes} bytes`);
     }
-    const call = new Call(parts, client, spec, args);
+    const call = new Call(parts, client, spec, args, command.nameAt);
     const barrier = new ReadBarrier(client);
     const refusal = parts.group.read(barrier, read, noArguments);
     if (refusal === null) {

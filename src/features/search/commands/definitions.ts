@@ -2,7 +2,7 @@
 import { LogWriter } from '../../../group/log-writer.js';
 import type { Word } from '../../../resp/words.js';
 import { keyspaceSpecs } from '../../../statemachine/api/commands.js';
-import { indexSetSpec } from '../../../statemachine/api/entries.js';
+import { indexesLevel, indexSetSpec } from '../../../statemachine/api/entries.js';
 import type { KeyspaceSpec } from '../../../statemachine/api/specs.js';
 import { keyName } from '../documents.js';
 import type { NamedIndex } from '../index/indexes.js';
@@ -38,8 +38,9 @@ export const ftCreate: SearchCommand = {
     call.checkShard(definition);
     if (indexes.find(name) !== null) throw new SearchError(indexExists);
     const most = searchLimits.searchIndexesMax;
-    if (indexes.all.length >= most) throw unsupported(`more than ${most} indexes`);
-    if (!(await replace(call, '', storedText(words)))) throw new SearchError(indexExists);
+    if (indexes.count >= most) throw unsupported(`more than ${most} indexes`);
+    const level = Math.max(...[...definition.fields.values()].map((field) => field.level));
+    if (!(await replace(call, '', storedText(words), level))) throw new SearchError(indexExists);
     return (reply) => reply.ok();
   },
 };
@@ -64,13 +65,25 @@ export const ftDropIndex: SearchCommand = {
 };
 
 /** Returns false if another client has created or deleted the index since it was `known`. */
-async function replace(call: Call, known: string, text: string): Promise<boolean> {
-  return (await write(call, indexSetSpec, [Buffer.from(call.name, 'latin1'), known, text])) === '1';
+async function replace(
+  call: Call,
+  known: string,
+  text: string,
+  level = indexesLevel,
+): Promise<boolean> {
+  const words = [Buffer.from(call.name, 'latin1'), known, text];
+  if (level > indexesLevel) words.push(String(level));
+  return (await write(call, indexSetSpec, words, level)) === '1';
 }
 
-async function write(call: Call, spec: KeyspaceSpec, words: readonly Word[]): Promise<string> {
+async function write(
+  call: Call,
+  spec: KeyspaceSpec,
+  words: readonly Word[],
+  level = indexesLevel,
+): Promise<string> {
   const outcome = await new LogWriter(call.parts.group, call.parts.clock).write(spec, words);
-  if ('refusal' in outcome) throw new SearchError(call.refusalText(outcome.refusal));
+  if ('refusal' in outcome) throw new SearchError(call.refusalText(outcome.refusal, level));
   if (outcome.reply instanceof Error) throw new SearchError(outcome.reply.message);
   return String(outcome.reply);
 }
@@ -78,15 +91,15 @@ async function write(call: Call, spec: KeyspaceSpec, words: readonly Word[]): Pr
 async function deleteKeys(call: Call, named: NamedIndex): Promise<void> {
   const { index } = named;
   call.checkShard(index.definition);
-  const cursor = { slot: 0, end: index.keyspace().slotLimit };
+  const cursor = { record: 0, end: index.keyspace().slotLimit };
   let hasDeleted = false;
   try {
     do {
-      const keys = await call.parts.indexes.run(named, call, nextKeys(index, cursor));
+      const keys = await call.parts.indexes.run(named, call, { steps: nextKeys(index, cursor) });
       call.checkRights('write', index.definition);
       if (keys.length > 0) await write(call, deleteSpec, keys);
       hasDeleted ||= keys.length > 0;
-    } while (cursor.slot < cursor.end);
+    } while (cursor.record < cursor.end);
   } catch (error) {
     if (!hasDeleted || !(error instanceof SearchError)) throw error;
     const [code] = error.message.split(' ');
@@ -94,16 +107,16 @@ async function deleteKeys(call: Call, named: NamedIndex): Promise<void> {
   }
 }
 
-function* nextKeys(index: SearchIndex, cursor: { slot: number; end: number }): Steps<Word[]> {
+function* nextKeys(index: SearchIndex, cursor: { record: number; end: number }): Steps<Word[]> {
   const keys: Uint8Array[] = [];
   yield* index.catchUp();
-  for (let bytes = 0; cursor.slot < cursor.end && bytes < DELETED_BYTES; cursor.slot++) {
-    if (endsBatch(cursor.slot)) {
+  for (let bytes = 0; cursor.record < cursor.end && bytes < DELETED_BYTES; cursor.record++) {
+    if (endsBatch(cursor.record)) {
       yield;
       yield* index.catchUp();
     }
-    if (index.slots.rowOf(cursor.slot) < 0) continue;
-    const key = Buffer.from(keyName(index.keyspace(), cursor.slot), 'latin1');
+    if (index.records.rowOf(cursor.record) < 0) continue;
+    const key = Buffer.from(keyName(index.keyspace(), cursor.record), 'latin1');
     keys.push(key);
     bytes += key.length + 64;
   }

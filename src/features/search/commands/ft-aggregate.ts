@@ -8,8 +8,10 @@ import {
   textOfPiece,
 } from '../documents.js';
 import type { SearchIndex } from '../index/search-index.js';
-import { type Hit, search } from '../run/search.js';
+import { searchLimits } from '../limits.js';
+import { type Hit, type Plan, search } from '../run/search.js';
 import {
+  applyToRows,
   filterRows,
   groupRows,
   type Reducer,
@@ -18,23 +20,19 @@ import {
   type Stage,
   sortRows,
 } from '../run/stages.js';
+import { Table } from '../run/table.js';
 import { SearchError, shown, unknownProperty, unsupported } from '../search-error.js';
 import type { Steps } from '../steps.js';
 import { type Arguments, badArgument, parseNumber } from '../syntax/arguments.js';
-import {
-  type CommonOptions,
-  readWanted,
-  type Wanted,
-  withoutAt,
-} from '../syntax/common-options.js';
-import { sortsInLowerCase } from '../syntax/definition.js';
-import { parseFilter, type Row, type Value } from '../syntax/filter-parser.js';
-import type { Query } from '../syntax/query.js';
+import { type CommonOptions, readWanted, withoutAt } from '../syntax/common-options.js';
+import { parseExpression, type Row, type Value } from '../syntax/expression-parser.js';
+import { distanceNamed, type Query } from '../syntax/query.js';
 import { parseQuery } from '../syntax/query-parser.js';
 import { lowerCase } from '../syntax/words.js';
-import type { SearchCommand } from './call.js';
-import { locate, runQuery } from './queries.js';
-import { type Entry, numberText, type Results } from './results-reply.js';
+import type { Answer, Call, SearchCommand } from './call.js';
+import { type CursorOptions, openCursor, readCursorOptions } from './ft-cursor.js';
+import { distanceOf, locate, type Prepared, runQuery } from './queries.js';
+import { replyResults, resultsOf } from './results-reply.js';
 
 export const ftAggregate: SearchCommand = {
   name: 'ft.aggregate',
@@ -42,7 +40,7 @@ export const ftAggregate: SearchCommand = {
   access: 'read',
   syntax: 'index query [argument ...]',
   summary: 'Groups, filters and sorts the values of the keys that match a query.',
-  run: (call) => runQuery(call, (index, args, common) => new Pipeline(index, args, common).run()),
+  run: (call) => runQuery(call, (index, args, common) => new Pipeline(call, index, args, common)),
 };
 
 /** As in Redis, SORTBY keeps this number of rows unless MAX or LIMIT says otherwise. */
@@ -51,19 +49,20 @@ const SORT_KEYS_MAX = 8;
 const STAGES_MAX = 16;
 /** A value is compared and sent in one step. */
 const VALUE_BYTES_MAX = 1024 * 1024;
+const SCORE = '__score';
 
 interface Source {
-  readonly source: string;
-  readonly at: Locator | null;
+  /** A number stands for that distance of the query. */
+  readonly at: Locator | number | 'key' | 'score' | null;
   readonly isNumeric: boolean;
   /** As in Redis, a sortable text is in lower case unless LOAD names it. */
   readonly isFolded: boolean;
 }
 
-class Pipeline {
-  /** What is read of each key. */
-  private readonly loaded: Wanted[] = [];
-  /** The properties that stages use without LOAD. They must be in the schema, or the distance. */
+class Pipeline implements Prepared<Table> {
+  /** What is read of each key. The columns that APPLY adds have no source. */
+  private readonly loaded: { readonly source: string | null; readonly name: string }[] = [];
+  /** The properties that stages use without LOAD. They must be fields, distances or the score. */
   private readonly implied: string[] = [];
   /** The names of the columns after the last GROUPBY, or null before the first one. */
   private grouped: string[] | null = null;
@@ -72,9 +71,12 @@ class Pipeline {
   private arranged: { keys: SortKey[]; offset: number; limit: number | null } | null = null;
   /** Number of rows before the last stage that cuts them. */
   private total = 0;
+  private hasScores = false;
+  private cursor: CursorOptions | null = null;
   private readonly text: string;
 
   constructor(
+    private readonly call: Call,
     private readonly index: SearchIndex,
     args: Arguments,
     private readonly common: CommonOptions,
@@ -83,69 +85,84 @@ class Pipeline {
     while (args.hasMore) {
       if (args.takes('LOAD')) this.readLoad(args);
       else if (args.takes('GROUPBY')) this.readGroup(args);
+      else if (args.takes('APPLY')) this.readApply(args);
+      else if (args.takes('ADDSCORES')) this.hasScores = true;
+      else if (args.takes('WITHCURSOR')) this.cursor = readCursorOptions(args);
       else if (args.takes('SORTBY')) this.readSort(args);
       else if (args.takes('LIMIT')) {
         Object.assign(this.arrange(), { offset: args.count('LIMIT'), limit: args.count('LIMIT') });
       } else if (args.takes('FILTER')) {
-        const test = parseFilter(args.text('FILTER'), (name) => this.columnOf(name));
+        const test = parseExpression(args.text('FILTER'), (name) => this.columnOf(name));
         this.add((rows) => filterRows(rows, test));
       } else common.read(args, 'FT.AGGREGATE');
     }
   }
 
-  *run(): Steps<Results> {
-    const { index, loaded } = this;
-    const query = parseQuery(this.text, index.definition, this.common);
-    const alias = query.near?.alias ?? null;
+  *plan(): Steps<Plan<Row>> {
+    const { loaded, hasScores } = this;
+    const { definition } = this.index;
+    const query = parseQuery(this.text, definition, this.common);
+    const computed = query.nears.flatMap(({ alias }) => alias ?? []).concat(hasScores ? SCORE : []);
     const unknown = this.implied.find(
-      (name) => name !== alias && !index.definition.fields.has(name),
+      (name) => !computed.includes(name) && !definition.fields.has(name),
     );
     if (unknown !== undefined) throw unknownProperty(unknown);
-    if (alias !== null && !loaded.some(({ name }) => name === alias)) {
-      loaded.push({ source: alias, name: alias });
+    for (const name of computed) {
+      if (!loaded.some((each) => each.name === name)) loaded.push({ source: name, name });
     }
-    const { hits, bytes } = yield* search(index, {
-      ...{ query, sortBy: 'distance', isDescending: false, needsScores: false },
-      ...{ offset: 0, limit: Number.POSITIVE_INFINITY, load: yield* this.loaderOf(query) },
-    });
+    const sources = yield* this.sourcesOf(query);
+    return {
+      query,
+      sortBy: 0,
+      isDescending: false,
+      needsScores: hasScores,
+      offset: 0,
+      limit: Number.POSITIVE_INFINITY,
+      load: (key, hit, charge) => copyRow(query, sources, key, hit, charge),
+    };
+  }
+
+  *run(): Steps<Table> {
+    const { hits } = yield* search(this.index, yield* this.plan());
     let rows: readonly Row[] = hits.map((hit) => hit.loaded!);
     for (const stage of this.stages) {
       yield;
       this.total = rows.length;
       rows = yield* stage(rows);
     }
-    const names = this.grouped ?? loaded.map(({ name }) => name);
-    return {
-      total: this.arranged === null ? rows.length : this.total,
-      count: rows.length,
-      entryAt: entriesOf(rows, names, this.grouped !== null),
-      bytes: bytes + rows.length * names.join().length,
-    };
+    const total = this.arranged === null ? rows.length : this.total;
+    return yield* new Table(rows, this.names, total, this.grouped !== null).measure();
   }
 
-  private *loaderOf({ near }: Query) {
+  answer(table: Table): Answer {
+    const { call, index, cursor } = this;
+    if (cursor !== null) return openCursor(call, index, table, cursor);
+    return (reply) => replyResults(resultsOf(table), reply, call.client.protocol);
+  }
+
+  private get names(): readonly string[] {
+    return this.grouped ?? this.loaded.map(({ name }) => name);
+  }
+
+  private *sourcesOf(query: Query): Steps<Source[]> {
     const sources: Source[] = [];
     for (const { source, name } of this.loaded) {
-      const field = this.index.definition.fields.get(source);
-      const isNumeric = field?.type === 'NUMERIC';
-      const isFolded =
-        field !== undefined && sortsInLowerCase(field) && this.implied.includes(name);
-      sources.push({ source, at: locate(this.index, source), isNumeric, isFolded });
+      const field = source === null ? undefined : this.index.definition.fields.get(source);
+      sources.push({
+        at: source === null ? null : this.find(query, source),
+        isNumeric: field?.sortsAs === 'number',
+        isFolded: field?.sortsInLowerCase === true && this.implied.includes(name),
+      });
       yield;
     }
-    return function* (key: KeyReader, hit: Hit<unknown>, charge: Charge): Steps<Row> {
-      const row: Value[] = [];
-      for (const { source, at, isNumeric, isFolded } of sources) {
-        charge(0);
-        if (source === near?.alias) row.push(Math.fround(hit.distance));
-        else if (source === '__key') row.push(hit.key);
-        else if (at !== null && isNumeric) {
-          row.push(key.values(at, 'NUMERIC').map(parseNumber)[0] ?? null);
-        } else row.push(valueIn(at && (yield* key.copy(at, charge)), isFolded));
-        yield;
-      }
-      return row;
-    };
+    return sources;
+  }
+
+  private find(query: Query, source: string): Source['at'] {
+    const distance = distanceNamed(query, source);
+    if (distance >= 0) return distance;
+    if (source === SCORE && this.hasScores) return 'score';
+    return source === '__key' ? 'key' : locate(this.index, source);
   }
 
   private columnOf(property: string): number {
@@ -154,10 +171,9 @@ class Pipeline {
       this.grouped?.indexOf(name) ?? this.loaded.findIndex((each) => each.name === name);
     if (column >= 0) return column;
     if (this.grouped !== null) throw unknownProperty(name);
-    // All of these but the distance must be fields, so a longer list has an unknown one.
-    if (this.implied.filter((each) => !this.index.definition.fields.has(each)).length > 1) {
-      throw unknownProperty(name);
-    }
+    // Only distances and the score are no fields, so a longer list has an unknown name.
+    const others = this.implied.filter((each) => !this.index.definition.fields.has(each));
+    if (others.length > searchLimits.searchVectorRangesMax + 1) throw unknownProperty(name);
     this.implied.push(name);
     return this.loaded.push({ source: name, name }) - 1;
   }
@@ -186,6 +202,18 @@ class Pipeline {
       if (!known.has(wanted.name)) this.loaded.push(wanted);
       known.add(wanted.name);
     }
+  }
+
+  private readApply(args: Arguments): void {
+    const text = args.text('APPLY');
+    const compute = parseExpression(text, (name) => this.columnOf(name));
+    const name = args.takes('AS') ? args.text('AS') : text;
+    if (!this.names.includes(name)) {
+      if (this.grouped === null) this.loaded.push({ source: null, name });
+      else this.grouped.push(name);
+    }
+    const column = this.names.indexOf(name);
+    this.add((rows) => applyToRows(rows, column, compute));
   }
 
   private readSort(outer: Arguments): void {
@@ -220,6 +248,27 @@ class Pipeline {
   }
 }
 
+function* copyRow(
+  query: Query,
+  sources: readonly Source[],
+  key: KeyReader,
+  hit: Hit<unknown>,
+  charge: Charge,
+): Steps<Row> {
+  const row: Row = [];
+  for (const { at, isNumeric, isFolded } of sources) {
+    charge(0);
+    if (typeof at === 'number') row.push(distanceOf(query, hit, at));
+    else if (typeof at === 'string') row.push(hit[at]);
+    else if (at === null) row.push(null);
+    else if (isNumeric) row.push(key.values(at, 'numbers').map(parseNumber)[0] ?? null);
+    else row.push(valueIn(yield* key.copy(at, charge), isFolded));
+    yield;
+  }
+  // The copy has none of the spare capacity that push() leaves.
+  return row.slice();
+}
+
 function valueIn(field: CopiedField | null, isFolded: boolean): Value {
   if (field === null || field.text === null) return null;
   const length = field.text.reduce((sum, piece) => sum + piece.length, 0);
@@ -227,15 +276,4 @@ function valueIn(field: CopiedField | null, isFolded: boolean): Value {
   const text = field.text.map(textOfPiece).join('');
   if (field.isNumber) return Number(text);
   return isFolded ? lowerCase(text) : text;
-}
-
-/** A group shows a missing value as null, and a key leaves it out. */
-function entriesOf(rows: readonly Row[], names: readonly string[], showsNull: boolean) {
-  return (nth: number): Entry => {
-    const all = rows[nth]!.map((value, column) => {
-      const text = typeof value === 'number' ? numberText(value) : value;
-      return [[names[column]!], text === null ? null : [text]] as const;
-    });
-    return { key: null, score: null, content: all.filter(([, value]) => showsNull || value) };
-  };
 }

@@ -8,11 +8,11 @@ import {
   setOf,
   writeFields,
 } from '../../../resp/reply-fields.js';
+import type { Field } from '../fields/field.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { searchLimits } from '../limits.js';
 import { TimeIsOver } from '../search-error.js';
 import type { Steps } from '../steps.js';
-import type { Field } from '../syntax/definition.js';
 import { defaultStopWords } from '../syntax/words.js';
 import type { Answer, Call, SearchCommand } from './call.js';
 
@@ -48,7 +48,7 @@ export const ftInfo: SearchCommand = {
     }
     const waitMs = named.index.isWalking ? buildMsMax : searchLimits.searchTimeoutMs;
     try {
-      return await call.parts.indexes.run(named, call, whenCurrent(), waitMs);
+      return await call.parts.indexes.run(named, call, { steps: whenCurrent() }, waitMs);
     } catch (error) {
       const { index } = open();
       if (!(error instanceof TimeIsOver)) throw error;
@@ -61,9 +61,10 @@ export const ftInfo: SearchCommand = {
  * node-redis 4 reads the reply by position. The fields up to `stopwords_list` have their released
  * positions, and each later one stands where that client looks for its figure.
  */
-function describe({ name, client }: Call, index: SearchIndex): Answer {
+function describe({ name, client, parts }: Call, index: SearchIndex): Answer {
   const { keyType, prefixes, fields, stopWords } = index.definition;
   const { count, postings, tableMeter } = index.rows;
+  const cursors = parts.indexes.cursors.size;
   const all = {
     index_name: name,
     index_options: [],
@@ -82,7 +83,7 @@ function describe({ name, client }: Call, index: SearchIndex): Answer {
     doc_table_size_mb: doubleOf(tableMeter.bytes / MiB),
     // An index has no copies for sorting, no positions of words, and no garbage.
     sortable_values_size_mb: doubleOf(0),
-    key_table_size_mb: doubleOf(index.slots.meter.bytes / MiB),
+    key_table_size_mb: doubleOf(index.records.meter.bytes / MiB),
     records_per_doc_avg: doubleOf(count && postings.size / count),
     bytes_per_record_avg: doubleOf(postings.size && postings.meter.bytes / postings.size),
     offsets_per_term_avg: doubleOf(0),
@@ -91,29 +92,13 @@ function describe({ name, client }: Call, index: SearchIndex): Answer {
     is_behind: Number(index.isBehind),
     build_progress: doubleOf(index.progress),
     gc_stats: fieldsOf({ bytes_collected: 0, total_ms_run: 0, total_cycles: 0 }),
-    cursor_stats: fieldsOf({ global_idle: 0, global_total: 0 }),
+    cursor_stats: fieldsOf({ global_idle: cursors, global_total: cursors }),
   };
   return (reply) => writeFields(reply, all);
 }
 
 function describeField(field: Field, protocol: 2 | 3): FieldValue {
-  const { type, vector, flags } = field;
-  const all: Record<string, FieldValue> = {
-    identifier: field.path,
-    attribute: field.name,
-    type,
-    ...(type === 'TEXT' && { WEIGHT: doubleOf(field.weight) }),
-    ...(type === 'TAG' && { SEPARATOR: field.separator }),
-    ...(vector !== null && {
-      algorithm: vector.algorithm,
-      data_type: 'FLOAT32',
-      dim: vector.dimensions,
-      distance_metric: vector.metric,
-    }),
-    ...(vector?.algorithm === 'HNSW' && {
-      M: (vector.tuning.get('M') ?? 16) >>> 0,
-      ef_construction: (vector.tuning.get('EF_CONSTRUCTION') ?? 200) >>> 0,
-    }),
-  };
+  const { name, type, flags, place } = field;
+  const all = { identifier: place.path, attribute: name, type, ...field.describe() };
   return protocol === 3 ? fieldsOf({ ...all, flags }) : [...Object.entries(all).flat(), ...flags];
 }

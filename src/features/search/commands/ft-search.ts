@@ -1,5 +1,7 @@
 /** FT.SEARCH: its options, and what it returns of each key. */
 import { type Content, type Locator, textOfPiece } from '../documents.js';
+import { AllOf, type Condition } from '../fields/condition.js';
+import { readGeoFilter } from '../fields/geo.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { type Plan, search } from '../run/search.js';
 import { unknownProperty, unsupported } from '../search-error.js';
@@ -11,11 +13,11 @@ import {
   type Wanted,
   withoutAt,
 } from '../syntax/common-options.js';
-import type { Query } from '../syntax/query.js';
+import { distanceNamed, type Query } from '../syntax/query.js';
 import { parseQuery } from '../syntax/query-parser.js';
 import type { SearchCommand } from './call.js';
-import { locate, runQuery } from './queries.js';
-import { numberText, type Results } from './results-reply.js';
+import { distanceOf, locate, runQuery } from './queries.js';
+import { numberText, type Results, replyResults } from './results-reply.js';
 
 export const ftSearch: SearchCommand = {
   name: 'ft.search',
@@ -29,26 +31,33 @@ export const ftSearch: SearchCommand = {
   run: (call) =>
     runQuery(call, (index, args, common) => {
       const text = args.text('FT.SEARCH');
-      const options = new SearchOptions(args, common);
-      return run(index, () => parseQuery(text, index.definition, common), options);
+      const options = new SearchOptions(index, args, common);
+      const plan = () => planOf(index, parseQuery(text, index.definition, common), options);
+      return {
+        plan,
+        run: () => run(index, plan, options),
+        answer: (results: Results) => (reply) => replyResults(results, reply, call.client.protocol),
+      };
     }),
 };
 
 class SearchOptions {
   /** Null stands for the whole key. */
   readonly returned: readonly Wanted[] | null = null;
+  readonly filters: Condition[] = [];
   readonly hasScores: boolean = false;
   readonly sortBy: string | null = null;
   readonly isDescending: boolean = false;
   readonly offset: number = 0;
   readonly limit: number = 10;
 
-  constructor(args: Arguments, common: CommonOptions) {
+  constructor({ definition }: SearchIndex, args: Arguments, common: CommonOptions) {
     let hasContent = true;
     while (args.hasMore) {
       if (args.takes('NOCONTENT')) hasContent = false;
       else if (args.takes('WITHSCORES')) this.hasScores = true;
       else if (args.takes('RETURN')) this.returned = readWanted(args.list('RETURN'));
+      else if (args.takes('GEOFILTER')) this.filters.push(readGeoFilter(args, definition.fields));
       else if (args.takes('LIMIT')) {
         this.offset = args.count('LIMIT');
         this.limit = args.count('LIMIT');
@@ -62,17 +71,30 @@ class SearchOptions {
   }
 }
 
-/** The query is parsed in a step, so that many long ones do not add up in one iteration. */
-function* run(index: SearchIndex, parse: () => Query, options: SearchOptions): Steps<Results> {
-  const { returned, hasScores, offset, limit } = options;
-  const query = parse();
+function* planOf(index: SearchIndex, query: Query, options: SearchOptions): Steps<Plan<Content>> {
   const sortBy = orderOf(index, query, options.sortBy);
-  const { total, hits, bytes } = yield* search(index, {
-    ...{ query, sortBy, offset, limit },
+  const { filters } = options;
+  return {
+    query:
+      filters.length === 0
+        ? query
+        : { ...query, condition: new AllOf([query.condition, ...filters]) },
+    sortBy,
     isDescending: sortBy === 'score' || options.isDescending,
-    needsScores: sortBy === 'score' || hasScores,
+    needsScores: sortBy === 'score' || options.hasScores,
+    offset: options.offset,
+    limit: options.limit,
     load: yield* loaderOf(index, query, options),
-  });
+  };
+}
+
+/** The query is parsed in a step, so that many long ones do not add up in one iteration. */
+function* run(
+  index: SearchIndex,
+  plan: () => Steps<Plan<Content>>,
+  { returned, hasScores }: SearchOptions,
+): Steps<Results> {
+  const { total, hits, bytes } = yield* search(index, yield* plan());
   const entryAt = (nth: number) => {
     const { key, score, loaded } = hits[nth]!;
     return {
@@ -85,46 +107,58 @@ function* run(index: SearchIndex, parse: () => Query, options: SearchOptions): S
 }
 
 function orderOf(index: SearchIndex, query: Query, name: string | null): Plan<Content>['sortBy'] {
-  if (name === null) return query.near === null ? 'score' : 'distance';
-  if (name === query.near?.alias) return 'distance';
+  if (name === null) return query.nears.length === 0 ? 'score' : 0;
+  const distance = distanceNamed(query, name);
+  if (distance >= 0) return distance;
   const field = index.definition.fields.get(name);
   if (field === undefined) throw unknownProperty(name);
-  if (field.type === 'VECTOR') throw unsupported('SORTBY of a vector');
+  if (field.sortsAs === null) throw unsupported(`SORTBY of a ${field.type.toLowerCase()}`);
   return field;
 }
 
 function* loaderOf(
   index: SearchIndex,
-  { near }: Query,
+  query: Query,
   { returned, sortBy }: SearchOptions,
 ): Steps<Plan<Content>['load']> {
   // As in Redis, a whole key comes after its distance and the value by which it is sorted.
-  const leading = [near?.alias ?? [], sortBy ?? []].flat().map((name) => ({ source: name, name }));
-  const sources = new Map<string, Locator | 'distance' | 'key'>();
-  for (const { source, name } of returned ?? leading) {
-    const at = source === near?.alias ? 'distance' : locate(index, source);
+  const leading = [...query.nears.map(({ alias }) => alias), sortBy].filter(
+    (name) => name !== null,
+  );
+  const sources = new Map<string, Locator | number | 'key'>();
+  for (const { source, name } of returned ?? leading.map((name) => ({ source: name, name }))) {
+    const distance = distanceNamed(query, source);
+    const at = distance >= 0 ? distance : locate(index, source);
     if (source === '__key') sources.set(name, 'key');
     else if (at !== null) sources.set(name, at);
     yield;
   }
-  return function* (key, hit, charge) {
-    const content: Content = [];
-    for (const [name, at] of sources) {
-      charge(name.length);
-      if (at === 'distance') content.push([[name], [numberText(Math.fround(hit.distance))]]);
-      else if (at === 'key') content.push([[name], [hit.key]]);
-      else {
-        const field = yield* key.copy(at, charge);
-        if (field !== null) content.push([[name], field.text]);
-      }
-      yield;
+  return (key, hit, charge) => copy(query, sources, returned === null, key, hit, charge);
+}
+
+/** A number among the sources stands for that distance of the query. */
+function* copy(
+  query: Query,
+  sources: ReadonlyMap<string, Locator | number | 'key'>,
+  isWhole: boolean,
+  ...[key, hit, charge]: Parameters<Plan<Content>['load']>
+): Steps<Content> {
+  const content: Content = [];
+  for (const [name, at] of sources) {
+    charge(name.length);
+    if (typeof at === 'number') content.push([[name], [numberText(distanceOf(query, hit, at))]]);
+    else if (at === 'key') content.push([[name], [hit.key]]);
+    else {
+      const field = yield* key.copy(at, charge);
+      if (field !== null) content.push([[name], field.text]);
     }
-    if (returned !== null) return content;
-    const named = new Set(content.map(([[name]]) => name));
-    for (const pair of yield* key.copyAll(charge)) {
-      if (!named.has(textOfPiece(pair[0][0]!))) content.push(pair);
-      yield;
-    }
-    return content;
-  };
+    yield;
+  }
+  if (!isWhole) return content;
+  const named = new Set(content.map(([[name]]) => name));
+  for (const pair of yield* key.copyAll(charge)) {
+    if (!named.has(textOfPiece(pair[0][0]!))) content.push(pair);
+    yield;
+  }
+  return content;
 }

@@ -2,6 +2,7 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import { pieceBytesOf, type ReplySink, type StreamedReply } from '../../../resp/reply-sink.js';
 import type { Pieces } from '../documents.js';
+import type { Table } from '../run/table.js';
 import type { Steps } from '../steps.js';
 
 /** The reply leaves out what is null. */
@@ -18,6 +19,8 @@ export interface Results {
   readonly entryAt: (nth: number) => Entry;
   /** Approximate memory of the entries. */
   readonly bytes: number;
+  /** The id of the cursor for further entries, or 0 if a cursor has ended. */
+  readonly cursor?: number;
 }
 
 /** What a text counts towards the size of a piece, in addition to its bytes. */
@@ -28,6 +31,20 @@ export function numberText(number: number): string {
   if (Number.isNaN(number)) return 'nan';
   if (!Number.isFinite(number)) return number < 0 ? '-inf' : 'inf';
   return String(Number.isInteger(number) ? number : Number(number.toPrecision(12)));
+}
+
+/** Returns some rows of a table. The results keep no others in memory. */
+export function resultsOf(table: Table, from = 0, to = table.rows.length): Results {
+  const { names, total, showsNull } = table;
+  const rows = table.rows.slice(from, to);
+  const entryAt = (nth: number): Entry => {
+    const all = rows[nth]!.map((value, column) => {
+      const text = typeof value === 'number' ? numberText(value) : value;
+      return [[names[column]!], text === null ? null : [text]] as const;
+    });
+    return { key: null, score: null, content: all.filter(([, value]) => showsNull || value) };
+  };
+  return { total, count: rows.length, entryAt, bytes: table.bytesOf(from, to) };
 }
 
 export function replyResults(results: Results, reply: ReplySink, protocol: 2 | 3): void {
@@ -45,7 +62,8 @@ class ResultsReply implements StreamedReply {
 
   constructor(results: Results, protocol: 2 | 3) {
     this.heldBytes = results.bytes;
-    this.steps = protocol === 2 ? this.asArray(results) : this.asMap(results);
+    const entries = protocol === 2 ? this.asArray(results) : this.asMap(results);
+    this.steps = results.cursor === undefined ? entries : this.withCursor(entries, results.cursor);
   }
 
   next(reply: ReplySink): boolean {
@@ -60,6 +78,12 @@ class ResultsReply implements StreamedReply {
 
   close(): void {
     this.steps.return();
+  }
+
+  private *withCursor(entries: Steps, cursor: number): Steps {
+    this.reply.array(2);
+    yield* entries;
+    this.reply.integer(cursor);
   }
 
   private *asArray({ total, count, entryAt }: Results): Steps {

@@ -1,6 +1,7 @@
 /**
  * The indexes of one node. It follows their definitions, tells them of changed keys, and gives them
  * a few milliseconds of each iteration of the event loop. Without an index it listens to nothing.
+ * Writes, searches and turns take no time for the indexes that they do not concern.
  */
 import { internalError } from '../../../server/faults.js';
 import type { Server } from '../../../server/server.js';
@@ -8,11 +9,12 @@ import { indexNameOf, indexPrefix } from '../../../statemachine/api/entries.js';
 import type { KeyListener } from '../../../statemachine/api/keys.js';
 import { searchLimits } from '../limits.js';
 import { SearchError, shown } from '../search-error.js';
-import type { Steps } from '../steps.js';
+import { Meter } from '../store/pages.js';
+import { Cursors } from './cursors.js';
+import { PrefixTree } from './prefix-tree.js';
 import { ReservedMemory } from './reserved-memory.js';
 import { SearchIndex } from './search-index.js';
-import { definitionOf } from './stored-definitions.js';
-import { type Task, TaskQueue } from './task-queue.js';
+import { type Task, TaskQueue, type Work } from './task-queue.js';
 
 export type IndexesParts = Pick<
   Server,
@@ -39,53 +41,85 @@ const WAITING_OVERHEAD_BYTES = 8 * 1024;
 export const noSuchIndex = (name: string) => `${shown(name)}: no such index`;
 
 export class Indexes implements KeyListener {
-  /** In the order of their names. */
-  all: readonly NamedIndex[] = [];
+  readonly cursors: Cursors;
   /** Number of searches that have ended with an error because their time was over. */
   timeouts = 0;
   /** Time that this node has spent on indexing and searching. */
   workedMs = 0;
   private readonly reserved: ReservedMemory;
   private isScheduled = false;
+  private hasMemory = true;
   private isStopped = false;
-  /** The position of the index that works next. */
-  private next = 0;
+  private readonly meter = new Meter();
+  private readonly byName = new Map<string, NamedIndex>();
+  private readonly byPrefix = new PrefixTree<NamedIndex>();
+  /** The indexes that are behind their keys or have searches, in the order of their turns. */
+  private readonly busy = new Set<NamedIndex>();
+  /** Those of them that have searches. They begin every second turn, however many are built. */
+  private readonly searched = new Set<NamedIndex>();
+  private readonly lanes = [this.busy, this.searched];
 
   constructor(private readonly parts: IndexesParts) {
     this.reserved = new ReservedMemory(parts.group, parts.sharedSettings);
+    this.cursors = new Cursors(parts.clock, parts.chance, () => this.bytesMax.copied / 2);
     parts.sharedSettings.onSettings((changed) => {
-      const concerns = (name: string) => name.startsWith(indexPrefix);
-      if (changed === null || [...changed].some(concerns)) this.followDefinitions();
+      if (changed === null) return this.followDefinitions();
+      for (const setting of changed) {
+        if (!setting.startsWith(indexPrefix)) continue;
+        this.define(indexNameOf(setting), parts.sharedSettings.clusterSetting(setting));
+      }
     });
   }
 
+  /** In the order of their names. */
+  get all(): readonly NamedIndex[] {
+    return [...this.byName.keys()].sort().map((name) => this.byName.get(name)!);
+  }
+
+  get count(): number {
+    return this.byName.size;
+  }
+
   get bytes(): number {
-    return this.sum(({ meter }) => meter.bytes);
+    return this.meter.bytes;
   }
 
   sum(numberOf: (index: SearchIndex) => number): number {
-    return this.all.reduce((sum, { index }) => sum + numberOf(index), 0);
+    return sumOf(this.byName.values(), ({ index }) => numberOf(index));
   }
 
   find(name: string): NamedIndex | null {
-    return this.all.find((each) => each.name === name) ?? null;
+    return this.byName.get(name) ?? null;
   }
 
   /** Runs the steps when it is their turn. Meanwhile the rows change only if they ask for it. */
   run<Result>(
     named: NamedIndex,
     caller: Caller,
-    steps: Steps<Result>,
+    { steps, estimate }: Work<Result>,
     withinMs: number = searchLimits.searchTimeoutMs,
   ): Promise<Result> {
     return new Promise((resolve, reject) => {
-      if (!this.all.includes(named)) throw new SearchError(noSuchIndex(named.name));
+      if (named.index.isDropped) throw new SearchError(noSuchIndex(named.name));
       const bytes = caller.bytes + WAITING_OVERHEAD_BYTES;
       if (!this.mayWait(named, bytes)) {
         throw new SearchError('TRYAGAIN too many searches wait at this node');
       }
-      const untilMs = this.parts.clock.monotonicMs() + withinMs;
-      named.queue.add({ steps, untilMs, bytes, client: caller.client, resolve, reject });
+      const { client } = caller;
+      const sinceMs = this.parts.clock.monotonicMs();
+      const untilMs = sinceMs + withinMs;
+      named.queue.add({
+        steps,
+        estimate,
+        work: null,
+        sinceMs,
+        untilMs,
+        bytes,
+        client,
+        resolve,
+        reject,
+      });
+      for (const lane of this.lanes) lane.add(named);
       this.schedule();
     });
   }
@@ -93,24 +127,15 @@ export class Indexes implements KeyListener {
   followDefinitions(): void {
     const stored = this.parts.sharedSettings.clusterSettings(indexPrefix);
     const wanted = new Map(stored.map(([setting, text]) => [indexNameOf(setting), text]));
-    const kept = new Map<string, NamedIndex>();
-    for (const named of this.all) {
-      if (wanted.get(named.name) === named.text) kept.set(named.name, named);
-      else named.queue.endAll(noSuchIndex(named.name));
-    }
-    const names = [...wanted.keys()].sort();
-    this.all = names.map((name) => kept.get(name) ?? this.create(name, wanted.get(name)!));
-    this.parts.listeners.use(this, this.all.length > 0);
-    if (this.all.length > 0) this.schedule(this.workLater);
+    for (const name of this.byName.keys()) if (!wanted.has(name)) this.define(name, null);
+    for (const [name, text] of wanted) this.define(name, text);
   }
 
   /** Call it periodically. */
   check(): void {
-    for (const { index, queue } of this.all) {
-      index.slots.trim();
-      queue.endLate(this.parts.clock.monotonicMs());
-      if (queue.hasWork) this.schedule();
-    }
+    for (const { queue } of this.searched) queue.endLate(this.parts.clock.monotonicMs());
+    if (this.busy.size > 0) this.schedule();
+    this.cursors.expire();
     this.reserveMemory();
   }
 
@@ -121,46 +146,87 @@ export class Indexes implements KeyListener {
 
   // KeyListener
 
-  slotChanged(slot: number): void {
+  slotChanged(record: number): void {
     const keyspace = this.parts.group.keyspace();
-    for (const { index } of this.all) {
-      if (!index.hasPrefixOf(keyspace, slot)) continue;
-      index.slots.mark(slot);
-      this.schedule(this.workLater);
-    }
+    const start = keyspace.keyStart(record);
+    const end = start + keyspace.keyLength(record);
+    this.byPrefix.eachOf(keyspace.keyBuffer(record), start, end, (named) => {
+      named.index.records.mark(record);
+      this.wake(named);
+    });
   }
 
   /** The walk begins after the entry, so it also finds what an undone flush has brought back. */
   flushed(): void {
-    for (const { index } of this.all) index.beginWalk();
-    this.schedule(this.workLater);
+    for (const named of this.byName.values()) {
+      named.index.beginWalk();
+      this.wake(named);
+    }
   }
 
   settled(): void {}
 
-  /** Each index may use its share in any case, so that a slow one does not lock out the others. */
+  /** The bounds for the whole node. Searches and cursors together stay within their sum. */
+  private get bytesMax() {
+    const { searchWaitingBytesMax: waiting, searchCopiedBytesMax: copied } = searchLimits;
+    return { waiting, copied };
+  }
+
+  private get waitingBytes(): number {
+    return sumOf(this.searched, ({ queue }) => queue.bytes);
+  }
+
+  /** Each index has a share, so that a slow one does not lock out the others. */
   private mayWait({ queue }: NamedIndex, bytes: number): boolean {
-    const { searchWaitingBytesMax: most, searchIndexesMax } = searchLimits;
-    if (queue.bytes + bytes <= most / searchIndexesMax) return true;
-    return this.all.reduce((sum, each) => sum + each.queue.bytes, bytes) <= most;
+    const most = this.bytesMax.waiting;
+    const isInShare = queue.bytes + bytes <= most / searchLimits.searchWaitingShares;
+    return bytes + this.waitingBytes <= (isInShare ? 2 : 1) * most;
+  }
+
+  /** Creates, replaces or drops an index, unless it has this definition already. */
+  private define(name: string, text: string | null): void {
+    const known = this.find(name);
+    if ((known?.text ?? null) === text) return;
+    if (known !== null) this.drop(known, noSuchIndex(name));
+    if (text !== null) this.wake(this.create(name, text));
+    this.parts.listeners.use(this, this.count > 0);
   }
 
   private create(name: string, text: string): NamedIndex {
-    const { group, chance } = this.parts;
-    const index = new SearchIndex(
-      definitionOf(text),
-      () => group.keyspace(),
-      chance.below(2 ** 30),
-    );
-    return { name, text, index, queue: new TaskQueue(index) };
+    const { group, chance, clock } = this.parts;
+    const keyspace = () => group.keyspace();
+    const index = new SearchIndex(text, new Meter(this.meter), keyspace, chance.below(2 ** 30));
+    const named = { name, text, index, queue: new TaskQueue(index, clock) };
+    this.byName.set(name, named);
+    for (const prefix of index.definition.prefixes) this.byPrefix.add(prefix, named);
+    return named;
+  }
+
+  private drop(named: NamedIndex, error: string): void {
+    const { name, index, queue } = named;
+    queue.endAll(error);
+    index.isDropped = true;
+    index.meter.detach();
+    this.byName.delete(name);
+    for (const prefix of index.definition.prefixes) this.byPrefix.remove(prefix, named);
+    for (const lane of this.lanes) lane.delete(named);
+  }
+
+  private wake(named: NamedIndex): void {
+    this.busy.add(named);
+    this.schedule(this.workLater);
+  }
+
+  private isAnyBusy(test: (named: NamedIndex) => boolean): boolean {
+    for (const named of this.busy) if (test(named)) return true;
+    return false;
   }
 
   private reserveMemory(): void {
-    const isBuilding = this.all.some(({ index }) => index.isWalking);
+    const isBuilding = this.isAnyBusy(({ index }) => index.isWalking);
     const { bytes, reserved } = this;
     reserved.update(bytes, isBuilding);
-    const hasMemory = reserved.allowsBuilding(bytes);
-    for (const { index } of this.all) index.allowBuilding(hasMemory);
+    this.hasMemory = reserved.allowsBuilding(bytes);
   }
 
   private schedule(work = this.work): void {
@@ -176,38 +242,57 @@ export class Indexes implements KeyListener {
     const { clock, group } = this.parts;
     this.isScheduled = false;
     if (group.keyspace().isReleased) return;
-    if (this.isStopped && !this.all.some(({ queue }) => queue.isAwaited)) return;
-    const isHurried = this.all.some(({ index }) => index.slots.markedCount > 0);
+    if (this.isStopped && !this.isAnyBusy(({ queue }) => queue.isAwaited)) return;
+    const isHurried = this.isAnyBusy(({ index }) => index.records.markedCount > 0);
     const turnMs = isHurried ? searchLimits.searchHurriedTurnMs : searchLimits.searchTurnMs;
     const beganMs = clock.monotonicMs();
     let steps = turnMs * searchLimits.searchStepsPerMs;
     const hasTime = () => steps > 0 && clock.monotonicMs() - beganMs < turnMs;
-    for (let left = this.all.length; left > 0 && hasTime(); left--) {
-      this.next = (this.next + 1) % this.all.length;
-      const named = this.all[this.next]!;
-      try {
-        for (; named.queue.hasWork && hasTime(); steps--) named.queue.step();
-      } catch (error) {
-        return this.rebuild(named, error);
+    for (const lane of this.lanes.reverse()) {
+      let left = lane.size;
+      for (const named of lane) {
+        if (left-- === 0 || !hasTime()) break;
+        const { index, queue } = named;
+        index.allowBuilding(this.hasMemory);
+        try {
+          for (; queue.hasWork && hasTime(); steps--) queue.step();
+        } catch (error) {
+          return this.rebuild(named, error);
+        }
+        lane.delete(named);
+        if (queue.isEmpty) this.searched.delete(named);
+        if (queue.isEmpty && !index.isBehind) this.busy.delete(named);
+        else if (!queue.isEmpty || lane === this.busy) lane.add(named);
       }
     }
     this.boundCopies();
     this.workedMs += clock.monotonicMs() - beganMs;
-    if (this.all.some(({ queue }) => queue.hasWork)) this.schedule();
+    if (this.isAnyBusy(({ queue }) => queue.hasWork)) this.schedule();
     this.reserveMemory();
   };
 
-  /** Ends the search that has copied most, if those of all indexes together have too much. */
+  /** Ends the search that has copied most, if all searches and cursors together have too much. */
   private boundCopies(): void {
-    if (this.sum(({ copiedBytes }) => copiedBytes) <= searchLimits.searchCopiedBytesMax) return;
-    const largest = this.all.reduce((a, b) => (b.index.copiedBytes > a.index.copiedBytes ? b : a));
+    const copied = sumOf(this.searched, ({ index }) => index.copiedBytes);
+    if (copied === 0) return;
+    const inShares = Math.max(0, this.waitingBytes - this.bytesMax.waiting);
+    if (copied + this.cursors.bytes + inShares <= this.bytesMax.copied) return;
+    const largest = [...this.searched].reduce((a, b) =>
+      b.index.copiedBytes > a.index.copiedBytes ? b : a,
+    );
     largest.queue.endRunning('TRYAGAIN too many large searches run at this node');
   }
 
   /** An index is derived from the keys, so a bug in it need not end the node. */
   private rebuild(broken: NamedIndex, error: unknown): void {
     this.parts.faults.reportPeriodic('a search index', error);
-    broken.queue.endAll(`ERR ${internalError}`);
-    this.all = this.all.map((each) => (each === broken ? this.create(each.name, each.text) : each));
+    this.drop(broken, `ERR ${internalError}`);
+    this.busy.add(this.create(broken.name, broken.text));
   }
+}
+
+function sumOf(all: Iterable<NamedIndex>, numberOf: (named: NamedIndex) => number): number {
+  let sum = 0;
+  for (const named of all) sum += numberOf(named);
+  return sum;
 }

@@ -1,6 +1,6 @@
 /**
- * Keeps the rows of one index equal to the keys. A write only marks its slot, and a later step
- * reads what the slot holds then. So eviction, renaming and undone scripts need no code here.
+ * Keeps the rows of one index equal to the keys. A write only marks its record, and a later step
+ * reads what the record holds then. So eviction, renaming and undone scripts need no code here.
  */
 import { equalBytes } from '../../../statemachine/api/bytes.js';
 import type { StreamedView } from '../../../statemachine/api/keys.js';
@@ -8,15 +8,20 @@ import { type KeyReader, openKey, typeCodes } from '../documents.js';
 import { BATCH, type Steps } from '../steps.js';
 import { NEVER } from '../store/deadlines.js';
 import { Meter } from '../store/pages.js';
+import { FAILED, NO_ROW, RecordTable } from '../store/record-table.js';
 import type { RowSet } from '../store/row-set.js';
-import { FAILED, NO_ROW, SlotTable } from '../store/slot-table.js';
 import type { Definition } from '../syntax/definition.js';
 import { Rows } from './rows.js';
+import { definitionOf } from './stored-definitions.js';
+
+/** Approximate heap of an index, and of each field, prefix and 256 bytes of its definition. */
+const [INDEX_HEAP_BYTES, PART_HEAP_BYTES] = [12 * 1024, 768];
 
 export class SearchIndex {
-  readonly meter = new Meter();
-  readonly slots = new SlotTable(new Meter(this.meter));
+  readonly definition: Definition;
+  readonly records: RecordTable;
   readonly rows: Rows;
+  isDropped = false;
   /** Number of keys that are left out because of a wrong value. */
   failures = 0;
   /** Number of walks that have begun. A search that sees another number begins again. */
@@ -25,13 +30,13 @@ export class SearchIndex {
   changed: RowSet | null = null;
   /** Size of what the search that runs has copied from keys. */
   copiedBytes = 0;
-  /** The next slot of the walk, or null if there is no walk. */
+  /** The next record of the walk, or null if there is no walk. */
   private walkAt: number | null = 0;
   /** While this is false, a walk adds no rows. It still removes some, which may free the memory. */
   private hasMemory = true;
-  /** The first slot that the walk has skipped for that reason, or null. */
+  /** The first record that the walk has skipped for that reason, or null. */
   private skippedAt: number | null = null;
-  /** True if the walk has returned to that slot, and waits there. */
+  /** True if the walk has returned to that record, and waits there. */
   lacksMemory = false;
   /** The change in progress. It always runs to its end, also if the search that began it ends. */
   private change: Steps | null = null;
@@ -39,11 +44,17 @@ export class SearchIndex {
   private readonly prefixes: readonly Uint8Array[];
 
   constructor(
-    readonly definition: Definition,
+    text: string,
+    readonly meter: Meter,
     readonly keyspace: () => StreamedView,
     seed: number,
   ) {
-    this.rows = new Rows(definition, this.meter, seed);
+    const definition = definitionOf(text, meter);
+    const parts = definition.fields.size + definition.prefixes.length + (text.length >>> 8);
+    meter.count(INDEX_HEAP_BYTES + PART_HEAP_BYTES * parts);
+    this.definition = definition;
+    this.records = new RecordTable(new Meter(meter));
+    this.rows = new Rows([...definition.fields.values()], meter, seed);
     this.prefixes = definition.prefixes.map((prefix) => Buffer.from(prefix, 'latin1'));
     this.wallAheadMs = keyspace().wallAheadMs;
   }
@@ -52,23 +63,23 @@ export class SearchIndex {
     return this.walkAt !== null;
   }
 
-  /** The share of all slots that the walk has visited. */
+  /** The share of all records that the walk has visited. */
   get progress(): number {
     return this.walkAt === null ? 1 : this.walkAt / Math.max(this.walkEnd, this.walkAt + 1);
   }
 
   private get walkEnd(): number {
-    return Math.max(this.keyspace().slotLimit, this.slots.limit);
+    return Math.max(this.keyspace().slotLimit, this.records.limit);
   }
 
   /** True if the index knows of changes that it does not contain yet. */
   get isBehind(): boolean {
-    return this.change !== null || this.slots.markedCount > 0 || this.isWalking;
+    return this.change !== null || this.records.markedCount > 0 || this.isWalking;
   }
 
   /** True if no step can help before memory is free. */
   get isStalled(): boolean {
-    return this.lacksMemory && this.change === null && this.slots.markedCount === 0;
+    return this.lacksMemory && this.change === null && this.records.markedCount === 0;
   }
 
   /** True if the rows say exactly what a read of all keys would find now. */
@@ -78,10 +89,10 @@ export class SearchIndex {
     return hasSameTime && !this.isBehind;
   }
 
-  hasPrefixOf(keyspace: StreamedView, slot: number): boolean {
-    const bytes = keyspace.keyBuffer(slot);
-    const start = keyspace.keyStart(slot);
-    const length = keyspace.keyLength(slot);
+  private hasPrefixOf(keyspace: StreamedView, record: number): boolean {
+    const bytes = keyspace.keyBuffer(record);
+    const start = keyspace.keyStart(record);
+    const length = keyspace.keyLength(record);
     for (const prefix of this.prefixes) {
       if (prefix.length <= length && equalBytes(bytes, start, prefix, 0, prefix.length))
         return true;
@@ -89,7 +100,7 @@ export class SearchIndex {
     return false;
   }
 
-  /** Compares all slots with their rows. Call it when keys have changed without a report. */
+  /** Compares all records with their rows. Call it when keys have changed without a report. */
   beginWalk(): void {
     this.walkAt = 0;
     this.skippedAt = null;
@@ -118,45 +129,45 @@ export class SearchIndex {
 
   /** Returns false if the key has changed. Then its row will change too, or a walk has begun. */
   isReadable(row: number): boolean {
-    const slot = this.rows.slots.get(row);
-    if (this.isWalking || this.slots.isMarked(slot)) return false;
-    if (this.keyspace().isLive(slot)) return true;
-    this.slots.mark(slot);
+    const record = this.rows.records.get(row);
+    if (this.isWalking || this.records.isMarked(record)) return false;
+    if (this.keyspace().isLive(record)) return true;
+    this.records.mark(record);
     return false;
   }
 
   /** Returns null unless the row is readable. */
   open(row: number): KeyReader | null {
-    return this.isReadable(row) ? openKey(this.keyspace(), this.rows.slots.get(row)) : null;
+    return this.isReadable(row) ? openKey(this.keyspace(), this.rows.records.get(row)) : null;
   }
 
   private nextChange(): Steps | null {
-    const { slots, rows } = this;
+    const { records, rows } = this;
     const { nowMs, wallAheadMs } = this.keyspace();
-    if (slots.markedCount > 0) return this.refresh(slots.takeMarked());
+    if (records.markedCount > 0) return this.refresh(records.takeMarked());
     // A correction of the wall clock moves deadlines.
     if (wallAheadMs !== this.wallAheadMs) this.beginWalk();
     this.wallAheadMs = wallAheadMs;
     if (this.walkAt !== null) return this.walk(this.walkAt);
-    return rows.deadlines.takeDue(rows.count, nowMs, (row) => slots.mark(rows.slots.get(row)));
+    return rows.deadlines.takeDue(rows.count, nowMs, (row) => records.mark(rows.records.get(row)));
   }
 
-  /** Visits some slots, up to the first one that differs from its row. */
+  /** Visits some records, up to the first one that differs from its row. */
   private walk(from: number): Steps | null {
     const end = Math.min(this.walkEnd, from + BATCH);
     const keyspace = this.keyspace();
     const { versions, deadlines } = this.rows;
-    for (let slot = from; slot < end; slot++) {
-      const row = this.slots.rowOf(slot);
-      const isSame = this.covers(keyspace, slot)
+    for (let record = from; record < end; record++) {
+      const row = this.records.rowOf(record);
+      const isSame = this.covers(keyspace, record)
         ? row >= 0 &&
-          versions.get(row) === (keyspace.version(slot) | 0) &&
-          deadlines.get(row) === dueMsOf(keyspace, slot, openKey(keyspace, slot))
+          versions.get(row) === (keyspace.version(record) | 0) &&
+          deadlines.get(row) === dueMsOf(keyspace, record, openKey(keyspace, record))
         : row === NO_ROW;
-      this.walkAt = slot + 1;
+      this.walkAt = record + 1;
       if (isSame) continue;
-      if (this.hasMemory || row !== NO_ROW) return this.refresh(slot);
-      this.skippedAt ??= slot;
+      if (this.hasMemory || row !== NO_ROW) return this.refresh(record);
+      this.skippedAt ??= record;
     }
     if (end < this.walkEnd) return null;
     [this.walkAt, this.skippedAt] = [this.skippedAt, null];
@@ -164,34 +175,34 @@ export class SearchIndex {
     return null;
   }
 
-  private covers(keyspace: StreamedView, slot: number): boolean {
+  private covers(keyspace: StreamedView, record: number): boolean {
     return (
-      slot < keyspace.slotLimit &&
-      keyspace.isLiveIn(slot, 0) &&
-      keyspace.typeOf(slot) === typeCodes[this.definition.keyType] &&
-      this.hasPrefixOf(keyspace, slot)
+      record < keyspace.slotLimit &&
+      keyspace.isLiveIn(record, 0) &&
+      keyspace.typeOf(record) === typeCodes[this.definition.keyType] &&
+      this.hasPrefixOf(keyspace, record)
     );
   }
 
   /** Reads the key in its first step, so the key may change during the others. */
-  private *refresh(slot: number): Steps {
-    const { slots, rows } = this;
+  private *refresh(record: number): Steps {
+    const { records, rows } = this;
     const keyspace = this.keyspace();
-    const key = this.covers(keyspace, slot) ? openKey(keyspace, slot) : null;
+    const key = this.covers(keyspace, record) ? openKey(keyspace, record) : null;
     const values = key && rows.read(key);
-    const before = slots.rowOf(slot);
+    const before = records.rowOf(record);
     if (before === FAILED) this.failures--;
     if (key === null || values === null) {
       if (key !== null) this.failures++;
-      slots.setRow(slot, key === null ? NO_ROW : FAILED);
+      records.setRow(record, key === null ? NO_ROW : FAILED);
       if (before >= 0) yield* this.remove(before);
       return;
     }
-    const row = before >= 0 ? before : rows.create(slot);
-    slots.setRow(slot, row);
+    const row = before >= 0 ? before : rows.create(record);
+    records.setRow(record, row);
     this.changed?.add(row);
-    rows.versions.set(row, keyspace.version(slot));
-    rows.deadlines.set(row, dueMsOf(keyspace, slot, key));
+    rows.versions.set(row, keyspace.version(record));
+    rows.deadlines.set(row, dueMsOf(keyspace, record, key));
     yield* rows.write(row, values);
   }
 
@@ -200,12 +211,12 @@ export class SearchIndex {
     yield* rows.remove(row);
     this.changed?.add(row);
     this.changed?.add(rows.count);
-    if (row < rows.count) this.slots.setRow(rows.slots.get(row), row);
+    if (row < rows.count) this.records.setRow(rows.records.get(row), row);
   }
 }
 
 /** An expired field hides the next deadline until it is removed, so its key stays due. */
-function dueMsOf(keyspace: StreamedView, slot: number, key: KeyReader): number {
-  const dueMs = Math.min(keyspace.dueMs(slot) || NEVER, key.fieldDueMs || NEVER);
+function dueMsOf(keyspace: StreamedView, record: number, key: KeyReader): number {
+  const dueMs = Math.min(keyspace.dueMs(record) || NEVER, key.fieldDueMs || NEVER);
   return Math.max(dueMs, keyspace.nowMs + 1);
 }

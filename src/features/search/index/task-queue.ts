@@ -1,25 +1,53 @@
-/** The searches of one index. They take turns, because the rows must not change during a scan. */
+/**
+ * The searches of one index. They take turns, because the rows must not change during a scan. When
+ * they pile up, the next is the one that has waited longest in proportion to its estimated work. So
+ * cheap ones pass slow ones, and a slow one still gets its turn.
+ */
+import type { Clock } from '../../../ports.js';
+import { searchLimits } from '../limits.js';
 import { SearchError, TimeIsOver } from '../search-error.js';
 import type { Steps } from '../steps.js';
 import type { SearchIndex } from './search-index.js';
 
-export interface Task {
-  readonly steps: Steps<unknown>;
+export interface Work<Result> {
+  readonly steps: Steps<Result>;
+  /** Predicts the work of the steps, as fields/condition.ts does. Without it they are cheap. */
+  readonly estimate?: Steps<number> | undefined;
+}
+
+export interface Task extends Work<unknown> {
+  readonly sinceMs: number;
+  /** The result of the estimate, or null before that is known. */
+  work: number | null;
   /** The monotonic time at which it ends with an error. */
   readonly untilMs: number;
   /** Approximate memory of its command. */
   readonly bytes: number;
-  readonly client: { readonly closed: boolean };
+  readonly client: { readonly closed: boolean; readonly hasLeft: boolean };
   resolve(result: unknown): void;
   reject(error: unknown): void;
 }
+
+/** The work of a search that finds nothing. */
+const LEAST_WORK = 5000;
 
 export class TaskQueue {
   /** Approximate memory of the commands of all tasks. */
   bytes = 0;
   private tasks: Task[] = [];
+  /** The task whose steps or whose estimate have begun. */
+  private running: Task | null = null;
+  /** While estimates run, the time up to which tasks take part in the choice. Otherwise null. */
+  private choosingMs: number | null = null;
 
-  constructor(readonly index: SearchIndex) {}
+  constructor(
+    readonly index: SearchIndex,
+    private readonly clock: Pick<Clock, 'monotonicMs'>,
+  ) {}
+
+  get isEmpty(): boolean {
+    return this.tasks.length === 0;
+  }
 
   get hasWork(): boolean {
     return (this.tasks.length > 0 || this.index.isBehind) && !this.index.isStalled;
@@ -36,9 +64,11 @@ export class TaskQueue {
 
   /** Throws only after a bug, which may have damaged the index. */
   step(): void {
-    const task = this.tasks[0];
-    if (task === undefined) return this.index.step();
+    if (this.isEmpty) return this.index.step();
+    this.running ??= this.choose();
+    const task = this.running;
     try {
+      if (this.choosingMs !== null) return this.estimate(task);
       const { done, value } = task.steps.next();
       if (!done) return;
       task.resolve(value);
@@ -46,7 +76,8 @@ export class TaskQueue {
       if (!(error instanceof SearchError)) throw error;
       task.reject(error);
     }
-    this.tasks.shift();
+    this.running = null;
+    this.tasks.splice(this.tasks.indexOf(task), 1);
     this.bytes -= task.bytes;
     this.index.copiedBytes = 0;
   }
@@ -55,15 +86,48 @@ export class TaskQueue {
   endLate(nowMs: number): void {
     this.end(({ client }) => client.closed, 'ERR the client has gone');
     this.end(({ untilMs }) => nowMs >= untilMs, this.whyLate, TimeIsOver);
+    // A client that has closed only its own side may still read, as `printf ... | nc` does.
+    if (this.tasks.length < 2) return;
+    this.end(
+      ({ client, sinceMs }) => client.hasLeft && nowMs - sinceMs >= searchLimits.searchAbandonedMs,
+      'TRYAGAIN the client has closed its side of the connection, and other searches wait',
+    );
   }
 
   endRunning(error: string): void {
-    const [running] = this.tasks;
+    const { running } = this;
     this.end((task) => task === running, error);
   }
 
   endAll(error: string): void {
     this.end(() => true, error);
+  }
+
+  /** Returns the task to run, or sets `choosingMs` and returns one that needs an estimate. */
+  private choose(): Task {
+    const { tasks } = this;
+    const nowMs = this.clock.monotonicMs();
+    const untilMs = this.choosingMs ?? nowMs;
+    this.choosingMs = null;
+    let best = tasks[0]!;
+    if (tasks.length === 1 || nowMs - best.sinceMs < searchLimits.searchInOrderMs) return best;
+    const urgency = ({ sinceMs, work }: Task) => (nowMs - sinceMs + 1) / (work! + LEAST_WORK);
+    for (const task of tasks) {
+      if (task.sinceMs > untilMs) break;
+      if (task.work === null) {
+        this.choosingMs = untilMs;
+        return task;
+      }
+      if (urgency(task) > urgency(best)) best = task;
+    }
+    return best;
+  }
+
+  private estimate(task: Task): void {
+    const step = task.estimate?.next();
+    if (step !== undefined && !step.done) return;
+    task.work = step?.value ?? 0;
+    this.running = null;
   }
 
   private get whyLate(): string {
@@ -77,7 +141,10 @@ export class TaskQueue {
   private end(isEnded: (task: Task) => boolean, error: string, Kind = SearchError): void {
     const ended = this.tasks.filter(isEnded);
     if (ended.length === 0) return;
-    if (ended[0] === this.tasks[0]) this.index.copiedBytes = 0;
+    if (this.running !== null && isEnded(this.running)) {
+      this.running = null;
+      this.index.copiedBytes = 0;
+    }
     this.tasks = this.tasks.filter((task) => !isEnded(task));
     const reason = new Kind(error);
     for (const task of ended) {

@@ -14,7 +14,6 @@ export class Neighbours implements BoundsReceiver {
   radius: number;
   private readonly vectors: Vectors;
   private readonly probe: Probe;
-  private readonly read: Float32Array;
   /** The lowest upper bounds, as a heap with the highest of them first. Null if not needed. */
   private heap: Float64Array | null;
   private found = new RowSet(0);
@@ -28,9 +27,8 @@ export class Neighbours implements BoundsReceiver {
     count: number | null,
   ) {
     this.radius = near.radius;
-    this.vectors = index.rows.vectors.get(near.field)!;
+    this.vectors = near.field.vectors;
     this.probe = this.vectors.probe(near.vector);
-    this.read = new Float32Array(near.vector.length);
     const isAll = count === null || count >= index.rows.count;
     this.heap = isAll ? null : new Float64Array(count).fill(Number.POSITIVE_INFINITY);
   }
@@ -53,10 +51,11 @@ export class Neighbours implements BoundsReceiver {
 
   /** Returns null if the row is outside of the radius, or its key has changed. */
   distanceOf(row: number): number | null {
-    const { index, read } = this;
     const { field, vector } = this.near;
-    if (!index.open(row)?.readVector(index.rows.locators.get(field)!, read)) return null;
-    const exact = distance(field.vector!.metric, vector, read);
+    const key = this.index.open(row);
+    const stored = key === null ? 'none' : field.read(key);
+    if (stored === 'none') return null;
+    const exact = distance(this.vectors.metric, vector, stored);
     return exact <= this.radius ? exact : null;
   }
 

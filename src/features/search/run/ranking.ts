@@ -6,12 +6,15 @@ import { searchLimits } from '../limits.js';
 import { SearchError } from '../search-error.js';
 import { inserted, type Order, type Steps, sorted } from '../steps.js';
 import type { RowSet } from '../store/row-set.js';
-import type { Value } from '../syntax/filter-parser.js';
+import type { Value } from '../syntax/expression-parser.js';
 
-/** Missing values come last in both directions. A number is less than any text. */
+/** Missing values come last in both directions, after NaN. A number is less than any text. */
 export function compareValues(one: Value, other: Value, isDescending: boolean): number {
   if (one === other) return 0;
   if (one === null || other === null) return one === null ? 1 : -1;
+  if (Number.isNaN(one) || Number.isNaN(other)) {
+    return Number(Number.isNaN(one)) - Number(Number.isNaN(other));
+  }
   const isLess = typeof one === typeof other ? one < other : typeof one === 'number';
   return isLess === isDescending ? 1 : -1;
 }

@@ -1,10 +1,11 @@
 /** Ranks text by BM25. How rare a word is, and how long texts are, is measured once per search. */
+
+import { countPostings, isFewRows } from '../fields/terms.js';
 import type { SearchIndex } from '../index/search-index.js';
 import type { Steps } from '../steps.js';
 import { NO_TERM } from '../store/dictionary.js';
 import { PAGE_LENGTH, PAGE_MASK, PAGE_SHIFT } from '../store/pages.js';
 import type { RowSet } from '../store/row-set.js';
-import { countPostings, isFewRows } from './matching.js';
 
 const [K1, B] = [1.2, 0.75];
 /** Sums of multiples of this do not depend on their order, which differs between nodes. */

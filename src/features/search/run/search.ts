@@ -4,29 +4,29 @@
  * came during a round, the result is that of the keys at its end. So no step needs to be long.
  */
 import { type Charge, type KeyReader, keyName } from '../documents.js';
+import { KEY_WORK } from '../fields/condition.js';
+import type { Field } from '../fields/field.js';
 import type { SearchIndex } from '../index/search-index.js';
 import { searchLimits } from '../limits.js';
 import { SearchError } from '../search-error.js';
 import { type Order, type Steps, sorted } from '../steps.js';
 import { RowSet } from '../store/row-set.js';
-import { type Field, sortsInLowerCase } from '../syntax/definition.js';
-import type { Value } from '../syntax/filter-parser.js';
+import type { Value } from '../syntax/expression-parser.js';
 import type { Query } from '../syntax/query.js';
-import { lowerCase } from '../syntax/words.js';
-import { matching } from './matching.js';
 import { Neighbours } from './neighbours.js';
 import { compareValues, Ranking, tooManyHits } from './ranking.js';
 import { Scores } from './scores.js';
 
-/** Texts are ordered by this many bytes at their start. */
-const SORTED_BYTES_MAX = 256;
 /** Approximate memory of a copied text, in addition to its bytes. */
 const TEXT_OVERHEAD_BYTES = 64;
 
 export interface Plan<Loaded> {
   readonly query: Query;
-  /** Matches that are equal in this are in the order of their slots, which all nodes share. */
-  readonly sortBy: Field | 'distance' | 'score';
+  /**
+   * A number stands for that distance of the query, or for no order if there is none. Equal matches
+   * are in the order of their records, which all nodes share.
+   */
+  readonly sortBy: Field | number | 'score';
   readonly isDescending: boolean;
   readonly needsScores: boolean;
   readonly offset: number;
@@ -37,8 +37,9 @@ export interface Plan<Loaded> {
 
 export interface Hit<Loaded> {
   readonly row: number;
-  readonly slot: number;
-  readonly distance: number;
+  readonly record: number;
+  /** One for each of the `nears` of the query. */
+  readonly distances: readonly number[];
   readonly score: number;
   readonly sortValue: Value;
   /** The name of the key, what was copied of it, and the size of both, once it is loaded. */
@@ -62,14 +63,32 @@ export function* search<Loaded>(index: SearchIndex, plan: Plan<Loaded>): Steps<R
   }
 }
 
+/** Predicts the work of search(), in the unit of fields/condition.ts. */
+export function* estimateWork(index: SearchIndex, plan: Plan<unknown>): Steps<number> {
+  const { query, limit } = plan;
+  yield* index.catchUp();
+  const { rows, work } = yield* query.condition.estimate(index, index.rows.count);
+  const perRow = query.nears.reduce((sum, { field }) => sum + field.vectors.width / 16, 4);
+  const ranked = Math.min(rows, query.nears[0]?.count ?? rows);
+  const keys = (sortsByKeys(plan) ? ranked : 0) + 4 * Math.min(ranked, limit);
+  return work + rows * perRow + keys * KEY_WORK;
+}
+
+function sortsByKeys({ sortBy }: Plan<unknown>): boolean {
+  return typeof sortBy === 'object' && sortBy.sortsAs === 'text';
+}
+
+const noDistances: readonly number[] = [];
+
 type AnyHit = Hit<unknown>;
-const byDistance: Order<AnyHit> = (a, b) => a.distance - b.distance || a.slot - b.slot;
+const byDistance: Order<AnyHit> = (a, b) =>
+  a.distances[0]! - b.distances[0]! || a.record - b.record;
 
 class Attempt<Loaded> {
   private readonly matched: RowSet;
   private readonly ranking: Ranking<Hit<Loaded>>;
   private readonly scores: Scores | null;
-  private readonly neighbours: Neighbours | null;
+  private readonly neighbours: readonly Neighbours[];
   private readonly order: Order<AnyHit>;
   /** The count of KNN, or null. */
   private readonly nearest: number | null;
@@ -82,19 +101,22 @@ class Attempt<Loaded> {
     spare: number,
   ) {
     const { query, offset, limit, isDescending, needsScores } = plan;
-    const { near, scored } = query;
-    this.nearest = near?.count ?? null;
+    const { nears, scored } = query;
+    this.nearest = nears[0]?.count ?? null;
     this.needed = this.nearest ?? (limit === 0 ? 0 : offset + limit);
     const most = Math.min(this.needed, searchLimits.searchHitsMax);
     const capacity = most + (most >>> 4) + spare;
-    this.order = (a, b) => compareValues(a.sortValue, b.sortValue, isDescending) || a.slot - b.slot;
+    this.order = (a, b) =>
+      compareValues(a.sortValue, b.sortValue, isDescending) || a.record - b.record;
     this.ranking = new Ranking<Hit<Loaded>>(
       this.nearest === null ? this.order : byDistance,
       capacity,
     );
     this.matched = new RowSet(index.rows.count);
     this.scores = needsScores && scored.size > 0 && limit > 0 ? new Scores(index, scored) : null;
-    this.neighbours = near && new Neighbours(index, near, this.nearest === null ? null : capacity);
+    this.neighbours = nears.map(
+      (near) => new Neighbours(index, near, near.count === null ? null : capacity),
+    );
   }
 
   /** Returns null if the search must begin again. */
@@ -104,7 +126,7 @@ class Attempt<Loaded> {
     const { walks } = index;
     for (let rows = RowSet.all(index.rows.count); index.walks === walks; ) {
       yield* this.judge(rows);
-      const isCut = nearest !== null && this.neighbours!.radius < Number.POSITIVE_INFINITY;
+      const isCut = nearest !== null && this.neighbours[0]!.radius < Number.POSITIVE_INFINITY;
       // Too many of the best have changed, so matches that were left out may count now.
       const wanted = isCut ? needed : Math.min(needed, this.matched.size);
       if (wanted > searchLimits.searchHitsMax) throw tooManyHits();
@@ -154,12 +176,10 @@ class Attempt<Loaded> {
 
   private *judge(among: RowSet): Steps {
     const { neighbours, ranking, scores } = this;
-    const { query, sortBy } = this.plan;
-    let rows = yield* matching(this.index, query.condition, among);
-    if (neighbours !== null) rows = yield* neighbours.candidates(rows);
+    let rows = yield* this.plan.query.condition.match(this.index, among);
+    for (const each of neighbours) rows = yield* each.candidates(rows);
     if (scores !== null) yield* scores.compute(rows);
-    const readsKeys =
-      neighbours !== null || (typeof sortBy === 'object' && sortBy.type !== 'NUMERIC');
+    const readsKeys = neighbours.length > 0 || sortsByKeys(this.plan);
     for (const batch of readsKeys ? rows.batches(1) : rows.batches()) {
       for (let nth = 0; nth < batch.length; nth++) this.offer(batch[nth]!);
       if (ranking.isCrowded) yield* ranking.settle();
@@ -169,30 +189,29 @@ class Attempt<Loaded> {
   }
 
   private offer(row: number): void {
-    const distance = this.neighbours === null ? 0 : this.neighbours.distanceOf(row);
-    if (distance === null) return;
+    let distances = noDistances;
+    for (let nth = 0; nth < this.neighbours.length; nth++) {
+      const distance = this.neighbours[nth]!.distanceOf(row);
+      if (distance === null) return;
+      distances = [...distances, distance];
+    }
     this.matched.add(row);
     if (this.needed === 0) return;
     const { sortBy } = this.plan;
     const score = this.scores?.of(row) ?? 0;
-    let sortValue: Value = sortBy === 'distance' ? distance : score;
-    if (typeof sortBy === 'object') sortValue = this.sortValueOf(row, sortBy);
-    const slot = this.index.rows.slots.get(row);
-    this.ranking.offer({ row, slot, distance, score, sortValue, key: '', loaded: null, bytes: 0 });
-  }
-
-  private sortValueOf(row: number, field: Field): Value {
-    const { numbers, locators } = this.index.rows;
-    if (field.type === 'NUMERIC') {
-      const number = numbers.get(field)!.get(row);
-      return Number.isNaN(number) ? null : number;
-    }
-    const whole = this.index.open(row)?.values(locators.get(field)!, 'TAG')[0];
-    if (whole === undefined) return null;
-    const text = sortsInLowerCase(field) ? lowerCase(whole) : whole;
-    if (text.length <= SORTED_BYTES_MAX) return text;
-    // A slice would keep the whole text in memory.
-    return Buffer.from(text.slice(0, SORTED_BYTES_MAX), 'latin1').toString('latin1');
+    let sortValue: Value = typeof sortBy === 'number' ? (distances[sortBy] ?? 0) : score;
+    if (typeof sortBy === 'object') sortValue = sortBy.sortValue(this.index, row);
+    const record = this.index.rows.records.get(row);
+    this.ranking.offer({
+      row,
+      record,
+      distances,
+      score,
+      sortValue,
+      key: '',
+      loaded: null,
+      bytes: 0,
+    });
   }
 
   /** Gives up if the key changes, because the next round replaces this hit. */
@@ -210,7 +229,7 @@ class Attempt<Loaded> {
         `ERR a search reads at most ${most} bytes: ask for fewer keys or fields`,
       );
     };
-    hit.key = keyName(index.keyspace(), hit.slot);
+    hit.key = keyName(index.keyspace(), hit.record);
     charge(hit.key.length);
     for (const steps = this.plan.load(key, hit, charge); index.isReadable(hit.row); yield) {
       const step = steps.next();

@@ -2,7 +2,7 @@
 import { searchLimits } from '../limits.js';
 import { SearchError } from '../search-error.js';
 import { type Steps, sorted } from '../steps.js';
-import { numberOf, type Row } from '../syntax/filter-parser.js';
+import { type Expression, numberOf, type Row } from '../syntax/expression-parser.js';
 import { compareValues } from './ranking.js';
 
 export type Stage = (rows: readonly Row[]) => Steps<readonly Row[]>;
@@ -23,13 +23,25 @@ export interface SortKey {
 /** Approximate memory of one value of a group. */
 const VALUE_BYTES = 32;
 
-export function* filterRows(rows: readonly Row[], test: (row: Row) => boolean): Steps<Row[]> {
+export function* filterRows(rows: readonly Row[], test: Expression): Steps<Row[]> {
   const kept: Row[] = [];
   for (const row of rows) {
     if (test(row)) kept.push(row);
     yield;
   }
   return kept;
+}
+
+export function* applyToRows(
+  rows: readonly Row[],
+  column: number,
+  compute: Expression,
+): Steps<readonly Row[]> {
+  for (const row of rows) {
+    row[column] = compute(row);
+    yield;
+  }
+  return rows;
 }
 
 export function sortRows(rows: readonly Row[], keys: readonly SortKey[], most: number) {
@@ -57,7 +69,9 @@ export function* groupRows(
   for (let from = 0, to = 0; from < ordered.length; from = to) {
     const first = ordered[from]!;
     const sums = reducers.map(() => new Summary());
-    for (; to < ordered.length && columns.every((at) => ordered[to]![at] === first[at]); to++) {
+    const isSame = (at: number) =>
+      compareValues(ordered[to]![at] ?? null, first[at] ?? null, false) === 0;
+    for (; to < ordered.length && columns.every(isSame); to++) {
       for (const [nth, { name, column }] of reducers.entries()) {
         sums[nth]!.add(name === 'COUNT' ? 1 : numberOf(ordered[to]![column] ?? null));
       }

@@ -3,6 +3,7 @@
  * block in a pool of equal blocks. The last block of a pool fills each hole, so memory never needs
  * compaction. A long list has pages of its own.
  */
+import { assert } from '../../../errors.js';
 import { Integers, type Meter } from './pages.js';
 
 /** Number of pairs in the largest block and in a page of a long list. */
@@ -100,6 +101,7 @@ export class PairLists {
 
   /** Passes a list to an owner whose list is empty. */
   move(from: number, to: number): void {
+    assert(this.length(to) === 0, 'a list of an index would be overwritten');
     const length = this.length(from);
     this.heads.set(2 * to, length);
     const block = this.heads.get(2 * from + 1);
@@ -127,6 +129,10 @@ export class PairLists {
     const block = this.heads.get(2 * owner + 1);
     const sourceAt = before === 0 ? 0 : this.locate(owner, 0);
     const source = this.page;
+    if (before > 0) {
+      const known = from === null ? this.long[block]!.owner : source[sourceAt - 1];
+      assert(known === owner, 'a list of an index belongs to another owner');
+    }
     this.heads.set(2 * owner, length);
     if (from === null && to === null) return this.fitPages(this.long[block]!.pages, length);
     if (length > 0) {
@@ -162,8 +168,12 @@ export class PairLists {
 
   private allocate(pool: Pool, owner: number): void {
     const block = pool.count++;
-    if (block >>> pool.shift === pool.pages.length) {
-      pool.pages.push(this.meter.add(new Int32Array(pool.width << pool.shift)));
+    const { pages, width, shift } = pool;
+    while (
+      block >>> shift === pages.length ||
+      pool.start(block) + width > pool.page(block).length
+    ) {
+      this.meter.grow(pages, Int32Array, width << shift);
     }
     pool.page(block)[pool.start(block)] = owner;
     this.heads.set(2 * owner + 1, block);

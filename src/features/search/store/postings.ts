@@ -2,6 +2,7 @@
  * Which rows have which terms, and how often. A posting stands in the list of its term and in that
  * of its row, and each knows the position of the other. So a removal leaves nothing behind.
  */
+import { assert } from '../../../errors.js';
 import { endsBatch, type Steps } from '../steps.js';
 import { Dictionary, NO_TERM } from './dictionary.js';
 import { type Meter, PAGE_LENGTH } from './pages.js';
@@ -48,6 +49,7 @@ export class Postings {
       }
     }
     const terms = byRow.length(row);
+    assert(terms < 2 ** (32 - TIMES_BITS), 'a row has more terms than a posting can number');
     byTerm.resize(term, rows + 1);
     byTerm.set(term, rows, row, (terms << TIMES_BITS) | 1);
     byRow.resize(row, terms + 1);
@@ -59,7 +61,7 @@ export class Postings {
     const { byRow } = this;
     for (let nth = byRow.length(row) - 1; nth >= 0; nth--) {
       const at = byRow.locate(row, nth);
-      this.remove(byRow.page[at]!, byRow.page[at + 1]!);
+      this.remove(row, byRow.page[at]!, byRow.page[at + 1]!);
       if (endsBatch(nth)) yield;
     }
     byRow.resize(row, 0);
@@ -69,6 +71,7 @@ export class Postings {
 
   /** Removes a cleared row, whose number the last one gets. */
   *replaceRow(row: number, last: number): Steps {
+    assert(last > 0 || this.size + this.dictionary.size === 0, 'postings have outlived all rows');
     yield* renumber(this.byRow, this.byTerm, last, row, 0);
     this.byRow.shorten(last);
   }
@@ -109,9 +112,12 @@ export class Postings {
     for (let at = start; at < end; at += 2) visit(page[at]!, page[at + 1]! & TIMES_MAX);
   }
 
-  private remove(term: number, position: number): void {
+  private remove(owner: number, term: number, position: number): void {
     const { byTerm } = this;
     const last = byTerm.length(term) - 1;
+    assert(position <= last, 'a row has a posting that its term lacks');
+    const own = byTerm.locate(term, position);
+    assert(byTerm.page[own] === owner, 'a row refers to the posting of another row');
     if (position !== last) {
       const at = byTerm.locate(term, last);
       const row = byTerm.page[at]!;

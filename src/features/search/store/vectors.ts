@@ -6,6 +6,7 @@
 import { loadKernel, VECTORS_AT } from './kernel.js';
 import { PageStack } from './page-stack.js';
 import type { Meter } from './pages.js';
+import type { Vector } from './vector-buffer.js';
 
 export type Metric = 'COSINE' | 'IP' | 'L2';
 
@@ -21,7 +22,7 @@ const facts = new Float64Array(FACTS_BYTES / 8);
 const factsAsBytes = new Int8Array(facts.buffer);
 
 /** Writes multiples of a unit, up to `most` units, and sets `facts`. */
-function round(vector: Float32Array, target: Int8Array | Int16Array, most: number) {
+function round(vector: Vector, target: Int8Array | Int16Array, most: number) {
   let largest = 0;
   for (let nth = 0; nth < vector.length; nth++) {
     const size = Math.abs(vector[nth]!);
@@ -45,7 +46,7 @@ function round(vector: Float32Array, target: Int8Array | Int16Array, most: numbe
 }
 
 /** As in Redis, L2 is the square of the distance. A vector of zeros has the cosine 0. */
-export function distance(metric: Metric, one: Float32Array, other: Float32Array): number {
+export function distance(metric: Metric, one: Vector, other: Vector): number {
   let product = 0;
   let ofOne = 0;
   let ofOther = 0;
@@ -81,13 +82,13 @@ export class Vectors {
   private readonly stack: PageStack;
   /** A row is prepared here, because single bytes of a resizable buffer are slow to write. */
   private readonly rounded: Int8Array;
-  private readonly width: number;
+  readonly width: number;
   private readonly stride: number;
 
   constructor(
     meter: Meter,
     dimensions: number,
-    private readonly metric: Metric,
+    readonly metric: Metric,
   ) {
     this.width = Math.ceil(dimensions / 32) * 32;
     this.stride = this.width + FACTS_BYTES;
@@ -96,7 +97,7 @@ export class Vectors {
     this.rounded = meter.add(new Int8Array(this.stride));
   }
 
-  set(row: number, vector: Float32Array | null): void {
+  set(row: number, vector: Vector | null): void {
     const { stack, rounded } = this;
     if (row === stack.pages.length * this.rowsPerPage) stack.add();
     if (vector === null) facts.fill(Number.NaN);
@@ -111,7 +112,7 @@ export class Vectors {
     this.stack.shorten(last / this.rowsPerPage);
   }
 
-  probe(vector: Float32Array): Probe {
+  probe(vector: Vector): Probe {
     const numbers = new Int16Array(this.width);
     // The sum of all products must fit into 31 bits, of which the stored numbers take 7.
     round(vector, numbers, Math.min(32_767, Math.floor(2 ** 24 / this.width)));

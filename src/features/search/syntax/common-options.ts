@@ -2,7 +2,7 @@
 import { searchLimits } from '../limits.js';
 import { SearchError, shown } from '../search-error.js';
 import type { Arguments } from './arguments.js';
-import type { QueryOptions } from './query-parser.js';
+import type { QueryOptions } from './query-scanner.js';
 
 /** All of these rank by the frequency of words, for which BM25 stands in. */
 const scorers = ['BM25', 'BM25STD', 'TFIDF', 'TFIDF.DOCNORM'];

@@ -1,8 +1,10 @@
-/** What the parsers of queries and of filters share: a position, errors, and the limits. */
+/** What the parsers of queries and of expressions share: a position, errors, and the limits. */
 import { searchLimits } from '../limits.js';
 import { SearchError, shown } from '../search-error.js';
 
 const spaces = /[ \t-\r]*/y;
+/** The first group has a text in double quotes, and the second one a text in single quotes. */
+export const quotation = /"((?:\\.|[^"\\])*)"|'((?:\\.|[^'\\])*)'/sy;
 
 export class Scanner {
   at = 0;
@@ -16,9 +18,11 @@ export class Scanner {
 
   /** Skips spaces, and the match of a sticky pattern if there is one. */
   take(pattern: RegExp): RegExpExecArray | null {
-    spaces.lastIndex = this.at;
-    spaces.test(this.text);
-    this.at = spaces.lastIndex;
+    if (this.at < this.text.length && this.text.charCodeAt(this.at) <= 32) {
+      spaces.lastIndex = this.at;
+      spaces.test(this.text);
+      this.at = spaces.lastIndex;
+    }
     pattern.lastIndex = this.at;
     const found = pattern.exec(this.text);
     if (found !== null) this.at = pattern.lastIndex;

@@ -47,7 +47,9 @@ export function literalOf(text: string): string {
 }
 
 export function stemOf(word: string): string {
-  return word.length < STEMMED_BYTES_MIN || word.length > STEMMED_BYTES_MAX ? word : stem(word);
+  if (word.length < STEMMED_BYTES_MIN || word.length > STEMMED_BYTES_MAX) return word;
+  // An empty stem would be the term of a missing value.
+  return stem(word) || word;
 }
 
 /** Removes the spaces around a tag. String.trim() would also remove bytes of UTF-8. */
@@ -59,9 +61,24 @@ export function tagOf(text: string, isCaseSensitive: boolean): string {
   return isCaseSensitive ? text.slice(start, end) : lowerCase(text.slice(start, end));
 }
 
+/** The sign for kelvin, which is the only character beyond ASCII whose lower case is within it. */
+const KELVIN = '\xe2\x84\xaa';
+const SOUGHT_BYTES_MAX = 8;
+
+export class SoughtWord {
+  /** Finds where a text without escapes may have the word. Null unless the word is plain. */
+  readonly pattern: RegExp | null;
+
+  constructor(readonly word: string) {
+    this.pattern = /^\w+$/.test(word) ? new RegExp(word.slice(0, SOUGHT_BYTES_MAX), 'gi') : null;
+  }
+}
+
 /** Reads the words of a text in lower case. A backslash makes the next byte a part of the word. */
 export class Words {
-  private at = 0;
+  at = 0;
+  /** True if a plain word can only be spelled with its own letters. Null until that is needed. */
+  private isLiteral: boolean | null = null;
   /** True if the word that scan() has found needs no conversion. */
   private isPlain = true;
 
@@ -74,30 +91,48 @@ export class Words {
     return this.at < this.text.length;
   }
 
-  /** Skips other words than this one, within the next `bytes`. It copies no plain ones. */
-  skipTo(word: string, bytes: number): void {
+  /** Moves past the next occurrence of a word. May return false after `bytes` without one. */
+  skipPast({ word, pattern }: SoughtWord, bytes: number): boolean {
     const { text } = this;
+    this.isLiteral ??= !text.includes('\\') && !text.includes(KELVIN);
     for (const end = Math.min(text.length, this.at + bytes); this.at < end; ) {
+      if (pattern !== null && this.isLiteral) this.skipToMatch(pattern);
       const start = this.scan();
       const isFound = this.isPlain
         ? this.at - start === word.length && text.startsWith(word, start)
         : this.wordFrom(start) === word;
-      if (!isFound) continue;
-      this.at = start;
-      return;
+      if (isFound) return true;
     }
+    return false;
   }
 
   /** Reads up to `most` words, and returns those that are no stop words. */
   next(most = 256): string[] {
     const words: string[] = [];
     for (let left = most; left > 0 && this.hasMore; left--) {
-      const start = this.scan();
-      if (start === this.at) break;
-      const word = this.wordFrom(start);
-      if (!this.stopWords.has(word)) words.push(word);
+      const word = this.nextWord();
+      if (word !== null) words.push(word);
     }
     return words;
+  }
+
+  /** Returns null for a stop word, and at the end. */
+  nextWord(): string | null {
+    const word = this.wordFrom(this.scan());
+    return word === '' || this.stopWords.has(word) ? null : word;
+  }
+
+  /** Moves to the start of the next word that contains the pattern, or to the end. */
+  private skipToMatch(pattern: RegExp): void {
+    const { text } = this;
+    pattern.lastIndex = this.at;
+    if (!pattern.test(text)) {
+      this.at = text.length;
+      return;
+    }
+    let at = pattern.lastIndex;
+    while (at > 0 && kinds[text.charCodeAt(at - 1)] !== SEPARATOR) at--;
+    this.at = at;
   }
 
   private wordFrom(start: number): string {

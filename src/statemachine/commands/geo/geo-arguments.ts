@@ -5,7 +5,7 @@ import { notAFloat, parseScore } from '../sorted-sets/scores.js';
 import { latitudeMax, longitudeMax, type Position } from './geo-hash.js';
 
 /** Metres by the name of the unit. */
-const units: readonly (readonly [name: string, metres: number])[] = [
+export const distanceUnits: readonly (readonly [name: string, metres: number])[] = [
   ['M', 1],
   ['KM', 1000],
   ['FT', 0.3048],
@@ -18,7 +18,7 @@ export function numberAt(args: Args, index: number): number {
 
 /** Returns the unit in metres, or an error text. */
 export function unitAt(args: Args, index: number): number | string {
-  const unit = units.find(([name]) => args.is(index, name));
+  const unit = distanceUnits.find(([name]) => args.is(index, name));
   return unit?.[1] ?? 'ERR unsupported unit provided. please use M, KM, FT, MI';
 }
 

@@ -85,19 +85,21 @@ export class IndexDefinitions implements DatabaseWatcher {
 
 /**
  * Has the arguments of replace(), and replies with its result. The name counts as a key, so that a
- * shard refuses the command unless it serves that slot.
+ * shard refuses the command unless it serves that slot. If the definition needs more than
+ * `indexesLevel`, that level follows, because the state machine does not parse definitions.
  */
 export const indexSetSpec: WriteSpec = {
   ...writeSpec(
     474,
     'index-set',
-    4,
+    -4,
     {
       keys: withKeyUses(oneKey, 'RO'),
       group: 'server',
       flags: ['fast', 'noscript', 'no_multi'],
       since: '7.2.4',
       level: indexesLevel,
+      levelOf: (args) => (args.count > 4 ? Number(args.text(4)) : indexesLevel),
       summary: 'Creates or deletes the definition of an index.',
     },
     noCheck,

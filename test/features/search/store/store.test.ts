@@ -1,14 +1,21 @@
 /** The structures of an index, compared with plain ones. */
 
 import { readFileSync } from 'node:fs';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import wabt from 'wabt';
-import { kernelBase64 } from '../../../../src/features/search/store/kernel.js';
+import {
+  createKernel,
+  kernelBase64,
+  VECTORS_AT,
+} from '../../../../src/features/search/store/kernel.js';
 import { PageStack } from '../../../../src/features/search/store/page-stack.js';
 import { Meter } from '../../../../src/features/search/store/pages.js';
 import { Postings } from '../../../../src/features/search/store/postings.js';
+import { NO_ROW, RecordTable } from '../../../../src/features/search/store/record-table.js';
+import { SortedNumbers } from '../../../../src/features/search/store/sorted-numbers.js';
+import { VectorBuffer } from '../../../../src/features/search/store/vector-buffer.js';
 import { distance, Vectors } from '../../../../src/features/search/store/vectors.js';
-import { Dice, times } from '../searches.js';
+import { blobOf, Dice, times } from '../searches.js';
 
 it('the bytes of the kernel are those of its source', async () => {
   const source = new URL('../../../../src/features/search/store/kernel.wat', import.meta.url);
@@ -92,4 +99,102 @@ it('pages of vectors keep their bytes, and their buffers shrink with them', () =
     expect(buffers.reduce((sum, { byteLength }) => sum + byteLength, 0)).toBe(100 * left);
     expect(meter.bytes).toBe(bytesPerPage * left);
   }
+});
+
+it('without WebAssembly the products are the same', () => {
+  const fast = createKernel();
+  vi.stubGlobal('WebAssembly', undefined);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const plain = createKernel();
+  expect([fast.failure, plain.failure]).toEqual([null, expect.stringContaining('TypeError')]);
+  for (const { bytes, multiply } of [fast, plain]) {
+    const { below } = new Dice(5);
+    bytes.set(bytes.map(() => below(256)));
+    multiply(VECTORS_AT, VECTORS_AT + 40 * 408, 384, 408);
+  }
+  expect(Buffer.from(plain.bytes).equals(Buffer.from(fast.bytes))).toBe(true);
+});
+
+it.each([
+  ['FLOAT16', 0x7c00],
+  ['BFLOAT16', 0x7f80],
+] as const)('decodes each number of %s, and rounds to the nearest', (type, infinity) => {
+  const all = new VectorBuffer(type, infinity);
+  const bytes = Buffer.from(Uint16Array.from(times(infinity, Number)).buffer);
+  expect(all.decode(bytes)).toBe(true);
+  const numbers = [...all.numbers];
+  expect(blobOf(type, numbers)).toBe(bytes.toString('latin1'));
+  const one = new VectorBuffer(type, 1);
+  const rounded = (number: number) => {
+    one.set(0, number);
+    return one.numbers[0];
+  };
+  const wrong = numbers.slice(1).filter((high, bits) => {
+    const low = numbers[bits]!;
+    const isNearest = rounded(0.6 * low + 0.4 * high) === low && rounded(-high) === -high;
+    return !isNearest || rounded((low + high) / 2) !== (bits % 2 === 0 ? low : high);
+  });
+  expect(wrong).toEqual([]);
+  expect(rounded(1.01 * numbers.at(-1)!)).toBeNaN();
+  expect(one.decode(Uint8Array.of(infinity & 255, infinity >>> 8))).toBe(false);
+});
+
+it('sorted numbers find each range while they grow, change and shrink', () => {
+  const { below, pick } = new Dice(6);
+  const meter = new Meter();
+  const column = new SortedNumbers(meter);
+  const plain: number[] = [];
+  const draw = () => (below(9) > 0 ? below(99) - 9 : pick([Number.NaN, -0, Infinity, -Infinity]));
+  for (const count of [9000, 2048, 7000, 1]) {
+    while (plain.length !== count) {
+      const row = plain.length < count && below(4) > 0 ? plain.length : below(plain.length || 1);
+      if (plain.length < count) {
+        plain[row] = draw();
+        column.set(row, plain[row]);
+      } else {
+        column.replaceRow(row, plain.length - 1);
+        plain[row] = plain.at(-1)!;
+        plain.pop();
+      }
+    }
+    for (const [low, high] of [
+      [0, 0],
+      [5, 40],
+      [9, 3],
+      [-Infinity, Infinity],
+    ] as const) {
+      const found: number[] = [];
+      Array.from(column.eachRow(low, high, (row) => found.push(row)));
+      const wanted = [...plain.keys()].filter((row) => plain[row]! >= low && plain[row]! <= high);
+      expect(found.sort((a, b) => a - b).join()).toBe(wanted.join());
+    }
+  }
+  expect(meter.bytes).toBeLessThan(22_000);
+});
+
+it('the table of records is right for few and many rows, and small for scattered ones', () => {
+  const { below } = new Dice(7);
+  const table = new RecordTable(new Meter());
+  const plain = times(6000, () => NO_ROW);
+  for (const share of [100, 31, 2, 0, 40, 0]) {
+    for (let nth = 0; nth < plain.length; nth++) {
+      const record = (nth * 1237) % plain.length;
+      plain[record] = share > 0 && below(share) === 0 ? nth : NO_ROW;
+      table.setRow(record, plain[record]);
+    }
+    expect(plain.filter((row, record) => table.rowOf(record) !== row)).toEqual([]);
+  }
+  for (let row = 0; row < 1000; row++) table.setRow(1000 * row, row);
+  expect(table.meter.bytes).toBeLessThan(50_000);
+});
+
+it('a damaged structure is noticed', () => {
+  const postings = new Postings(new Meter(), 1);
+  for (const row of [0, 1]) {
+    postings.createRow(row);
+    postings.add(row, 'x');
+  }
+  expect(() => [...postings.replaceRow(0, 1)]).toThrow('would be overwritten');
+  expect(() => [...postings.clearRow(1)]).toThrow('the posting of another row');
+  expect(() => postings.createRow(5000)).toThrow('has a gap');
 });

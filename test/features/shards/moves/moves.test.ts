@@ -261,6 +261,9 @@ it('moves an index with its slot, and refuses one for several slots', async () =
   await expect(b.leader.command(...query)).rejects.toEqual(movedTo(a));
   await moveSlots(a, b, slot);
   expect(await b.leader.command(...query)).toEqual([1, '{k}:1']);
+  const read = ['FT.CURSOR', 'READ', 'k', 1];
+  await expect(a.leader.command(...read)).rejects.toEqual(movedTo(b));
+  await expect(b.leader.command(...read)).rejects.toThrow('Cursor not found');
   await expect(create('idx:{k}', '{k}:')).rejects.toEqual(movedTo(b));
   await b.leader.command('FT.DROPINDEX', 'k');
   await moveSlots(b, a, slot);

@@ -1,0 +1,100 @@
+/** What a query asks of a row, and how conditions are combined. */
+import type { KeyReader } from '../documents.js';
+import type { Steps } from '../steps.js';
+import type { Postings } from '../store/postings.js';
+import type { RowSet } from '../store/row-set.js';
+
+/** What conditions read of an index. */
+export interface IndexView {
+  readonly rows: { readonly count: number; readonly words: number; readonly postings: Postings };
+  /** Returns null if the key has changed. A later round then judges its row again. */
+  open(row: number): KeyReader | null;
+}
+
+export interface Estimate {
+  /** Approximate upper bound for the number of matches. */
+  readonly rows: number;
+  /** The unit is the time for reading one posting. */
+  readonly work: number;
+}
+
+/** The work of reading a small key. */
+export const KEY_WORK = 200;
+
+export interface Condition {
+  /** Returns those of the rows `among` that match, which may be the same set. */
+  match(index: IndexView, among: RowSet): Steps<RowSet>;
+  /** Predicts match() for this number of rows. It decides only the order of work. */
+  estimate(index: IndexView, among: number): Steps<Estimate>;
+}
+
+export class AllOf implements Condition {
+  private readonly parts: readonly Condition[];
+
+  constructor(parts: readonly Condition[]) {
+    this.parts = parts.flatMap((part) => (part instanceof AllOf ? part.parts : part));
+  }
+
+  *match(index: IndexView, among: RowSet): Steps<RowSet> {
+    let left = among;
+    for (const { part } of yield* this.cheapestFirst(index, among.size)) {
+      if (left.size > 0) left = yield* part.match(index, left);
+      yield;
+    }
+    return left;
+  }
+
+  *estimate(index: IndexView, among: number): Steps<Estimate> {
+    let [rows, work] = [among, 0];
+    for (const { alone } of yield* this.cheapestFirst(index, among)) {
+      work += (alone.work * rows) / (among || 1);
+      rows = Math.min(rows, alone.rows);
+    }
+    return { rows, work };
+  }
+
+  private *cheapestFirst(index: IndexView, among: number) {
+    const all: { part: Condition; alone: Estimate }[] = [];
+    for (const part of this.parts) all.push({ part, alone: yield* part.estimate(index, among) });
+    return all.sort((one, other) => one.alone.work - other.alone.work);
+  }
+}
+
+export class AnyOf implements Condition {
+  constructor(private readonly parts: readonly Condition[]) {}
+
+  *match(index: IndexView, among: RowSet): Steps<RowSet> {
+    let rest = among;
+    for (const part of this.parts) {
+      if (rest.size > 0) rest = rest.without(yield* part.match(index, rest));
+      yield;
+    }
+    return among.without(rest);
+  }
+
+  *estimate(index: IndexView, among: number): Steps<Estimate> {
+    let [rows, work] = [0, 0];
+    for (const part of this.parts) {
+      const alone = yield* part.estimate(index, among);
+      rows += alone.rows;
+      work += alone.work + index.rows.count / 64;
+    }
+    return { rows: Math.min(rows, among), work };
+  }
+}
+
+export class Not implements Condition {
+  constructor(private readonly part: Condition) {}
+
+  *match(index: IndexView, among: RowSet): Steps<RowSet> {
+    yield;
+    return among.without(yield* this.part.match(index, among));
+  }
+
+  *estimate(index: IndexView, among: number): Steps<Estimate> {
+    return { rows: among, work: among + (yield* this.part.estimate(index, among)).work };
+  }
+}
+
+export const everything: Condition = new AllOf([]);
+export const nothing: Condition = new AnyOf([]);

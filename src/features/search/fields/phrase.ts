@@ -1,0 +1,92 @@
+/** Words that follow each other. The index has no positions of words, so this reads the keys. */
+import type { Locator } from '../documents.js';
+import type { Steps } from '../steps.js';
+import { RowSet } from '../store/row-set.js';
+import { SoughtWord, type StopWords, Words } from '../syntax/words.js';
+import { type Condition, type Estimate, type IndexView, KEY_WORK } from './condition.js';
+
+/** A step ends when it has read about this much. */
+const STEP_BYTES = 16 * 1024;
+/** What a field or a compared word counts in that. */
+const ITEM_BYTES = 64;
+
+export class Phrase implements Condition {
+  /** For each number of matched words, how many of them still match after a wrong word. */
+  private readonly fallbacks = [0, 0];
+  /** Number of words of the phrase that were read last in the present text. */
+  private matched = 0;
+  private leftBytes = STEP_BYTES;
+
+  /** The `skipped` words may stand between those of the phrase. */
+  constructor(
+    private readonly places: readonly Locator[],
+    private readonly words: readonly string[],
+    private readonly skipped: StopWords,
+  ) {
+    for (const word of words.slice(1))
+      this.fallbacks.push(this.after(this.fallbacks.at(-1)!, word));
+  }
+
+  *match(index: IndexView, among: RowSet): Steps<RowSet> {
+    const found = new RowSet(index.rows.count);
+    const first = new SoughtWord(this.words[0]!);
+    for (const batch of among.batches()) {
+      for (let nth = 0; nth < batch.length; nth++) {
+        const texts = this.textsOf(index, batch[nth]!);
+        for (let at = 0; at < texts.length; at++) {
+          const text = new Words(texts[at]!, this.skipped);
+          this.matched = 0;
+          while (!this.readOn(text, first)) yield this.endStep();
+          if (this.matched === this.words.length) found.add(batch[nth]!);
+        }
+        if (this.leftBytes <= 0) yield this.endStep();
+      }
+    }
+    return found;
+  }
+
+  *estimate({ rows }: IndexView, among: number): Steps<Estimate> {
+    yield;
+    return { rows: among, work: among * (KEY_WORK + rows.words / (rows.count || 1)) };
+  }
+
+  private endStep(): undefined {
+    this.leftBytes = STEP_BYTES;
+  }
+
+  private textsOf(index: IndexView, row: number): string[] {
+    const { places } = this;
+    const key = index.open(row);
+    this.leftBytes -= ITEM_BYTES * (1 + places.length);
+    if (key === null) return [];
+    let texts: string[] = [];
+    for (const at of places) {
+      const more = key.values(at, 'texts');
+      texts = texts.length === 0 ? more : texts.concat(more);
+    }
+    this.leftBytes -= key.workBytes;
+    return texts;
+  }
+
+  /** Reads to the end of the phrase or of the text. Returns false if the step ends before that. */
+  private readOn(text: Words, first: SoughtWord): boolean {
+    while (text.hasMore && this.matched < this.words.length) {
+      if (this.leftBytes <= 0) return false;
+      const from = text.at;
+      if (this.matched === 0) this.matched = Number(text.skipPast(first, STEP_BYTES));
+      else {
+        const word = text.nextWord();
+        if (word !== null) this.matched = this.after(this.matched, word);
+      }
+      this.leftBytes -= ITEM_BYTES + text.at - from;
+    }
+    return true;
+  }
+
+  /** Returns the number of matched words after one more (Knuth, Morris and Pratt). */
+  private after(matched: number, word: string): number {
+    let count = matched;
+    while (count > 0 && this.words[count] !== word) count = this.fallbacks[count]!;
+    return this.words[count] === word ? count + 1 : 0;
+  }
+}

@@ -1,0 +1,62 @@
+/**
+ * The condition that numbers and positions share. A column has the first value of each row. Rows
+ * with more values have a term that says so, and are read from their keys.
+ */
+import type { KeyReader } from '../documents.js';
+import type { Steps } from '../steps.js';
+import { RowSet } from '../store/row-set.js';
+import type { SortedNumbers } from '../store/sorted-numbers.js';
+import { type Condition, type Estimate, type IndexView, KEY_WORK } from './condition.js';
+import { Terms } from './terms.js';
+
+export interface RangeTest {
+  /** The first value can only fit if its number in the column is within these bounds. */
+  readonly low: number;
+  readonly high: number;
+  fitsFirst(row: number): boolean;
+  fitsAny(key: KeyReader): boolean;
+}
+
+export class Range implements Condition {
+  private readonly withSeveral: Terms;
+
+  constructor(
+    private readonly column: SortedNumbers,
+    termOfSeveral: string,
+    private readonly test: RangeTest,
+  ) {
+    this.withSeveral = new Terms([termOfSeveral]);
+  }
+
+  *match(index: IndexView, among: RowSet): Steps<RowSet> {
+    const { test } = this;
+    const found = new RowSet(index.rows.count);
+    const visit = (row: number) => {
+      if (among.has(row) && test.fitsFirst(row)) found.add(row);
+    };
+    if (8 * among.size > index.rows.count) yield* this.column.eachRow(test.low, test.high, visit);
+    else {
+      for (const batch of among.batches()) {
+        batch.forEach(visit);
+        yield;
+      }
+    }
+    for (const batch of (yield* this.withSeveral.match(index, among)).batches()) {
+      for (const row of batch) {
+        const key = index.open(row);
+        if (key !== null && test.fitsAny(key)) found.add(row);
+        yield;
+      }
+    }
+    return found;
+  }
+
+  *estimate(index: IndexView, among: number): Steps<Estimate> {
+    const first = Math.min(among, this.column.estimateCount(this.test.low, this.test.high));
+    const { rows: several } = yield* this.withSeveral.estimate(index, among);
+    return {
+      rows: Math.min(among, first + several),
+      work: among / 64 + first + KEY_WORK * several,
+    };
+  }
+}

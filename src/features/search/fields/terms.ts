@@ -1,0 +1,103 @@
+/** The conditions that the postings answer. Their time depends on the rows that are asked about. */
+import { unsupported } from '../search-error.js';
+import { endsBatch, type Steps } from '../steps.js';
+import { NO_TERM } from '../store/dictionary.js';
+import { RowSet } from '../store/row-set.js';
+import { AnyOf, type Condition, type Estimate, type IndexView } from './condition.js';
+
+/** Returns true if it is faster to read the terms of these rows than this number of postings. */
+export function isFewRows({ rows }: IndexView, among: RowSet, postings: number): boolean {
+  return among.size * (32 + (2 * rows.postings.size) / rows.count) < postings;
+}
+
+export function countPostings({ rows }: IndexView, terms: Iterable<number>): number {
+  let count = 0;
+  for (const term of terms) count += rows.postings.countRows(term);
+  return count;
+}
+
+/** A row has one of these terms. */
+export class Terms implements Condition {
+  constructor(private readonly texts: readonly string[]) {}
+
+  *match(index: IndexView, among: RowSet): Steps<RowSet> {
+    const { postings, count } = index.rows;
+    const terms = yield* this.find(index);
+    if (terms.size === 0) return new RowSet(0);
+    for (const term of terms) if (postings.countRows(term) === count) return among;
+    if (isFewRows(index, among, countPostings(index, terms))) {
+      return yield* byTermsOfRows(index, among, (term) => terms.has(term));
+    }
+    const found = new RowSet(count);
+    for (const term of terms) yield* addRows(index, term, among, found);
+    return found;
+  }
+
+  *estimate(index: IndexView, among: number): Steps<Estimate> {
+    const postings = countPostings(index, yield* this.find(index));
+    return { rows: Math.min(among, postings), work: Math.min(32 * among, postings) };
+  }
+
+  private *find({ rows }: IndexView): Steps<Set<number>> {
+    const terms = new Set<number>();
+    for (const text of this.texts) {
+      terms.add(rows.postings.dictionary.find(text));
+      yield;
+    }
+    terms.delete(NO_TERM);
+    return terms;
+  }
+}
+
+/** A row has a term that begins and ends in this way. */
+class Affix implements Condition {
+  constructor(
+    private readonly begin: string,
+    private readonly end: string,
+  ) {}
+
+  *match(index: IndexView, among: RowSet): Steps<RowSet> {
+    const { begin, end } = this;
+    const { dictionary } = index.rows.postings;
+    const fits = (term: number) => dictionary.has(term) && dictionary.fits(term, begin, end);
+    if (isFewRows(index, among, dictionary.limit)) return yield* byTermsOfRows(index, among, fits);
+    const found = new RowSet(index.rows.count);
+    for (let term = 0; term < dictionary.limit; term++) {
+      if (fits(term)) yield* addRows(index, term, among, found);
+      if (endsBatch(term)) yield;
+    }
+    return found;
+  }
+
+  *estimate({ rows }: IndexView, among: number): Steps<Estimate> {
+    yield;
+    return { rows: among, work: Math.min(64 * among, among + rows.postings.dictionary.limit) };
+  }
+}
+
+/** The match has the stars before and after the text. Returns null if there is none. */
+export function affixOf(
+  fields: readonly { readonly mark: string }[],
+  text: string,
+  [, before, , after]: RegExpExecArray,
+): Condition | null {
+  if (before === '' && after === '') return null;
+  if (before === after) throw unsupported('a search inside of words (*part*)');
+  const [begin, end] = before === '' ? [text, ''] : ['', text];
+  return new AnyOf(fields.map(({ mark }) => new Affix(mark + begin, end)));
+}
+
+function addRows({ rows }: IndexView, term: number, among: RowSet, found: RowSet): Steps {
+  return rows.postings.eachRow(term, (row) => {
+    if (among.has(row)) found.add(row);
+  });
+}
+
+function* byTermsOfRows({ rows }: IndexView, among: RowSet, fits: (term: number) => boolean) {
+  const found = new RowSet(rows.count);
+  for (const batch of among.batches()) {
+    for (const row of batch) yield* rows.postings.eachTerm(row, fits, () => found.add(row));
+    yield;
+  }
+  return found;
+}

@@ -1,0 +1,118 @@
+/** TEXT: words and their stems. A query may name several such fields at once, or none. */
+import { doubleOf } from '../../../resp/reply-fields.js';
+import type { KeyReader } from '../documents.js';
+import type { Steps } from '../steps.js';
+import type { Arguments } from '../syntax/arguments.js';
+import type { QueryScanner } from '../syntax/query-scanner.js';
+import { lowerCase, type StopWords, stemOf, Words } from '../syntax/words.js';
+import { AllOf, type Condition, nothing } from './condition.js';
+import { checkEmptyValues, Field, type FieldPlace, type SharedTerms } from './field.js';
+import { Phrase } from './phrase.js';
+import { affixOf, Terms } from './terms.js';
+
+export class TextField extends Field<readonly string[]> {
+  readonly type = 'TEXT';
+  weight = 1;
+
+  constructor(place: FieldPlace, args: Arguments) {
+    super(place);
+    const WEIGHT = () => {
+      this.weight = args.number('WEIGHT');
+    };
+    this.readFlags(
+      args,
+      ['SORTABLE', 'UNF', 'NOSTEM', 'NOINDEX', 'WITHSUFFIXTRIE', 'INDEXEMPTY', 'INDEXMISSING'],
+      { WEIGHT },
+    );
+  }
+
+  override describe() {
+    return { WEIGHT: doubleOf(this.weight) };
+  }
+
+  read(key: KeyReader): string[] {
+    return key.values(this.at, 'texts');
+  }
+
+  *add(row: number, texts: readonly string[], terms: SharedTerms): Steps {
+    if (this.has('NOINDEX')) return;
+    const { postings } = terms;
+    const hasStems = !this.has('NOSTEM');
+    if (this.has('INDEXEMPTY') && texts.includes('')) postings.add(row, this.mark);
+    for (const text of texts) {
+      for (const words = new Words(text, this.place.stopWords); words.hasMore; yield) {
+        for (const word of words.next()) {
+          postings.add(row, this.mark, word);
+          const stem = hasStems ? stemOf(word) : word;
+          if (stem !== word) postings.add(row, this.secondMark, stem);
+          terms.words++;
+        }
+      }
+    }
+  }
+}
+
+/** Makes the conditions for words in some fields. */
+export class TextScope {
+  constructor(
+    private readonly scanner: QueryScanner,
+    private readonly stopWords: StopWords,
+    private readonly fields: readonly TextField[],
+  ) {}
+
+  within(named: ReadonlySet<Field>): TextScope {
+    const fields = this.fields.filter((field) => named.has(field));
+    return new TextScope(this.scanner, this.stopWords, fields);
+  }
+
+  /** The match has a word or a parameter, and its stars. Returns null for a bare stop word. */
+  unquoted(found: RegExpExecArray): Condition | null {
+    const { scanner, fields } = this;
+    const word = lowerCase(scanner.resolved(found[2]!));
+    const affix = affixOf(fields, word, found);
+    const isLeftOut = this.stopWords.has(word) && !found[2]!.startsWith('$');
+    if (affix === null && !isLeftOut) return this.word(word, scanner.options.isVerbatim);
+    scanner.countTerms(fields.length);
+    return affix;
+  }
+
+  /** The index has no stop words, so they are looked for in the keys that the other words find. */
+  quoted([, phrase, loose]: RegExpExecArray): Condition {
+    const { scanner, fields, stopWords } = this;
+    const text = phrase ?? loose!;
+    if (text === '') {
+      checkEmptyValues(fields);
+      return this.word('', true);
+    }
+    const words = new Words(text, new Set()).next(text.length);
+    const named = new Set(words.filter((word) => stopWords.has(word)));
+    if (named.size > 0 || words.length === 0) scanner.countTerms(named.size);
+    const isExact = phrase !== undefined || scanner.options.isVerbatim;
+    const parts = words.flatMap((word) => (named.has(word) ? [] : this.word(word, isExact)));
+    if (parts.length === 0) return nothing;
+    if (words.length === 1) return parts[0]!;
+    const skipped = { has: (word: string) => stopWords.has(word) && !named.has(word) };
+    const places = fields.flatMap((field) => (field.has('NOINDEX') ? [] : field.at));
+    const phrases = phrase === undefined ? [...named].map((word) => [word]) : [words];
+    return new AllOf([...parts, ...phrases.map((each) => new Phrase(places, each, skipped))]);
+  }
+
+  word(word: string, isExact: boolean): Condition {
+    const { scanner, fields } = this;
+    scanner.countTerms(fields.length);
+    if (word === '') return new Terms(fields.map(({ mark }) => mark));
+    if (this.stopWords.has(word)) return nothing;
+    const stem = stemOf(word);
+    const texts: string[] = [];
+    for (const field of fields) {
+      const own = [field.mark + word];
+      if (!isExact && !field.has('NOSTEM')) {
+        own.push(field.secondMark + stem);
+        if (stem !== word) own.push(field.mark + stem);
+      }
+      texts.push(...own);
+      for (const text of own) scanner.scored.push({ text, weight: field.weight, counts: true });
+    }
+    return new Terms(texts);
+  }
+}

@@ -1,0 +1,76 @@
+/** The results of FT.AGGREGATE that clients read in parts. They exist only at this node. */
+import type { Chance, Clock } from '../../../ports.js';
+import type { Table } from '../run/table.js';
+import { SearchError } from '../search-error.js';
+import type { SearchIndex } from './search-index.js';
+
+export interface Cursor {
+  readonly index: SearchIndex;
+  readonly user: { readonly name: string; readonly deleted: boolean };
+  readonly table: Table;
+  readonly idleMsMax: number;
+  /** The next row, and the number of rows in a reply. */
+  at: number;
+  count: number;
+}
+
+/** What a cursor counts in addition to its rows. This also bounds the number of cursors. */
+const CURSOR_OVERHEAD_BYTES = 8 * 1024;
+
+const bytesOf = ({ table }: Cursor) => table.bytes + CURSOR_OVERHEAD_BYTES;
+
+export class Cursors {
+  bytes = 0;
+  private readonly byId = new Map<number, { readonly cursor: Cursor; usedMs: number }>();
+
+  constructor(
+    private readonly clock: Pick<Clock, 'monotonicMs'>,
+    private readonly chance: Chance,
+    private readonly bytesMax: () => number,
+  ) {}
+
+  get size(): number {
+    return this.byId.size;
+  }
+
+  /** Returns its id. That is random, so that it means nothing to another node or process. */
+  add(cursor: Cursor): number {
+    const most = Math.floor(this.bytesMax());
+    if (bytesOf(cursor) > most) {
+      throw new SearchError(
+        `ERR a cursor holds at most ${most} bytes: ask for fewer keys or fields`,
+      );
+    }
+    if (this.bytes + bytesOf(cursor) > most) {
+      throw new SearchError('TRYAGAIN too many cursors are open at this node: read or delete some');
+    }
+    let id = 1 + this.chance.bytes(6).readUIntBE(0, 6);
+    while (this.byId.has(id)) id++;
+    this.byId.set(id, { cursor, usedMs: this.clock.monotonicMs() });
+    this.bytes += bytesOf(cursor);
+    return id;
+  }
+
+  /** Returns the cursor and renews its time. Returns null unless it has this index and user. */
+  use(id: number, index: SearchIndex, user: Cursor['user']): Cursor | null {
+    const open = this.byId.get(id);
+    if (open?.cursor.index !== index) return null;
+    if (open.cursor.user.deleted || open.cursor.user.name !== user.name) return null;
+    open.usedMs = this.clock.monotonicMs();
+    return open.cursor;
+  }
+
+  delete(id: number): void {
+    this.bytes -= bytesOf(this.byId.get(id)!.cursor);
+    this.byId.delete(id);
+  }
+
+  /** Deletes the cursors that were idle for too long, or whose index or user is gone. */
+  expire(): void {
+    const nowMs = this.clock.monotonicMs();
+    for (const [id, { cursor, usedMs }] of this.byId) {
+      const isOrphan = cursor.index.isDropped || cursor.user.deleted;
+      if (isOrphan || nowMs - usedMs >= cursor.idleMsMax) this.delete(id);
+    }
+  }
+}

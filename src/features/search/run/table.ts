@@ -1,0 +1,39 @@
+/** The result of FT.AGGREGATE. It refers to no key, so a cursor can keep it. */
+import type { Steps } from '../steps.js';
+import type { Row } from '../syntax/expression-parser.js';
+
+/** Approximate memory of a row, and of a value in addition to its bytes. */
+const [ROW_BYTES, VALUE_BYTES] = [64, 40];
+
+export class Table {
+  /** The approximate memory of all rows before each one, and at last of all. */
+  private readonly sizes = [0];
+
+  /** A group shows a missing value as null, and a key leaves it out. */
+  constructor(
+    readonly rows: readonly Row[],
+    readonly names: readonly string[],
+    readonly total: number,
+    readonly showsNull: boolean,
+  ) {}
+
+  get bytes(): number {
+    return this.bytesOf(0, this.rows.length);
+  }
+
+  bytesOf(from: number, to: number): number {
+    return this.sizes[to]! - this.sizes[from]!;
+  }
+
+  /** Call it first. The sizes include the names, which a reply repeats for each row. */
+  *measure(): Steps<Table> {
+    const rowBytes = ROW_BYTES + this.names.join().length + VALUE_BYTES * this.names.length;
+    let bytes = 0;
+    for (const row of this.rows) {
+      bytes += rowBytes;
+      for (const value of row) if (typeof value === 'string') bytes += value.length;
+      if (this.sizes.push(bytes) % 64 === 0) yield;
+    }
+    return this;
+  }
+}

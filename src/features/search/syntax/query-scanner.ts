@@ -1,0 +1,68 @@
+/** What the parser of queries shares with the types of fields: values, parameters and scores. */
+import { SearchError, shown, unsupported } from '../search-error.js';
+import { parseNumber } from './arguments.js';
+import { Scanner } from './scanner.js';
+import { unescaped } from './words.js';
+
+export interface QueryOptions {
+  readonly parameters: ReadonlyMap<string, string>;
+  readonly dialect: number;
+  /** True if words match only themselves, and not others with the same stem. */
+  readonly isVerbatim: boolean;
+}
+
+interface ScoredTerm {
+  readonly text: string;
+  weight: number;
+  /** A tag counts for the score only if it is optional or has a weight. */
+  counts: boolean;
+}
+
+const lacking = [
+  [/%/y, 'fuzzy words (%)'],
+  [/w'/y, "wildcards (w'...')"],
+  [/~|ismissing\(/iy, '~ or ismissing() within a list of tags'],
+] as const;
+
+export class QueryScanner extends Scanner {
+  /** The terms that were read so far, without those of negations. */
+  readonly scored: ScoredTerm[] = [];
+
+  constructor(
+    text: string,
+    readonly options: QueryOptions,
+  ) {
+    super(text);
+  }
+
+  refuseLacking(): void {
+    for (const [pattern, what] of lacking) if (this.take(pattern)) throw unsupported(what);
+  }
+
+  number(): number {
+    const sign = this.take(/[+-](?=\$)/y)?.[0] === '-' ? -1 : 1;
+    const text = this.value();
+    const number = parseNumber(text);
+    if (Number.isNaN(number)) throw this.error('Syntax error', text);
+    return sign * number;
+  }
+
+  value(): string {
+    this.countTerms(1);
+    return this.resolved(this.expect(/\$?[\w.+-]+/y)[0]);
+  }
+
+  /** Returns the value of a parameter, or the text without its escapes. */
+  resolved(text: string): string {
+    if (!text.startsWith('$')) return unescaped(text);
+    const value = this.parameter(text.slice(1).trimEnd());
+    this.countBytes(value.length);
+    return value;
+  }
+
+  parameter(name: string): string {
+    const value = this.options.parameters.get(name);
+    if (value === undefined) throw new SearchError(`No such parameter \`${shown(name)}\``);
+    return value;
+  }
+}
