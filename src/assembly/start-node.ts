@@ -13,7 +13,7 @@ export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<A
   const { id, dataDir, settings } = config;
   const durability = settings.get('durability') === 'os' ? 'os' : 'fsync';
   const layout = wantedLayout(settings);
-  const directory = await DataDirectory.open(dataDir, { nodeId: id, durability, layout });
+  const directory = await DataDirectory.identify(dataDir, { nodeId: id, durability, layout });
   settings.adopt('storage', directory.layout);
   if (!directory.isPrivate) {
     const text =

@@ -310,11 +310,12 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const { directory, transport, server, config } = this;
     const lastLeaderMs = await directory.lastLeaderMs(theGroupId);
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
+    // Clients get LOADING instead of a refused connection.
+    await server.start();
+    await directory.openDatabases(this.parts.state.loadingProgress);
     const logStore = directory.logStore(theGroupId);
     const snapshotStore = await directory.snapshotStore(theGroupId);
     const stores = { logStore, snapshotStore };
-    // Clients get LOADING instead of a refused connection.
-    await server.start();
     await this.keepOldPromise();
     this.logOpener = this.makeLogOpener(stores);
     const recovered = await this.logOpener.open();

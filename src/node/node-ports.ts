@@ -52,6 +52,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   readonly directory: Pick<
     DataDirectory,
     | 'identity'
+    | 'openDatabases'
     | 'logStore'
     | 'snapshotStore'
     | 'setClusterId'

@@ -7,10 +7,11 @@
  * While its contents are being replaced, it also contains the mark of rebuild.ts. Only one process
  * can use it at a time, and the directory of another node is refused.
  */
+
 import { utimes } from 'node:fs';
 import { mkdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
-import { TgError, writeFailed } from '../errors.js';
+import { assert, TgError, writeFailed } from '../errors.js';
 import type { LogStore, SnapshotStore } from '../ports.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { DurableIndex } from './durable-index.js';
@@ -18,8 +19,9 @@ import { exists } from './files.js';
 import { type Identity, IdentityFile, newIncarnation } from './identity-file.js';
 import { JournaledLogStore } from './journaled-log-store.js';
 import type { Layout } from './layout.js';
-import { LevelDb } from './leveldb-database.js';
+import { isLocked, LevelDb, usedByAnother } from './leveldb-database.js';
 import { LevelDbSnapshotStore } from './leveldb-snapshot-store.js';
+import { type OnChecked, tableBytes } from './leveldb-tables.js';
 import { makePrivate } from './private-directory.js';
 import { ownContents, refuseUnfinished, refuseWithoutSpaceForCopy } from './rebuild.js';
 import { readSealedFile } from './sealed-file.js';
@@ -47,51 +49,113 @@ async function changeLayout(dir: string, file: IdentityFile, layout: Layout): Pr
   file.chooseLayout(layout);
 }
 
+interface Databases {
+  readonly identity: IdentityFile;
+  readonly log: LevelDb;
+  readonly snapshots: LevelDb;
+}
+
+const databaseFolders = (dir: string) =>
+  [path.join(dir, 'log'), path.join(dir, 'snapshots')] as const;
+
+const openIdentity = (dir: string, { nodeId, durability, layout }: DataDirectoryOptions) =>
+  IdentityFile.open(dir, nodeId, durability === 'fsync', layout ?? 'leveldb');
+
+/** Opens both databases, and the identity under their lock. A new directory gets all three. */
+async function lock(
+  dir: string,
+  options: DataDirectoryOptions,
+  onChecked?: OnChecked,
+): Promise<Databases> {
+  const names = await ownContents(dir);
+  const isNew = !names.includes('identity');
+  const hasStores = names.some((name) => filesOfStores.test(name));
+  if (isNew && (hasStores || names.includes('snapshots'))) throw lostIdentity(dir);
+  const [logFolder, snapshotFolder] = databaseFolders(dir);
+  // The lock of the database comes first, so that nothing is written while another process uses
+  // the directory.
+  const log = await LevelDb.open(logFolder, isNew, onChecked);
+  let snapshots: LevelDb | null = null;
+  try {
+    // A restore may have begun before the directory was locked.
+    if (options.rebuilds !== true) await refuseUnfinished(dir);
+    // If the first start was killed, the database exists but is empty (requirement 58).
+    if (isNew && !(await log.isEmpty())) throw lostIdentity(dir);
+    const identity = await openIdentity(dir, options);
+    snapshots = await LevelDb.open(snapshotFolder, !hasStores, onChecked);
+    for (const database of [log, snapshots]) await database.removeOtherTrials();
+    await changeLayout(dir, identity, options.layout ?? identity.layout);
+    return { identity, log, snapshots };
+  } catch (error) {
+    await snapshots?.close();
+    await log.close();
+    throw error;
+  }
+}
+
 export class DataDirectory {
   private durable: DurableIndex | null = null;
   private store: LogStore | null = null;
+  private databases: Databases | null = null;
 
   private constructor(
     private readonly dir: string,
+    private readonly options: DataDirectoryOptions,
     /** False if other users of the machine can read the files. */
     readonly isPrivate: boolean,
-    private readonly fsync: boolean,
-    private readonly identityFile: IdentityFile,
-    private readonly log: LevelDb,
-    private readonly snapshots: LevelDb,
+    private identityFile: IdentityFile,
   ) {}
 
   static async open(dir: string, options: DataDirectoryOptions): Promise<DataDirectory> {
+    const directory = await DataDirectory.identify(dir, options);
+    await directory.openDatabases();
+    return directory;
+  }
+
+  /**
+   * Does the quick part of open(), so that a node can answer while its tables are checked. Only the
+   * identity and the layout may be used before openDatabases().
+   */
+  static async identify(dir: string, options: DataDirectoryOptions): Promise<DataDirectory> {
     await mkdir(dir, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
       throw writeFailed(dir, error);
     });
     const isPrivate = await makePrivate(dir);
-    const fsync = options.durability === 'fsync';
     if (options.rebuilds !== true) await refuseUnfinished(dir);
-    const names = await ownContents(dir);
-    const isNew = !names.includes('identity');
-    const hasStores = names.some((name) => filesOfStores.test(name));
-    if (isNew && (hasStores || names.includes('snapshots'))) throw lostIdentity(dir);
-    // The lock of the database comes first, so that nothing is written while another process uses
-    // the directory.
-    const log = await LevelDb.open(path.join(dir, 'log'), isNew);
-    let snapshots: LevelDb | null = null;
-    try {
-      // A restore may have begun before the directory was locked.
-      if (options.rebuilds !== true) await refuseUnfinished(dir);
-      // If the first start was killed, the database exists but is empty (requirement 58).
-      if (isNew && !(await log.isEmpty())) throw lostIdentity(dir);
-      const { nodeId, layout } = options;
-      const identity = await IdentityFile.open(dir, nodeId, fsync, layout ?? 'leveldb');
-      snapshots = await LevelDb.open(path.join(dir, 'snapshots'), !hasStores);
-      for (const database of [log, snapshots]) await database.removeOtherTrials();
-      await changeLayout(dir, identity, layout ?? identity.layout);
-      return new DataDirectory(dir, isPrivate, fsync, identity, log, snapshots);
-    } catch (error) {
-      await snapshots?.close();
-      await log.close();
-      throw error;
-    }
+    for (const folder of databaseFolders(dir))
+      if (await isLocked(folder)) throw usedByAnother(folder);
+    // A new identity is written only under the lock.
+    const created = (await exists(path.join(dir, 'identity'))) ? null : await lock(dir, options);
+    const identity = created?.identity ?? (await openIdentity(dir, options));
+    const directory = new DataDirectory(dir, options, isPrivate, identity);
+    directory.databases = created;
+    return directory;
+  }
+
+  /** Checks the tables, and locks the directory. `progress` counts their bytes. */
+  async openDatabases(progress?: {
+    expectTables(bytes: number): void;
+    took: OnChecked;
+  }): Promise<void> {
+    if (this.databases !== null) return;
+    const { dir } = this;
+    for (const folder of databaseFolders(dir)) progress?.expectTables(await tableBytes(folder));
+    const { incarnation } = this.identity;
+    this.databases = await lock(dir, this.options, (bytes) => progress?.took(bytes));
+    // Another process may have voted, or replaced the contents, before the lock was taken.
+    this.identityFile = this.databases.identity;
+    if (this.identity.incarnation === incarnation) return;
+    await this.close();
+    throw usedByAnother(dir);
+  }
+
+  private get opened(): Databases {
+    assert(this.databases !== null, 'the databases are not open yet');
+    return this.databases;
+  }
+
+  private get fsync(): boolean {
+    return this.options.durability === 'fsync';
   }
 
   get identity(): Identity {
@@ -99,13 +163,13 @@ export class DataDirectory {
   }
 
   get layout(): Layout {
-    return this.identityFile.layout;
+    return this.options.layout ?? this.identityFile.layout;
   }
 
   logStore(group: GroupId): LogStore {
     this.durable = DurableIndex.open(path.join(this.dir, `durable-${group}`));
     this.store = new JournaledLogStore({
-      database: this.log,
+      database: this.opened.log,
       group,
       identity: this.identityFile,
       durableIndex: this.durable,
@@ -118,7 +182,7 @@ export class DataDirectory {
   }
 
   snapshotStore(group: GroupId): Promise<SnapshotStore> {
-    return LevelDbSnapshotStore.open(this.snapshots, group, this.fsync, this.layout);
+    return LevelDbSnapshotStore.open(this.opened.snapshots, group, this.fsync, this.layout);
   }
 
   /**
@@ -126,7 +190,7 @@ export class DataDirectory {
    * file system without links, where a database on trial is not locked.
    */
   async refuseChanged(): Promise<void> {
-    for (const database of [this.log, this.snapshots]) await database.refuseChanged();
+    for (const database of [this.opened.log, this.opened.snapshots]) await database.refuseChanged();
   }
 
   async setClusterId(clusterId: string): Promise<void> {
@@ -178,8 +242,8 @@ export class DataDirectory {
       await this.store?.close();
     } finally {
       this.durable?.close();
-      await this.snapshots.close();
-      await this.log.close();
+      await this.databases?.snapshots.close();
+      await this.databases?.log.close();
     }
   }
 }

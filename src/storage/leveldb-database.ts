@@ -8,7 +8,7 @@ import { dirname, join, resolve } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { diskTrouble, readFailed, TgError, writeFailed } from '../errors.js';
 import { exists, syncDirectory } from './files.js';
-import { checkTables, hasData, manifestName } from './leveldb-tables.js';
+import { checkTables, hasData, manifestName, type OnChecked } from './leveldb-tables.js';
 import { createTrial, removeOtherTrials, removeTrial } from './leveldb-trial.js';
 
 const KiB = 1024;
@@ -91,13 +91,15 @@ export class LevelDb {
   ) {}
 
   /** The database is created only if `mayCreate` is true and the folder has no data. */
-  static async open(path: string, mayCreate = false): Promise<LevelDb> {
+  static async open(path: string, mayCreate = false, onChecked?: OnChecked): Promise<LevelDb> {
     if ((await isLocked(path)) || openHere.has(resolve(path))) throw usedByAnother(path);
     openHere.add(resolve(path));
     let database: LevelDb | null = null;
     try {
       const isNew = mayCreate && !(await hasData(path));
-      database = isNew ? new LevelDb(path, await create(path), null) : await LevelDb.onTrial(path);
+      database = isNew
+        ? new LevelDb(path, await create(path), null)
+        : await LevelDb.onTrial(path, onChecked);
       await database.refuseChanged();
       // No later file of the directory may survive a power failure without this database.
       if (isNew) for (const folder of [path, dirname(path)]) await syncDirectory(folder);
@@ -110,12 +112,12 @@ export class LevelDb {
     }
   }
 
-  private static async onTrial(path: string): Promise<LevelDb> {
+  private static async onTrial(path: string, onChecked?: OnChecked): Promise<LevelDb> {
     const manifest = await manifestName(path);
     if (manifest === null) {
       throw new TgError('CORRUPT', `${join(path, 'CURRENT')} is missing or empty`);
     }
-    const folder = await createTrial(path, await checkTables(path));
+    const folder = await createTrial(path, await checkTables(path, onChecked));
     try {
       return new LevelDb(path, await openBinding(folder, 'existing'), { folder, manifest });
     } catch (error) {
@@ -161,6 +163,16 @@ export class LevelDb {
       await this.db.batch(operations, batchOptions(sync));
       if (sync) await this.drive?.datasync();
     });
+  }
+
+  /**
+   * Makes all earlier batches durable as tables, so that the log of LevelDB need never reach the
+   * disk. The flush hides its errors. The synced deletion of `unusedKey` after it reports them, or
+   * syncs the log if the flush did not even begin.
+   */
+  async flush(unusedKey: Bytes, part: string): Promise<void> {
+    await this.write(() => this.db.compactRange(noKey, noKey));
+    await this.batch([{ type: 'del', key: unusedKey }], true, part);
   }
 
   get(key: Bytes): Promise<Bytes | null> {
@@ -384,7 +396,7 @@ export async function isLocked(path: string): Promise<boolean> {
   return refusal.code === 'DIRECTORY_LOCKED';
 }
 
-function usedByAnother(path: string): TgError {
+export function usedByAnother(path: string): TgError {
   return new TgError('DIRECTORY_LOCKED', `another process uses ${path}`);
 }
 

@@ -32,6 +32,12 @@ const snappyCompression = 1;
 /** Bytes that are read at a time to check that a file is readable. */
 const checkedAtOnce = 1024 * 1024;
 
+/** Number of tables in progress, so that other threads read while this one computes checksums. */
+const tablesAtOnce = 3;
+
+/** Gets the size of each table that was found intact. */
+export type OnChecked = (bytes: number) => void;
+
 /** The position of a block in a table, without the bytes that follow each block. */
 interface Block {
   readonly at: number;
@@ -43,22 +49,45 @@ interface Block {
  *
  * @throws TgError CORRUPT if a table is damaged.
  */
-export async function checkTables(folder: string): Promise<string[]> {
+export async function checkTables(folder: string, onChecked?: OnChecked): Promise<string[]> {
   const names = await namesIn(folder);
   const logs = names.filter(isLog);
   await checkLogs(folder, logs);
   const manifest = await manifestName(folder);
-  const numbers = manifest === null ? [] : tablesOf(await readOrNothing(folder, manifest));
-  const tables = [...numbers].map((table) => `${String(table).padStart(6, '0')}.ldb`);
+  const sizes = await tableSizes(folder, manifest);
+  const tables = [...sizes.keys()];
   // Tables never change after the manifest lists them, so another process may use the database at
   // the same time.
-  const memory = newReadMemory();
-  for (const table of tables) {
-    const file = path.join(folder, table);
-    if (!(await isWhole(file, memory))) throw new TgError('CORRUPT', `${file} is damaged`);
-  }
+  const unchecked = sizes.entries();
+  const checkSome = async () => {
+    const memory = newReadMemory();
+    try {
+      for (const [table, bytes] of unchecked) {
+        const file = path.join(folder, table);
+        if (!(await isWhole(file, memory))) throw new TgError('CORRUPT', `${file} is damaged`);
+        onChecked?.(bytes);
+      }
+    } finally {
+      // After an error, the other checks take no further table.
+      sizes.clear();
+    }
+  };
+  await Promise.all(tables.slice(0, tablesAtOnce).map(checkSome));
   const own = new Set(['CURRENT', manifest, ...logs, ...tables]);
   return names.filter((name) => own.has(name));
+}
+
+/** Returns the total size of the tables that checkTables() reads. */
+export async function tableBytes(folder: string): Promise<number> {
+  const sizes = await tableSizes(folder, await manifestName(folder));
+  return [...sizes.values()].reduce((sum, bytes) => sum + bytes, 0);
+}
+
+async function tableSizes(folder: string, manifest: string | null): Promise<Map<string, number>> {
+  const tables = manifest === null ? [] : tablesOf(await readOrNothing(folder, manifest));
+  return new Map(
+    [...tables].map(([table, bytes]) => [`${String(table).padStart(6, '0')}.ldb`, bytes]),
+  );
 }
 
 /** Returns false if nothing was ever stored in this folder. */
@@ -190,10 +219,10 @@ function blocksIn(index: Buffer): Block[] {
 }
 
 /**
- * Returns the numbers of the tables that belong to the database after all changes in the manifest.
+ * Returns the numbers and sizes of the tables of the database after all changes in the manifest.
  */
-function tablesOf(manifest: Buffer): Set<number> {
-  const tables = new Set<number>();
+function tablesOf(manifest: Buffer): Map<number, number> {
+  const tables = new Map<number, number>();
   try {
     for (const change of changesIn(manifest)) applyChange(new Fields(change), tables);
   } catch (error) {
@@ -225,7 +254,7 @@ function* changesIn(manifest: Buffer): Generator<Buffer> {
 }
 
 /** Each field begins with a number for its type. */
-function applyChange(change: Fields, tables: Set<number>): void {
+function applyChange(change: Fields, tables: Map<number, number>): void {
   while (change.left > 0) {
     const tag = change.number();
     if (tag === 1) change.skip(change.number());
@@ -237,8 +266,7 @@ function applyChange(change: Fields, tables: Set<number>): void {
       tables.delete(change.number());
     } else if (tag === 7) {
       change.number();
-      tables.add(change.number());
-      change.number();
+      tables.set(change.number(), change.number());
       for (let key = 0; key < 2; key++) change.skip(change.number());
     } else change.number();
   }

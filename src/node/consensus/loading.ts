@@ -1,18 +1,24 @@
 /**
- * Progress of a start, for INFO persistence and for clients that wait. The log is read and checked,
- * the snapshot is read, and then the log after the snapshot is applied. Progress is counted in
- * bytes, so that each step counts for about the time that it takes.
+ * Progress of a start, for INFO persistence and for clients that wait. The tables are checked, the
+ * log and the snapshot are read, and then the log after the snapshot is applied. Progress is
+ * counted in bytes, so that each step counts for about the time that it takes.
  */
 import type { LoadingInfo } from '../../group/group.js';
 
 export class Loading {
-  private totalBytes = 0;
+  private tableBytes = 0;
+  private contentBytes = 0;
   private loadedBytes = 0;
 
   constructor(private readonly startedAtMs: number) {}
 
+  /** Tables are checked, and their contents are read once more. */
+  expectTables(bytes: number): void {
+    this.tableBytes += bytes;
+  }
+
   expect(bytes: number): void {
-    this.totalBytes += bytes;
+    this.contentBytes += bytes;
   }
 
   took(bytes: number): void {
@@ -20,7 +26,8 @@ export class Loading {
   }
 
   info(): LoadingInfo {
-    const { startedAtMs, totalBytes } = this;
+    const { startedAtMs, tableBytes } = this;
+    const totalBytes = tableBytes + Math.max(tableBytes, this.contentBytes);
     return { startedAtMs, totalBytes, loadedBytes: Math.min(this.loadedBytes, totalBytes) };
   }
 }

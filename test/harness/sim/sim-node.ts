@@ -369,6 +369,7 @@ export class SimNode {
         const { incarnation, clusterId } = disk;
         return { nodeId: id, clusterId, incarnation, term: 0, votedFor: null };
       },
+      openDatabases: async () => {},
       logStore: () => new SimLogStore(disk, life),
       snapshotStore: async () => new SimSnapshotStore(disk, life),
       setClusterId: (clusterId) =>
