@@ -31,6 +31,8 @@ export interface LogStore {
    */
   inspect?: LogStore['load'];
   accept?(): Promise<void>;
+  /** Reports the level of the cluster. No older release needs to open this log any more. */
+  useLevel?(level: number): void;
   /**
    * Writes atomically. With `write.sync` the data is durable when the promise resolves. The next
    * write may start before this one ends if both only append; they complete in order. After a

@@ -208,6 +208,7 @@ export class LogRunner {
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
       this.recorder.check(this.driver.core);
       this.raiseLevel();
+      this.options.logStore.useLevel?.(parts.state.machine.level);
       this.correction.check();
     }
     this.touches.tick();

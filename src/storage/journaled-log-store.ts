@@ -19,7 +19,6 @@ import { journalKey } from './leveldb-keys.js';
 import { LevelDbLogStore, type LevelDbLogStoreOptions } from './leveldb-log-store.js';
 import { storageLimits } from './limits.js';
 import { LogOutline, noSalt, type TermStart } from './log-outline.js';
-import type { EntrySpan } from './log-scan.js';
 import { RecentEntries } from './recent-entries.js';
 
 export interface JournaledLogStoreOptions extends LevelDbLogStoreOptions {
@@ -44,6 +43,11 @@ const outlineMark = Buffer.from('outline');
 /** Versions that support only one generation must not open a log with several. */
 const generationsVersion = 3;
 
+/** Releases below this level take a gap in LevelDB for damage, so all their batches are synced. */
+const flushLevel = 8;
+/** Number of batches that one flush makes durable. */
+const flushedBatches = 4;
+
 export class JournaledLogStore implements LogStore {
   private readonly log: LevelDbLogStore;
   private journal: Journal | null = null;
@@ -65,6 +69,7 @@ export class JournaledLogStore implements LogStore {
   private overdueThrough: LogIndex = 0;
   /** False while the log was only inspected. */
   private isAccepted = false;
+  private mayFlush = false;
   private closing = false;
   /** The removal of compacted entries. */
   private removal: Promise<void> = Promise.resolve();
@@ -90,13 +95,17 @@ export class JournaledLogStore implements LogStore {
   ): Promise<RestoredLog> {
     const from = (index: LogIndex) => this.entriesFrom(index);
     if (this.journal !== null) {
-      return this.log.load(windowBytesMax, { spans: [], from }, this.outline!, look);
+      return this.log.load(windowBytesMax, async () => ({ spans: [], from }), this.outline!, look);
     }
     const journal = await this.openJournal();
     try {
-      const { outline, spans } = await this.recover(journal);
+      const { outline, generations } = await this.readGenerations();
       this.outline = outline;
-      return await this.log.load(windowBytesMax, { spans, from }, outline, look);
+      const laterThan = async (last: LogIndex) => ({
+        spans: generations.length === 0 ? [] : await journal.recover(generations, last),
+        from,
+      });
+      return await this.log.load(windowBytesMax, laterThan, outline, look);
     } catch (error) {
       this.journal = null;
       journal.close();
@@ -109,11 +118,16 @@ export class JournaledLogStore implements LogStore {
     await this.options.database.endTrial();
     await this.options.identity.saveLayout();
     await this.journal!.accept();
+    await this.log.removeAfterGap();
     await this.beginAfterStart();
     await this.log.removeLeftovers();
     // The journal has entries after a crash, and the whole log after a change of the layout.
     while (this.isBuffer && !this.beginsTooLong && (await this.move()));
     this.isAccepted = true;
+  }
+
+  useLevel(level: number): void {
+    this.mayFlush = this.isBuffer && this.options.fsync && level >= flushLevel;
   }
 
   write(write: LogWrite): Promise<void> {
@@ -239,8 +253,12 @@ export class JournaledLogStore implements LogStore {
     return this.isBatchDue() ? this.moveWhile(() => this.isBatchDue()) : null;
   }
 
+  private get moveBytes(): number {
+    return storageLimits.journalMoveBytes * (this.mayFlush ? flushedBatches : 1);
+  }
+
   private isBatchDue(): boolean {
-    const isFull = this.journal!.usedBytes >= storageLimits.journalMoveBytes;
+    const isFull = this.journal!.usedBytes >= this.moveBytes;
     return (isFull || this.log.last < this.overdueThrough) && !this.beginsTooLong;
   }
 
@@ -273,10 +291,14 @@ export class JournaledLogStore implements LogStore {
   private move(isWanted = () => true): Promise<boolean> {
     return this.inTurn(async () => {
       if (!isWanted()) return false;
-      const [from, bytes] = [this.log.last + 1, storageLimits.journalMoveBytes];
+      const [from, bytes] = [this.log.last + 1, this.moveBytes];
       const entries = this.recent.take(from, bytes) ?? (await this.journal!.read(from, bytes));
       if (entries === null) return false;
-      await this.log.add(entries);
+      // Less than a batch is not worth a table of its own.
+      const movedBytes = entries.reduce((sum, { data }) => sum + data.length, 0);
+      if (this.mayFlush && movedBytes > storageLimits.journalMoveBytes)
+        await this.log.addFlushed(entries);
+      else await this.log.add(entries);
       this.journal!.release(this.log.last);
       return true;
     });
@@ -363,17 +385,19 @@ export class JournaledLogStore implements LogStore {
     return this.journal;
   }
 
-  private async recover(
-    journal: Journal,
-  ): Promise<{ readonly outline: LogOutline; readonly spans: readonly EntrySpan[] }> {
+  private async readGenerations(): Promise<{
+    readonly outline: LogOutline;
+    readonly generations: readonly Generation[];
+  }> {
     const { database, group, outlineFile } = this.options;
     const stored = await database.get(journalKey(group));
-    if (stored === null) return { outline: await LogOutline.open(outlineFile, noSalt), spans: [] };
+    if (stored === null)
+      return { outline: await LogOutline.open(outlineFile, noSalt), generations: [] };
     const what = `${database.path}: the generations of the journal`;
     const { generations, marked } = unsealGenerations(stored, what);
     const { salt } = generations[generations.length - 1]!;
     const outline = await LogOutline.open(outlineFile, { salt, marked });
-    return { outline, spans: await journal.recover(generations, await this.log.storedThrough()) };
+    return { outline, generations };
   }
 
   /** Starts a new generation, so that records that a crash interrupted never become valid. */

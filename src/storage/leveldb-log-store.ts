@@ -4,6 +4,7 @@
  * are no gaps, and that the log contains everything that this directory has promised (requirements
  * 3-6).
  */
+
 import { decodeConfiguration, encodeConfiguration } from '../codec/configuration.js';
 import { decodeEntry, encodeEntry } from '../codec/log-record.js';
 import { seal, unseal } from '../codec/sealed.js';
@@ -19,6 +20,7 @@ import type {
   Term,
 } from '../raft/types.js';
 import type { DurableIndex } from './durable-index.js';
+import { freeBuffers } from './free-buffers.js';
 import type { IdentityFile } from './identity-file.js';
 import type { Layout } from './layout.js';
 import type { BatchOperation, LevelDb } from './leveldb-database.js';
@@ -31,6 +33,7 @@ import {
   kindEnd,
   kindStart,
 } from './leveldb-keys.js';
+import { storageLimits } from './limits.js';
 import type { LogOutline } from './log-outline.js';
 import { type EntrySpan, LogScan } from './log-scan.js';
 
@@ -46,8 +49,14 @@ const removedBytesMax = 4 * MiB;
 const removalStepBytes = 16 * MiB;
 /** Size of the entries that a start reads at a time. */
 const scannedAtOnceBytes = MiB;
-/** Maximum size of entries that stay mapped into memory after they were read. */
-const mappedBytesMax = 16 * MiB;
+/**
+ * How much of the entries that were read stays mapped into memory. Each release takes longer the
+ * more tables there are, so a start with a long log gets a share of its size.
+ */
+const mappedBytesMin = 16 * MiB;
+const mappedShare = 1 / 64;
+/** Smaller values are not worth being freed one by one. */
+const freedBytesMin = 8 * 1024;
 
 /**
  * The ranges of keys that are written, in their order: the hard state, the oldest entries, the
@@ -87,6 +96,9 @@ export class LevelDbLogStore {
   private lastIndex: LogIndex = 0;
   /** The term of the entry before firstIndex. */
   private beforeTerm: Term = 0;
+  /** The last entry in LevelDB at the start. It is after `lastIndex` if there is a gap. */
+  private lastKeyIndex: LogIndex = 0;
+  private mappedBytes = mappedBytesMin;
   private writing = false;
   private hardStateStored = false;
 
@@ -101,18 +113,6 @@ export class LevelDbLogStore {
   /** The index of the last entry, or of the entry before the first one if there are none. */
   get last(): LogIndex {
     return this.lastIndex;
-  }
-
-  /**
-   * Returns the same as `last`, but can be called before load(), which reads and checks all
-   * entries. It reads only the base of the log.
-   */
-  async storedThrough(): Promise<LogIndex> {
-    const { database, group } = this.options;
-    await this.loadBase();
-    const end = kindEnd(group, KeyKind.entry);
-    const key = await database.lastKey(kindStart(group, KeyKind.entry), end);
-    return Math.max(this.firstIndex - 1, key === null ? 0 : indexOfEntryKey(key));
   }
 
   /**
@@ -133,9 +133,10 @@ export class LevelDbLogStore {
     return this.store(marks, true, 'marks');
   }
 
+  /** `laterThan` finds the entries of the journal after the last consecutive one in LevelDB. */
   async load(
     windowBytesMax: number,
-    more: LaterEntries,
+    laterThan: (last: LogIndex) => Promise<LaterEntries>,
     outline: LogOutline,
     look: (index: LogIndex, bytes: number) => void = () => {},
   ): Promise<RestoredLog> {
@@ -151,32 +152,55 @@ export class LevelDbLogStore {
     );
     await this.scanEntries(scan, look);
     this.lastIndex = scan.lastIndex;
+    const more = await laterThan(this.lastIndex);
     scan.passOld(more.spans);
     for (const { last, bytes } of more.spans) look(last, bytes);
     for await (const entry of more.from(scan.lastIndex + 1)) scan.take(entry.index, entry);
+    if (scan.lastIndex < this.lastKeyIndex) {
+      throw new TgError(
+        'CORRUPT',
+        `${this.options.database.path}: entry ${scan.lastIndex + 1} is missing`,
+      );
+    }
     this.checkPromise(scan.lastIndex);
     outline.check(scan.terms, scan.lastIndex);
     return scan.result(this.hardStateOf(stored, scan.lastIndex));
   }
 
+  /** Stops at a gap, which a power failure during addFlushed() can leave. */
   private async scanEntries(
     scan: LogScan,
     look: (index: LogIndex, bytes: number) => void,
   ): Promise<void> {
     const { database, group } = this.options;
     const end = kindEnd(group, KeyKind.entry);
+    // The scan does not begin at the first possible key, because removed entries make that slow.
+    const next = () => entryKey(group, scan.lastIndex + 1);
+    const lastKey = await database.lastKey(next(), end);
+    this.lastKeyIndex = lastKey === null ? 0 : indexOfEntryKey(lastKey);
+    this.mappedBytes = Math.max(mappedBytesMin, mappedShare * (await database.size(next(), end)));
+    let large: Entry[] = [];
     for (;;) {
-      // The scan does not begin at the first possible key, because removed entries make that slow.
-      const from = entryKey(group, scan.lastIndex + 1);
-      const pairs = await database.pairs(from, end, scannedAtOnceBytes);
+      const pairs = await database.pairs(next(), end, scannedAtOnceBytes);
       if (pairs.length === 0) return;
       for (const [key, value] of pairs) {
         const entry = decodeEntry(value, true);
-        scan.take(indexOfEntryKey(key), entry);
+        const index = indexOfEntryKey(key);
+        if (index > scan.lastIndex + 1) return;
+        scan.take(index, entry);
         look(entry.index, entry.data.length);
+        if (entry.data.length >= freedBytesMin) large.push(entry);
       }
-      await database.unmap(mappedBytesMax);
+      freeBuffers(large.flatMap(({ index, data }) => (index <= scan.beforeIndex ? [data] : [])));
+      large = large.filter(({ index }) => index > scan.beforeIndex);
+      await database.unmap(this.mappedBytes);
     }
+  }
+
+  /** Deletes the entries after a gap. The journal has them, and a truncation would miss them. */
+  async removeAfterGap(): Promise<void> {
+    const strays = removals(this.options.group, this.lastIndex + 1, this.lastKeyIndex + 1);
+    if (strays.length > 0) await this.store(strays, true, 'appended');
   }
 
   private checkPromise(last: LogIndex): void {
@@ -200,9 +224,29 @@ export class LevelDbLogStore {
   }
 
   /** Adds entries that are already durable in the journal. */
-  add(entries: readonly Entry[]): Promise<void> {
+  add(entries: readonly Entry[], sync = true): Promise<void> {
     const nothingElse = { seq: 0, hardState: null, truncateFrom: null, afterwards: [] };
-    return this.write({ ...nothingElse, entries, sync: true, appends: true });
+    return this.write({ ...nothingElse, entries, sync, appends: true });
+  }
+
+  /**
+   * Does the same with batches that are not synced, and a flush after them. That saves one write to
+   * the disk. A power failure may keep any of the batches, so the journal must keep all until then.
+   */
+  async addFlushed(entries: readonly Entry[]): Promise<void> {
+    const { database, group } = this.options;
+    let [from, bytes] = [0, 0];
+    for (const [at, { data }] of entries.entries()) {
+      bytes += data.length;
+      if (
+        bytes + (entries[at + 1]?.data.length ?? Number.POSITIVE_INFINITY) <=
+        storageLimits.journalMoveBytes
+      )
+        continue;
+      await this.add(entries.slice(from, at + 1), false);
+      [from, bytes] = [at + 1, 0];
+    }
+    await database.flush(entryKey(group, this.lastIndex + 1), 'appended' satisfies Part);
   }
 
   async read(from: LogIndex, maxBytes: number): Promise<readonly Entry[]> {
@@ -214,7 +258,7 @@ export class LevelDbLogStore {
     let bytes = 0;
     const end = entryKey(group, this.lastIndex + 1);
     const pairs = await database.pairs(entryKey(group, from), end, maxBytes);
-    await database.unmap(mappedBytesMax);
+    await database.unmap(this.mappedBytes);
     for (const [key, value] of pairs) {
       bytes += value.length;
       if (entries.length > 0 && bytes > maxBytes) break;
@@ -248,6 +292,7 @@ export class LevelDbLogStore {
     this.base = snapshot;
     this.firstIndex = first;
     this.lastIndex = Math.max(this.lastIndex, first - 1);
+    this.mappedBytes = mappedBytesMin;
     return removable;
   }
 

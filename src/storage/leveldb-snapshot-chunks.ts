@@ -1,6 +1,8 @@
 /** The chunks of a snapshot in LevelDB. */
+
 import { crc32 } from 'node:zlib';
 import type { GroupId } from '../raft/types.js';
+import { freeBuffers } from './free-buffers.js';
 import type { LevelDb } from './leveldb-database.js';
 import { chunkKey } from './leveldb-keys.js';
 import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
@@ -92,22 +94,12 @@ export async function* readLevelDbChunks(
       const value = await coming;
       if (sequence + 1 < chunks) coming = read(sequence + 1);
       yield value === null ? null : unsealChunk(value, sequence);
-      if (reusesMemory && value !== null) free(value);
+      if (reusesMemory && value !== null) freeBuffers([value]);
     }
   } finally {
     await coming.catch(() => {});
     await database.unmap(leftBytesMax);
   }
-}
-
-/**
- * Frees the buffer that the binding has allocated for a value. V8 would first let 32 MiB of them
- * accumulate. A buffer that is transferred to a closed port has no owner any more.
- */
-function free(value: Uint8Array): void {
-  const { port1 } = new MessageChannel();
-  port1.close();
-  port1.postMessage(null, [value.buffer as ArrayBuffer]);
 }
 
 function sealChunk(chunk: Uint8Array, sequence: number, into: Buffer): Uint8Array {

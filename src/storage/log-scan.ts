@@ -22,7 +22,8 @@ export class LogScan {
   private head = 0;
   private bytes = 0;
   private readonly configurations: Entry[] = [];
-  private beforeIndex: LogIndex;
+  /** The data of the entries up to this one is not kept. */
+  beforeIndex: LogIndex;
   private beforeTerm: Term;
   private lastTerm: Term;
   lastIndex: LogIndex;
