@@ -105,6 +105,9 @@ export function createClientServer(
       await served.stop(drainMs);
       environment.ioProcesses?.stop();
     },
+    async openFiles() {
+      for (const extension of served.extensions.all) await extension.openFiles?.();
+    },
     deliver: (message) => served.pubsub.deliver(message),
     answer: (about, details) =>
       served.requests.answer(about, details).catch((error: unknown) => {

@@ -313,6 +313,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     // Clients get LOADING instead of a refused connection.
     await server.start();
     await directory.openDatabases(this.parts.state.loadingProgress);
+    await server.openFiles();
     const logStore = directory.logStore(theGroupId);
     const snapshotStore = await directory.snapshotStore(theGroupId);
     const stores = { logStore, snapshotStore };

@@ -33,6 +33,8 @@ export interface NodeServices {
 /** The server for clients. */
 export interface ClientServer {
   start(): Promise<unknown>;
+  /** Lets it use the data directory, which is not locked yet at start(). */
+  openFiles(): Promise<void>;
   stop(drainMs: number): Promise<void>;
   /** Returns the size of what it derives from the keys, which counts towards maxmemory. */
   derivedBytes(): number;

@@ -83,7 +83,9 @@ export interface Extension {
   /** Called when a client is closed. */
   forget?(client: Client): void;
   /** Called before clients can connect. */
-  start?(): void | Promise<void>;
+  start?(): void;
+  /** Called when the data directory is locked, and before its data is loaded. */
+  openFiles?(): void | Promise<void>;
   /** Called when the node begins to stop. The node waits for it. */
   stop?(): void | Promise<void>;
 }

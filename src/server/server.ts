@@ -134,7 +134,7 @@ function extend(server: Server, extensions: readonly Extension[]): void {
 
 async function start(server: Server, own: readonly ClientListener[]): Promise<void> {
   const { extensions, connections } = server;
-  for (const extension of extensions.all) await extension.start?.();
+  for (const extension of extensions.all) extension.start?.();
   await connections.open([...own, ...extensions.all.flatMap(({ listeners = [] }) => listeners)]);
   server.checks.start([
     ...ownChecks(server),

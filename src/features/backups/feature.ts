@@ -40,7 +40,7 @@ function create({ server, config, logger }: FeatureHost): BackupParts {
     ],
     checks: [() => backups.tick()],
     forget: (client) => backups.forget(client),
-    start: () => schedule.start(),
+    openFiles: () => schedule.start(),
     stop: () => schedule.stop(),
   };
 }

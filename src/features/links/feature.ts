@@ -77,7 +77,7 @@ function create({ server, machine, logger }: FeatureHost): LinkParts {
     info: [{ section: 'Links', fields: () => linkInfo(linkClients.statuses) }],
     checks: [() => changeRecorder.tick()],
     forget: (client) => linkReaders.forget(client),
-    start: () => keyLog.open(),
+    openFiles: () => keyLog.open(),
     stop: () => linkClients.stop(),
   };
 }
