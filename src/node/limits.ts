@@ -121,10 +121,14 @@ export const nodeLimits = {
    * Size of the log that is kept below a snapshot, for followers that were disconnected briefly.
    */
   logTailBytes: 32 * MiB,
+  /** A smaller snapshot is sent so quickly that the tail never grows to avoid that. */
+  largeSnapshotBytesMin: 64 * MiB,
   /**
-   * Maximum size of the log that is kept until a follower that received a snapshot has caught up.
+   * The log is kept until a follower that received a snapshot has caught up: up to this multiple of
+   * the snapshot's size, but at least up to `logHeldBytesMin`.
    */
-  logHeldBytesMax: 1024 * MiB,
+  logHeldSnapshots: 2,
+  logHeldBytesMin: 1024 * MiB,
   /**
    * Interval, in bytes of log, between the positions at which the kept part of the log may start.
    */

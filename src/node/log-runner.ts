@@ -8,6 +8,7 @@ import { ApplicationKind } from '../codec/application.js';
 import type { ByteReader } from '../codec/byte-cursor.js';
 import { TgError } from '../errors.js';
 import { limits } from '../limits.js';
+import type { Logger } from '../log.js';
 import type { Clock, LogStore, SnapshotStore, Transport } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
 import type { Message } from '../raft/messages.js';
@@ -65,6 +66,7 @@ export interface LogRunnerOptions {
   readonly servesLocalReads: () => boolean;
   readonly onConfiguration: (configuration: Configuration, index: LogIndex) => void;
   readonly onRole: (change: RoleChange) => void;
+  readonly logger: Logger;
   readonly onError: (what: string, error: unknown) => void;
   readonly onFatal: (error: TgError) => void;
 }
@@ -121,6 +123,7 @@ export class LogRunner {
       thresholdBytes: options.snapshotThresholdBytes,
       loadedBytes: recovered.snapshotBytes,
       isLoading: () => state.loading,
+      logger: options.logger,
       onError: options.onError,
     });
     this.installer = this.makeInstaller();

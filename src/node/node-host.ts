@@ -308,6 +308,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   async start(): Promise<void> {
     const { directory, transport, server, config } = this;
+    const fromMs = this.clock.monotonicMs();
     const lastLeaderMs = await directory.lastLeaderMs(theGroupId);
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
     // Clients get LOADING instead of a refused connection.
@@ -338,6 +339,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       {
         client: formatHostPort(config.clientAdvertise),
         peer: formatHostPort(config.peerAdvertise),
+        snapshotBytes: recovered.snapshotBytes,
+        ms: Math.round(this.clock.monotonicMs() - fromMs),
       },
       hasMembership ? 'started with the log of this directory' : 'started with an empty directory',
     );
@@ -507,6 +510,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
         if (this.peerManager.committed(configuration, index)) this.configured();
       },
       onRole: (change) => this.roleChanged(change),
+      logger: this.hooks.logger,
       onError: (what, error) => {
         if (error instanceof TgError) this.fail(error);
         else this.hooks.logger.warn({ error: String(error) }, what);

@@ -3,7 +3,9 @@
  * written to the disk first, so a transfer that fails costs no memory and leaves the old state as
  * it is. Then the old keys are released, and the new ones are loaded from the disk.
  */
+
 import { TgError } from '../../errors.js';
+import type { Logger } from '../../log.js';
 import type { Clock, SnapshotStore } from '../../ports.js';
 import type { NodeId, SnapshotMeta, Term } from '../../raft/types.js';
 import { type StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
@@ -19,7 +21,8 @@ export interface SnapshotInstallerOptions {
   readonly snapshotter: Snapshotter;
   readonly snapshotStore: SnapshotStore;
   readonly arrivals: Arrivals;
-  readonly clock: Pick<Clock, 'nextIteration'>;
+  readonly clock: Pick<Clock, 'nextIteration' | 'monotonicMs'>;
+  readonly logger: Pick<Logger, 'info'>;
   /** Returns true if clients may read old data here, which then stays until the new is loaded. */
   readonly servesLocalReads: () => boolean;
 }
@@ -76,11 +79,17 @@ export class SnapshotInstaller {
     // Reads that are due run first, and a former leader learns of its new role.
     await new Promise<void>((resolve) => clock.nextIteration(resolve));
     if (!servesLocalReads()) state.releaseKeys();
+    const fromMs = clock.monotonicMs();
     let bytes = 0;
     const machine = await restoreMachine(snapshotStore, meta, (chunkBytes) => {
       if (driver.stopped) throw new Error('the node has stopped');
       bytes += chunkBytes;
     });
+    const ms = Math.round(clock.monotonicMs() - fromMs);
+    this.options.logger.info(
+      { index: meta.lastIncludedIndex, bytes, ms },
+      'loaded a snapshot of the leader',
+    );
     return () => this.swap(machine, bytes);
   }
 

@@ -6,6 +6,7 @@
 
 import type { SnapshotInfo } from '../../group/group.js';
 import { limits } from '../../limits.js';
+import type { Logger } from '../../log.js';
 import type { Clock, LogStore, SnapshotStore, Transport } from '../../ports.js';
 import type { GroupId, LogIndex, NodeId, SnapshotMeta } from '../../raft/types.js';
 import type { Keyspace } from '../../statemachine/api/keys.js';
@@ -41,6 +42,7 @@ export interface SnapshotterOptions {
   readonly loadedBytes: number;
   /** Returns true while the log from before this start is being applied. */
   readonly isLoading: () => boolean;
+  readonly logger: Pick<Logger, 'info'>;
   readonly onError: (what: string, error: unknown) => void;
 }
 
@@ -355,17 +357,30 @@ export class Snapshotter {
   private async compact(meta: SnapshotMeta): Promise<void> {
     const { driver, logStore } = this.options;
     if (this.stopped) return;
-    const through = Math.min(this.tailStart(meta.lastIncludedIndex), this.heldFrom());
+    const through = Math.min(meta.lastIncludedIndex, this.tailStart(), this.heldFrom());
     await logStore.compact(through, meta);
     driver.act((core) => core.snapshotSaved(meta, through + 1));
   }
 
-  private tailStart(snapshotIndex: LogIndex): LogIndex {
-    const floor = this.appliedBytes - nodeLimits.logTailBytes;
-    while (this.marks.length > 1 && this.marks[1]!.bytes <= floor) this.marks.shift();
-    const first = this.marks[0];
-    if (first === undefined || first.bytes > floor) return 0;
-    return Math.min(first.index, snapshotIndex);
+  /**
+   * A follower that lags or is down gets a longer tail, up to the size of the snapshot: so much log
+   * is quicker to send. A new leader knows no position of such a follower, and keeps all of that.
+   */
+  private tailStart(): LogIndex {
+    const { logTailBytes, largeSnapshotBytesMin } = nodeLimits;
+    const isLarge = this.lastSnapshotBytes >= largeSnapshotBytesMin;
+    const longest = this.indexBefore(logTailBytes + (isLarge ? this.lastSnapshotBytes : 0));
+    this.marks = this.marks.filter(({ index }) => index >= longest);
+    const needed = this.options.driver.core
+      .status()
+      .peers.filter(({ matchIndex }) => matchIndex === 0 || matchIndex > longest)
+      .map(({ matchIndex }) => Math.max(longest, matchIndex - 1));
+    return Math.min(this.indexBefore(logTailBytes), ...needed);
+  }
+
+  /** Returns an index after which at least this much of the log was applied, or 0. */
+  private indexBefore(bytes: number): LogIndex {
+    return this.marks.filter((mark) => mark.bytes <= this.appliedBytes - bytes).at(-1)?.index ?? 0;
   }
 
   /**
@@ -375,12 +390,14 @@ export class Snapshotter {
    */
   private heldFrom(): LogIndex {
     const status = this.options.driver.core.status();
+    const { logHeldBytesMin, logHeldSnapshots } = nodeLimits;
+    const heldBytesMax = Math.max(logHeldBytesMin, logHeldSnapshots * this.lastSnapshotBytes);
     let from = Number.POSITIVE_INFINITY;
     for (const [to, hold] of this.holds) {
       const peer = status.peers.find(({ id }) => id === to);
       const reached = Math.max(hold.index, peer?.matchIndex ?? 0);
       const there = reached >= status.commitIndex && !this.sendingTo.has(to);
-      const overdue = this.appliedBytes - hold.bytes > nodeLimits.logHeldBytesMax;
+      const overdue = this.appliedBytes - hold.bytes > heldBytesMax;
       if (there || overdue || peer?.recentlyActive !== true) this.holds.delete(to);
       // The term of the follower's last entry is needed too.
       else from = Math.min(from, reached - 1);
@@ -411,11 +428,15 @@ export class Snapshotter {
   }
 
   private async stream(to: NodeId): Promise<SnapshotMeta | null> {
-    const { snapshotStore, transport, driver, groupId } = this.options;
+    const { snapshotStore, transport, driver, groupId, clock, logger } = this.options;
     const meta = await snapshotStore.latest();
     if (meta === null) return null;
     this.holds.set(to, { index: meta.lastIncludedIndex, bytes: this.appliedBytes });
+    const about = { to, index: meta.lastIncludedIndex, bytes: this.lastSnapshotBytes };
+    const fromMs = clock.monotonicMs();
     await transport.sendSnapshot(to, groupId, driver.core.term, meta, snapshotStore.read(meta));
+    const ms = Math.round(clock.monotonicMs() - fromMs);
+    logger.info({ ...about, ms }, 'sent a snapshot, as the log lacked entries that a node needed');
     return meta;
   }
 }

@@ -15,6 +15,7 @@ class World extends DriverWorld {
   streams = 0;
   /** Chunks of the next view. */
   chunks = 0;
+  chunkBytes = 8;
   viewsOpen = 0;
   endStream: ((error?: Error) => void) | null = null;
   readonly store = new MemorySnapshotStore(new MemoryDisk());
@@ -55,6 +56,7 @@ class World extends DriverWorld {
       thresholdBytes: () => 64 * mib,
       loadedBytes: this.loadedBytes,
       isLoading: () => this.loading,
+      logger: { info: () => {} },
       onError: (what) => this.errors.push(what),
     });
     this.driver.schedule();
@@ -63,7 +65,7 @@ class World extends DriverWorld {
 
   private openView(): StateView {
     this.viewsOpen++;
-    const next = () => (this.chunks-- > 0 ? new Uint8Array(8) : null);
+    const next = () => (this.chunks-- > 0 ? new Uint8Array(this.chunkBytes) : null);
     return {
       next,
       giveBack: () => false,
@@ -104,6 +106,22 @@ describe('Snapshotter', () => {
     applied = 320;
     await world.grow(193, 128);
     expect(world.compactions.at(-1)!.through).toBeGreaterThan(200);
+  });
+
+  it.each([
+    ['is current', 300, 268],
+    ['is down', 220, 219],
+    ['was down when this leader was elected', 0, 204],
+    ['lacks more than a snapshot', 100, 268],
+  ])('keeps the right tail for a follower that %s', async (_, matchIndex, through) => {
+    const world = new World();
+    const { core } = world.driver;
+    Object.defineProperty(core, 'lastApplied', { get: () => 300 });
+    const status = core.status();
+    core.status = () => ({ ...status, peers: [{ id: 'n3', matchIndex } as never] });
+    Object.assign(world, { chunks: 1, chunkBytes: 64 * mib });
+    await world.grow(1, 300);
+    expect(world.compactions.at(-1)?.through).toBe(through);
   });
 
   it('does not call a follower that refuses for every heartbeat it answers', async () => {
