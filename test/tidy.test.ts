@@ -223,6 +223,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'jepsen-lite/',
     'src/admin/client/ask',
     'src/admin/client/info',
+    'src/client/clock',
     'src/net/resp-client',
     'src/resp/words',
     'src/admin/client/leader-client',
