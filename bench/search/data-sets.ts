@@ -99,7 +99,7 @@ const checkpoints: DataSet = {
       () => `@thread:{t${below(10_000)}} @ns:{main}`,
       'SORTBY id DESC LIMIT 0 1',
     ),
-    row('narrow range', 50, 20, () => '@at:[500 600]', 'NOCONTENT'),
+    row('narrow range', 50, 5, () => '@at:[500 600]', 'NOCONTENT'),
     row('all, sorted by a number', 1, null, () => '*', 'SORTBY at DESC'),
     row('all, sorted by a tag', 1, null, () => '*', 'SORTBY id DESC'),
     row('10,000 documents', 1, null, () => '@at:[0 9999]', 'LIMIT 0 10000'),
@@ -121,7 +121,7 @@ export const texts: DataSet = {
       () => `${word(10 + below(20))} ${word(30 + below(20))}`,
       'SCORER BM25',
     ),
-    row('phrase of frequent words', 2, 50, () => `"${word(10)} ${word(11)}"`),
+    row('phrase of frequent words', 2, 10, () => `"${word(10)} ${word(11)}"`),
   ],
 };
 

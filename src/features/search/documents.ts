@@ -62,6 +62,11 @@ export class Locator {
   }
 }
 
+/** Finds the first byte of a text that is needed. A text without one is not copied at all. */
+export interface TextStart {
+  find(bytes: Uint8Array, start: number, end: number): number;
+}
+
 /** The steps of its methods may only continue while the key has not changed. */
 export interface KeyReader {
   /** True after a value was read that does not suit its field, or too much was read. */
@@ -72,7 +77,7 @@ export interface KeyReader {
   readonly workBytes: number;
   /** As in Redis, the null of JSON and an empty array are there. */
   has(at: Locator): boolean;
-  values(at: Locator, type: keyof typeof kindsByType): string[];
+  values(at: Locator, type: keyof typeof kindsByType, from?: TextStart): string[];
   /** Returns false if there is no vector of this length. */
   readVector(at: Locator, into: VectorBuffer): boolean;
   /** Returns a field as replies have it, or null if there is none. */
@@ -105,8 +110,8 @@ export function checkPath(text: string): { readonly isSingle: boolean } {
   }
 }
 
-function latin1(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
+function latin1(bytes: Uint8Array, start = 0, end = bytes.length): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
 }
 
 export function textOfPiece(piece: Piece): string {
@@ -135,6 +140,14 @@ class BoundedReader {
     protected readonly record: number,
   ) {}
 
+  /** Returns null if the text is too long, or not needed. */
+  protected text(bytes: Uint8Array, start: number, end: number, from?: TextStart): string | null {
+    if (!this.mayRead(end - start)) return null;
+    if (from === undefined) return latin1(bytes, start, end);
+    const first = from.find(bytes, start, end);
+    return first === end ? null : latin1(bytes, first, end);
+  }
+
   protected mayRead(bytes: number): boolean {
     this.readBytes += bytes;
     this.isWrong ||= this.readBytes > INDEXED_BYTES_MAX;
@@ -152,12 +165,13 @@ class HashReader extends BoundedReader implements KeyReader {
   }
 
   has(at: Locator): boolean {
-    return this.find(at) !== null;
+    return this.seek(at) !== null;
   }
 
-  values(at: Locator): string[] {
-    const bytes = this.find(at);
-    return bytes !== null && this.mayRead(bytes.length) ? [latin1(bytes)] : [];
+  values(at: Locator, _: unknown, from?: TextStart): string[] {
+    const value = this.seek(at);
+    const text = value && this.text(value.bytes, value.start, value.end, from);
+    return text === null ? [] : [text];
   }
 
   readVector(at: Locator, into: VectorBuffer): boolean {
@@ -190,12 +204,17 @@ class HashReader extends BoundedReader implements KeyReader {
     return hash;
   }
 
-  private find({ bytes: name }: Locator): Uint8Array | null {
+  private find(at: Locator): Uint8Array | null {
+    const value = this.seek(at);
+    return value === null ? null : value.bytes.subarray(value.start, value.end);
+  }
+
+  /** Returns the place of a value, which is valid until any tree is read again. */
+  private seek({ bytes: name }: Locator) {
     const hash = this.open();
     if (!hash.find(name, 0, name.length)) return null;
     hash.readValue();
-    const { bytes, start, end } = hash.tree.nodes;
-    return bytes.subarray(start, end);
+    return hash.tree.nodes;
   }
 
   private itemAt(place: number, strings: HashStrings, half: 0 | 1): Uint8Array | null {
@@ -234,7 +253,7 @@ class JsonReader extends BoundedReader implements KeyReader {
     return document.page(rank);
   }
 
-  values(at: Locator, type: keyof typeof kindsByType): string[] {
+  values(at: Locator, type: keyof typeof kindsByType, from?: TextStart): string[] {
     const { reader } = this;
     const values: string[] = [];
     this.eachValue(at, (place) => {
@@ -244,7 +263,8 @@ class JsonReader extends BoundedReader implements KeyReader {
       else if (type === 'numbers') values.push(String(numberAt(place.bytes, place.at)));
       else {
         const bytes = kind === 'string' ? reader.string(place) : textOf(reader, place, compact);
-        if (this.mayRead(bytes.length)) values.push(latin1(bytes));
+        const text = this.text(bytes, 0, bytes.length, from);
+        if (text !== null) values.push(text);
       }
       reader.work.add(4);
     });

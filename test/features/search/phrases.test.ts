@@ -3,6 +3,8 @@ import { expect, it, vi } from 'vitest';
 import { search } from '../../../src/features/search/feature.js';
 import { Phrase } from '../../../src/features/search/fields/phrase.js';
 import { RowSet } from '../../../src/features/search/store/row-set.js';
+import { PhraseStart } from '../../../src/features/search/syntax/phrase-start.js';
+import { Words } from '../../../src/features/search/syntax/words.js';
 import { startNode } from '../../harness/scenario/index.js';
 import { Dice, times } from './searches.js';
 
@@ -54,4 +56,23 @@ it.each([
     opened.mockClear();
   }
   expect(Math.max(...keysByStep, opened.mock.calls.length)).toBeLessThanOrEqual(most);
+});
+
+it('skips no bytes in which Words would find the phrase', () => {
+  const { below, pick } = new Dice(8);
+  const skipped = new Set(['a']);
+  const pieces = [...'kkkKab   ,\\', 'kkk', '\xe2\x84\xaa', '\xc3\xa4', '\xff'];
+  const wordsOf = (text: string) => new Words(text, skipped).next();
+  let skips = 0;
+  for (let round = 0; round < 5000; round++) {
+    const text = times(below(20), () => pick(pieces)).join('');
+    const phrase = wordsOf(text).slice(below(3)).slice(0, 2);
+    if (phrase.length === 0) continue;
+    const bytes = Buffer.from(`k${text}k`, 'latin1');
+    const start = new PhraseStart(phrase, skipped).find(bytes, 1, 1 + text.length) - 1;
+    const [all, rest] = [text, text.slice(start)].map((each) => `|${wordsOf(each).join('|')}|`);
+    expect(all!.endsWith(rest!) && rest!.includes(`|${phrase.join('|')}|`), text).toBe(true);
+    if (start > 0) skips++;
+  }
+  expect(skips).toBeGreaterThan(100);
 });

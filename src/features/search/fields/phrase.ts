@@ -2,7 +2,8 @@
 import type { Locator } from '../documents.js';
 import type { Steps } from '../steps.js';
 import { RowSet } from '../store/row-set.js';
-import { SoughtWord, type StopWords, Words } from '../syntax/words.js';
+import { PhraseStart } from '../syntax/phrase-start.js';
+import { type StopWords, Words } from '../syntax/words.js';
 import { type Condition, type Estimate, type IndexView, KEY_WORK } from './condition.js';
 
 /** A step ends when it has read about this much. */
@@ -29,14 +30,14 @@ export class Phrase implements Condition {
 
   *match(index: IndexView, among: RowSet): Steps<RowSet> {
     const found = new RowSet(index.rows.count);
-    const first = new SoughtWord(this.words[0]!);
+    const start = new PhraseStart(this.words, this.skipped);
     for (const batch of among.batches()) {
       for (let nth = 0; nth < batch.length; nth++) {
-        const texts = this.textsOf(index, batch[nth]!);
+        const texts = this.textsOf(index, batch[nth]!, start);
         for (let at = 0; at < texts.length; at++) {
           const text = new Words(texts[at]!, this.skipped);
           this.matched = 0;
-          while (!this.readOn(text, first)) yield this.endStep();
+          while (!this.readOn(text)) yield this.endStep();
           if (this.matched === this.words.length) found.add(batch[nth]!);
         }
         if (this.leftBytes <= 0) yield this.endStep();
@@ -54,14 +55,14 @@ export class Phrase implements Condition {
     this.leftBytes = STEP_BYTES;
   }
 
-  private textsOf(index: IndexView, row: number): string[] {
+  private textsOf(index: IndexView, row: number, start: PhraseStart): string[] {
     const { places } = this;
     const key = index.open(row);
     this.leftBytes -= ITEM_BYTES * (1 + places.length);
     if (key === null) return [];
     let texts: string[] = [];
     for (const at of places) {
-      const more = key.values(at, 'texts');
+      const more = key.values(at, 'texts', start);
       texts = texts.length === 0 ? more : texts.concat(more);
     }
     this.leftBytes -= key.workBytes;
@@ -69,11 +70,11 @@ export class Phrase implements Condition {
   }
 
   /** Reads to the end of the phrase or of the text. Returns false if the step ends before that. */
-  private readOn(text: Words, first: SoughtWord): boolean {
+  private readOn(text: Words): boolean {
     while (text.hasMore && this.matched < this.words.length) {
       if (this.leftBytes <= 0) return false;
       const from = text.at;
-      if (this.matched === 0) this.matched = Number(text.skipPast(first, STEP_BYTES));
+      if (this.matched === 0) this.matched = Number(text.skipPast(this.words[0]!, STEP_BYTES));
       else {
         const word = text.nextWord();
         if (word !== null) this.matched = this.after(this.matched, word);

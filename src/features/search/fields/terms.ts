@@ -1,6 +1,6 @@
 /** The conditions that the postings answer. Their time depends on the rows that are asked about. */
 import { unsupported } from '../search-error.js';
-import { endsBatch, type Steps } from '../steps.js';
+import { BATCH, endsBatch, type Steps } from '../steps.js';
 import { NO_TERM } from '../store/dictionary.js';
 import { RowSet } from '../store/row-set.js';
 import { AnyOf, type Condition, type Estimate, type IndexView } from './condition.js';
@@ -29,19 +29,24 @@ export class Terms implements Condition {
       return yield* byTermsOfRows(index, among, (term) => terms.has(term));
     }
     const found = new RowSet(count);
-    for (const term of terms) yield* addRows(index, term, among, found);
+    for (const term of terms) yield* postings.collect(term, among, found);
     return found;
   }
 
   *estimate(index: IndexView, among: number): Steps<Estimate> {
+    yield;
     const postings = countPostings(index, yield* this.find(index));
     return { rows: Math.min(among, postings), work: Math.min(32 * among, postings) };
   }
 
   private *find({ rows }: IndexView): Steps<Set<number>> {
     const terms = new Set<number>();
+    let bytes = 0;
     for (const text of this.texts) {
       terms.add(rows.postings.dictionary.find(text));
+      bytes += 64 + text.length;
+      if (bytes < BATCH) continue;
+      bytes = 0;
       yield;
     }
     terms.delete(NO_TERM);
@@ -63,7 +68,7 @@ class Affix implements Condition {
     if (isFewRows(index, among, dictionary.limit)) return yield* byTermsOfRows(index, among, fits);
     const found = new RowSet(index.rows.count);
     for (let term = 0; term < dictionary.limit; term++) {
-      if (fits(term)) yield* addRows(index, term, among, found);
+      if (fits(term)) yield* index.rows.postings.collect(term, among, found);
       if (endsBatch(term)) yield;
     }
     return found;
@@ -85,12 +90,6 @@ export function affixOf(
   if (before === after) throw unsupported('a search inside of words (*part*)');
   const [begin, end] = before === '' ? [text, ''] : ['', text];
   return new AnyOf(fields.map(({ mark }) => new Affix(mark + begin, end)));
-}
-
-function addRows({ rows }: IndexView, term: number, among: RowSet, found: RowSet): Steps {
-  return rows.postings.eachRow(term, (row) => {
-    if (among.has(row)) found.add(row);
-  });
 }
 
 function* byTermsOfRows({ rows }: IndexView, among: RowSet, fits: (term: number) => boolean) {

@@ -10,6 +10,10 @@ import type { Value } from '../syntax/expression-parser.js';
 
 /** Missing values come last in both directions, after NaN. A number is less than any text. */
 export function compareValues(one: Value, other: Value, isDescending: boolean): number {
+  if (typeof one === 'number' && typeof other === 'number') {
+    if (one < other) return isDescending ? 1 : -1;
+    if (one > other) return isDescending ? -1 : 1;
+  }
   if (one === other) return 0;
   if (one === null || other === null) return one === null ? 1 : -1;
   if (Number.isNaN(one) || Number.isNaN(other)) {

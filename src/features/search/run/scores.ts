@@ -46,9 +46,7 @@ export class Scores {
       return;
     }
     for (const [term, weight] of weights) {
-      yield* postings.eachRow(term, (row, times) => {
-        if (among.has(row)) this.add(row, weight, times);
-      });
+      yield* postings.eachRow(term, among, (row, times) => this.add(row, weight, times));
     }
   }
 

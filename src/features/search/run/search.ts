@@ -201,6 +201,10 @@ class Attempt<Loaded> {
     const score = this.scores?.of(row) ?? 0;
     let sortValue: Value = typeof sortBy === 'number' ? (distances[sortBy] ?? 0) : score;
     if (typeof sortBy === 'object') sortValue = sortBy.sortValue(this.index, row);
+    const { bar } = this.ranking;
+    // Most matches of a large search end here, without an object.
+    const isSorted = bar !== null && this.nearest === null;
+    if (isSorted && compareValues(sortValue, bar.sortValue, this.plan.isDescending) > 0) return;
     const record = this.index.rows.records.get(row);
     this.ranking.offer({
       row,

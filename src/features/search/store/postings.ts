@@ -7,6 +7,7 @@ import { endsBatch, type Steps } from '../steps.js';
 import { Dictionary, NO_TERM } from './dictionary.js';
 import { type Meter, PAGE_LENGTH } from './pages.js';
 import { PairLists, RUN_PAIRS } from './pair-lists.js';
+import type { RowSet } from './row-set.js';
 
 const TIMES_BITS = 10;
 const TIMES_MAX = (1 << TIMES_BITS) - 1;
@@ -80,9 +81,20 @@ export class Postings {
     return this.byTerm.length(term);
   }
 
-  *eachRow(term: number, visit: (row: number, times: number) => void): Steps {
+  /** Calls `visit` for those of the rows `among` that have the term. */
+  *eachRow(term: number, among: RowSet, visit: (row: number, times: number) => void): Steps {
     for (let first = 0; first < this.countRows(term); first += RUN_PAIRS) {
-      this.visitRun(term, first, visit);
+      const start = this.byTerm.locate(term, first);
+      visitRun(this.byTerm.page, start, this.endOfRun(term, first, start), among, visit);
+      yield;
+    }
+  }
+
+  /** Adds those of the rows `among` that have the term to `found`. */
+  *collect(term: number, among: RowSet, found: RowSet): Steps {
+    for (let first = 0; first < this.countRows(term); first += RUN_PAIRS) {
+      const start = this.byTerm.locate(term, first);
+      found.addPairs(this.byTerm.page, start, this.endOfRun(term, first, start), among);
       yield;
     }
   }
@@ -105,11 +117,8 @@ export class Postings {
     }
   }
 
-  private visitRun(term: number, first: number, visit: (row: number, times: number) => void): void {
-    const start = this.byTerm.locate(term, first);
-    const { page } = this.byTerm;
-    const end = start + 2 * Math.min(RUN_PAIRS, this.countRows(term) - first);
-    for (let at = start; at < end; at += 2) visit(page[at]!, page[at + 1]! & TIMES_MAX);
+  private endOfRun(term: number, first: number, start: number): number {
+    return start + 2 * Math.min(RUN_PAIRS, this.countRows(term) - first);
   }
 
   private remove(owner: number, term: number, position: number): void {
@@ -143,6 +152,18 @@ export class Postings {
     }
     dictionary.shorten();
     this.byTerm.shorten(dictionary.size);
+  }
+}
+
+function visitRun(
+  page: Int32Array,
+  start: number,
+  end: number,
+  among: RowSet,
+  visit: (row: number, times: number) => void,
+): void {
+  for (let at = start; at < end; at += 2) {
+    if (among.has(page[at]!)) visit(page[at]!, page[at + 1]! & TIMES_MAX);
   }
 }
 

@@ -32,6 +32,24 @@ export class RowSet {
     this.size++;
   }
 
+  /**
+   * Adds the first number of each pair, if `among` has it. This set must have been created for all
+   * rows. The loop does not branch on a bit, because the processor could not predict that.
+   */
+  addPairs(pairs: Int32Array, start: number, end: number, among: RowSet): void {
+    const { words } = this;
+    const allowed = among.words;
+    let added = 0;
+    for (let at = start; at < end; at += 2) {
+      const row = pairs[at]!;
+      if (row >>> 5 >= allowed.length) continue;
+      const bit = ((allowed[row >>> 5]! & ~words[row >>> 5]!) >>> row) & 1;
+      words[row >>> 5]! |= bit << row;
+      added += bit;
+    }
+    this.size += added;
+  }
+
   delete(row: number): void {
     if (!this.has(row)) return;
     this.words[row >>> 5]! &= ~(1 << (row & 31));

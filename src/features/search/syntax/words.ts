@@ -61,24 +61,11 @@ export function tagOf(text: string, isCaseSensitive: boolean): string {
   return isCaseSensitive ? text.slice(start, end) : lowerCase(text.slice(start, end));
 }
 
-/** The sign for kelvin, which is the only character beyond ASCII whose lower case is within it. */
-const KELVIN = '\xe2\x84\xaa';
-const SOUGHT_BYTES_MAX = 8;
-
-export class SoughtWord {
-  /** Finds where a text without escapes may have the word. Null unless the word is plain. */
-  readonly pattern: RegExp | null;
-
-  constructor(readonly word: string) {
-    this.pattern = /^\w+$/.test(word) ? new RegExp(word.slice(0, SOUGHT_BYTES_MAX), 'gi') : null;
-  }
-}
+export const isSeparator = (byte: number) => kinds[byte] === SEPARATOR;
 
 /** Reads the words of a text in lower case. A backslash makes the next byte a part of the word. */
 export class Words {
   at = 0;
-  /** True if a plain word can only be spelled with its own letters. Null until that is needed. */
-  private isLiteral: boolean | null = null;
   /** True if the word that scan() has found needs no conversion. */
   private isPlain = true;
 
@@ -92,11 +79,9 @@ export class Words {
   }
 
   /** Moves past the next occurrence of a word. May return false after `bytes` without one. */
-  skipPast({ word, pattern }: SoughtWord, bytes: number): boolean {
+  skipPast(word: string, bytes: number): boolean {
     const { text } = this;
-    this.isLiteral ??= !text.includes('\\') && !text.includes(KELVIN);
     for (const end = Math.min(text.length, this.at + bytes); this.at < end; ) {
-      if (pattern !== null && this.isLiteral) this.skipToMatch(pattern);
       const start = this.scan();
       const isFound = this.isPlain
         ? this.at - start === word.length && text.startsWith(word, start)
@@ -120,19 +105,6 @@ export class Words {
   nextWord(): string | null {
     const word = this.wordFrom(this.scan());
     return word === '' || this.stopWords.has(word) ? null : word;
-  }
-
-  /** Moves to the start of the next word that contains the pattern, or to the end. */
-  private skipToMatch(pattern: RegExp): void {
-    const { text } = this;
-    pattern.lastIndex = this.at;
-    if (!pattern.test(text)) {
-      this.at = text.length;
-      return;
-    }
-    let at = pattern.lastIndex;
-    while (at > 0 && kinds[text.charCodeAt(at - 1)] !== SEPARATOR) at--;
-    this.at = at;
   }
 
   private wordFrom(start: number): string {

@@ -12,6 +12,7 @@ import { PageStack } from '../../../../src/features/search/store/page-stack.js';
 import { Meter } from '../../../../src/features/search/store/pages.js';
 import { Postings } from '../../../../src/features/search/store/postings.js';
 import { NO_ROW, RecordTable } from '../../../../src/features/search/store/record-table.js';
+import { RowSet } from '../../../../src/features/search/store/row-set.js';
 import { SortedNumbers } from '../../../../src/features/search/store/sorted-numbers.js';
 import { VectorBuffer } from '../../../../src/features/search/store/vector-buffer.js';
 import { distance, Vectors } from '../../../../src/features/search/store/vectors.js';
@@ -70,10 +71,11 @@ it('postings stay right while they grow and shrink, and free their pages', () =>
       }
     }
     const texts = new Set(rows.flat());
+    const all = RowSet.all(rows.length);
     const found = rows.map((): string[] => []);
     for (const text of texts) {
       const add = (row: number, often: number) => found[row]!.push(...times(often, () => text));
-      Array.from(postings.eachRow(postings.dictionary.find(text), add));
+      Array.from(postings.eachRow(postings.dictionary.find(text), all, add));
     }
     expect(found.map((row) => row.sort().join())).toEqual(rows.map((row) => row.sort().join()));
     expect(postings.dictionary.size).toBe(texts.size);
