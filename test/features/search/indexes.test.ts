@@ -9,6 +9,7 @@ import {
   startNode,
   until,
 } from '../../harness/scenario/index.js';
+import { beginMove, endOfMove, rangeOfKey, startShards } from '../../harness/scenario/shards.js';
 import { startMixed } from '../../harness/scenario/situations.js';
 import { ask, logIn } from '../../harness/scenario/users.js';
 import { setLimits } from '../../harness/set-limits.js';
@@ -52,6 +53,26 @@ it('newer kinds of fields are refused beside 0.6.0, and later raise the level', 
   expect(follower.group.level).toBe(7);
   await createWith(follower, 'new', 'GEO');
   expect(follower.group.level).toBeGreaterThan(7);
+});
+
+it('a move that has begun brings no newer kind of index to a shard of 0.6.0', async () => {
+  useLimits({ moveBatchBytes: 200 });
+  const [a, b] = await startShards(2, { nodes: 1, level: 7 });
+  const source = a.leader;
+  await source.stop();
+  source.sim.level = 8;
+  await source.start();
+  await a.ready();
+  await source.command('MSET', ...times(100, (n) => [`{k}${n}`, 'x'.repeat(200)]).flat());
+  const begun = beginMove(a, b, rangeOfKey('k'));
+  await until(() => b.leader.machine.keyspace.size > 0);
+  await source.command(...'FT.CREATE k PREFIX 1 {k} SCHEMA p GEO'.split(' '));
+  await begun;
+  expect(JSON.stringify(await endOfMove(a))).toContain('lower level');
+  expect([await source.command('FT._LIST'), await b.leader.command('FT._LIST')]).toEqual([
+    ['k'],
+    [],
+  ]);
 });
 
 it('one of several clients creates an index, and an isolated node does not answer', async () => {

@@ -1,7 +1,7 @@
 /** Finds the items whose prefixes a key has. The time does not depend on other prefixes. */
 
 export class PrefixTree<Item> {
-  private items: readonly Item[] = [];
+  private items: Item[] = [];
   /** The subtrees by the first byte of their labels. */
   private children = new Map<number, PrefixTree<Item>>();
 
@@ -19,7 +19,7 @@ export class PrefixTree<Item> {
       if (same < child.label.length) child.split(same);
       node = child;
     }
-    node.items = [...node.items, item];
+    node.items.push(item);
   }
 
   /** Undoes one call of add(). */
@@ -30,8 +30,7 @@ export class PrefixTree<Item> {
       parent = node;
       node = node.children.get(prefix.charCodeAt(at))!;
     }
-    const position = node.items.indexOf(item);
-    node.items = node.items.filter((_, nth) => nth !== position);
+    node.items.splice(node.items.indexOf(item), 1);
     if (node.items.length + node.children.size > 0) return node.joinOnlyChild();
     parent.children.delete(node.label.charCodeAt(0));
     parent.joinOnlyChild();

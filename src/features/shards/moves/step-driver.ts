@@ -63,6 +63,7 @@ export class StepDriver {
   /** Resolves with the size of the keys when the target has taken them. */
   async run(): Promise<number> {
     const { group, listeners, log } = this.parts;
+    const { level } = group;
     await this.announce();
     const { wallAheadMs, behindMs, batchBytesMax } = await checkTarget(this.parts, this.target);
     this.batchBytesMax = batchBytesMax;
@@ -77,6 +78,8 @@ export class StepDriver {
       await this.awaitAnswers(0);
       await log.apply('give', { step: this.giving.step });
       await this.sendLastChanges(copy, behindMs);
+      // An index that has raised the level since the check may be unknown to the target.
+      if (group.level > level) throw new ShardError('TRYAGAIN the level of the source has risen');
       const indexes = jsonText(group.state.indexes.inSlots((slot) => this.isMoving[slot] === 1));
       this.track(this.target.apply('take', this.place, [indexes, ...this.waitedNames()]));
       if ((await this.awaitAnswers(0)) !== Answer.taken) throw this.failureOf(Answer.refused);
