@@ -1,9 +1,9 @@
 /** Defines the commands `tgcache-node shard ...`, which divide the keys among clusters. */
 import type { Command } from 'commander';
-import { parseConnect } from '../src/admin/client/nodes.js';
 import { CommandError } from '../src/admin/command-error.js';
+import { localShardAddresses } from '../src/admin/local-cluster/named-nodes.js';
 import { sizeText } from '../src/admin/operator.js';
-import { addShard, enableShards, removeShard, shardName } from '../src/admin/shards/membership.js';
+import { addShard, enableShards, removeShard } from '../src/admin/shards/membership.js';
 import {
   cancelMoves,
   moveSlots,
@@ -12,12 +12,16 @@ import {
   progressText,
   runMoves,
 } from '../src/admin/shards/moves.js';
-import { repairShards } from '../src/admin/shards/repair.js';
-import { problemsIn, shardOrder, shardStatus } from '../src/admin/shards/shards.js';
+import { type RepairOrder, repairShards } from '../src/admin/shards/repair.js';
+import { missingNames, problemsIn, shardOrder, shardStatus } from '../src/admin/shards/shards.js';
 import { parseSlots, slotsText } from '../src/admin/shards/slot-lists.js';
 import { anyShardOf, type JsonOptions, nodesOf, withNodesAndJson } from './connection-options.js';
 import { shardsTable } from './shards-table.js';
 import { print, say } from './terminal.js';
+
+type MoveOptions = JsonOptions & { readonly evict?: true };
+
+const evictHelp = 'let a full target evict keys by its policy to make space';
 
 export function addShardCommands(program: Command): void {
   const shard = program
@@ -25,36 +29,51 @@ export function addShardCommands(program: Command): void {
     .description('shards, which divide the keys among clusters');
   const verb = (name: string, text: string) =>
     withNodesAndJson(shard.command(name).description(text));
-  verb('status', 'show all shards; exit code 1 if one is down, or users differ').action(status);
+  verb(
+    'status',
+    'show all shards; exit code 1 if one is down, two claim a slot, or users differ',
+  ).action(status);
   verb('enable', 'make a cluster the first shard, which has all slots')
-    .argument('[NAME]', 'a name for the shard', shardName(1))
-    .action(async (name: string, options: JsonOptions) => {
-      await enableShards(nodesOf(options), name);
+    .argument('[NAME]', 'a name for the shard (default: its shard-name, or s1)')
+    .action(async (wanted: string | undefined, options: JsonOptions) => {
+      const name = await enableShards(nodesOf(options), wanted);
       report(options, { name }, `This cluster is the shard ${name}`);
+      for (const line of missingNames((await shardStatus(nodesOf(options))).shards)) say(line);
     });
   verb('add', 'add an empty cluster, which gets the users and functions of the shards')
     .argument('<NAME=ADDRESSES>', 'an optional name, and HOST:PORT,... or URLs with a login')
     .action(add);
-  verb('rebalance', 'move slots until all shards are equally full')
+  verb('rebalance', 'move slots until all shards have an equal load')
     .option('--dry-run', 'only show the moves')
+    .option('--evict', evictHelp)
     .action(rebalance);
   verb('move', 'move slots with their keys to a shard')
     .argument('<SLOTS>', 'slots and ranges, such as 0-999,2000')
     .requiredOption('--to <NAME>', 'required: the shard that gets them')
-    .action(async (slots: string, options: JsonOptions & { to: string }) => {
-      const moves = await moveSlots(anyShardOf(options), parseSlots(slots), options.to, say);
+    .option('--evict', evictHelp)
+    .action(async (slots: string, options: MoveOptions & { to: string }) => {
+      const moves = await moveSlots(
+        anyShardOf(options),
+        parseSlots(slots),
+        options.to,
+        say,
+        options.evict,
+      );
       report(options, { moves }, `The shard ${options.to} has the slots`);
     });
   verb('cancel', 'end all moves; slots that have arrived stay there').action(cancel);
   verb('remove', 'move all slots of a shard to the others, and remove it')
     .argument('<NAME>', 'name of the shard')
-    .action(async (name: string, options: JsonOptions) => {
-      const moves = await removeShard(anyShardOf(options), name, say);
+    .option('--evict', evictHelp)
+    .action(async (name: string, options: MoveOptions) => {
+      const moves = await removeShard(anyShardOf(options), name, say, options.evict);
       report(options, { moves }, `The shard ${name} was removed. Its nodes can be stopped`);
     });
-  verb('repair', 'let restored shards serve again, or give up a lost one')
+  verb('repair', 'let restored or emptied shards serve again, or give up a lost one')
     .option('--lost <NAME...>', 'a shard that will never run again; its keys are lost', [])
     .option('--via <HOST:PORT...>', 'a node of each further shard that has new addresses', [])
+    .option('--token <N>', 'the highest fencing token in use; restored shards continue above it')
+    .option('--dry-run', 'only show what each shard would get, keep and drop')
     .action(repair);
   verb('disable', 'make the only, a removed or a restored shard an ordinary cluster').action(
     async (options: JsonOptions) => {
@@ -71,6 +90,7 @@ function report(options: JsonOptions, result: object, text: string): void {
 async function status(options: JsonOptions): Promise<void> {
   const found = await shardStatus(anyShardOf(options));
   print(options.json ? JSON.stringify(found, null, 2) : shardsTable(found.shards));
+  if (!options.json) for (const line of missingNames(found.shards)) print(line);
   const problems = problemsIn(found);
   if (problems.length > 0) throw new CommandError(problems.join('\n  '));
 }
@@ -79,11 +99,12 @@ async function add(given: string, options: JsonOptions): Promise<void> {
   const [, wanted, servers = given] = /^([^=:]+)=(.+)$/.exec(given) ?? [];
   const name = await addShard(anyShardOf(options), servers, wanted);
   report(options, { name }, `The shard ${name} was added. 'shard rebalance' gives it slots`);
+  for (const line of missingNames((await shardStatus(anyShardOf(options))).shards)) say(line);
 }
 
-async function rebalance(options: JsonOptions & { dryRun?: true }): Promise<void> {
-  const moves = await planMoves(anyShardOf(options), null, say);
-  if (!options.dryRun) await runMoves(anyShardOf(options), moves, say);
+async function rebalance(options: MoveOptions & { dryRun?: true }): Promise<void> {
+  const moves = await planMoves(anyShardOf(options), null, say, options.evict);
+  if (!options.dryRun) await runMoves(anyShardOf(options), moves, say, options.evict);
   const verb = options.dryRun ? 'Would move' : 'Moved';
   const lines = moves.map((move) => `${verb} ${moveText(move)}, ${sizeText(move.bytes)}`);
   report(options, { moves }, lines.join('\n') || 'The shards are balanced');
@@ -95,14 +116,28 @@ async function cancel(options: JsonOptions): Promise<void> {
   report(options, { moves }, lines.join('\n') || 'No slots are being moved');
 }
 
-async function repair(options: JsonOptions & { lost: string[]; via: string[] }): Promise<void> {
-  const order = { lost: options.lost, via: options.via.flatMap(parseConnect) };
-  await repairShards(anyShardOf(options), order, (shards) => {
+async function repair(options: JsonOptions & RepairOrder): Promise<void> {
+  const via = [...options.via, ...(await localShardAddresses(options, print))];
+  const [got, dropped, kept] = options.dryRun
+    ? ['would get', 'would drop', 'would keep']
+    : ['got', 'dropped', 'kept'];
+  await repairShards(anyShardOf(options), { ...options, via }, (shards) => {
     if (options.json) return print(JSON.stringify({ shards }));
-    for (const { name, emptySlots: empty, droppedSlots: dropped } of shards) {
-      if (empty.length > 0) print(`${name} got slots without their keys: ${slotsText(empty)}`);
-      if (dropped.length > 0) print(`${name} dropped slots of other shards: ${slotsText(dropped)}`);
+    for (const { name, emptySlots, droppedSlots, keptSlots } of shards) {
+      for (const [what, slots] of [
+        [`${got} slots without their keys`, emptySlots],
+        [`${dropped} slots of other shards`, droppedSlots],
+        [`${kept} its restored keys of slots that their newer owner has lost`, keptSlots],
+      ] as const) {
+        if (slots.length > 0) print(`${name} ${what}: ${slotsText(slots)}`);
+      }
     }
+    print(
+      `Shards that were asked: ${shards
+        .map(({ name }) => name)
+        .sort()
+        .join(', ')}`,
+    );
   });
-  if (!options.json) print('All shards serve their slots');
+  if (!options.json) print(options.dryRun ? 'Nothing was changed' : 'All shards serve their slots');
 }

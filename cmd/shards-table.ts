@@ -19,6 +19,7 @@ const columns: Columns<ShardRow> = [
 
 function stateOf({ report, isRemoved }: ShardRow): string {
   if (report === null) return 'down';
+  if (!report.isRestored && report.contestedSlots?.length) return 'contested';
   return report.isRestored ? 'restored' : isRemoved ? 'removed' : 'ok';
 }
 

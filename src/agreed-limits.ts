@@ -225,6 +225,8 @@ export const agreedLimits = {
   touchSlotsMax: 32_768,
   /** Maximum number of moves of slots that a shard remembers. The oldest ended ones go first. */
   shardMovesMax: 64,
+  /** Epochs that a repair skips for steps that no log remembers. 64-bit tokens hold 32,768. */
+  shardEpochsSkipped: 256,
   /** Records that one command checks for keys of other shards, and keys that it deletes. */
   shardSweepRecordsMax: 16_384,
   shardSweepKeysMax: 2048,

@@ -85,6 +85,8 @@ export const levels: readonly Level[] = [
     brought:
       'search fields of the type GEO, with INDEXEMPTY or INDEXMISSING, or with other vectors ' +
       'than FLOAT32; ' +
+      'repairs of shards by a census, and their epochs; contested slots; ' +
+      'moves that evict, and use counts of moved keys; ' +
       'nested prefixes of links have one home',
   },
 ];

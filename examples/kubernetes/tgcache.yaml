@@ -105,6 +105,8 @@ spec:
               value: $(TGCACHE_ID).tgcache-peers:8001
             - name: TGCACHE_MAXMEMORY
               value: 1gb
+            # Only shards have a name (README.md).
+            - { name: TGCACHE_SHARD_NAME, value: "" }
             - name: TGCACHE_REQUIREPASS
               valueFrom:
                 secretKeyRef: { name: tgcache, key: password }

@@ -244,6 +244,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'tgcache_shard_unserved_slots{cluster="a"}', values: "0x9 5462x20" }
+      - { series: 'tgcache_shard_contested_slots{cluster="a"}', values: "0x9 100x20" }
       - { series: 'tgcache_shard_move_idle_seconds{cluster="a"}', values: "0x5 60+60x24" }
       - { series: 'tgcache_shards_with_other_users{cluster="a"}', values: "1x2 0x6 1x20" }
       - { series: 'tgcache_raft_applied_index{cluster="a"}', values: "9000+10x30" }
@@ -266,6 +267,14 @@ tests:
             exp_annotations:
               summary: A move of slots makes no progress
               action: Run shard status, which says what the move waits for.
+      - { eval_time: 9m, alertname: TgcacheSlotsContested }
+      - eval_time: 15m
+        alertname: TgcacheSlotsContested
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: Two shards claim the same slots
+              action: Run shard repair, first with --dry-run to see which keys it drops.
       - { eval_time: 9m, alertname: TgcacheShardUsersDiffer }
       - eval_time: 20m
         alertname: TgcacheShardUsersDiffer

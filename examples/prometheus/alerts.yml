@@ -79,6 +79,13 @@ groups:
         annotations:
           summary: Some slots have no shard that serves them
           action: Start the nodes of the shard that shard status names, or repair it.
+      - alert: TgcacheSlotsContested
+        expr: max(tgcache_shard_contested_slots) > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: Two shards claim the same slots
+          action: Run shard repair, first with --dry-run to see which keys it drops.
       - alert: TgcacheMoveStuck
         expr: max(tgcache_shard_move_idle_seconds) > 300
         for: 30s

@@ -16,11 +16,13 @@ import {
   HASH_SLOTS,
   highestEpoch,
   type Shard as KnownShard,
+  mapRefusalOf,
   otherShards,
   ownShard,
   ownSlots,
   type ShardState,
   type SlotRanges,
+  silentShards,
   slotsOf,
 } from '../statemachine/api/shards.js';
 import type { LiveSettings } from './live-settings.js';
@@ -33,6 +35,8 @@ export interface Shard {
   /** The id of the shard, as in CLUSTER MYSHARDID. It is absent likewise. */
   readonly id?: string;
   readonly replicas: readonly ClusterNode[];
+  /** True for another shard that does not answer, has no leader, or needs a repair. */
+  readonly isDown?: boolean;
 }
 
 export class ClusterMap {
@@ -42,8 +46,14 @@ export class ClusterMap {
   constructor(
     private readonly group: Group,
     private readonly live: Pick<LiveSettings, 'spreadsMasters'>,
+    private readonly extensions: { readonly router: { readonly mapRefusal: string | null } | null },
   ) {
     group.onChange(() => this.check());
+  }
+
+  /** Why the map has neither slots nor other shards, as an error for clients; or null. */
+  get refusal(): string | null {
+    return this.extensions.router?.mapRefusal ?? null;
   }
 
   /**
@@ -58,8 +68,10 @@ export class ClusterMap {
     const { state } = this.group.state.shards;
     if (state !== null) return allShards(state, group, members, leader);
     if (leader === undefined) return members.map((node) => masterOf(node, []));
-    if (this.live.spreadsMasters) return spread(members, leader);
-    return [{ ...masterOf(leader, allSlots), replicas: members.filter((node) => node !== leader) }];
+    const hasSlots = this.refusal === null;
+    if (hasSlots && this.live.spreadsMasters) return spread(members, leader);
+    const replicas = members.filter((node) => node !== leader);
+    return [{ master: leader, slots: hasSlots ? allSlots : [], replicas }];
   }
 
   /** Returns the id that a member has in the result of shards(). */
@@ -68,8 +80,9 @@ export class ClusterMap {
     return state === null ? member : nodeOfShard(state.id, member);
   }
 
-  /** Returns whether this node was the last leader and no new leader is known. */
-  hasFailed(node: ClusterNode): boolean {
+  /** Returns whether the shard is down, or the node was the last leader and none is known now. */
+  hasFailed(node: ClusterNode, { isDown }: Shard): boolean {
+    if (isDown) return true;
     if (node.self || this.lastLeader === null) return false;
     return node.id === this.idOf(this.lastLeader) && this.group.leader() === null;
   }
@@ -88,21 +101,33 @@ function allShards(
   members: readonly ClusterNode[],
   leader = members.find(({ id }) => id === ownShard(state).nodes[0]!.id) ?? members[0]!,
 ): readonly Shard[] {
+  const silent = silentShards(state);
   const described = (id: string, slots: SlotRanges, nodes: readonly ClusterNode[]): Shard => {
     const [master, ...replicas] = nodes.map((node) => ({ ...node, id: nodeOfShard(id, node.id) }));
     const epoch = highestEpoch(state.owners.filter((run) => run[3] === id));
-    return { master: master!, replicas, slots, epoch, id: redisShardId(id) };
+    return {
+      master: master!,
+      replicas,
+      slots,
+      epoch,
+      id: redisShardId(id),
+      isDown: silent.includes(id),
+    };
   };
-  const nodesOf = ({ nodes }: KnownShard) =>
+  const nodesOf = ({ id, nodes }: KnownShard) =>
     nodes.map(
       (node, nth): ClusterNode => ({
         ...(isEncrypted ? withTls(node) : node),
         ...{ role: nth === 0 ? 'leader' : 'follower', self: false },
         ...{ location: null, lostAt: null, level: null, offset: 1 },
+        connected: node.connected && !silent.includes(id),
       }),
     );
+  const own = [leader, ...members.filter((node) => node !== leader)];
+  // A restored copy may be a test, whose clients must not be sent to the shards in use.
+  if (mapRefusalOf(state) !== null) return [described(state.id, [], own)];
   return [
-    described(state.id, ownSlots(state), [leader, ...members.filter((node) => node !== leader)]),
+    described(state.id, ownSlots(state), own),
     ...otherShards(state).map((shard) =>
       described(shard.id, slotsOf(state.owners, shard.id), nodesOf(shard)),
     ),

@@ -57,6 +57,8 @@ export interface ShardRouter {
    * client was parked, or else an error.
    */
   route(client: Client, spec: ClientCommand, args: Args): string | null;
+  /** The error for clients that ask for the slots, while the cluster cannot know them; or null. */
+  readonly mapRefusal: string | null;
   /** Returns the error MOVED with the address for clients with TLS. */
   movedWithTls(error: string): string;
 }
@@ -80,6 +82,8 @@ export interface Extension {
   readonly checks?: readonly (() => void)[];
   /** Returns the size of what it derives from the keys, which is a part of `used_memory`. */
   usedBytes?(): number;
+  /** Returns the parts of that size that move to another shard with a hash slot. */
+  slotBytes?(): readonly { slot: number; bytes: number; isComplete: boolean }[];
   /** Called when a client is closed. */
   forget?(client: Client): void;
   /** Called before clients can connect. */

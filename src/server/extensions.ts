@@ -7,7 +7,7 @@ import type { BlockingWrites, Extension, ShardRouter } from './extension.js';
 export class Extensions {
   all: readonly Extension[] = [];
   blockingWrites: BlockingWrites | null = null;
-  /** An extension sets this while the cluster is a shard. */
+  /** An extension sets this while the cluster is a shard, or waits to become one. */
   router: ShardRouter | null = null;
 
   set(extensions: readonly Extension[]): void {

@@ -73,6 +73,8 @@ export class LiveSettings {
   spreadsMasters!: boolean;
   /** True for `cluster-enabled no`: each node presents itself as a master without replicas. */
   isStandalone!: boolean;
+  /** The value of `shard-name`, which may be empty. */
+  shardName!: string;
 
   private readonly followers: (() => void)[] = [];
 
@@ -125,6 +127,7 @@ export class LiveSettings {
     const writes = this.isStandalone ? 'forward' : this.text('follower-writes');
     this.followerWrites = writes as LiveSettings['followerWrites'];
     this.spreadsMasters = this.text('cluster-masters') === 'all';
+    this.shardName = this.text('shard-name');
     this.normalOutput = this.outputLimit('normal');
     this.pubsubOutput = this.outputLimit('pubsub');
     for (const run of this.followers) run();

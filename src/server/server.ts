@@ -245,13 +245,14 @@ function createBasics(options: ServerOptions) {
   const { nodeId, group, sharedSettings, clock, chance, settings, others, onFault } = options;
   const clients = new Map<number, Client>();
   const live = new LiveSettings(settings, sharedSettings);
+  const extensions = new Extensions();
   const requests = new NodeRequests(nodeId, others);
   return {
     /** The clients of this node, by id. */
     clients,
     live,
     table: new CommandTable(),
-    extensions: new Extensions(),
+    extensions,
     requests,
     shownRole: new ShownRole({ group, clock, live, requests }),
     faults: new Faults({ clock, onFault }),
@@ -263,7 +264,7 @@ function createBasics(options: ServerOptions) {
      */
     streamedReplies: new StreamedReplies(clock),
     checks: new PeriodicChecks(clock, clients),
-    clusterMap: new ClusterMap(group, live),
+    clusterMap: new ClusterMap(group, live, extensions),
     /** The state of BGREWRITEAOF, which INFO shows. */
     logRewrite: { isRunning: false, savesNext: false },
     /**

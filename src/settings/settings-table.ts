@@ -445,6 +445,14 @@ const replicationRows: readonly Row[] = [
     doc: 'Nodes that clients see as masters: the leader, or all (with follower-writes forward).',
   },
   {
+    name: 'shard-name',
+    default: '',
+    schema: z
+      .string()
+      .regex(/^[\w.-]{0,64}$/, "must have at most 64 letters, digits, '_', '.' or '-'"),
+    doc: 'The shard of this node. It then serves no keys until its cluster knows its slots.',
+  },
+  {
     name: 'durability',
     default: 'fsync',
     schema: oneOf('fsync', 'os'),

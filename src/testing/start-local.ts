@@ -104,6 +104,7 @@ async function launch(nodes: number, shards: number, options: LocalOptions) {
     const flags = [
       ...['--initial-cluster', peers.slice(nth * nodes, (nth + 1) * nodes).join(',')],
       ...(tls === undefined ? [] : tlsFlags(dir, name, portOf(at, 0))),
+      ...(options.shards === undefined ? [] : ['--set', `shard-name=s${nth + 1}`]),
       ...(zone === undefined ? [] : ['--zone', zone]),
       ...Object.entries(settings).flatMap(([setting, value]) => ['--set', `${setting}=${value}`]),
     ];

@@ -111,6 +111,7 @@ const pinned: Readonly<Record<number, Readonly<Record<string, number>>>> = {
     shardSweepRecordsMax: 16_384,
     shardSweepKeysMax: 2048,
   },
+  8: { shardEpochsSkipped: 256 },
 };
 const actual = { ...agreedLimits, FAR_DUE_MAX_MS };
 

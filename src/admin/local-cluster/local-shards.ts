@@ -14,11 +14,11 @@ import { CommandError } from '../command-error.js';
 import { addShard, enableShards, shardName } from '../shards/membership.js';
 import { planMoves, runMoves } from '../shards/moves.js';
 import { repairShards } from '../shards/repair.js';
-import { askedShard, type ShardRow, shardStatus } from '../shards/shards.js';
+import { askedShard, isNoShard, type ShardRow, shardStatus } from '../shards/shards.js';
 import { readClusterFile } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { readShardsFile, shardsFileIn, writeShardsFile } from './shards-file.js';
-import { defaultBasePort, prepareCluster, type StartOptions } from './start.js';
+import { defaultBasePort, isShardName, prepareCluster, type StartOptions } from './start.js';
 
 /** Distance between the base ports of shards, which leaves ports for `cluster scale`. */
 const portsPerShard = 100;
@@ -56,6 +56,12 @@ export async function prepareShards(
       2,
     );
   }
+  if (options.set.some(isShardName)) {
+    throw new CommandError(
+      'each of these shards gets its own shard-name: leave that setting out',
+      2,
+    );
+  }
   const names = Array.from({ length: count }, (_, at) => shardName(at + 1));
   const clusters: LocalCluster[] = [];
   for (const [at, name] of names.entries()) {
@@ -66,8 +72,9 @@ export async function prepareShards(
     const first = options.basePort ?? (isNew ? defaultBasePort : undefined);
     const basePort = first && first + at * portsPerShard;
     if (options.tls === true) shareCertificates(dir);
+    const set = isNew ? [...options.set, `shard-name=${name}`] : options.set;
     try {
-      clusters.push(await prepareCluster({ ...options, dir, basePort }, sayFor(dir, say)));
+      clusters.push(await prepareCluster({ ...options, dir, basePort, set }, sayFor(dir, say)));
     } catch (error) {
       // No node has run yet, and the next attempt may have other ports.
       if (before === null) for (const cluster of clusters) cluster.wipe();
@@ -121,7 +128,7 @@ export async function connectShards(
   for (const { nodes } of clusters) {
     // INFO would not do, because a node that has just started may show an earlier state there.
     const status = await shardStatus(nodes).catch((error: Error) => {
-      if (!error.message.startsWith('this cluster is no shard')) throw error;
+      if (!isNoShard(error)) throw error;
       return null;
     });
     if (status === null) continue;
@@ -134,7 +141,7 @@ export async function connectShards(
   const serving = running.flatMap(({ own }) => (own.report?.isRestored === false ? [own.id] : []));
   const areAllHere = shards.every(({ id }) => serving.includes(id));
   if (!areAllHere || shards.every(({ report }) => report !== null)) return shards;
-  const via = running.map((each) => each.nodes.find().addresses[0]!);
+  const via = running.map((each) => formatHostPort(each.nodes.find().addresses[0]!));
   await repairShards(nodes, { lost: [], via }, () => {});
   return (await shardStatus(nodes)).shards;
 }

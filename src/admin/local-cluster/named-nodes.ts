@@ -1,9 +1,11 @@
 /** Finds the nodes that options name: by their addresses, or as a cluster on this machine. */
 
 import path from 'node:path';
+import { formatHostPort } from '../../net/host-port.js';
 import { defaultClientPort } from '../../settings/node-config.js';
 import { type LoginOptions, loginOf } from '../client/login.js';
 import { type NodeFinder, type Nodes, parseConnect } from '../client/nodes.js';
+import { shardNameAt } from '../shards/one-shard.js';
 import { readClusterFile } from './cluster-file.js';
 import { LocalCluster } from './local-cluster.js';
 import { shardDirs } from './local-shards.js';
@@ -46,4 +48,22 @@ export class NamedNodes implements NodeFinder {
     const clusters = dirs.map((each) => LocalCluster.open(each, { login: options, say }));
     return clusters.find((cluster) => cluster.running().length > 0) ?? clusters[0] ?? null;
   }
+}
+
+/**
+ * Returns a node of each running shard in a directory of shards, for a repair. A shard
+ * that has lost its data does not know the others.
+ */
+export async function localShardAddresses(
+  options: NodesOptions,
+  say: (line: string) => void,
+): Promise<string[]> {
+  const addresses: string[] = [];
+  for (const dir of options.connect === undefined ? (shardDirs(options.dir) ?? []) : []) {
+    const cluster = LocalCluster.open(dir, { login: options, say });
+    const [place] = cluster.running();
+    if (place === undefined || (await shardNameAt(cluster.nodes)) === null) continue;
+    addresses.push(formatHostPort(place.client));
+  }
+  return addresses;
 }

@@ -22,6 +22,8 @@ export interface StartOptions extends Pick<LoginOptions, 'user' | 'password'> {
   readonly set: readonly string[];
 }
 
+export const isShardName = (setting: string) => setting.startsWith('shard-name=');
+
 const defaultNodes = 3;
 export const defaultBasePort = 7001;
 
@@ -82,7 +84,9 @@ function resumed(before: ClusterFile, options: StartOptions): ClusterFile {
       2,
     );
   }
-  const set = options.set.length > 0 ? [...options.set] : before.set;
+  // The name of a shard says what the directory is, so other settings do not replace it.
+  const name = options.set.some(isShardName) ? [] : before.set.filter(isShardName);
+  const set = options.set.length > 0 ? [...options.set, ...name] : before.set;
   const config = options.config === undefined ? before.config : path.resolve(options.config);
   return { ...before, set, config, tls: options.tls ?? before.tls ?? false };
 }

@@ -56,12 +56,17 @@ export function newClusterId(old: string | null): string {
  * Resolves when everything is on the disk. Until then the directory must not be used: call
  * beginRebuild() before. If it was interrupted, it can be repeated with the same state.
  */
-export async function writeNewCluster(stores: OpenStores, state: FirstState): Promise<void> {
+export async function writeNewCluster(
+  stores: OpenStores,
+  state: FirstState,
+  newId = newClusterId(state.clusterId),
+  nowMs = Date.now(),
+): Promise<void> {
   const { directory, log, snapshots } = stores;
-  const { machine, clusterId, peerAddress } = state;
-  await directory.beginCluster(newClusterId(clusterId));
+  const { machine, peerAddress } = state;
+  await directory.beginCluster(newId);
   const { nodeId: id, incarnation } = directory.identity;
-  machine.beginLog(beginOfLog(machine.appliedIndex, Date.now()));
+  machine.beginLog(beginOfLog(machine.appliedIndex, nowMs));
   const term = state.term + 1;
   const meta: SnapshotMeta = {
     lastIncludedIndex: machine.appliedIndex,

@@ -9,6 +9,7 @@ export interface MeasuredShard {
   readonly bytes: readonly number[];
   /** 0 means no limit. */
   readonly maxmemory: number;
+  readonly isEvicting?: boolean;
 }
 
 export interface PlannedMove {
@@ -31,21 +32,31 @@ class Account {
   load: number;
   goal = 0;
 
-  constructor(readonly shard: MeasuredShard) {
+  constructor(
+    readonly shard: MeasuredShard,
+    private readonly countsSlots: boolean,
+  ) {
     this.slots = eachSlot(shard.slots).reverse();
     this.load = sum(this.slots.map(this.weightOf));
   }
 
-  readonly weightOf = (slot: number) => this.shard.bytes[slot]! + emptySlotBytes;
+  readonly weightOf = (slot: number) =>
+    (this.countsSlots ? 0 : this.shard.bytes[slot]!) + emptySlotBytes;
 
   get surplus(): number {
     return this.load - this.goal;
   }
 }
 
-/** Returns the moves after which all shards are equally full. */
+/** A shard that evicts is full with any number of slots, so its size does not show its load. */
+function accountsOf(shards: readonly MeasuredShard[]): Account[] {
+  const countsSlots = shards.some(({ isEvicting }) => isEvicting);
+  return shards.map((shard) => new Account(shard, countsSlots));
+}
+
+/** Returns the moves after which all shards have an equal load. */
 export function planBalance(shards: readonly MeasuredShard[]): PlannedMove[] {
-  const accounts = shards.map((shard) => new Account(shard));
+  const accounts = accountsOf(shards);
   const largestSlot = ({ slots, weightOf }: Account) => Math.max(0, ...slots.map(weightOf));
   setGoals(accounts, sum(accounts.map(({ load }) => load)), largestSlot);
   if (accounts.every(({ surplus, goal }) => Math.abs(surplus) <= tolerance * goal)) return [];
@@ -58,7 +69,7 @@ export function planBalance(shards: readonly MeasuredShard[]): PlannedMove[] {
 
 /** Returns the moves that give all slots of one shard to the emptiest of the others. */
 export function planEmptying(shards: readonly MeasuredShard[], name: string): PlannedMove[] {
-  const accounts = shards.map((shard) => new Account(shard));
+  const accounts = accountsOf(shards);
   const giver = accounts.find(({ shard }) => shard.name === name)!;
   const takers = accounts.filter((account) => account !== giver).reverse();
   setGoals(takers, sum(accounts.map(({ load }) => load)), ({ load }) => load);

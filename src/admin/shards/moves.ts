@@ -11,8 +11,10 @@ import {
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { type Operator, reportEveryMs, sizeText } from '../operator.js';
-import { type MeasuredShard, type PlannedMove, planBalance, planEmptying } from './balance.js';
+import { type PlannedMove, planBalance, planEmptying } from './balance.js';
+import { checkFit, type SizedShard } from './fit.js';
 import {
+  isUnknownOrder,
   type MoveRow,
   nodesOfShards,
   order,
@@ -44,7 +46,13 @@ export function progressText(move: MoveRow): string {
 }
 
 /** Moves the slots from wherever they are. If they are on their way already, it only watches. */
-export async function moveSlots(nodes: NodeFinder, slots: SlotRanges, to: string, say: Say) {
+export async function moveSlots(
+  nodes: NodeFinder,
+  slots: SlotRanges,
+  to: string,
+  say: Say,
+  mayEvict = false,
+) {
   const status = await statusWhen(nodes, (found) => {
     const owners = found.shards.filter((shard) => overlaps(shard.slots, slots));
     const unowned = subtract(slots, unite(...owners.map((shard) => shard.slots)));
@@ -54,12 +62,25 @@ export async function moveSlots(nodes: NodeFinder, slots: SlotRanges, to: string
   const moves = status.shards
     .filter((shard) => shard.name !== to && overlaps(shard.slots, slots))
     .map((shard): Wanted => ({ from: shard.name, to, slots: intersect(shard.slots, slots) }));
-  await runMoves(nodes, moves, say);
+  const involved = status.shards.filter(({ name }) =>
+    moves.some(({ from }) => name === from || name === to),
+  );
+  // Keys that are on their way would count twice. Their sources have checked that they fit.
+  if (runningMoves(involved).length === 0 && shardNamed(status, to).report!.maxmemory > 0) {
+    const measured = await Promise.all(involved.map((shard) => measure(nodes, shard)));
+    for (const line of checkFit(measured, moves, mayEvict)) say(line);
+  }
+  await runMoves(nodes, moves, say, mayEvict);
   return moves;
 }
 
 /** Returns the moves that balance all shards, or that empty the named one. */
-export async function planMoves(nodes: NodeFinder, emptied: string | null, say: Say) {
+export async function planMoves(
+  nodes: NodeFinder,
+  emptied: string | null,
+  say: Say,
+  mayEvict = false,
+) {
   // An earlier run may have been interrupted.
   const { shards } = await watch(nodes, say, (status) => runningMoves(status.shards)).then(() =>
     statusWhen(nodes, (status) => troubleOf(status.shards)),
@@ -67,32 +88,32 @@ export async function planMoves(nodes: NodeFinder, emptied: string | null, say: 
   const members = shards.filter(({ isRemoved }) => !isRemoved);
   const measured = await Promise.all(members.map((shard) => measure(nodes, shard)));
   const moves = emptied === null ? planBalance(measured) : planEmptying(measured, emptied);
-  for (const shard of members) checkFit(shard, moves);
+  for (const line of checkFit(measured, moves, mayEvict)) say(line);
   return moves;
 }
 
-async function measure(nodes: NodeFinder, shard: ShardRow): Promise<MeasuredShard> {
-  const { bytes } = JSON.parse(await shardOrder(nodesOfShards(nodes, shard), 'SIZES'));
-  return { ...shard, bytes, maxmemory: shard.report!.maxmemory };
-}
-
-/** A source checks only its own moves, and those of other sources would have begun by then. */
-function checkFit({ name, report }: ShardRow, moves: readonly PlannedMove[]): void {
-  const needed = moves.reduce((sum, { to, bytes }) => sum + (to === name ? bytes : 0), 0);
-  const free = Math.max(0, report!.maxmemory - report!.usedBytes);
-  if (report!.maxmemory === 0 || needed <= free) return;
-  throw new CommandError(
-    `nothing was moved: the shard ${name} would get ${sizeText(needed)}, and has space for ` +
-      `${sizeText(free)}; raise its maxmemory`,
-  );
+async function measure(nodes: NodeFinder, shard: ShardRow): Promise<SizedShard> {
+  const sizes = JSON.parse(await shardOrder(nodesOfShards(nodes, shard), 'SIZES'));
+  const { bytes, protectedBytes = bytes.map(() => 0) } = sizes;
+  const { maxmemory, indexBytes = 0, usedBytes, freeBytes, isEvicting = false } = shard.report!;
+  return {
+    ...{ ...shard, bytes, protectedBytes, isEvicting },
+    maxmemory: maxmemory + indexBytes,
+    freeBytes: freeBytes ?? Math.max(0, maxmemory - usedBytes),
+  };
 }
 
 /** Resolves when all slots have arrived. Throws CommandError if a move ends before that. */
-export async function runMoves(nodes: NodeFinder, moves: readonly Wanted[], say: Say) {
+export async function runMoves(
+  nodes: NodeFinder,
+  moves: readonly Wanted[],
+  say: Say,
+  mayEvict = false,
+) {
   if (moves.length === 0) return;
   const all = nodesOfShards(nodes, ...(await shardStatus(nodes)).shards);
   for (const move of moves) {
-    await begin(all, move);
+    await begin(all, move, mayEvict);
     say(`Moving ${moveText(move)}`);
   }
   const sourcesIn = ({ shards }: ShardsReport) =>
@@ -115,7 +136,7 @@ function isPartOf(row: MoveRow, { from, to, slots }: Wanted): boolean {
   return row.from === from && row.to === to && overlaps(row.slots, slots);
 }
 
-async function begin(nodes: NodeFinder, move: Wanted): Promise<void> {
+async function begin(nodes: NodeFinder, move: Wanted, mayEvict: boolean): Promise<void> {
   const source = nodesOfShards(nodes, shardNamed(await shardStatus(nodes), move.from));
   const unplanned = async () => {
     const status = await statusWhen(source, (found) => troubleOf([shardNamed(found, move.from)]));
@@ -128,8 +149,20 @@ async function begin(nodes: NodeFinder, move: Wanted): Promise<void> {
   if (slots.length === 0) return;
   try {
     const ranges = slots.flat().map(String);
-    await order(source, 'CLUSTER', 'MIGRATESLOTS', 'SLOTSRANGE', ...ranges, 'NODE', node);
+    await order(
+      source,
+      'CLUSTER',
+      'MIGRATESLOTS',
+      'SLOTSRANGE',
+      ...ranges,
+      'NODE',
+      node,
+      ...(mayEvict ? ['EVICT'] : []),
+    );
   } catch (error) {
+    if (mayEvict && isUnknownOrder(error as Error)) {
+      throw new CommandError(`the shard ${move.from} does not know --evict: upgrade it first`);
+    }
     // The repetition of an order whose answer was lost is refused.
     if ((await unplanned()).slots.length > 0) throw error;
   }

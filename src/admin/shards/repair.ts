@@ -1,49 +1,75 @@
-/** Lets restored shards serve again, and gives the slots of lost ones to another shard. */
+/** Gives each slot one owner again, after shards were restored, emptied or lost. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatHostPort, type HostPort } from '../../net/host-port.js';
-import { type SlotRanges, unite } from '../../statemachine/api/slots.js';
+import { formatHostPort } from '../../net/host-port.js';
+import { type SlotRanges, subtract, unite } from '../../statemachine/api/slots.js';
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
+import { type FoundShards, findShards, type Returning } from './find-shards.js';
+import { isShardAlready, outsiderOrder } from './outsiders.js';
 import {
   askedShard,
-  nodesAt,
+  isUnknownOrder,
   nodesOfShards,
   pollMs,
+  problemsIn,
   type ShardRow,
   settleMs,
   shardOrder,
   shardStatus,
   statusWhen,
-  troubleOf,
 } from './shards.js';
 
 export interface RepairOrder {
   /** The names of shards that will never run again. */
   readonly lost: readonly string[];
-  /** Nodes of shards whose addresses the others do not know. */
-  readonly via: readonly HostPort[];
+  /** Nodes of shards whose addresses the others do not know, as HOST:PORT or URLs. */
+  readonly via: readonly string[];
+  /** The highest fencing token that was handed out. */
+  readonly token?: string | undefined;
+  readonly dryRun?: boolean | undefined;
 }
 
 export interface Repaired {
+  readonly id: string;
   readonly name: string;
   /** The slots that it has got without their keys, and those whose keys it deletes. */
   emptySlots: SlotRanges;
   droppedSlots: SlotRanges;
+  /** The slots whose restored keys it keeps, because their newer owner has lost them. */
+  keptSlots: SlotRanges;
 }
 
-/** Calls `onResult` with what has changed, also if the repair then fails. */
+/** The bits of a fencing token below its epoch (client/locks/locks.ts). */
+const indexBits = 49n;
+
+/** Calls `onResult` with what has changed or would change, also if the repair then fails. */
 export async function repairShards(
   nodes: NodeFinder,
-  { lost, via }: RepairOrder,
+  { lost, via, token, dryRun }: RepairOrder,
   onResult: (shards: readonly Repaired[]) => void,
 ): Promise<void> {
-  const shards = await runningShards(nodes, { lost, via });
-  const addresses = shards.map((shard) => nodesOfShards(nodes, shard).find().addresses[0]!);
-  const words = [
-    ...lost.flatMap((name) => ['LOST', name]),
-    ...addresses.flatMap((address) => ['VIA', formatHostPort(address)]),
-  ];
-  const results = shards.map(({ name }): Repaired => ({ name, emptySlots: [], droppedSlots: [] }));
+  const options = [...lost.flatMap((name) => ['LOST', name]), ...epochOption(token)];
+  const found = await findShards(
+    nodes,
+    via.flatMap((list) => list.split(',')),
+    lost,
+  );
+  const plan = await checkedPlan(nodes, found, options);
+  if (dryRun) {
+    if (plan === null) throw new CommandError('the shards do not know --dry-run: upgrade them');
+    return onResult(plan);
+  }
+  const all = [...found.running];
+  for (const cluster of found.returning) {
+    await rejoin(nodes, cluster);
+    all.push(askedShard(await shardStatus(cluster.nodes)));
+  }
+  // The heir has the lowest id. If it goes first, no other shard sends clients to a lost one.
+  const shards = all.filter(takesPart).sort((one, other) => (one.id < other.id ? -1 : 1));
+  const words = [...options, ...viaOptions(nodes, all)];
+  const results = shards.map(
+    ({ id, name }): Repaired => ({ id, name, emptySlots: [], droppedSlots: [], keptSlots: [] }),
+  );
   const round = async () => {
     let waiting: string | null = null;
     for (const [at, result] of results.entries()) {
@@ -52,6 +78,10 @@ export async function repairShards(
       result.emptySlots = unite(result.emptySlots, emptySlots);
       result.droppedSlots = unite(result.droppedSlots, droppedSlots);
       if (waitsFor !== null) waiting = `the shard ${result.name} waits: ${waitsFor}`;
+      else {
+        const planned = plan?.find(({ id }) => id === result.id)?.keptSlots ?? [];
+        result.keptSlots = subtract(planned, result.droppedSlots);
+      }
     }
     return waiting;
   };
@@ -62,35 +92,64 @@ export async function repairShards(
       await sleep(pollMs);
     }
   } finally {
-    onResult(results);
+    onResult(results.sort((one, other) => one.name.localeCompare(other.name)));
   }
   for (const shard of shards) {
-    await statusWhen(nodesOfShards(nodes, shard), (status) => troubleOf(status.shards));
+    await statusWhen(
+      nodesOfShards(nodes, shard),
+      (status) => problemsIn({ ...status, differentUsers: [] })[0] ?? null,
+    );
   }
 }
 
-/** Returns each shard as it describes itself, because a restored one knows only the past. */
-async function runningShards(nodes: NodeFinder, { lost, via }: RepairOrder): Promise<ShardRow[]> {
-  const found = new Map<string, ShardRow>();
-  const waiting = [nodes, ...via.map((address) => nodesAt(nodes, [address]))];
-  const known = new Set<string>();
-  const needed: ShardRow[] = [];
-  for (const next of waiting) {
-    const status = await shardStatus(next);
-    if (!found.has(status.self)) found.set(status.self, askedShard(status));
-    if (askedShard(status).report?.isRestored === false) needed.push(...status.shards);
-    known.add(status.self);
-    for (const shard of status.shards.filter(({ id, report }) => report && !known.has(id))) {
-      known.add(shard.id);
-      waiting.push(nodesOfShards(nodes, shard));
+const takesPart = ({ isRemoved, report }: ShardRow) => !isRemoved || report?.isRestored === true;
+
+function epochOption(token: string | undefined): string[] {
+  if (token === undefined) return [];
+  if (!/^\d+$/.test(token) || BigInt(token) >= 2n ** 64n) {
+    throw new CommandError(`'${token}' is no fencing token, which is a whole number of 64 bits`, 2);
+  }
+  return ['EPOCH', String((BigInt(token) >> indexBits) + 1n)];
+}
+
+function viaOptions(nodes: NodeFinder, shards: readonly ShardRow[]): string[] {
+  const addresses = shards.map((shard) => nodesOfShards(nodes, shard).find().addresses[0]!);
+  return addresses.flatMap((address) => ['VIA', formatHostPort(address)]);
+}
+
+/**
+ * Lets each cluster make its checks before any of them writes. Returns null if all run a release
+ * that cannot plan.
+ */
+async function checkedPlan(
+  nodes: NodeFinder,
+  { running, returning }: FoundShards,
+  options: readonly string[],
+): Promise<Repaired[] | null> {
+  const assumed = returning.flatMap(({ id, keys }) => [keys > 0 ? 'OLDER' : 'EMPTY', id]);
+  const words = ['PLAN', ...options, ...viaOptions(nodes, running), ...assumed];
+  let plan: Repaired[] | null = null;
+  for (const shard of running.filter(takesPart)) {
+    try {
+      plan = JSON.parse(await shardOrder(nodesOfShards(nodes, shard), ...words)).shards;
+    } catch (error) {
+      if (!isUnknownOrder(error as Error)) throw error;
     }
   }
-  const silent = needed.find(({ id, name }) => !found.has(id) && !lost.includes(name));
-  if (silent !== undefined) {
-    throw new CommandError(
-      `${silent.error}: start it, name its new address with --via, or give up its keys with ` +
-        `--lost ${silent.name}`,
-    );
-  }
-  return [...found.values()].filter(({ isRemoved }) => !isRemoved);
+  for (const cluster of returning) await rejoin(nodes, cluster, 'DRYRUN');
+  return plan;
+}
+
+async function rejoin(
+  login: NodeFinder,
+  { id, inviter, nodes, servers }: Returning,
+  ...options: string[]
+) {
+  const invite =
+    inviter.report?.isRestored || inviter.isRemoved ? ['INVITE', 'REPAIR'] : ['INVITE'];
+  const invitation = await shardOrder(nodesOfShards(login, inviter), ...invite);
+  await outsiderOrder(nodes, servers, 'REJOIN', id, invitation, ...options).catch((error) => {
+    // An order whose answer was lost is sent again.
+    if (!isShardAlready(error)) throw error;
+  });
 }

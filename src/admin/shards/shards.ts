@@ -37,6 +37,12 @@ export interface ShardRow {
     readonly usedBytes: number;
     readonly maxmemory: number;
     readonly isRestored: boolean;
+    /** Older releases leave these out. */
+    readonly freeBytes?: number | null;
+    readonly indexBytes?: number;
+    readonly isEvicting?: boolean;
+    readonly contestedSlots?: SlotRanges;
+    readonly unnamedNodes?: readonly string[];
     readonly knows: readonly string[];
     readonly moves: readonly MoveRow[];
   } | null;
@@ -47,6 +53,7 @@ export interface ShardsReport {
   readonly self: string;
   readonly shards: readonly ShardRow[];
   readonly unservedSlots: SlotRanges;
+  readonly contestedSlots?: SlotRanges;
   readonly differentUsers: readonly string[];
 }
 
@@ -93,13 +100,38 @@ export function troubleOf(shards: readonly ShardRow[]): string | null {
   return `the shard ${shard.name} does not serve: ${why}`;
 }
 
-export function problemsIn({ shards, unservedSlots, differentUsers }: ShardsReport): string[] {
+export function problemsIn({
+  shards,
+  unservedSlots,
+  contestedSlots = [],
+  differentUsers,
+}: ShardsReport): string[] {
   return [
+    contestedSlots.length > 0 &&
+      `two shards claim the slots ${slotsText(contestedSlots)}: run 'tgcache-node shard repair'`,
     unservedSlots.length > 0 && `no shard serves the slots ${slotsText(unservedSlots)}`,
     ...shards.map((shard) => troubleOf([shard])),
     differentUsers.length > 0 && `these users differ between shards: ${differentUsers.join(', ')}`,
   ].filter((problem) => typeof problem === 'string');
 }
+
+/** Returns a remark for each shard that would serve all slots after the loss of its disks. */
+export function missingNames(shards: readonly ShardRow[]): string[] {
+  return shards
+    .filter(({ report, isRemoved }) => !isRemoved && report?.unnamedNodes?.length)
+    .map(
+      ({ name, report }) =>
+        `Add 'shard-name: ${name}' to the settings of ${report!.unnamedNodes!.join(', ')} in the ` +
+        `shard ${name}. Without it, a shard that loses its data serves the keys of all others`,
+    );
+}
+
+/** Returns true if a node of an older release has refused a subcommand of TGCACHE SHARD. */
+export const isUnknownOrder = ({ message }: Error) => message.startsWith('syntax error');
+
+/** The beginning of the error of a cluster that has no state of a shard. */
+export const noShard = 'this cluster is no shard';
+export const isNoShard = ({ message }: Error) => message.startsWith(noShard);
 
 /** Returns other addresses with the same login. */
 export function nodesAt(nodes: NodeFinder, addresses: readonly HostPort[]): NodeFinder {

@@ -2,7 +2,7 @@
 import type { Group } from '../../group/group.js';
 import { redisShardId } from '../../group/nodes.js';
 import type { Args } from '../../resp/args.js';
-import { runOf, slotOf } from '../../statemachine/api/shards.js';
+import { slotOf, tokenEpoch } from '../../statemachine/api/shards.js';
 
 export class ShardLabel {
   private known = { own: '', shown: '' };
@@ -26,12 +26,11 @@ export class ShardLabel {
    */
   suffixFor(args: Args, at: number): string {
     const { state, formerEpoch } = this.group.state.shards;
-    if (state === null || state.shards.length === 1) {
-      const isAsked =
-        formerEpoch > 1 && args.count === at + 2 && args.text(at) === args.text(at + 1);
-      return isAsked ? `@@${formerEpoch}` : '';
-    }
-    const [, , epoch] = runOf(state.owners, slotOf(args.bytes, args.start(at), args.end(at)));
-    return `@${this.id}@${epoch}`;
+    const isAlone = state === null || state.shards.length === 1;
+    if (isAlone && (args.count !== at + 2 || args.text(at) !== args.text(at + 1))) return '';
+    const slot = slotOf(args.bytes, args.start(at), args.end(at));
+    const epoch = state === null ? formerEpoch : tokenEpoch(state, slot);
+    if (!isAlone) return `@${this.id}@${epoch}`;
+    return epoch > 1 ? `@@${epoch}` : '';
   }
 }

@@ -1,6 +1,7 @@
 /** Search in hashes and JSON documents: the commands FT.*, and the indexes behind them. */
 
 import type { Extension } from '../../server/extension.js';
+import { slotOfIndex } from '../../statemachine/api/entries.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
 import { specOf } from './commands/call.js';
@@ -52,6 +53,12 @@ function create({ server, logger }: FeatureHost): Search {
     commands: commands.map((command) => specOf(parts, command)),
     info: [{ section: 'Modules', fields }],
     usedBytes: () => indexes.bytes,
+    slotBytes: () =>
+      indexes.all.map(({ name, index }) => ({
+        slot: slotOfIndex(name),
+        bytes: index.meter.bytes,
+        isComplete: !index.isWalking,
+      })),
     checks: [() => indexes.check(), warnOfSlowVectors],
     start: () => indexes.followDefinitions(),
     stop: () => indexes.stop(),

@@ -2,7 +2,7 @@
 
 import type { Extension } from '../../server/extension.js';
 import type { Server } from '../../server/server.js';
-import { newsOf, shardSweepSpec } from '../../statemachine/api/shards.js';
+import { shardSweepSpec } from '../../statemachine/api/shards.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
 import { setupOf } from './joining.js';
@@ -10,25 +10,28 @@ import { LeaderTask } from './leader-task.js';
 import { shardMetrics } from './metrics.js';
 import { moveCommands } from './moves/move-commands.js';
 import { Mover } from './moves/mover.js';
-import { factsAsTarget } from './moves/target-check.js';
+import { factsAsTarget, spaceAfterEviction } from './moves/target-check.js';
 import { OwnFacts } from './own-facts.js';
 import { MessageRelay } from './peers/message-relay.js';
 import { NewsExchange } from './peers/news-exchange.js';
 import { PeerCommands } from './peers/peer-commands.js';
 import { PeerConnections } from './peers/peer-connections.js';
 import type { Answers } from './peers/questions.js';
+import { Repairs } from './repairing.js';
 import { Router } from './router.js';
 import { shardRoutes } from './routes.js';
 import type { ShardsStatus } from './shapes/shards.js';
 import { shardCommand } from './shard-command.js';
 import { ShardLog } from './shard-log.js';
-import { movesRequest, ownReport, statusOfAll } from './status.js';
+import { ShardName } from './shard-name.js';
+import { movesRequest, nameRequest, ownReport, statusOfAll } from './status.js';
 
 export interface ShardParts extends Extension {
   readonly log: ShardLog;
   readonly mover: Mover;
   readonly news: NewsExchange;
   readonly messages: MessageRelay;
+  readonly shardName: ShardName;
   status(): Promise<ShardsStatus>;
 }
 
@@ -42,10 +45,12 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
   const log = new ShardLog(server);
   const clusterSecret = config.settings.get('cluster-secret');
   const peers = new PeerConnections({ ...server, log, machine, clusterSecret });
-  const facts = new OwnFacts(server);
+  const news = new NewsExchange({ ...server, log, peers });
+  const facts = new OwnFacts(server, news);
   const mover = new Mover({ ...server, log, peers, logger });
-  const parts = { ...server, log, peers, facts, mover };
-  const news = new NewsExchange(parts);
+  const shardName = new ShardName(server, log);
+  const repairs = new Repairs({ ...server, log, peers, facts, shardName });
+  const parts = { ...server, log, peers, facts, mover, shardName, repairs };
   const messages = new MessageRelay(log, peers);
   const describing = new LeaderTask(parts, {
     name: 'describing this shard',
@@ -59,39 +64,57 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
   });
   const check = () => {
     if (log.state === null) return;
-    for (const task of [describing, sweeping, mover.task, news]) task.check();
+    for (const task of [news, describing, sweeping, mover.task, repairs]) task.check();
   };
-  const router = new Router(server);
-  server.sharedSettings.onSettings(() => {
-    const { state } = log;
-    server.extensions.router = state && router;
-    server.pubsub.toOtherShards = state && messages.relay;
-    if (state === null) return;
-    router.use(state);
-    closeForeignChannels(server);
-    check();
-  });
+  followState(server, parts, messages, check);
   const answers: Answers = {
     async news(told) {
       if (told !== null) await log.learn(told);
-      return newsOf(log.known());
+      return facts.newsFrom(log.known());
     },
     report: () => ownReport(parts),
     target: () => factsAsTarget(server),
+    spaceAfterEviction: () => spaceAfterEviction(server),
     setup: () => setupOf(parts),
   };
   return {
-    ...{ log, mover, news, messages },
+    ...{ log, mover, news, messages, shardName },
     status: () => statusOfAll(parts),
     subcommands: [shardCommand(parts), ...new PeerCommands({ ...parts, answers }).specs],
     clusterSubcommands: moveCommands(parts),
-    answers: { [movesRequest]: () => log.state && mover.statuses(log.state) },
+    answers: {
+      [movesRequest]: () => log.state && mover.statuses(log.state),
+      [nameRequest]: () => server.live.shardName,
+    },
     checks: [check],
     stop() {
       log.stop();
       peers.stop();
     },
   };
+}
+
+function followState(
+  server: Server,
+  { log, shardName }: Pick<ShardParts, 'log' | 'shardName'>,
+  messages: MessageRelay,
+  check: () => void,
+): void {
+  const router = new Router(server);
+  const chooseRouter = () => {
+    server.extensions.router = shardName.isUnassigned ? shardName : log.state && router;
+  };
+  chooseRouter();
+  server.live.onRefresh(chooseRouter);
+  server.sharedSettings.onSettings(() => {
+    const { state } = log;
+    chooseRouter();
+    server.pubsub.toOtherShards = state && messages.relay;
+    if (state === null) return;
+    router.use(state);
+    closeForeignChannels(server);
+    check();
+  });
 }
 
 function closeForeignChannels({ pubsub, group }: Server): void {

@@ -1,4 +1,4 @@
-/** Makes a cluster the first shard, or one more. */
+/** Makes a cluster the first shard, one more, or the successor of one that has lost its state. */
 import { z } from 'zod';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
 import { changeRefusal } from '../../group/refusals.js';
@@ -8,6 +8,8 @@ import type { Server } from '../../server/server.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { isName, jsonIn, jsonText } from '../../statemachine/api/links.js';
 import {
+  Answer,
+  allSlots,
   type Beginning,
   beginError,
   HASH_SLOTS,
@@ -15,12 +17,14 @@ import {
   restoredError,
   type Shard,
   shardBeginSpec,
+  shardOf,
 } from '../../statemachine/api/shards.js';
 import type { WriteSpec } from '../../statemachine/api/specs.js';
 import type { OwnFacts } from './own-facts.js';
 import type { PeerConnections } from './peers/peer-connections.js';
 import type { Questions } from './peers/questions.js';
 import { ShardError, type ShardLog } from './shard-log.js';
+import type { ShardName } from './shard-name.js';
 import { unsupportedSetting } from './unsupported.js';
 
 export interface JoiningParts
@@ -28,6 +32,7 @@ export interface JoiningParts
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly facts: OwnFacts;
+  readonly shardName: ShardName;
 }
 
 /** The shared settings that a new shard copies besides the users. Its limits stay its own. */
@@ -56,32 +61,68 @@ export async function enable(parts: JoiningParts, name: string): Promise<string>
 }
 
 /** Returns what another cluster needs to join. It contains the key of the shards. */
-export async function invite({ log }: JoiningParts): Promise<string> {
+export async function invite({ log, facts }: JoiningParts, isForRepair = false): Promise<string> {
   const state = await log.current();
-  if (state.isRestored) throw new ShardError(restoredError);
-  if (ownShard(state).isRemoved) throw new ShardError('ERR this shard was removed: ask another');
-  const invitation = invitationShape.parse({ ...ownShard(state), key: state.key });
+  if (state.isRestored && !isForRepair) throw new ShardError(restoredError);
+  if (ownShard(state).isRemoved && !isForRepair)
+    throw new ShardError('ERR this shard was removed: ask another');
+  const invitation = invitationShape.parse({ ...ownShard(facts.newsFrom(state)), key: state.key });
   return Buffer.from(jsonText(invitation)).toString('base64url');
 }
 
 export async function join(parts: JoiningParts, name: string, text: string): Promise<string> {
-  const { data } = invitationShape.safeParse(jsonIn(Buffer.from(text, 'base64url').toString()));
-  if (data === undefined) throw new ShardError('ERR this is no reply of TGCACHE SHARD INVITE');
   const shard = await newShard(parts, name, false);
+  const { key, news, setup } = await askInviter(parts, text);
+  const { shards, owners, isRestored } = news;
+  if (isRestored) throw new ShardError(restoredError);
+  if (shards.some((known) => known.name === name && !known.isRemoved)) {
+    throw new ShardError(
+      `ERR there is a shard called ${name} already: choose another name, or let this cluster ` +
+        "take its place with 'tgcache-node shard repair'",
+    );
+  }
+  await adopt(parts, setup);
+  return begin(parts, { id: shard.id, key, owners, shards: [...shards, shard] });
+}
+
+/** Makes an unassigned cluster a restored copy of the shard with this id. A repair follows. */
+export async function rejoin(
+  parts: JoiningParts,
+  id: string,
+  text: string,
+  isDryRun: boolean,
+): Promise<string> {
+  const { log, group, shardName, chance } = parts;
+  await checkBeginning(parts, true);
+  if (!shardName.isUnassigned) {
+    throw new ShardError('ERR only a cluster that has shard-name can take the place of a shard');
+  }
+  const { key, news, setup } = await askInviter(parts, text);
+  const shard = shardOf(news, id);
+  if (shard === null) throw new ShardError('ERR the inviting shard knows no shard with this id');
+  shardName.check(shard.name);
+  if (isDryRun) return Answer.ok;
+  await adopt(parts, setup);
+  const held = group.keyspace().size > 0 ? allSlots : [];
+  const beginning: Beginning = { id, key, owners: news.owners, shards: news.shards, held };
+  return log.write(shardBeginSpec, jsonText(beginning), chance.bytes(4).toString('hex'));
+}
+
+async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
+  const { data } = invitationShape.safeParse(
+    jsonIn(Buffer.from(invitation, 'base64url').toString()),
+  );
+  if (data === undefined) throw new ShardError('ERR this is no reply of TGCACHE SHARD INVITE');
   const { key } = data;
-  const [{ shards, owners }, setup] = await parts.peers.using(
+  const [news, setup] = await peers.using(
     data,
     async (other) => [await other.ask('news', null), await other.ask('setup', null)] as const,
     key,
   );
-  if (shards.some((known) => known.name === name && !known.isRemoved)) {
-    throw new ShardError(`ERR there is a shard called ${name} already: choose another name`);
-  }
-  if (setup.requirepass !== null && setup.requirepass !== parts.facts.requirepass) {
+  if (setup.requirepass !== null && setup.requirepass !== facts.requirepass) {
     throw new ShardError('ERR the new cluster must be started with the requirepass of the shards');
   }
-  await adopt(parts, setup);
-  return begin(parts, { id: shard.id, key, owners, shards: [...shards, shard] });
+  return { key, news, setup };
 }
 
 export function setupOf({
@@ -111,16 +152,21 @@ async function adopt(
 }
 
 async function newShard(parts: JoiningParts, name: string, isFirst: boolean): Promise<Shard> {
-  const { log, group, live, chance, facts } = parts;
+  const { chance, facts, shardName } = parts;
   if (!isName(name)) {
     throw new ShardError("ERR the name of a shard has 1 to 64 letters, digits, '_', '.' or '-'");
   }
-  await log.catchUp();
-  const error =
-    beginError(group.state.shards, group.state.homes, isFirst) ?? unsupportedSetting(live);
-  if (error !== null) throw new ShardError(error);
+  await checkBeginning(parts, isFirst);
+  shardName.check(name);
   const id = chance.bytes(8).toString('hex');
   return { id, name, repairs: 0, version: 1, isRemoved: false, ...facts.present() };
+}
+
+async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: boolean) {
+  await log.catchUp();
+  const error =
+    beginError(group.state.shards, group.state.homes, mayHaveKeys) ?? unsupportedSetting(live);
+  if (error !== null) throw new ShardError(error);
 }
 
 function begin({ log }: JoiningParts, beginning: Beginning): Promise<string> {

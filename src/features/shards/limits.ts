@@ -14,6 +14,10 @@ export const shardLimits = {
   shardRetryMs: 100,
   /** A shard that has not answered for this time counts as not serving its slots. */
   silentShardMs: 5000,
+  /** A restored shard runs for this time before its repair, so that the others can call it. */
+  restoredListenMs: 3000,
+  /** Maximum time in which another shard reads the names of all its keys. */
+  shardScanMs: 100_000,
   /** Maximum time that a command waits for slots that are being handed over. */
   heldCommandMsMax: 30_000,
   /** Maximum number of slots in one step. Each step reads the names of all keys. */

@@ -2,6 +2,7 @@
 import type { Server } from '../../server/server.js';
 import {
   countSlots,
+  HASH_SLOTS,
   otherShards,
   ownShard,
   ownSlots,
@@ -13,17 +14,19 @@ import type { Mover } from './moves/mover.js';
 import type { MessageRelay } from './peers/message-relay.js';
 import type { NewsExchange } from './peers/news-exchange.js';
 import type { ShardLog } from './shard-log.js';
+import type { ShardName } from './shard-name.js';
 
 interface Parts {
   readonly log: ShardLog;
+  readonly shardName: ShardName;
   readonly mover: Mover;
   readonly news: NewsExchange;
   readonly messages: MessageRelay;
 }
 
 export function shardMetrics(
-  { clock }: Pick<Server, 'clock'>,
-  { log, mover, news, messages }: Parts,
+  { clock, group, live }: Pick<Server, 'clock' | 'group' | 'live'>,
+  { log, mover, news, messages, shardName }: Parts,
 ): Metric[] {
   const of = (state: ShardState | null, read: (state: ShardState) => number): Samples =>
     state && [[read(state), { shard: ownShard(state).name }]];
@@ -54,9 +57,16 @@ export function shardMetrics(
     gauge(
       'shard_unserved_slots',
       'Hash slots whose shard does not answer, has no leader, or needs a repair.',
-      of(asLeader, ({ owners, isRestored, id }) =>
-        countSlots((isRestored ? [id] : news.silent).flatMap((each) => slotsOf(owners, each))),
-      ),
+      group.isLeader && shardName.isUnassigned
+        ? [[HASH_SLOTS, { shard: live.shardName }]]
+        : of(asLeader, ({ owners, isRestored, id }) =>
+            countSlots((isRestored ? [id] : news.silent).flatMap((each) => slotsOf(owners, each))),
+          ),
+    ),
+    gauge(
+      'shard_contested_slots',
+      'Hash slots that this shard has stopped serving, because another one claims them too.',
+      of(state, ({ contested = [] }) => countSlots(contested)),
     ),
     gauge(
       'shards_with_other_users',

@@ -4,10 +4,13 @@ import { type SettingPairs, userPrefix } from '../../group/group.js';
 import { storedRules, userNameOf } from '../../server/acl/user-settings.js';
 import type { Server } from '../../server/server.js';
 import {
+  newsOf,
   ownShard,
   type ShardFacts,
+  type ShardNews,
   type ShardNode,
   type ShardState,
+  withShard,
 } from '../../statemachine/api/shards.js';
 
 const digestOf = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 32);
@@ -17,6 +20,7 @@ export class OwnFacts {
 
   constructor(
     private readonly parts: Pick<Server, 'acl' | 'group' | 'live' | 'report' | 'sharedSettings'>,
+    private readonly news: { readonly silent: readonly string[] },
   ) {}
 
   /** A digest of the `requirepass` of this node, also if that is empty. */
@@ -50,15 +54,22 @@ export class OwnFacts {
 
   present(): ShardFacts {
     const { group, report } = this.parts;
+    const { silent } = this.news;
     const leader = group.leader()?.id;
     const nodes = group.nodes().map((node): ShardNode => {
       const { id, host, port, peerPort, httpAddress, zone } = node;
       const tls = node.tls ? { host: node.tls.host, port: node.tls.port } : null;
       const connected = node.self || node.connected;
-      return { id, host, port, tls, peerPort, httpAddress, zone, connected };
+      const facts = { id, host, port, tls, peerPort, httpAddress, zone, connected };
+      return node.self && silent.length > 0 ? { ...facts, silent } : facts;
     });
     nodes.sort((one, other) => Number(other.id === leader) - Number(one.id === leader));
     return { cluster: report.clusterId ?? '', nodes, users: this.usersDigest };
+  }
+
+  /** The log of a restored shard still describes the former cluster, so its news must not. */
+  newsFrom(state: ShardState): ShardNews {
+    return newsOf(state.isRestored ? withShard(state, state.id, this.present()) : state);
   }
 
   differFrom(state: ShardState): boolean {

@@ -1,151 +1,147 @@
-/** Collects the news of all shards for the rules of a repair (statemachine/parts/shards/). */
-import type { HostPort } from '../../net/host-port.js';
+/** Does the part of one shard in a repair. The rules are in statemachine/parts/shards/. */
+import type { Server } from '../../server/server.js';
 import {
-  isOpen,
-  otherShards,
+  Answer,
+  type Census,
+  heldSlots,
+  intersect,
+  lastOwners,
+  newsOf,
   ownShard,
   ownSlots,
-  type Shard,
+  rules,
   type ShardNews,
   type ShardState,
+  type SlotRanges,
+  slotsOf,
+  stepEndings,
   subtract,
+  verdicts,
 } from '../../statemachine/api/shards.js';
-import type { OwnFacts } from './own-facts.js';
-import type { Destination, PeerConnections } from './peers/peer-connections.js';
-import type { SlotList } from './shapes/shards.js';
-import { expected, ShardError, type ShardLog } from './shard-log.js';
+import { type CensusParts, type CensusRequest, CensusTaker } from './census-taker.js';
+import { shardLimits } from './limits.js';
+import { expected, ShardError } from './shard-log.js';
+import type { ShardName } from './shard-name.js';
 
-export interface RepairParts {
-  readonly log: ShardLog;
-  readonly peers: PeerConnections;
-  readonly facts: OwnFacts;
-}
-
-export interface RepairRequest {
-  /** The names of shards that will never run again. */
-  readonly lost: readonly string[];
-  /** Addresses of other shards that this one may not know. */
-  readonly via: readonly HostPort[];
+interface RepairParts extends CensusParts, Pick<Server, 'group' | 'clock'> {
+  readonly shardName: ShardName;
 }
 
 export interface RepairResult {
   /** The slots that this shard serves now, although it has none of their keys. */
-  readonly emptySlots: SlotList;
+  readonly emptySlots: SlotRanges;
   /** The slots that belong to other shards by now. Their keys are deleted here. */
-  readonly droppedSlots: SlotList;
+  readonly droppedSlots: SlotRanges;
   /** Why the command must be sent again, after the other shards have got it; or null. */
   readonly waitsFor: string | null;
 }
 
-export async function repair(parts: RepairParts, request: RepairRequest): Promise<RepairResult> {
-  const { log, facts } = parts;
-  const before = await log.current();
-  const others = await askAll(parts, before, request);
-  const known = [before, ...others].flatMap(({ shards }) => shards);
-  const lost = await lostShards(parts, known, request.lost);
-  let waitsFor: string | null = null;
-  try {
-    if (before.isRestored) {
-      await checkReplaced(
-        parts,
-        known.filter(({ id }) => id === before.id),
-      );
-      await log.apply('describe', { facts: facts.present() });
-      await log.apply('repair', { others });
+export interface PlannedRepair extends Omit<RepairResult, 'waitsFor'> {
+  readonly id: string;
+  readonly name: string;
+  /** The slots that had left this shard, and return with its restored keys. */
+  readonly keptSlots: SlotRanges;
+}
+
+function changesOf(before: ShardNews, slots: SlotRanges) {
+  const had = heldSlots(before);
+  return { emptySlots: subtract(slots, had), droppedSlots: subtract(had, slots) };
+}
+
+/** Returns what `reclaim` can change in an intact shard, and news alone would not. */
+function claimsOf({ owners, contested, shards }: ShardState): string {
+  return JSON.stringify([owners, contested, shards.filter(({ isRemoved }) => isRemoved).length]);
+}
+
+export class Repairs {
+  /** Monotonic time since which other shards can call this restored one, or null. */
+  private listensSinceMs: number | null = null;
+
+  constructor(private readonly parts: RepairParts) {}
+
+  check(): void {
+    const { log, group, clock } = this.parts;
+    const listens = log.state?.isRestored === true && group.leader() !== null;
+    this.listensSinceMs = listens ? (this.listensSinceMs ?? clock.monotonicMs()) : null;
+  }
+
+  /** Makes all checks of a repair, and returns what it would do in each shard. */
+  async plan(request: CensusRequest): Promise<{ readonly shards: readonly PlannedRepair[] }> {
+    const census = await this.checkedCensus(new CensusTaker(this.parts, request));
+    const [owners, last] = [verdicts(census).map(({ run }) => run), lastOwners(census)];
+    const shards = census.all.map((news): PlannedRepair => {
+      const { id, name } = ownShard(news);
+      const slots = slotsOf(owners, id);
+      const restored = news.isRestored ? intersect(slots, heldSlots(news)) : [];
+      return {
+        id,
+        name,
+        ...changesOf(news, slots),
+        keptSlots: subtract(restored, slotsOf(last, id)),
+      };
+    });
+    return { shards };
+  }
+
+  async run(request: CensusRequest): Promise<RepairResult> {
+    const { log, peers } = this.parts;
+    const taker = new CensusTaker(this.parts, request);
+    const first = await this.checkedCensus(taker);
+    let changes: ReturnType<typeof changesOf>;
+    try {
+      // Shards whose addresses have changed at the same time cannot tell each other.
+      for (const news of first.all.slice(1)) await log.learn(news);
+      changes = await this.reclaim(await taker.confirmed(await this.endSteps(taker, first)));
+    } catch (error) {
+      if (expected(error).code !== 'TRYAGAIN') throw error;
+      return { emptySlots: [], droppedSlots: [], waitsFor: expected(error).reason };
     }
-    for (const id of lost) await log.apply('giveUp', { lost: id, others });
-    // News that was read before all shards had given up could lack a last move.
-    const later = lost.length === 0 ? [] : await askAll(parts, log.known(), request);
-    for (const id of lost) await log.apply('inherit', { lost: id, others: later });
-  } catch (error) {
-    if (!expected(error).message.startsWith('TRYAGAIN ')) throw error;
-    waitsFor = expected(error).reason;
-  }
-  const [had, has] = [ownSlots(before), ownSlots(log.known())];
-  return { emptySlots: subtract(has, had), droppedSlots: subtract(had, has), waitsFor };
-}
-
-/** Returns the news of every other shard that any shard knows. Throws if one does not answer. */
-async function askAll(
-  parts: RepairParts,
-  state: ShardState,
-  { lost, via }: RepairRequest,
-): Promise<readonly ShardNews[]> {
-  const found = new Map<string, ShardNews>([[state.id, state]]);
-  const hasTls = parts.facts.present().nodes[0]!.tls !== null;
-  for (const address of via) {
-    const nodes = (hasTls ? [address, null] : [null]).map((tls) => ({ ...address, tls }));
-    const news = await askOne(parts, state, { id: null, name: 'that was named', nodes });
-    if (news.id === state.id) continue;
-    found.set(news.id, news);
-    // Shards whose addresses have changed at the same time cannot tell each other.
-    await parts.log.learn(news);
-  }
-  const failures = new Map<string, ShardError>();
-  const placeOf = ({ id, repairs, version }: Shard) => `${id} ${repairs} ${version}`;
-  for (;;) {
-    const all = [...found.values()];
-    const removed = all.flatMap(({ shards }) => shards.filter(({ isRemoved }) => isRemoved));
-    const missing = all
-      .flatMap(otherShards)
-      .filter(({ id, name }) => !found.has(id) && !lost.includes(name))
-      .filter(({ id }) => !removed.some((shard) => shard.id === id));
-    if (missing.length === 0) return all.slice(1);
-    const next = missing.find((shard) => !failures.has(placeOf(shard)));
-    if (next === undefined) throw failures.get(placeOf(missing[0]!));
-    const news = await askOne(parts, state, next).catch(expected);
-    if (news instanceof ShardError) failures.set(placeOf(next), news);
-    else found.set(next.id, news);
-  }
-}
-
-/**
- * A restored shard first ends the steps between both that the lost part of its log has left open.
- * A source cannot ask for its answer, as it may not know the new addresses yet.
- */
-function askOne({ peers }: RepairParts, state: ShardState, shard: Destination): Promise<ShardNews> {
-  return peers.using(shard, async (other) => {
-    const news = await other.ask('news', null);
-    if (!state.isRestored) return news;
-    const [theirs, own] = [news.taking[state.id], state.taking[news.id]];
-    if (isOpen(theirs)) await other.apply('settle', { from: state.id, step: theirs!.step });
-    if (news.giving?.to === state.id && own?.step === news.giving.step) {
-      await other.apply('close', { step: own.step, isTaken: own.phase === 'taken', bytes: 0 });
+    // The repair is over only when it would outlast another loss of any shard.
+    for (const place of taker.places.values()) {
+      const told = await peers
+        .using(place, async (other) => log.learn(await other.ask('news', newsOf(log.known()))))
+        .catch(expected);
+      if (told instanceof ShardError) return { ...changes, waitsFor: told.reason };
     }
-    return other.ask('news', null);
-  });
-}
-
-/** Returns the ids of the shards with these names, after a check that they do not answer. */
-async function lostShards(
-  parts: RepairParts,
-  known: readonly Shard[],
-  names: readonly string[],
-): Promise<readonly string[]> {
-  const unknown = names.find((name) => !known.some((shard) => shard.name === name));
-  if (unknown !== undefined) throw new ShardError(`ERR there is no shard called ${unknown}`);
-  const named = known.filter(({ name }) => names.includes(name));
-  const shards = new Map(named.map((shard) => [shard.id, shard]));
-  for (const shard of shards.values()) {
-    if ((await newsIfRunning(parts, shard)) === null) continue;
-    throw new ShardError(`ERR the shard ${shard.name} answers, so it is not lost`);
+    return { ...changes, waitsFor: null };
   }
-  return [...shards.keys()];
-}
 
-/** Throws if the cluster of which this one is a restored copy still runs. */
-async function checkReplaced(parts: RepairParts, known: readonly Shard[]): Promise<void> {
-  for (const shard of new Map(known.map((each) => [JSON.stringify(each.nodes), each])).values()) {
-    const news = await newsIfRunning(parts, shard);
-    if (news === null || news.isRestored || ownShard(news).isRemoved) continue;
-    throw new ShardError(
-      `ERR the shard ${shard.name} still runs in another cluster: stop that for good, or make ` +
-        "this copy an ordinary cluster with 'tgcache-node shard disable'",
-    );
+  private async checkedCensus(taker: CensusTaker): Promise<Census> {
+    const { log, clock, shardName } = this.parts;
+    const state = await log.current();
+    if (state.isRestored) shardName.check(ownShard(state).name);
+    // A shard that was added after the backup is known only once it has called.
+    for (this.check(); this.listensSinceMs !== null && !log.isStopped; ) {
+      const leftMs = this.listensSinceMs + shardLimits.restoredListenMs - clock.monotonicMs();
+      if (leftMs <= 0) break;
+      await log.nextChange(Math.ceil(leftMs));
+    }
+    return taker.first();
   }
-}
 
-async function newsIfRunning({ peers }: RepairParts, shard: Shard): Promise<ShardNews | null> {
-  const news = await peers.using(shard, (other) => other.ask('news', null)).catch(expected);
-  return news instanceof ShardError ? null : news;
+  /** The first round refuses the steps from damaged shards, and the second closes those to them. */
+  private async endSteps(taker: CensusTaker, first: Census): Promise<Census> {
+    const { log, peers } = this.parts;
+    let census = await taker.again(first);
+    for (let round = 0; round < 2 && stepEndings(census).length > 0; round++) {
+      for (const { at, rule, details } of stepEndings(census)) {
+        const place = taker.places.get(at);
+        if (place === undefined) await log.apply(rule, details);
+        else await peers.using(place, (other) => other.apply(rule, details));
+      }
+      census = await taker.again(census);
+    }
+    return census;
+  }
+
+  /** A shard in which nothing changes logs nothing, so it may still have older members. */
+  private async reclaim(census: Census) {
+    const { log, group } = this.parts;
+    const before = log.known();
+    const [next, answer] = rules.reclaim(before, census, group.state.shards.facts);
+    if (answer !== Answer.ok) throw new ShardError(answer);
+    if (before.isRestored || claimsOf(next) !== claimsOf(before))
+      await log.apply('reclaim', census);
+    return changesOf(before, ownSlots(next));
+  }
 }

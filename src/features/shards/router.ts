@@ -11,6 +11,7 @@ import type { LocalSpec } from '../../server/local-spec.js';
 import type { Server } from '../../server/server.js';
 import {
   commonSlot,
+  mapRefusalOf,
   NO_SLOT,
   refusalOfSlot,
   type ShardState,
@@ -25,7 +26,7 @@ import { unsupported } from './unsupported.js';
 const heldTooLong =
   'CLUSTERDOWN Hash slot not served: it is being moved, and one of the two shards does not answer';
 
-function slotOfCommand(spec: ClientCommand, args: Args): number {
+export function slotOfCommand(spec: ClientCommand, args: Args): number {
   // The name of an index has the slot of its keys.
   if (spec.name === 'ft.cursor') return slotOfKeys({ keys: oneKey }, args.from(1));
   if (spec.group === 'search' && args.count > 1) return slotOfKeys({ keys: oneKey }, args);
@@ -35,6 +36,7 @@ function slotOfCommand(spec: ClientCommand, args: Args): number {
 }
 
 export class Router implements ShardRouter {
+  mapRefusal: string | null = null;
   /** Has a 1 for each slot whose commands wait. */
   private held = slotTable([]);
   /** The monotonic time at which each open hand-over was first seen, by its step. */
@@ -44,7 +46,9 @@ export class Router implements ShardRouter {
   constructor(private readonly parts: Pick<Server, 'group' | 'clock' | 'clientScheduler'>) {}
 
   /** Call it after each change of the state. */
-  use({ giving, taking, shards }: ShardState): void {
+  use(state: ShardState): void {
+    const { giving, taking, shards } = state;
+    this.mapRefusal = mapRefusalOf(state);
     const ready = Object.values(taking).filter(({ phase }) => phase === 'ready');
     const steps = giving?.isGiven ? [giving, ...ready] : ready;
     this.held = slotTable(unite(...steps.map(({ slots }) => slots)));

@@ -10,7 +10,13 @@ interface Parts {
   status(): Promise<ShardsStatus>;
 }
 
-const noShards: ShardsStatus = { self: '', shards: [], unservedSlots: [], differentUsers: [] };
+const noShards: ShardsStatus = {
+  self: '',
+  shards: [],
+  unservedSlots: [],
+  contestedSlots: [],
+  differentUsers: [],
+};
 
 async function giveShards({ response, parts, caller, server }: Exchange<Parts>): Promise<void> {
   const status = parts.log.state === null ? noShards : await parts.status();

@@ -1,16 +1,18 @@
 /** TGCACHE SHARD, with which operators manage shards. Any node accepts it. */
 import { type HostPort, readHostPort } from '../../net/host-port.js';
-import type { Clock } from '../../ports.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
-import { shardEndSpec } from '../../statemachine/api/shards.js';
-import { enable, invite, type JoiningParts, join } from './joining.js';
+import type { Server } from '../../server/server.js';
+import type { CensusRequest } from './census-taker.js';
+import { enable, invite, type JoiningParts, join, rejoin } from './joining.js';
 import { measureSlots } from './moves/slot-sizes.js';
-import { type RepairParts, type RepairRequest, repair } from './repairing.js';
+import type { Repairs } from './repairing.js';
 import { replyLater } from './replies.js';
 import { ShardError } from './shard-log.js';
 import { type StatusParts, statusOfAll } from './status.js';
 
-type CommandParts = JoiningParts & RepairParts & StatusParts & { readonly clock: Clock };
+type CommandParts = JoiningParts &
+  StatusParts &
+  Pick<Server, 'clock'> & { readonly repairs: Repairs };
 
 const syntaxError = 'ERR syntax error. Try TGCACHE HELP.';
 const needsAllRights =
@@ -25,15 +27,17 @@ export function shardCommand(parts: CommandParts): LocalSpec {
       since: '7.2.4',
       acl: ['admin', 'slow', 'dangerous'],
       flags: ['admin', 'noscript', 'no_multi'],
-      isSecret: (args, at) => at >= 3 && args.is(2, 'JOIN'),
+      isSecret: (args, at) => at >= 3 && (args.is(2, 'JOIN') || args.is(2, 'REJOIN')),
       summary: 'Manages shards, which divide the keys among several clusters.',
       syntax:
-        '<STATUS | SIZES | ENABLE name | DISABLE | INVITE | JOIN name invitation | LEAVE | ' +
-        'REPAIR [LOST name] [VIA address]>',
+        '<STATUS | SIZES | NAME | ENABLE name | DISABLE | INVITE [REPAIR] | ' +
+        'JOIN name invitation | REJOIN id invitation [DRYRUN] | LEAVE | ' +
+        'REPAIR [LOST name] [VIA address] [EPOCH epoch] | ' +
+        'PLAN [LOST name] [VIA address] [EMPTY id] [OLDER id]>',
     },
     (client, args, reply) => {
       const what = args.text(2).toLowerCase();
-      const grantsAll = what === 'invite' || what === 'join';
+      const grantsAll = what === 'invite' || what === 'join' || what === 'rejoin';
       if (grantsAll && !client.user.allowsAll) return reply.error(needsAllRights);
       return replyLater(client, () => run(parts, what, args.texts(3)));
     },
@@ -45,8 +49,15 @@ async function run(
   what: string,
   words: readonly string[],
 ): Promise<string | object> {
-  const { log } = parts;
-  if (what === 'repair') return repair(parts, repairRequestIn(words));
+  const { log, repairs, shardName, live, group } = parts;
+  const endsWith = (option: string, count: number) =>
+    words.length === count && words.at(-1)!.toLowerCase() === option;
+  if (what === 'repair') return repairs.run(requestIn(words, false));
+  if (what === 'plan') return repairs.plan(requestIn(words, true));
+  if (what === 'invite' && endsWith('repair', 1)) return invite(parts, true);
+  if (what === 'rejoin' && (words.length === 2 || endsWith('dryrun', 3))) {
+    return rejoin(parts, words[0]!, words[1]!, words.length === 3);
+  }
   if (what === 'enable' && words.length === 1) return enable(parts, words[0]!);
   if (what === 'join' && words.length === 2) return join(parts, words[0]!, words[1]!);
   switch (words.length === 0 ? what : null) {
@@ -54,27 +65,38 @@ async function run(
       return statusOfAll(parts);
     case 'sizes':
       return log.catchUp().then(() => measureSlots(parts));
+    case 'name':
+      await log.catchUp();
+      return {
+        name: live.shardName,
+        isUnassigned: shardName.isUnassigned,
+        keys: group.keyspace().size,
+      };
     case 'invite':
       return invite(parts);
     case 'leave':
       return log.current().then(() => log.apply('leave', undefined));
     case 'disable':
-      return log.current().then(() => log.write(shardEndSpec));
+      return shardName.disable();
     default:
       throw new ShardError(syntaxError);
   }
 }
 
-function repairRequestIn(words: readonly string[]): RepairRequest {
-  const request = { lost: [] as string[], via: [] as HostPort[] };
+function requestIn(words: readonly string[], isPlan: boolean): CensusRequest {
+  const request = { lost: [] as string[], via: [] as HostPort[], usedEpoch: 0 };
+  const returning = [];
   for (let at = 0; at < words.length; at += 2) {
     const [option, value] = [words[at]!.toLowerCase(), words[at + 1]];
-    if (value === undefined || (option !== 'lost' && option !== 'via'))
-      throw new ShardError(syntaxError);
+    if (value === undefined) throw new ShardError(syntaxError);
     if (option === 'lost') request.lost.push(value);
-    else request.via.push(addressIn(value));
+    else if (option === 'via') request.via.push(addressIn(value));
+    else if (option === 'epoch' && /^\d{1,5}$/.test(value)) request.usedEpoch = Number(value);
+    else if (isPlan && (option === 'empty' || option === 'older')) {
+      returning.push({ id: value, hasKeys: option === 'older' });
+    } else throw new ShardError(syntaxError);
   }
-  return request;
+  return { ...request, returning };
 }
 
 function addressIn(text: string): HostPort {

@@ -18,6 +18,10 @@ import type { WriteSpec } from '../../statemachine/api/specs.js';
 
 /** An expected failure. Its message is an error for clients, which begins with its code. */
 export class ShardError extends Error {
+  get code(): string {
+    return this.message.split(' ', 1)[0]!;
+  }
+
   /** The message without its code. */
   get reason(): string {
     return this.message.replace(/^[A-Z]+ /, '');
@@ -84,8 +88,9 @@ export class ShardLog {
   /** Logs the news of another shard, unless all of it is known. */
   async learn(news: ShardNews): Promise<void> {
     const state = this.known();
-    const [next] = rules.learn(state, { news });
-    if (JSON.stringify(next) !== JSON.stringify(state)) await this.apply('learn', { news });
+    const rule = state.isRestored ? 'meet' : 'learn';
+    const [next] = rules[rule](state, { news }, this.parts.group.state.shards.facts);
+    if (JSON.stringify(next) !== JSON.stringify(state)) await this.apply(rule, { news });
   }
 
   async write(spec: WriteSpec, ...words: readonly Word[]): Promise<string> {

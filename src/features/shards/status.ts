@@ -1,25 +1,39 @@
 /** Asks all shards how they are. */
-import type { Group, SettingPairs } from '../../group/group.js';
+import type { SettingPairs } from '../../group/group.js';
 import { nodeOfShard, redisNodeId } from '../../group/nodes.js';
 import { formatHostPort } from '../../net/host-port.js';
 import type { NodeRequests } from '../../server/other-nodes.js';
+import type { Server } from '../../server/server.js';
 import {
+  allSlots,
+  intersect,
   otherShards,
   ownShard,
   ownSlots,
   type Shard,
+  type SlotRanges,
   slotsOf,
+  subtract,
   unite,
 } from '../../statemachine/api/shards.js';
+import { shardLimits } from './limits.js';
 import type { Mover } from './moves/mover.js';
+import { freeSpace } from './moves/target-check.js';
 import type { OwnFacts } from './own-facts.js';
 import type { PeerConnections } from './peers/peer-connections.js';
 import type { Questions } from './peers/questions.js';
-import type { MoveStatus, ShardNodeStatus, ShardStatus, ShardsStatus } from './shapes/shards.js';
+import type {
+  MoveStatus,
+  ShardNodeStatus,
+  ShardStatus,
+  ShardsStatus,
+  SlotList,
+} from './shapes/shards.js';
 import { expected, ShardError, type ShardLog } from './shard-log.js';
+import type { ShardName } from './shard-name.js';
 
-export interface StatusParts {
-  readonly group: Group;
+export interface StatusParts extends Pick<Server, 'group' | 'sharedSettings' | 'extensions'> {
+  readonly shardName: ShardName;
   readonly requests: NodeRequests;
   readonly log: ShardLog;
   readonly peers: PeerConnections;
@@ -29,16 +43,35 @@ export interface StatusParts {
 
 /** The request with which a follower asks its leader for the progress of moves. */
 export const movesRequest = 'slot-moves';
+/** The request for the setting `shard-name` of another member. */
+export const nameRequest = 'shard-name';
 
 export async function ownReport(parts: StatusParts): Promise<Questions['report']['answer']> {
   const { group, requests, log, facts, mover } = parts;
   const leader = group.leader();
   const ofLeader = leader && ((await requests.ask(leader.id, movesRequest)) as MoveStatus[] | null);
+  const names = await requests.askAll(nameRequest, null, shardLimits.shardAnswerMs / 5);
   const state = await log.current();
-  const { size: keys, usedBytes, maxmemory } = group.keyspace();
+  const {
+    size: keys,
+    usedBytes,
+    maxmemory,
+    maxkeys,
+    evicted,
+    policy,
+  } = group.state.shards.keyspace;
+  const isHalfFull =
+    (maxmemory > 0 && 2 * usedBytes >= maxmemory) || (maxkeys > 0 && 2 * keys >= maxkeys);
   const awaited = state.giving === null ? [] : [state.giving.to];
   const report = {
     ...{ slots: ownSlots(state), keys, usedBytes, maxmemory, isRestored: state.isRestored },
+    freeBytes: freeSpace(parts).freeBytes,
+    indexBytes: Number(parts.sharedSettings.clusterSetting('maxmemory')) - maxmemory,
+    isEvicting: policy !== 'noeviction' && evicted > 0 && isHalfFull,
+    contestedSlots: state.contested ?? [],
+    unnamedNodes: [...names]
+      .filter(([, name]) => typeof name === 'string' && name !== ownShard(state).name)
+      .map(([id]) => id),
     knows: [...new Set([...otherShards(state).map(({ id }) => id), ...awaited])],
     moves: ofLeader ?? mover.statuses(state),
   };
@@ -47,9 +80,42 @@ export async function ownReport(parts: StatusParts): Promise<Questions['report']
 
 /** Works without a leader too, as it is needed most when something is down. */
 export async function statusOfAll(parts: StatusParts): Promise<ShardsStatus> {
-  const { log, peers, facts } = parts;
+  const status = await askAll(parts);
+  const first = coverageOf(status.shards);
+  if (first.twice.length + first.never.length === 0) return status;
+  // Shards answer at different times, so a slot that has just moved may seem to be wrong once.
+  const again = await askAll(parts);
+  const { twice, never } = coverageOf(again.shards);
+  return {
+    ...again,
+    contestedSlots: unite(again.contestedSlots, intersect(first.twice, twice)),
+    unservedSlots: unite(again.unservedSlots, intersect(first.never, never)),
+  };
+}
+
+/** Returns the slots that several serving shards own, and those that none owns. */
+function coverageOf(shards: readonly ShardStatus[]) {
+  const members = shards.filter(({ isRemoved }) => !isRemoved);
+  const reports = members.flatMap(({ report }) => (report?.isRestored === false ? [report] : []));
+  // A source owns its slots until it has heard that the target has taken them.
+  const claims = reports.map(({ slots, moves }) => {
+    const leaving = moves.flatMap(({ state, left }) => (state === 'running' ? left : []));
+    return subtract(slots as SlotRanges, unite(leaving as SlotList as SlotRanges));
+  });
+  const owned = unite(...reports.map(({ slots }) => slots as SlotRanges));
+  return {
+    twice: unite(...claims.map((slots, nth) => intersect(slots, unite(...claims.slice(0, nth))))),
+    never: reports.length === shards.length ? subtract(allSlots, owned) : [],
+  };
+}
+
+async function askAll(parts: StatusParts) {
+  const { log, peers, facts, shardName } = parts;
   const own = await ownReport(parts).catch(expected);
-  if (log.state === null && own instanceof ShardError) throw own;
+  if (log.state === null && own instanceof ShardError) {
+    const hasAdvice = own.code === 'ERR' && shardName.isUnassigned;
+    throw hasAdvice ? new ShardError(`ERR this cluster is no shard yet: ${shardName.advice}`) : own;
+  }
   const state = log.known();
   const asked = otherShards(state).map(async (shard) => {
     const answer = await peers.using(shard, (other) => other.ask('report', null)).catch(expected);
@@ -71,6 +137,9 @@ export async function statusOfAll(parts: StatusParts): Promise<ShardsStatus> {
       one.name.localeCompare(other.name, 'en', { numeric: true }),
     ),
     unservedSlots: unite(...down.map(({ id }) => slotsOf(state.owners, id))),
+    contestedSlots: unite(
+      ...shards.map(({ report }) => (report?.contestedSlots ?? []) as SlotRanges),
+    ),
     differentUsers: differences(
       answers.flatMap(({ answer }) => ('users' in answer ? [answer.users] : [])),
     ),

@@ -140,15 +140,19 @@ const nodesOf = ({ master, replicas }: Shard) => [master, ...replicas];
 
 function info(parts: ClusterCommandParts, reply: ReplySink): void {
   const { state } = parts.group.state.shards;
-  const serves = leaderNode(parts.group) !== null && state?.isRestored !== true;
+  const hasMap = parts.clusterMap.refusal === null;
+  // As without cluster-require-full-coverage in Redis, other shards do not change the state.
+  const serves = leaderNode(parts.group) !== null && hasMap;
   const all = parts.clusterMap.shards();
-  const own = state === null ? HASH_SLOTS : countSlots(all[0]!.slots);
-  const failed = serves ? 0 : own;
+  const assigned = hasMap ? HASH_SLOTS : 0;
+  const own = state === null ? assigned : countSlots(all[0]!.slots);
+  const elsewhere = countSlots(all.flatMap(({ isDown, slots }) => (isDown ? slots : [])));
+  const failed = elsewhere + (serves ? countSlots(state?.contested ?? []) : own);
   const fields: [string, string | number][] = [
     ['cluster_enabled', 1],
     ['cluster_state', serves ? 'ok' : 'fail'],
-    ['cluster_slots_assigned', HASH_SLOTS],
-    ['cluster_slots_ok', HASH_SLOTS - failed],
+    ['cluster_slots_assigned', assigned],
+    ['cluster_slots_ok', assigned - failed],
     ['cluster_slots_pfail', 0],
     ['cluster_slots_fail', failed],
     ['cluster_known_nodes', all.flatMap(nodesOf).length],
@@ -166,7 +170,7 @@ function nodeLine(parts: ClusterCommandParts, node: ClusterNode, shard: Shard): 
   const { master, slots } = shard;
   const leads = node === master;
   const flags = [node.self ? 'myself' : '', leads ? 'master' : 'slave'];
-  if (parts.clusterMap.hasFailed(node)) flags.push('fail');
+  if (parts.clusterMap.hasFailed(node, shard)) flags.push('fail');
   else if (!isReachable(node)) flags.push('fail?');
   const fields = [
     redisNodeId(node.id),
@@ -213,29 +217,29 @@ function listReplicas(
 }
 
 function shards(parts: ClusterCommandParts, seen: GroupView, reply: ReplySink): void {
-  const all = parts.clusterMap.shards(seen).map(({ master, slots, replicas, id }) =>
+  const all = parts.clusterMap.shards(seen).map((shard) =>
     fieldsOf({
-      slots: slots.flat(),
-      nodes: [master, ...replicas].map((node) => shardNode(parts, node, node === master)),
-      id,
+      slots: shard.slots.flat(),
+      nodes: nodesOf(shard).map((node) => shardNode(parts, node, shard)),
+      id: shard.id,
     }),
   );
   writeValue(reply, all);
 }
 
 /** Returns online, loading or fail, as in Redis. */
-function health(parts: ClusterCommandParts, node: ClusterNode): string {
+function health(parts: ClusterCommandParts, node: ClusterNode, shard: Shard): string {
   if (node.self && isLoading(parts)) return 'loading';
-  return isReachable(node) && !parts.clusterMap.hasFailed(node) ? 'online' : 'fail';
+  return isReachable(node) && !parts.clusterMap.hasFailed(node, shard) ? 'online' : 'fail';
 }
 
-function shardNode(parts: ClusterCommandParts, node: ClusterNode, leads: boolean): FieldValue {
+function shardNode(parts: ClusterCommandParts, node: ClusterNode, shard: Shard): FieldValue {
   return fieldsOf({
     id: redisNodeId(node.id),
     ip: node.host,
     endpoint: node.host,
-    role: leads ? 'master' : 'replica',
-    health: health(parts, node),
+    role: node === shard.master ? 'master' : 'replica',
+    health: health(parts, node, shard),
     'availability-zone': node.zone ?? undefined,
     location: node.location ?? undefined,
     port: node.port,
@@ -254,7 +258,7 @@ function slotMap(parts: MapParts, seen: GroupView, reply: ReplySink): void {
     .shards(seen)
     .flatMap((shard) => shard.slots.map((range) => ({ ...shard, range })))
     .sort((one, other) => one.range[0] - other.range[0]);
-  if (served.length === 0) return reply.error(noLeader(parts.group));
+  if (served.length === 0) return reply.error(parts.clusterMap.refusal ?? noLeader(parts.group));
   const rows = served.map(({ master, range, replicas }) => [
     ...range,
     ...[master, ...replicas.filter(isReachable)].map(({ host, port, id, zone }) => [

@@ -102,6 +102,9 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     servedSlotsChanged(left, arrived) {
       for (const listener of listeners) listener.servedSlotsChanged?.(left, arrived);
     },
+    becameProtected(bytes, start, end) {
+      for (const listener of listeners) listener.becameProtected?.(bytes, start, end);
+    },
     replaced() {
       for (const listener of listeners) listener.replaced?.();
     },

@@ -3,8 +3,18 @@ export { HASH_SLOTS, slotOf, slotOfPrefix } from '../bytes/hash-slot.js';
 export { SlotUse } from '../keyspace/state/served-slots.js';
 export { TreeChanges, type TreeCopy } from '../keyspace/trees/tree-changes.js';
 export { slotOfElements } from '../parts/handed-out/hand-out-commands.js';
+export {
+  type Census,
+  knownShards,
+  lastOwners,
+  missingShards,
+  ownershipOf,
+  stepEndings,
+  verdicts,
+  wasReplaced,
+} from '../parts/shards/census.js';
 export type { Order } from '../parts/shards/giving.js';
-export type { Beginning } from '../parts/shards/membership.js';
+export { type Beginning, disableError, firstState, withShard } from '../parts/shards/membership.js';
 export { MovedKeys } from '../parts/shards/moved-keys.js';
 export { highestEpoch, runOf, slotsOf } from '../parts/shards/owners.js';
 export { type DetailsOf, type RuleName, rules } from '../parts/shards/rules.js';
@@ -21,13 +31,14 @@ export {
 export {
   Answer,
   type Giving,
-  isOpen,
+  heldSlots,
   type Move,
   newsOf,
   openTakings,
   otherShards,
   ownShard,
   ownSlots,
+  reclaimLevel,
   restoredError,
   type Shard,
   type ShardFacts,
@@ -35,10 +46,14 @@ export {
   type ShardNode,
   type ShardState,
   shardOf,
+  silentShards,
+  tokenEpoch,
 } from '../parts/shards/shard-state.js';
-export { slotTable } from '../parts/shards/shards.js';
+export { allSlots, mapRefusalOf, slotTable } from '../parts/shards/shards.js';
 export {
   countSlots,
+  hasSlot,
+  intersect,
   rangesText,
   type SlotRange,
   type SlotRanges,

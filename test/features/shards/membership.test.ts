@@ -168,4 +168,5 @@ it('the slots of a lost shard go to one other, and it stops serving if it return
   await node.start();
   await until(() => node.machine.shards.state?.shards[2]?.isRemoved === true);
   await expect(node.command('GET', 'a')).rejects.toThrow('have given up this one');
+  await expect(node.command('CLUSTER', 'SLOTS')).rejects.toThrow('have given up this one');
 });

@@ -7,9 +7,12 @@ import {
   type SlotRange,
   slotOf,
 } from '../../../src/statemachine/api/shards.js';
+import type { StateMachine } from '../../../src/statemachine/state-machine.js';
+import { restoreOn } from '../sim/backups.js';
 import { type Cluster, type ClusterOptions, startCluster } from './cluster.js';
 import { until, waitFor } from './scenario.js';
 import type { ScenarioNode } from './scenario-node.js';
+import type { Given } from './test-node.js';
 
 export function slotOfKey(key: string): number {
   const bytes = Buffer.from(key);
@@ -85,6 +88,20 @@ export async function moveSlots(from: Cluster, to: Cluster, ...ranges: SlotRange
   await beginMove(from, to, ...ranges);
   const { state, message } = await endOfMove(from);
   if (state !== 'success') throw new Error(`the move has ended as ${state}: ${message}`);
+}
+
+/** Replaces a cluster of one node by a restored one, or by an empty one if `backup` is null. */
+export async function restart(
+  cluster: Cluster,
+  backup: StateMachine | null,
+  given: Given = {},
+): Promise<void> {
+  const node = cluster.nodes[0]!;
+  if (backup === null) node.wipe();
+  else await restoreOn(node.sim, backup, node.peerAddress);
+  node.given = { ...node.given, ...given };
+  await node.start();
+  await cluster.ready();
 }
 
 export function ownerOf(clusters: readonly Cluster[], key: string): Cluster {

@@ -29,6 +29,8 @@ export interface Life {
 }
 
 export class SimDisk {
+  /** The index after which the log of a restored cluster begins, and otherwise 0. */
+  logBegin = 0;
   readonly memory = new MemoryDisk();
   clusterId: string | null = null;
   /** What a process of release 0.4.0 has promised to leaders, see PeerHello.leaseMs. */

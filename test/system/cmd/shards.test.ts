@@ -162,6 +162,40 @@ it('repairs a shard whose slots have moved since its backup', async () => {
   expect(await onAllKeys('get')).toEqual(keys.map((key) => (isKept(key) ? key : null)));
 });
 
+it('takes a shard back that has lost its disks', async () => {
+  await runAt('s1', 'cluster', 'kill', 'n1');
+  rmSync(path.join(dir, 's1', 'n1'), { recursive: true });
+  await built('cluster', 'restart', 'n1', '--dir', path.join(dir, 's1'));
+  expect((await run('shard', 'status')).error).toContain('shard-name is s1');
+  expect((await run('shard', 'repair', '--lost', 's2')).error).toContain('so it is not lost');
+  expect(await shard('repair', '--dry-run')).toContain(
+    's1 would get slots without their keys: 0-7999',
+  );
+  expect(String(await atFirst('GET', 'b'))).toMatch(/CLUSTERDOWN .* shard-name is s1/);
+  expect(await shard('repair', '--token', String(999n << 49n))).toContain(
+    's1 got slots without their keys: 0-7999',
+  );
+  expect(String(await atFirst('TGCACHE', 'GET', 'b'))).toContain('@1001');
+  expect(await atFirst('ACL', 'USERS')).toEqual([['admin', 'default']]);
+  expect(await shard('status')).not.toContain('shard-name');
+});
+
+it('moves slots into a full shard only with --evict', async () => {
+  await atFirst('SETRANGE', 'b', '700000', 'x');
+  await at(port + 100, 'SETRANGE', 'a', '700000', 'x');
+  await at(port + 100, 'CONFIG', 'SET', 'maxmemory', '1mb');
+  const move = ['shard', 'move', String(slotOfKey('b')), '--to'];
+  expect(await run(...move, 's2')).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('--evict'),
+  });
+  expect(await run(...move, 's2', '--evict')).toMatchObject({
+    code: 0,
+    error: expect.stringMatching(/^To make space, the shard s2 evicts about 3\d\d kB/),
+  });
+  expect((await run(...move, 's1')).code).toBe(0);
+});
+
 it('gives up a shard only if it is lost', async () => {
   expect((await run('shard', 'repair', '--lost', 's2')).error).toContain('so it is not lost');
   await runAt('s2', 'cluster', 'stop', '--wipe');

@@ -31,11 +31,17 @@ export function movesOf({ shards }: ShardsStatus): readonly MoveStatus[] {
 }
 
 export function summaryOf(status: ShardsStatus): { title: string; more: string } {
-  const { shards, unservedSlots, differentUsers, self } = status;
+  const { shards, unservedSlots, contestedSlots, differentUsers, self } = status;
   if (shards.length === 0) {
     return {
       title: 'This cluster has all keys',
       more: "'tgcache-node shard enable' makes it the first of several shards.",
+    };
+  }
+  if (contestedSlots.length > 0) {
+    return {
+      title: `Two shards claim ${plural(slotCount(contestedSlots), 'slot', 'slots')}`,
+      more: "Run 'tgcache-node shard repair', which leaves them to the newer owner.",
     };
   }
   if (unservedSlots.length > 0) {

@@ -12,7 +12,7 @@ export interface CopyTools {
 }
 
 export class LargeValue {
-  /** The type and form that the target has, or null if it has nothing yet. */
+  /** The type, form and marks that the target has, or null if it has nothing yet. */
   private shape: number | null = null;
   private tree: TreeCopy = [];
   /** The digest of each piece of a string at the target, and its length there. */
@@ -33,7 +33,7 @@ export class LargeValue {
    */
   update(tools: CopyTools, record: number): 'equal' | 'changed' | 'unfinished' {
     const { keyspace, batch, trees } = tools;
-    const shape = batch.shapeOf(record);
+    const shape = batch.shapeOf(record) | (batch.openingMarks(record) << 16);
     if (shape !== this.shape) {
       batch.open(record);
       [this.shape, this.tree, this.digests, this.length, this.nextPiece] = [shape, [], [], 0, 0];

@@ -8,6 +8,7 @@ import type { Server } from '../../../server/server.js';
 import {
   countSlots,
   HASH_SLOTS,
+  hasSlot,
   type Order,
   rangesText,
   rules,
@@ -17,6 +18,7 @@ import {
   shardOf,
   unite,
 } from '../../../statemachine/api/shards.js';
+import { shardLimits } from '../limits.js';
 import type { PeerConnections } from '../peers/peer-connections.js';
 import { replyLater } from '../replies.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
@@ -25,7 +27,7 @@ import { measureSlots, type SlotSizes, sumOver } from './slot-sizes.js';
 import { checkTarget } from './target-check.js';
 
 interface MoveCommandParts
-  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'chance' | 'live'> {
+  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'chance' | 'live' | 'extensions'> {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly mover: Mover;
@@ -51,7 +53,7 @@ export function moveCommands(parts: MoveCommandParts): LocalSpec[] {
         ...shared,
         summary: 'Begins to move slots from this shard to others.',
         complexity: 'O(N) with N keys in the shard.',
-        syntax: 'SLOTSRANGE start-slot end-slot [start-slot end-slot ...] NODE node-id',
+        syntax: 'SLOTSRANGE start-slot end-slot [start-slot end-slot ...] NODE node-id [EVICT]',
       },
       (client, args) => replyLater(client, async () => migrate(parts, requestsIn(args))),
     ),
@@ -73,6 +75,7 @@ export function moveCommands(parts: MoveCommandParts): LocalSpec[] {
 interface Request {
   readonly node: string;
   readonly slots: SlotRanges;
+  readonly mayEvict: boolean;
 }
 
 function requestsIn(args: Args): readonly Request[] {
@@ -87,8 +90,9 @@ function requestsIn(args: Args): readonly Request[] {
     for (at++; at < end; at += 2) ranges.push(rangeOf(words[at]!, words[at + 1]!));
     const slots = unite(ranges);
     if (countSlots(slots) < countSlots(ranges)) throw new ShardError('ERR Slot ranges overlap');
-    requests.push({ node: words[end + 1]!, slots });
-    at = end + 2;
+    const mayEvict = words[end + 2] === 'evict';
+    requests.push({ node: words[end + 1]!, slots, mayEvict });
+    at = end + (mayEvict ? 3 : 2);
   }
   return requests;
 }
@@ -105,43 +109,66 @@ function rangeOf(...words: readonly [string, string]): SlotRange {
 async function migrate(parts: MoveCommandParts, requests: readonly Request[]): Promise<string> {
   const { log, chance } = parts;
   const state = await log.current();
-  const wanted = requests.map(({ node, slots }): Order => {
+  const wanted = requests.map(({ node, slots, mayEvict }): Order => {
     const target = state.shards.find((shard) =>
       shard.nodes.some(({ id }) => redisNodeId(nodeOfShard(shard.id, id)) === node),
     );
     if (target === undefined) throw new ShardError(`ERR Unknown node name: ${node.slice(0, 64)}`);
-    return { name: chance.bytes(20).toString('hex'), to: target.id, slots, bytes: 0 };
+    return { name: chance.bytes(20).toString('hex'), to: target.id, slots, bytes: 0, mayEvict };
   });
   const [planned, answer] = rules.plan(state, { orders: wanted }, parts.group.state.shards.facts);
   if (planned === state) throw new ShardError(answer);
   const sizes = await measureSlots(parts);
-  for (const to of new Set(wanted.map(({ to }) => to))) await checkFit(parts, planned, to, sizes);
+  for (const order of new Map(
+    wanted.map((each) => [`${each.to} ${each.mayEvict}`, each]),
+  ).values()) {
+    await checkFit(parts, planned, order, sizes);
+  }
   const orders = wanted.map((order) => ({ ...order, bytes: sumOver(sizes.bytes, order.slots) }));
   return log.apply('plan', { orders });
 }
 
-/** Throws unless the target can take all that is planned for it, without evicting. */
+/** Throws unless the target can take all that is planned for it and has to arrive. */
 async function checkFit(
   parts: MoveCommandParts,
   state: ShardState,
-  to: string,
+  { to, mayEvict = false }: Order,
   sizes: SlotSizes,
 ): Promise<void> {
   const target = shardOf(state, to)!;
-  const facts = await parts.peers.using(target, (connection) => checkTarget(parts, connection));
+  const space = await parts.peers.using(target, async (connection) => {
+    const facts = await checkTarget(parts, connection, mayEvict);
+    return mayEvict ? connection.ask('spaceAfterEviction', null, shardLimits.shardScanMs) : facts;
+  });
   const open = state.moves.filter((move) => move.outcome === null && move.to === to);
   const slots = unite(...open.map(({ left }) => left));
-  for (const [unit, free, limit] of [
-    ['bytes', facts.freeBytes, 'maxmemory'],
-    ['keys', facts.freeKeys, 'maxkeys'],
+  for (const [unit, counts, free, limit] of [
+    ['bytes', mayEvict ? sizes.protectedBytes : sizes.bytes, space.freeBytes, 'maxmemory'],
+    ['keys', mayEvict ? sizes.protectedKeys : sizes.keys, space.freeKeys, 'maxkeys'],
   ] as const) {
-    const needed = sumOver(sizes[unit], slots);
+    const needed = sumOver(counts, slots);
     if (free === null || needed <= free) continue;
     throw new ShardError(
-      `OOM the slots have ${needed} ${unit}, and the shard ${target.name} has space for ${free}: ` +
-        `raise its ${limit}, or move fewer slots`,
+      `OOM the slots have ${needed} ${unit}${mayEvict ? ' that may not be evicted' : ''}, ` +
+        `and the shard ${target.name} has space for ${free}: raise its ${limit}, or ` +
+        (mayEvict ? 'move fewer slots' : 'let it evict keys with --evict (EVICT in this command)'),
     );
   }
+  if (!mayEvict && space.freeBytes !== null && sizes.growing.some((slot) => hasSlot(slots, slot))) {
+    throw new ShardError(
+      'TRYAGAIN a search index of the slots is being built, and may not fit into the target: ' +
+        'wait for that, or use --evict',
+    );
+  }
+  // Such a key would make the target evict all others, and then be evicted itself.
+  const largest = Math.max(
+    ...slots.flatMap(([first, last]) => sizes.largestBytes.slice(first, last + 1)),
+  );
+  if (space.freeBytes === null || largest <= space.freeBytes) return;
+  throw new ShardError(
+    `OOM one key has ${largest} bytes, and the shard ${target.name} can free ${space.freeBytes}: ` +
+      'raise its maxmemory, or delete that key',
+  );
 }
 
 async function listMoves({ log, mover }: MoveCommandParts, client: Client): Promise<void> {

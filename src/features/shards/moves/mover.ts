@@ -48,6 +48,7 @@ export class Mover {
       return {
         ...{ name, from: ownShard(state).name, to: shardOf(state, move.to)!.name, slots, left },
         state: move.isOver ? move.outcome! : 'running',
+        ...(driver === null ? {} : { phase: driver.phase }),
         message: move.message || (name === active ? driver?.waitsFor || problem : ''),
         createdMs,
         updatedMs: Math.max(move.updatedMs, driver?.waitsFor ? 0 : (driver?.progressMs ?? 0)),
@@ -85,7 +86,7 @@ export class Mover {
     const answer = await log.apply('begin', { step, slotsMax: shardLimits.stepSlotsMax });
     const { giving } = log.known();
     if (answer !== Answer.ok || giving?.step !== step || giving.move !== move.name) return;
-    this.driver = new StepDriver(this.parts, target, giving);
+    this.driver = new StepDriver(this.parts, target, giving, move.mayEvict === true);
     try {
       await log.apply('close', { step, isTaken: true, bytes: await this.driver.run() });
     } finally {

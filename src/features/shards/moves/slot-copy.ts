@@ -45,8 +45,9 @@ export class SlotCopy implements KeyListener, CopyTools {
     listeners: Pick<KeyListeners, 'use'>,
     private readonly isMoving: Uint8Array,
     shiftMs: number,
+    mayEvict = false,
   ) {
-    this.batch = new MovedKeys(keyspace, shiftMs);
+    this.batch = new MovedKeys(keyspace, shiftMs, mayEvict);
     this.trees = new TreeChanges(keyspace.nodes);
     this.endRecord = keyspace.slotLimit;
     listeners.use(this, true);
@@ -194,6 +195,11 @@ export class SlotCopy implements KeyListener, CopyTools {
   }
 
   removed(bytes: Uint8Array, start: number, end: number): void {
+    this.changed(bytes, start, end);
+  }
+
+  /** The target may have evicted its copy of the key. */
+  becameProtected(bytes: Uint8Array, start: number, end: number): void {
     this.changed(bytes, start, end);
   }
 

@@ -4,19 +4,28 @@ import { HASH_SLOTS, type SlotRanges } from '../../../statemachine/api/shards.js
 import { shardLimits } from '../limits.js';
 import { ShardError } from '../shard-log.js';
 
-/** For each slot the number of its keys, and what they count towards maxmemory. */
+/** For each slot the number of its keys, and what they and its indexes count towards maxmemory. */
 export interface SlotSizes {
   readonly keys: readonly number[];
   readonly bytes: readonly number[];
+  /** The parts of both that may not be evicted. */
+  readonly protectedKeys: readonly number[];
+  readonly protectedBytes: readonly number[];
+  /** The size of its largest key. */
+  readonly largestBytes: readonly number[];
+  /** The slots with an index that is being built, so that its size is not known yet. */
+  readonly growing: readonly number[];
 }
 
 export async function measureSlots({
   group,
   clock,
-}: Pick<Server, 'group' | 'clock'>): Promise<SlotSizes> {
+  extensions,
+}: Pick<Server, 'group' | 'clock' | 'extensions'>): Promise<SlotSizes> {
   const { keyspace } = group.state.shards;
   const keys = new Array<number>(HASH_SLOTS).fill(0);
-  const bytes = [...keys];
+  const [bytes, protectedKeys, protectedBytes] = [[...keys], [...keys], [...keys]];
+  const largestBytes = [...keys];
   for (let record = 0; record < keyspace.slotLimit; ) {
     if (keyspace.isReleased) throw new ShardError('TRYAGAIN this node is loading a snapshot');
     const end = Math.min(keyspace.slotLimit, record + shardLimits.moveRecordsAtOnce);
@@ -24,11 +33,23 @@ export async function measureSlots({
       if (!keyspace.isLive(record)) continue;
       const slot = keyspace.hashSlotAt(record);
       keys[slot]!++;
-      bytes[slot]! += keyspace.charge(record);
+      const charge = keyspace.charge(record);
+      bytes[slot]! += charge;
+      if (charge > largestBytes[slot]!) largestBytes[slot] = charge;
+      if (keyspace.isEvictable(record)) continue;
+      protectedKeys[slot]!++;
+      protectedBytes[slot]! += charge;
     }
     await new Promise<void>((resolve) => clock.nextIteration(resolve));
   }
-  return { keys, bytes };
+  const indexes = extensions.all.flatMap((each) => each.slotBytes?.() ?? []);
+  const growing = indexes.filter(({ isComplete }) => !isComplete).map(({ slot }) => slot);
+  for (const { slot, bytes: derived } of indexes) {
+    // An index shrinks with the keys that are evicted.
+    protectedBytes[slot]! += Math.ceil((derived * protectedBytes[slot]!) / (bytes[slot] || 1));
+    bytes[slot]! += derived;
+  }
+  return { keys, bytes, protectedKeys, protectedBytes, largestBytes, growing };
 }
 
 export function sumOver(numbers: readonly number[], slots: SlotRanges): number {

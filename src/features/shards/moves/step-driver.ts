@@ -15,23 +15,30 @@ import {
 import type { Handed } from '../../../statemachine/api/waiting.js';
 import { shardLimits } from '../limits.js';
 import type { PeerConnection } from '../peers/peer-connections.js';
+import type { StepPhase } from '../shapes/shards.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import { SlotCopy } from './slot-copy.js';
 import { checkTarget, MoveFailure } from './target-check.js';
 
 export interface DriverParts
-  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'listeners' | 'live'> {
+  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'listeners' | 'live' | 'extensions'> {
   readonly log: ShardLog;
 }
 
-const targetIsFull = 'OOM the keys do not fit into the target: raise its maxmemory or maxkeys';
+const targetIsFull =
+  'OOM the keys do not fit into the target: raise its maxmemory or maxkeys, or use --evict';
+const protectedDoNotFit =
+  'OOM keys that may not be evicted do not fit into the target: raise its maxmemory or maxkeys';
 const unreadJobs = 'a client has not read the job that it was given';
+const waits: Partial<Record<StepPhase, string>> = {
+  'awaiting-deletion': 'the target still has old keys of the slots',
+  'awaiting-jobs': unreadJobs,
+};
 /** Interval at which given slots check whether their last changes have happened. */
 const pollMs = 2;
 
 export class StepDriver {
-  /** What the step waits for, or an empty text. */
-  waitsFor = '';
+  phase: StepPhase = 'announcing';
   /** Unix time in ms at which the target last stored a batch, or 0. */
   progressMs = 0;
   private sentBytes = 0;
@@ -41,14 +48,22 @@ export class StepDriver {
   private readonly inFlight: Promise<string | ShardError>[] = [];
   private readonly isMoving: Uint8Array;
   private readonly wallAheadMs: number;
+  private readonly protection: string;
 
   constructor(
     private readonly parts: DriverParts,
     private readonly target: PeerConnection,
     readonly giving: Giving,
+    private readonly mayEvict: boolean,
   ) {
+    this.protection = parts.group.state.shards.facts.protection;
     this.isMoving = slotTable(giving.slots);
     this.wallAheadMs = parts.group.keyspace().wallAheadMs;
+  }
+
+  /** What the step waits for, or an empty text. */
+  get waitsFor(): string {
+    return waits[this.phase] ?? '';
   }
 
   /** Approximate size of the keys that the target has got. */
@@ -65,15 +80,27 @@ export class StepDriver {
     const { group, listeners, log } = this.parts;
     const { level } = group;
     await this.announce();
-    const { wallAheadMs, behindMs, batchBytesMax } = await checkTarget(this.parts, this.target);
+    this.phase = 'copying';
+    const { wallAheadMs, behindMs, batchBytesMax } = await checkTarget(
+      this.parts,
+      this.target,
+      this.mayEvict,
+    );
     this.batchBytesMax = batchBytesMax;
     this.checkOpen();
     const shiftMs = Math.round(this.wallAheadMs - wallAheadMs);
-    const copy = new SlotCopy(group.state.shards.keyspace, listeners, this.isMoving, shiftMs);
+    const copy = new SlotCopy(
+      group.state.shards.keyspace,
+      listeners,
+      this.isMoving,
+      shiftMs,
+      this.mayEvict,
+    );
     this.copy = copy;
     try {
       await this.catchUp(copy);
       await this.awaitUnreadJobs(copy);
+      this.phase = 'handing-over';
       this.track(this.target.apply('ready', this.place));
       await this.awaitAnswers(0);
       await log.apply('give', { step: this.giving.step });
@@ -92,10 +119,15 @@ export class StepDriver {
   private async announce(): Promise<void> {
     const { slots, epoch } = this.giving;
     for (;;) {
-      const answer = await this.target.apply('expect', { ...this.place, slots, epoch });
-      this.waitsFor = answer === Answer.busy ? 'the target still has old keys of the slots' : '';
+      const answer = await this.target.apply('expect', {
+        ...this.place,
+        slots,
+        epoch,
+        mayEvict: this.mayEvict,
+      });
       if (answer === Answer.ok) return;
       if (answer !== Answer.busy) throw this.failureOf(answer);
+      this.phase = 'awaiting-deletion';
       await this.parts.log.nextChange(shardLimits.shardRetryMs);
       this.checkOpen();
     }
@@ -118,12 +150,11 @@ export class StepDriver {
   private async awaitUnreadJobs(copy: SlotCopy): Promise<void> {
     const old = new Set(this.handedOut());
     for (let ms = pollMs; this.handedOut().some((handed) => old.has(handed)); ms *= 2) {
-      this.waitsFor = unreadJobs;
+      this.phase = 'awaiting-jobs';
       await this.parts.log.nextChange(Math.min(ms, shardLimits.shardRetryMs));
       await this.catchUp(copy);
       this.checkOpen();
     }
-    this.waitsFor = '';
   }
 
   /**
@@ -196,8 +227,8 @@ export class StepDriver {
 
   private failureOf(answer: string | ShardError): ShardError {
     const isError = answer instanceof ShardError;
-    const isFull = isError ? answer.message.startsWith('OOM ') : answer === Answer.full;
-    if (isFull) return new MoveFailure(targetIsFull);
+    const isFull = isError ? answer.code === 'OOM' : answer === Answer.full;
+    if (isFull) return new MoveFailure(this.mayEvict ? protectedDoNotFit : targetIsFull);
     return isError ? answer : new ShardError('TRYAGAIN the target has refused the step');
   }
 
@@ -205,6 +236,9 @@ export class StepDriver {
     const { log, group } = this.parts;
     const isOpen = log.asLeader?.giving?.step === this.giving.step;
     if (!isOpen) throw new ShardError('TRYAGAIN the step was ended');
+    if (this.mayEvict && group.state.shards.facts.protection !== this.protection) {
+      throw new ShardError('TRYAGAIN keep-prefixes or maxmemory-policy has changed');
+    }
     if (group.keyspace().wallAheadMs === this.wallAheadMs) return;
     throw new ShardError('TRYAGAIN the wall clock was corrected');
   }

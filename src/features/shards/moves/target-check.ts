@@ -1,24 +1,51 @@
 /** Finds out whether another shard can take keys of this one as they are. */
 import type { Server } from '../../../server/server.js';
+import { indexBytesSetting } from '../../../statemachine/api/entries.js';
+import { allSlots, reclaimLevel } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { PeerConnection } from '../peers/peer-connections.js';
-import type { TargetFacts } from '../peers/questions.js';
+import type { Space, TargetFacts } from '../peers/questions.js';
 import { ShardError } from '../shard-log.js';
+import { measureSlots, sumOver } from './slot-sizes.js';
 
 /** A failure after which the move is not tried again. */
 export class MoveFailure extends ShardError {}
 
-type FactsParts = Pick<Server, 'group' | 'sharedSettings' | 'live'>;
+type SpaceParts = Pick<Server, 'group' | 'sharedSettings' | 'extensions'>;
+type FactsParts = SpaceParts & Pick<Server, 'live'>;
 
 /** Maximum length of the words before a batch in its command. */
 const batchHeadBytesMax = 1024;
 const equalSettings = ['databases', 'keep-prefixes', 'maxmemory-policy'];
 
-export function factsAsTarget({ group, sharedSettings, live }: FactsParts): TargetFacts {
-  const { maxmemory, usedBytes, maxkeys, size, wallAheadMs, level } = group.keyspace();
+function spaceBeside({ group, sharedSettings }: SpaceParts, bytes: number, keys: number): Space {
+  const maxmemory = Number(sharedSettings.clusterSetting('maxmemory'));
+  const { maxkeys } = group.keyspace();
   return {
-    freeBytes: maxmemory === 0 ? null : Math.max(0, maxmemory - usedBytes),
-    freeKeys: maxkeys === 0 ? null : Math.max(0, maxkeys - size),
+    freeBytes: maxmemory === 0 ? null : Math.max(0, maxmemory - bytes),
+    freeKeys: maxkeys === 0 ? null : Math.max(0, maxkeys - keys),
+  };
+}
+
+export function freeSpace(parts: SpaceParts): Space {
+  const { usedBytes, size } = parts.group.keyspace();
+  // The log reserves memory for indexes only some time after they have grown.
+  const reserved = Number(parts.sharedSettings.clusterSetting(indexBytesSetting));
+  return spaceBeside(parts, usedBytes + Math.max(reserved, parts.extensions.usedBytes), size);
+}
+
+export async function spaceAfterEviction(
+  parts: SpaceParts & Pick<Server, 'clock'>,
+): Promise<Space> {
+  const { protectedBytes, protectedKeys } = await measureSlots(parts);
+  return spaceBeside(parts, sumOver(protectedBytes, allSlots), sumOver(protectedKeys, allSlots));
+}
+
+export function factsAsTarget(parts: FactsParts): TargetFacts {
+  const { group, sharedSettings, live } = parts;
+  const { wallAheadMs, level } = group.keyspace();
+  return {
+    ...freeSpace(parts),
     batchBytesMax: Math.min(live.bulkBytesMax, live.queryBytesMax - batchHeadBytesMax),
     ...{ level, wallAheadMs, unixMs: group.clockMs + wallAheadMs },
     settings: equalSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? '']),
@@ -32,12 +59,22 @@ export type CheckedTarget = TargetFacts & { readonly behindMs: number };
 export async function checkTarget(
   parts: FactsParts,
   target: PeerConnection,
+  mayEvict: boolean,
 ): Promise<CheckedTarget> {
   const beforeMs = factsAsTarget(parts).unixMs;
   const facts = await target.ask('target', null);
   const own = factsAsTarget(parts);
   if (facts.level < own.level) {
-    throw new MoveFailure('ERR the target works at a lower level: upgrade all its nodes first');
+    throw new MoveFailure(
+      'ERR the target works at a lower level: upgrade all its nodes first, and send it ' +
+        'TGCACHE RAISE-LEVEL',
+    );
+  }
+  if (mayEvict && own.level < reclaimLevel) {
+    throw new MoveFailure(
+      `ERR a move that evicts needs level ${reclaimLevel} in both shards: upgrade their nodes, ` +
+        'and send TGCACHE RAISE-LEVEL to both',
+    );
   }
   const apartMs = Math.round(Math.max(beforeMs - facts.unixMs, facts.unixMs - own.unixMs));
   if (apartMs > shardLimits.clockDifferenceMsMax) {

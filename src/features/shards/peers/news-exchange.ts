@@ -1,6 +1,12 @@
 /** The leader exchanges news with each other shard, and logs what it did not know. */
 import type { Clock } from '../../../ports.js';
-import { newsOf, otherShards, type ShardState, shardOf } from '../../../statemachine/api/shards.js';
+import {
+  newsOf,
+  otherShards,
+  type ShardState,
+  shardOf,
+  silentShards,
+} from '../../../statemachine/api/shards.js';
 import { LeaderTask, type TaskParts } from '../leader-task.js';
 import { shardLimits } from '../limits.js';
 import type { PeerConnection, PeerConnections } from './peer-connections.js';
@@ -31,10 +37,10 @@ export class NewsExchange {
   check(): void {
     const state = this.parts.log.asLeader;
     if (state === null || state.isRestored) return;
-    for (const { id } of otherShards(state)) if (!this.contacts.has(id)) this.begin(id);
+    for (const { id } of otherShards(state)) if (!this.contacts.has(id)) this.begin(state, id);
   }
 
-  private begin(id: string): void {
+  private begin(known: ShardState, id: string): void {
     const task = new LeaderTask(this.parts, {
       name: 'exchanging news with another shard',
       isNeeded: (state) => shardOf(state, id)?.isRemoved === false,
@@ -44,7 +50,11 @@ export class NewsExchange {
         this.contacts.delete(id);
       },
     });
-    const contact: Contact = { task, connection: null, servedAtMs: this.parts.clock.monotonicMs() };
+    // A new leader continues with what the last one has found.
+    const servedAtMs = silentShards(known).includes(id)
+      ? Number.NEGATIVE_INFINITY
+      : this.parts.clock.monotonicMs();
+    const contact: Contact = { task, connection: null, servedAtMs };
     this.contacts.set(id, contact);
     task.check();
   }

@@ -42,9 +42,10 @@ export class PeerConnection {
   async ask<Name extends keyof Questions>(
     name: Name,
     details: Questions[Name]['details'],
+    withinMs: number = shardLimits.shardAnswerMs,
   ): Promise<Questions[Name]['answer']> {
     const words = ['SHARD-PEER', 'ASK', name, jsonText(details)];
-    return JSON.parse(String(await this.send(words, shardLimits.shardAnswerMs)));
+    return JSON.parse(String(await this.send(words, withinMs)));
   }
 
   /** Has the other shard apply a rule, and returns its answer. */

@@ -3,10 +3,14 @@ import type { SettingPairs } from '../../../group/group.js';
 import type { ShardNews } from '../../../statemachine/api/shards.js';
 import type { ShardReport } from '../shapes/shards.js';
 
-/** What a source must know about the target of a move. */
-export interface TargetFacts {
+/** Null means no limit. */
+export interface Space {
   readonly freeBytes: number | null;
   readonly freeKeys: number | null;
+}
+
+/** What a source must know about the target of a move. */
+export interface TargetFacts extends Space {
   /** Maximum length of a batch that the node accepts. */
   readonly batchBytesMax: number;
   readonly level: number;
@@ -23,6 +27,8 @@ export interface Questions {
   /** `users` has a digest for each name. */
   readonly report: { details: null; answer: { report: ShardReport; users: SettingPairs } };
   readonly target: { details: null; answer: TargetFacts };
+  /** What would be free if all keys were evicted that may be. Known from level 8 on. */
+  readonly spaceAfterEviction: { details: null; answer: Space };
   /** What a new shard copies: shared settings with the users, and the sources of functions. */
   readonly setup: {
     details: null;
@@ -41,6 +47,6 @@ export type Answers = {
   ) => Questions[Name]['answer'] | Promise<Questions[Name]['answer']>;
 };
 
-/** The rules that a source may have its target apply, and a restored target its source. */
+/** The rules that a source may have its target apply, and a repair any shard. */
 export const peerRules = ['expect', 'ready', 'take', 'settle', 'close'] as const;
 export type PeerRule = (typeof peerRules)[number];

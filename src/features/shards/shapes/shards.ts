@@ -3,6 +3,14 @@
 /** Ranges of hash slots, each with its first and its last slot. */
 export type SlotList = readonly (readonly number[])[];
 
+/** The phases of a step of a move, in their order. Commands wait only in the last one. */
+export type StepPhase =
+  | 'announcing'
+  | 'awaiting-deletion'
+  | 'copying'
+  | 'awaiting-jobs'
+  | 'handing-over';
+
 export interface MoveStatus {
   readonly name: string;
   /** The names of the source and the target. */
@@ -12,6 +20,8 @@ export interface MoveStatus {
   /** The slots that are still at the source. */
   readonly left: SlotList;
   readonly state: 'running' | 'success' | 'cancelled' | 'failed';
+  /** The phase of its running step. Absent if it has none. */
+  readonly phase?: StepPhase;
   /** Why it has failed, or what it waits for. Otherwise empty. */
   readonly message: string;
   /** Unix time in ms of the order, and of the last progress. */
@@ -22,7 +32,7 @@ export interface MoveStatus {
   readonly copiedBytes: number;
 }
 
-/** What a shard reports about itself. */
+/** What a shard reports about itself. Older releases leave out the optional fields. */
 export interface ShardReport {
   readonly slots: SlotList;
   readonly keys: number;
@@ -31,6 +41,16 @@ export interface ShardReport {
   readonly maxmemory: number;
   /** True if it serves nothing until it is repaired. */
   readonly isRestored: boolean;
+  /** What more it can take without evicting, after its search indexes. Null means no limit. */
+  readonly freeBytes?: number | null;
+  /** The part of the setting that is reserved for search indexes. `maxmemory` is the rest. */
+  readonly indexBytes?: number;
+  /** True if it has evicted keys, and is still at least half full. */
+  readonly isEvicting?: boolean;
+  /** The slots that it has stopped serving, because another shard has a newer claim. */
+  readonly contestedSlots?: SlotList;
+  /** The ids of its running nodes whose `shard-name` is not the name of the shard. */
+  readonly unnamedNodes?: readonly string[];
   /** The ids of the other shards that it knows, and of a removed one whose answer it awaits. */
   readonly knows: readonly string[];
   /** The moves from this shard, from the oldest on. */
@@ -69,6 +89,8 @@ export interface ShardsStatus {
   readonly shards: readonly ShardStatus[];
   /** The slots of shards that do not answer, have no leader, or need a repair. */
   readonly unservedSlots: SlotList;
+  /** The slots that more than one shard claims. They need a repair. */
+  readonly contestedSlots: SlotList;
   /** The users that are missing in a shard, or have other rules or passwords there. */
   readonly differentUsers: readonly string[];
 }

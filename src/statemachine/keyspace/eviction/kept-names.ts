@@ -10,7 +10,7 @@ import { hashBytes } from '../records/key-hash.js';
 
 export class KeptNames {
   /** The value of `keep-prefixes`: texts for decodePrefix(), separated by spaces. */
-  private text = '';
+  text = '';
   prefixes: readonly Uint8Array[] = [];
   /** The names that clients have waited for, with their hashes. The last one is the newest. */
   private readonly waitedFor = new Map<string, number>();

@@ -80,6 +80,8 @@ export interface KeyListener {
    * arrays have a byte for each hash slot, which is 1 for these.
    */
   servedSlotsChanged?(left: Uint8Array, arrived: Uint8Array): void;
+  /** The key is never evicted from now on, although it has not changed. */
+  becameProtected?(bytes: Uint8Array, start: number, end: number): void;
   /** The whole state was replaced by a snapshot. Called after flushed(). */
   replaced?(): void;
 }

@@ -3,14 +3,18 @@ import { agreedLimits } from '../../../agreed-limits.js';
 import { highestEpoch, withOwner } from './owners.js';
 import {
   Answer,
+  contestedError,
   type Move,
   otherShards,
   ownShard,
   ownSlots,
   type RuleFacts,
   type Ruling,
+  reclaimLevel,
   restoredError,
+  type ShardNews,
   type ShardState,
+  topEpoch,
 } from './shard-state.js';
 import {
   firstSlots,
@@ -22,12 +26,16 @@ import {
   unite,
 } from './slot-ranges.js';
 
-export type Order = Pick<Move, 'name' | 'to' | 'slots' | 'bytes'>;
+export type Order = Pick<Move, 'name' | 'to' | 'slots' | 'bytes' | 'mayEvict'>;
 
 /** Returns the slots whose commands this shard runs. */
 export function servedSlots(state: ShardState): SlotRanges {
   if (state.isRestored || ownShard(state).isRemoved) return [];
-  return subtract(ownSlots(state), state.giving?.isGiven ? state.giving.slots : []);
+  return subtract(ownSlots(state), unite(givenSlots(state), state.contested ?? []));
+}
+
+export function givenSlots({ giving }: ShardNews): SlotRanges {
+  return giving?.isGiven ? giving.slots : [];
 }
 
 /** Adds all of these moves, or none. */
@@ -37,6 +45,7 @@ export function plan(
   { unixMs }: RuleFacts,
 ): Ruling {
   if (state.isRestored) return [state, restoredError];
+  if (state.contested !== undefined) return [state, contestedError];
   const moves = [...state.moves];
   for (const order of orders) {
     const error = orderError({ ...state, moves }, order);
@@ -68,12 +77,14 @@ function orderError(state: ShardState, { to, slots }: Order): string | null {
 export function begin(
   state: ShardState,
   { step, slotsMax }: { readonly step: number; readonly slotsMax: number },
+  { level }: RuleFacts,
 ): Ruling {
   const move = state.moves.find(({ outcome }) => outcome === null);
   if (move === undefined || state.giving !== null || step <= state.steps) {
     return [state, Answer.outdated];
   }
-  const [slots, epoch] = [firstSlots(move.left, slotsMax), highestEpoch(state.owners) + 1];
+  const slots = firstSlots(move.left, slotsMax);
+  const epoch = 1 + (level < reclaimLevel ? highestEpoch(state.owners) : topEpoch(state));
   const giving = { step, slots, epoch, move: move.name, to: move.to, isGiven: false };
   return [{ ...state, steps: step, giving }, Answer.ok];
 }
@@ -90,21 +101,29 @@ export function abandon(state: ShardState, { step }: { readonly step: number }):
   return [withEndedMoves({ ...state, giving: null }), Answer.ok];
 }
 
-interface Closing {
+export interface Closing {
   readonly step: number;
   /** The final answer of the target. */
   readonly isTaken: boolean;
   readonly bytes: number;
+  /** The new epoch of slots that return from a lost log, which may have served them. */
+  readonly epoch?: number;
 }
 
 export function close(
   state: ShardState,
-  { step, isTaken, bytes }: Closing,
-  { unixMs }: RuleFacts,
+  { step, isTaken, bytes, epoch }: Closing,
+  { unixMs, level }: RuleFacts,
 ): Ruling {
   const { giving } = state;
   if (giving?.step !== step) return [state, Answer.outdated];
-  if (!isTaken) return [withEndedMoves({ ...state, giving: null }), Answer.ok];
+  if (!isTaken) {
+    const isRenewed = epoch !== undefined && level >= reclaimLevel;
+    const owners = isRenewed
+      ? withOwner(state.owners, giving.slots, epoch, state.id)
+      : state.owners;
+    return [withEndedMoves({ ...state, owners, giving: null }), Answer.ok];
+  }
   const moves = state.moves.map((move): Move => {
     if (move.name !== giving.move) return move;
     const left = subtract(move.left, giving.slots);
@@ -139,6 +158,10 @@ export function stop(
   const { giving } = state;
   const isAbandoned = giving?.isGiven === false && stopped.some((m) => m.name === giving.move);
   return [withEndedMoves({ ...state, moves, giving: isAbandoned ? null : giving }), Answer.ok];
+}
+
+export function withFailedMoves(state: ShardState, message: string, facts: RuleFacts): ShardState {
+  return stop(state, { name: null, outcome: 'failed', message }, facts)[0];
 }
 
 /** Records that no key of these slots is left. */

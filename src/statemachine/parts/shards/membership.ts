@@ -1,12 +1,16 @@
 /** The rules by which a cluster becomes a shard, learns about the others, and leaves them. */
-import { isNewer, type Owners, overlay, type Run } from './owners.js';
+
+import { servedSlots, withFailedMoves } from './giving.js';
+import { isNewer, type Owners, outranks, overlay, type Run, slotsOf } from './owners.js';
 import {
   Answer,
   openTakings,
   otherShards,
   ownShard,
   ownSlots,
+  type RuleFacts,
   type Ruling,
+  reclaimLevel,
   restoredError,
   type Shard,
   type ShardFacts,
@@ -14,7 +18,7 @@ import {
   type ShardState,
   shardOf,
 } from './shard-state.js';
-import { countSlots } from './slot-ranges.js';
+import { countSlots, intersect, type SlotRanges, unite } from './slot-ranges.js';
 import { withoutOpenStep } from './taking.js';
 
 /** How a cluster begins as a shard. The first one owns all slots, and later ones none. */
@@ -23,11 +27,14 @@ export interface Beginning {
   readonly key: string;
   readonly shards: readonly Shard[];
   readonly owners: Owners;
+  /** Set if the cluster takes the place of a shard. It then begins as a restored one. */
+  readonly held?: SlotRanges;
 }
 
-export function firstState({ id, key, shards, owners }: Beginning): ShardState {
+export function firstState({ id, key, shards, owners, held }: Beginning): ShardState {
   const idle = { steps: 0, giving: null, taking: {}, moves: [], leftovers: [], sweep: null };
-  return { id, key, shards, owners, isRestored: false, ...idle };
+  const state = { id, key, shards, owners, isRestored: false, ...idle };
+  return held === undefined ? state : { ...state, isRestored: true, held };
 }
 
 export function withShard(state: ShardState, id: string, change: Partial<Shard>): ShardState {
@@ -42,7 +49,10 @@ export function describe(state: ShardState, { facts }: { readonly facts: ShardFa
 }
 
 /** Returns the newest facts of each shard. Those of this one stay, and a removal is final. */
-export function newestShards(state: ShardNews, told: readonly Shard[]): readonly Shard[] {
+export function newestShards(
+  state: Pick<ShardNews, 'id' | 'shards'>,
+  told: readonly Shard[],
+): readonly Shard[] {
   const shards = new Map(state.shards.map((shard) => [shard.id, shard]));
   for (const shard of told) {
     const known = shards.get(shard.id) ?? shard;
@@ -56,11 +66,34 @@ export function newestShards(state: ShardNews, told: readonly Shard[]): readonly
   return [...shards.values()];
 }
 
-/** Takes in news of any age. News never grants a slot, and never takes one away. */
-export function learn(state: ShardState, { news }: { readonly news: ShardNews }): Ruling {
+interface Told {
+  readonly news: ShardNews;
+}
+
+/** A restored shard notes which shards exist, so that its repair must ask them. */
+export function meet(state: ShardState, { news }: Told): Ruling {
+  if (!state.isRestored) return [state, Answer.ok];
+  const others = news.shards.filter(({ id }) => id !== state.id);
+  return [{ ...state, shards: newestShards(state, others) }, Answer.ok];
+}
+
+/** Stops serving the slots to which the sender itself has a newer claim. */
+function withContested(state: ShardState, news: ShardNews, facts: RuleFacts): ShardState {
+  const claims = news.owners.filter((run) => run[3] === news.id);
+  const outranked = slotsOf(overlay(state.owners, claims, outranks), news.id);
+  const slots = intersect(servedSlots(state), outranked);
+  if (slots.length === 0 || news.id === state.id || ownShard(news).isRemoved) return state;
+  const contested = unite(state.contested ?? [], slots);
+  return withFailedMoves({ ...state, contested }, 'another shard claims slots of this one', facts);
+}
+
+/** Takes in news of any age. News never grants a slot, and never deletes the keys of one. */
+export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruling {
+  const isLevel7 = facts.level < reclaimLevel;
   const sender = shardOf(state, news.id);
-  const isReplaced =
-    sender !== null && (sender.isRemoved || sender.repairs > ownShard(news).repairs);
+  const ahead = sender === null ? 0 : ownShard(news).repairs - sender.repairs;
+  // A repair brings a removed shard back if only its backup has the keys of a slot.
+  const isReplaced = ahead < 0 || (sender?.isRemoved === true && (ahead === 0 || isLevel7));
   if (state.isRestored || news.isRestored || isReplaced) return [state, Answer.ok];
   if ((shardOf(news, state.id)?.repairs ?? 0) > ownShard(state).repairs) {
     // A restored cluster has taken the place of this one, which was believed to be lost.
@@ -75,7 +108,8 @@ export function learn(state: ShardState, { news }: { readonly news: ShardNews })
   // A shard that has left has no open step, and is not asked again.
   const hasLeft = learned.shards.filter(({ isRemoved }) => isRemoved).map(({ id }) => id);
   const ended = isClosed ? [news.id, ...hasLeft] : hasLeft;
-  return [ended.reduce(withoutOpenStep, learned), Answer.ok];
+  const next = ended.reduce(withoutOpenStep, learned);
+  return [isLevel7 ? next : withContested(next, news, facts), Answer.ok];
 }
 
 /** Removes this shard. It refuses all steps from now on, and still answers for earlier ones. */

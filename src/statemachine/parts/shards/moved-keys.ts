@@ -5,9 +5,11 @@
  * - `gone`: nothing;
  * - `whole`: the type u8, a string or the form, leaf size and items of a tree, and the facts;
  * - `open`: type u8 and form u8 of a value that follows in pieces, and is empty so far;
+ * - `openMarked`: the same and marks u8, in a step that may evict;
  * - `range`: the length of that string, an offset, and the bytes from there on;
  * - `splice`: a position in that tree, the number of items to remove there, and those to insert;
- * - `seal`: the facts of that value. Until then nothing in it expires.
+ * - `seal`: the facts of that value. Until then nothing in it expires. In a step that may evict,
+ *   the type u8 comes first, because the value may be gone.
  *
  * The facts are marks u8, the deadline f64 if there is one, and the handle of a tree. Numbers are
  * those of lengths.ts. A text follows its length. Items follow their length plus one, and end at 0.
@@ -20,9 +22,27 @@ import { HANDLE_BYTES, isTree, rootIn } from '../../keyspace/trees/collection.js
 import { chargeOf } from '../../keyspace/trees/item-tree.js';
 import { writeLength } from '../../keyspace/trees/lengths.js';
 import { leavesOf, type Splices } from '../../keyspace/trees/tree-changes.js';
+import { reclaimLevel } from './shard-state.js';
 
-export const RecordKind = { gone: 0, whole: 1, open: 2, range: 3, splice: 4, seal: 5 } as const;
-export const KeyMark = { due: 1, kept: 2, edited: 4 } as const;
+export const RecordKind = {
+  gone: 0,
+  whole: 1,
+  open: 2,
+  range: 3,
+  splice: 4,
+  seal: 5,
+  openMarked: 6,
+} as const;
+/** With `counted`, the marks also have `proven`, and the uses of the key from USES_SHIFT on. */
+export const KeyMark = {
+  due: 1,
+  kept: 2,
+  edited: 4,
+  evictable: 8,
+  counted: 16,
+  proven: 32,
+} as const;
+export const USES_SHIFT = 6;
 
 /** Maximum length of the numbers and facts that follow a text in a record. */
 const fieldsBytesMax = 64;
@@ -41,6 +61,7 @@ export class MovedKeys {
   constructor(
     private readonly keyspace: Keyspace,
     private readonly shiftMs: number,
+    private readonly mayEvict = false,
   ) {}
 
   get isFull(): boolean {
@@ -92,11 +113,25 @@ export class MovedKeys {
     return isTree(type) ? type | (this.keyspace.nodes.form(this.rootOf(record)) << 8) : type;
   }
 
+  /**
+   * Returns the marks that tell the target whether it may evict an incomplete value. If they
+   * change, the value must be opened again, because it may be gone there.
+   */
+  openingMarks(record: number): number {
+    const { keyspace } = this;
+    if (!this.mayEvict) return 0;
+    if (keyspace.isEvictable(record)) return keyspace.policy === 'volatile-tlru' ? KeyMark.due : 0;
+    // The target knows the prefixes and the policy, but no other reason to protect the key.
+    const reason = keyspace.kept(record);
+    return reason === Kept.waitedFor || reason === Kept.byValue ? KeyMark.kept : 0;
+  }
+
   open(record: number): void {
     const shape = this.shapeOf(record);
-    this.begin(RecordKind.open, record);
+    this.begin(this.mayEvict ? RecordKind.openMarked : RecordKind.open, record);
     this.bytes[this.length++] = shape;
     this.bytes[this.length++] = shape >>> 8;
+    if (this.mayEvict) this.bytes[this.length++] = this.openingMarks(record);
     const { keyspace } = this;
     // The items of a tree count when they are sent.
     this.charge +=
@@ -138,6 +173,7 @@ export class MovedKeys {
 
   seal(record: number): void {
     this.begin(RecordKind.seal, record);
+    if (this.mayEvict) this.bytes[this.length++] = this.keyspace.typeOf(record);
     this.facts(record);
   }
 
@@ -147,7 +183,8 @@ export class MovedKeys {
     this.bytes[this.length++] =
       (deadline === 0 ? 0 : KeyMark.due) |
       (keyspace.kept(record) === Kept.waitedFor ? KeyMark.kept : 0) |
-      (keyspace.isEdited(record) ? KeyMark.edited : 0);
+      (keyspace.isEdited(record) ? KeyMark.edited : 0) |
+      (keyspace.level < reclaimLevel ? 0 : this.evictionMarks(record));
     if (deadline !== 0) {
       this.view.setFloat64(this.length, deadline + this.shiftMs, true);
       this.length += 8;
@@ -155,6 +192,16 @@ export class MovedKeys {
     if (!isTree(keyspace.typeOf(record))) return;
     const start = keyspace.valueStart(record);
     this.text(keyspace.valueBuffer(record), start, start + HANDLE_BYTES);
+  }
+
+  private evictionMarks(record: number): number {
+    const { keyspace } = this;
+    const uses = keyspace.useCount(record);
+    return (
+      (keyspace.isEvictable(record) ? KeyMark.evictable : 0) |
+      (uses === null ? 0 : KeyMark.counted | (uses << USES_SHIFT)) |
+      (keyspace.isProven(record) ? KeyMark.proven : 0)
+    );
   }
 
   /** Returns the length of the item. */

@@ -53,6 +53,11 @@ export function isNewer(told: Run, known: Run): boolean {
   return told[2] > known[2];
 }
 
+/** Orders any two claims to a slot. Only lost logs can give two owners the same epoch. */
+export function outranks(one: Run, other: Run): boolean {
+  return one[2] === other[2] ? one[3] < other[3] : isNewer(one, other);
+}
+
 export function withOwner(known: Owners, slots: SlotRanges, epoch: number, owner: string): Owners {
   const runs = slots.map(([first, last]): Run => [first, last, epoch, owner]);
   return overlay(known, runs, () => true);

@@ -1,123 +1,116 @@
-/**
- * The rules for a log that has lost its end, or is lost as a whole. They need current news of all
- * other shards: each change of an owner is in two logs, so the highest epoch names the owner.
- */
-import { close, stop } from './giving.js';
-import { newestShards, withShard } from './membership.js';
+/** The rules for logs that have lost their end, or are lost as a whole. */
 import {
-  highestEpoch,
-  isNewer,
-  type Owners,
-  overlay,
-  runOf,
-  slotsOf,
-  withOwner,
-} from './owners.js';
+  type Census,
+  damagedClusters,
+  freshEpoch,
+  heirIn,
+  knownShards,
+  newestRun,
+  ownershipOf,
+  stepEndings,
+  verdicts,
+} from './census.js';
+import { withFailedMoves } from './giving.js';
+import { newestShards, withShard } from './membership.js';
+import { type Owners, outranks, overlay, type Run, runOf, slotsOf } from './owners.js';
 import {
   Answer,
+  heldSlots,
   isOpen,
+  openTakings,
+  ownShard,
   ownSlots,
   type RuleFacts,
   type Ruling,
-  type ShardNews,
   type ShardState,
-  type Step,
-  shardOf,
 } from './shard-state.js';
 import { overlaps, subtract, unite } from './slot-ranges.js';
-import { slotsWithKeys, withOutcome, withoutOpenStep } from './taking.js';
-
-interface AllNews {
-  readonly others: readonly ShardNews[];
-}
-
-const stillDeleting = 'TRYAGAIN old keys of the slots are still being deleted';
+import { withOutcome, withoutOpenStep } from './taking.js';
 
 /** Returns the state with which a restored cluster begins. */
 export function restored(before: ShardState, facts: RuleFacts): ShardState {
   const state = Object.keys(before.taking).reduce(withoutOpenStep, { ...before, giving: null });
-  const message = 'the shard was restored';
-  const [stopped] = stop(state, { name: null, outcome: 'failed', message }, facts);
+  const stopped = withFailedMoves(state, 'the shard was restored', facts);
   const moves = stopped.moves.map((move) => ({ ...move, isOver: true }));
   // The lost part of the log may have taken the steps that were open.
   const ended = Object.entries(before.taking).filter(([, taking]) => !isOpen(taking));
   return { ...stopped, moves, taking: Object.fromEntries(ended), isRestored: true };
 }
 
-function newestOwners({ owners }: ShardState, others: readonly ShardNews[]): Owners {
-  return others.reduce((known, news) => overlay(known, news.owners, isNewer), owners);
-}
-
-/** Returns true if any shard has heard that the target took this step. */
-function wasTaken(owners: Owners, { slots, epoch }: Step): boolean {
-  return runOf(owners, slots[0]![0])[2] >= epoch;
-}
-
-/** Lets a restored shard serve again: the slots that are its own now, with the keys that it has. */
-export function repair(before: ShardState, { others }: AllNews): Ruling {
-  const { id } = before;
-  if (!before.isRestored) return [before, Answer.ok];
-  if (others.some(({ taking }) => isOpen(taking[id]))) {
-    return [before, 'TRYAGAIN another shard still expects slots from this one'];
+/** Takes the slots that the census gives to this shard, and drops those that it gives to others. */
+export function reclaim(before: ShardState, census: Census, facts: RuleFacts): Ruling {
+  const { id, isRestored } = before;
+  const wait = (why: string): Ruling => [before, `TRYAGAIN ${why}`];
+  const counted = census.all.find((news) => news.id === id)!;
+  if (ownershipOf(counted) !== ownershipOf(before)) return wait('slots have moved meanwhile');
+  if (stepEndings(census).length > 0) return wait('a step with a restored or lost shard is open');
+  if (!isRestored && ownShard(before).isRemoved) return [before, Answer.ok];
+  if (!isRestored && census.all.some((news) => news.isRestored)) {
+    return wait('a restored shard must be repaired first');
   }
-  const owners = newestOwners(before, others);
-  // An answer of the former cluster may still reach a source, so only the log there is certain.
-  const source = others.find(({ giving }) => giving?.to === id && giving.isGiven);
-  if (source?.giving) {
-    const name = { from: source.id, step: source.giving.step };
-    const answered = withOutcome(
-      before,
-      name,
-      wasTaken(owners, source.giving) ? 'taken' : 'refused',
-    );
-    return [answered, 'TRYAGAIN another shard must first close its step to this one'];
-  }
+  const changes = changedOwners(before, census);
+  const changed = unite(changes.map(([first, last]) => [first, last]));
+  if (overlaps(changed, before.giving?.slots ?? [])) return wait('the slots are being moved');
+  const owners = overlay(before.owners, changes, () => true);
   const own = slotsOf(owners, id);
-  if (overlaps(own, before.leftovers)) return [before, stillDeleting];
-  const leftovers = unite(before.leftovers, subtract(ownSlots(before), own));
-  let state: ShardState = { ...before, owners, leftovers, isRestored: false };
-  for (const news of others) {
-    const steps = Math.max(state.steps, news.taking[id]?.step ?? 0);
-    const shards = newestShards(state, news.shards);
-    state = { ...state, steps, shards };
+  if (overlaps(own, unite(before.leftovers, ...openTakings(before).map(({ slots }) => slots)))) {
+    return wait('old keys of the slots are still being deleted');
+  }
+  const dropped = subtract(heldSlots(before), own);
+  const leftovers = unite(before.leftovers, dropped);
+  const shards = newestShards(before, knownShards(census.all));
+  let state: ShardState = { ...before, owners, leftovers, shards, contested: undefined };
+  if (dropped.length > 0) state = withFailedMoves(state, 'a repair has taken slots away', facts);
+  if (isRestored) state = asSuccessor(state, census, facts);
+  for (const lost of heirIn(census) === id ? census.lost : []) {
+    state = withShard(state, lost, { isRemoved: true });
+  }
+  return [state, Answer.ok];
+}
+
+/** A restored shard replaces all its owners. An intact one leaves its hints to the news. */
+function changedOwners({ id, owners, isRestored }: ShardState, census: Census): Owners {
+  const fresh = freshEpoch(census);
+  return verdicts(census).flatMap(({ run, reason }): Run[] => {
+    const [first, last, , owner] = run;
+    const newest = newestRun(census, first);
+    if (owner === id && reason === 'claimed') {
+      // A hint from a lost log would otherwise mislead the other shards for ever.
+      return outranks(newest, run) ? [[first, last, fresh, id]] : [];
+    }
+    if (owner === id) return [run];
+    if (!isRestored) return runOf(owners, first)[3] === id ? [run] : [];
+    // The heir chooses the epoch of what it inherits.
+    return [reason === 'inherited' ? [first, last, newest[2], newest[3]] : run];
+  });
+}
+
+/** Lets a restored cluster take the place of the one before. */
+function asSuccessor(
+  before: ShardState,
+  census: Census,
+  { unixMs, wallAheadMs }: RuleFacts,
+): ShardState {
+  const { id } = before;
+  // Steps are numbered by the time of the log. So news ends those that no target has reported.
+  const steps = Math.max(before.steps, Math.floor(unixMs - wallAheadMs));
+  let state: ShardState = { ...before, steps, isRestored: false, held: undefined };
+  for (const news of census.all) {
+    // The former addresses of restored shards may belong to the clusters of which they are copies.
+    const { cluster, nodes, users } = ownShard(news);
+    if (news.isRestored) state = withShard(state, news.id, { cluster, nodes, users });
+    if (news.id === id) continue;
+    state = { ...state, steps: Math.max(state.steps, news.taking[id]?.step ?? 0) };
     // Messages of earlier steps may still arrive, which the lost part of the log had answered.
     const step = Math.max(news.steps, state.taking[news.id]?.step ?? 0);
     state = withOutcome(state, { from: news.id, step }, 'refused');
   }
-  const repairs =
-    1 + Math.max(...[state, ...others].map((news) => shardOf(news, id)?.repairs ?? 0));
-  return [withShard(state, id, { repairs }), Answer.ok];
-}
-
-type Loss = AllNews & { readonly lost: string };
-
-/** Closes the steps between this shard and one that will never answer again. */
-export function giveUp(before: ShardState, { lost, others }: Loss, facts: RuleFacts): Ruling {
-  const state = withoutOpenStep(before, lost);
-  const { giving } = state;
-  if (giving?.to !== lost) return [state, Answer.ok];
-  if (others.some(({ taking }) => isOpen(taking[lost]))) {
-    return [state, 'TRYAGAIN another shard still expects slots from the lost one'];
-  }
-  const isTaken = wasTaken(newestOwners(state, others), giving);
-  return close(state, { step: giving.step, isTaken, bytes: 0 }, facts);
-}
-
-/** Takes the slots of a lost shard, without keys, after all shards have given it up. */
-export function inherit(state: ShardState, { lost, others }: Loss): Ruling {
-  const all = [state, ...others];
-  const isInvolved = ({ giving, taking }: ShardNews) =>
-    (giving?.to === lost && giving.isGiven) || isOpen(taking[lost]);
-  if (all.some(isInvolved)) return [state, 'TRYAGAIN a shard has an open step with the lost one'];
-  if (all.some(({ isRestored }) => isRestored)) {
-    return [state, 'TRYAGAIN a restored shard must be repaired first'];
-  }
-  // Only one shard can be the heir, so two repairs at once cannot both take the slots.
-  const heirs = all.filter((news) => !shardOf(news, news.id)!.isRemoved).map(({ id }) => id);
-  if (heirs.sort()[0] !== state.id) return [state, Answer.ok];
-  const newest = newestOwners(state, others);
-  const slots = slotsOf(newest, lost);
-  if (overlaps(slots, slotsWithKeys(state))) return [state, stillDeleting];
-  const owners = withOwner(state.owners, slots, highestEpoch(newest) + 1, state.id);
-  return [withShard({ ...state, owners }, lost, { isRemoved: true }), Answer.ok];
+  const known = knownShards(census.all).find((shard) => shard.id === id)!;
+  return withShard(state, id, {
+    // With the time, this is also above the repairs that all shards have forgotten.
+    repairs: Math.max(known.repairs + 1, unixMs),
+    isRemoved: known.isRemoved && ownSlots(state).length === 0,
+    epochMin: freshEpoch(census),
+    skippedFor: damagedClusters(census),
+  });
 }

@@ -2,6 +2,7 @@
  * The commands with which shards write to the log. Clients cannot send them (features/shards/).
  *
  * - SHARD-BEGIN has a Beginning as JSON, and makes the cluster a shard. SHARD-END undoes that.
+ *   If the Beginning has `held`, a random hexadecimal number follows it.
  * - SHARD-RULE has the name of a rule, and its details as JSON. After those of `take` follow the
  *   indexes of the slots as JSON, and their names that clients have waited for.
  * - SHARD-STORE has an InStep as JSON, and a batch of keys (moved-keys.ts).
@@ -11,16 +12,18 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import { TgError } from '../../../errors.js';
 import type { Args } from '../../../resp/args.js';
+import { HASH_SLOTS } from '../../bytes/hash-slot.js';
 import { SlotUse } from '../../keyspace/state/served-slots.js';
 import type { ApplyContext, CommandFlag, WriteSpec } from '../../specs/command-spec.js';
 import { noCheck, noKeys, writeSpec } from '../../specs/spec-helpers.js';
 import { IndexDefinitions } from '../indexes/indexes-part.js';
 import { LinkState } from '../links/link-state.js';
 import { swept } from './giving.js';
+import { assertOwnership } from './invariants.js';
 import { type Beginning, disableError, firstState } from './membership.js';
 import { highestEpoch } from './owners.js';
 import { type RuleName, rules } from './rules.js';
-import { Answer, ownSlots, type ShardState } from './shard-state.js';
+import { Answer, heldSlots, reclaimLevel, type ShardState, topEpoch } from './shard-state.js';
 import { Shards, slotTable } from './shards.js';
 import { storeMovedKeys } from './store-moved-keys.js';
 import { type InStep, settle, store } from './taking.js';
@@ -29,25 +32,26 @@ import { type InStep, settle, store } from './taking.js';
 export const shardsLevel = 7;
 export const noShardError = "ERR this cluster is no shard: see 'tgcache-node shard enable'";
 
-/** Returns why the cluster cannot become a shard, or null. Only the first may have keys. */
+/** Returns why the cluster cannot become a shard, or null. */
 export function beginError(
   { state, keyspace }: Pick<Shards, 'state' | 'keyspace'>,
   { here, elsewhere }: LinkState['homes'],
-  isFirst: boolean,
+  mayHaveKeys: boolean,
 ): string | null {
   if (state !== null) return 'ERR this cluster is a shard already';
   if (here.length + elsewhere.length > 0) return 'ERR shards cannot have links: remove them first';
-  if (isFirst || keyspace.size === 0) return null;
+  if (mayHaveKeys || keyspace.size === 0) return null;
   return `ERR only an empty cluster can be added, and this one has ${keyspace.size} keys`;
 }
 
 function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
   const state = firstState(JSON.parse(args.text(1)) as Beginning);
-  const isFirst = ownSlots(state).length > 0;
-  const error = beginError(shards, parts.get(LinkState).homes, isFirst);
+  const mayHaveKeys = heldSlots(state).length > 0;
+  const error = beginError(shards, parts.get(LinkState).homes, mayHaveKeys);
   if (error !== null) return error;
   // Shards count versions from random places, so an ETag of one does not match in another.
-  if (!isFirst) shards.keyspace.skipVersions(Number.parseInt(state.id.slice(0, 7), 16) * 4);
+  const random = state.isRestored ? args.text(2) : state.id;
+  if (!mayHaveKeys) shards.keyspace.skipVersions(Number.parseInt(random.slice(0, 7), 16) * 4);
   shards.use(state);
   return Answer.ok;
 }
@@ -55,7 +59,10 @@ function begin(shards: Shards, args: Args, { parts }: ApplyContext): string {
 function end(shards: Shards, state: ShardState): string {
   const error = disableError(state);
   if (error !== null) return error;
-  shards.formerEpoch = Math.max(shards.formerEpoch, highestEpoch(state.owners));
+  const skipped = state.isRestored ? agreedLimits.shardEpochsSkipped : 0;
+  const isLevel7 = shards.keyspace.level < reclaimLevel;
+  const epoch = isLevel7 ? highestEpoch(state.owners) : topEpoch(state) + skipped;
+  shards.formerEpoch = Math.max(shards.formerEpoch, epoch);
   shards.use(null);
   return Answer.ok;
 }
@@ -67,6 +74,7 @@ function applyRule(shards: Shards, state: ShardState, args: Args, { parts }: App
   }
   const details = JSON.parse(args.text(2)) as never;
   const [next, answer] = rules[name as RuleName](state, details, shards.facts);
+  assertOwnership(next, HASH_SLOTS);
   shards.use(next);
   const indexes = parts.get(IndexDefinitions);
   const { uses } = shards.keyspace.slots.shard!;
@@ -92,9 +100,10 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   }
   const { keyspace } = shards;
   const { maxmemory, usedBytes } = keyspace;
-  const isFull = maxmemory > 0 && usedBytes + head.charge > maxmemory;
+  const mayEvict = next.taking[head.from]!.protection !== undefined;
+  const isFull = !mayEvict && maxmemory > 0 && usedBytes + head.charge > maxmemory;
   // The state changes last, because a capacity may interrupt the batch and undo its keys.
-  if (isFull || !storeMovedKeys(keyspace, args.view(2))) {
+  if (isFull || !storeMovedKeys(keyspace, args.view(2), mayEvict)) {
     shards.use(settle(next, head)[0]);
     return Answer.full;
   }
@@ -149,9 +158,16 @@ function command(opcode: number, name: string, run: Run, ...flags: CommandFlag[]
   return { ...spec, container: 'tgcache', isSecret: () => true };
 }
 
-export const shardBeginSpec = command(475, 'shard-begin', begin);
+export const shardBeginSpec: WriteSpec = {
+  ...command(475, 'shard-begin', begin),
+  levelOf: (args) => (args.count > 2 ? reclaimLevel : shardsLevel),
+};
 export const shardEndSpec = command(476, 'shard-end', ofShard(end));
-export const shardRuleSpec = command(477, 'shard-rule', ofShard(applyRule));
+export const shardRuleSpec: WriteSpec = {
+  ...command(477, 'shard-rule', ofShard(applyRule)),
+  levelOf: (args) =>
+    args.count > 1 && ['meet', 'reclaim'].includes(args.text(1)) ? reclaimLevel : shardsLevel,
+};
 export const shardStoreSpec = command(478, 'shard-store', ofShard(storeBatch), 'denyoom');
 export const shardSweepSpec = command(479, 'shard-sweep', ofShard(sweep));
 

@@ -2,8 +2,11 @@
  * What a shard has in its log about itself and the others. It is immutable JSON, which snapshots
  * contain and other shards read, so its fields keep their names.
  */
-import { type Owners, slotsOf } from './owners.js';
+import { highestEpoch, type Owners, runOf, slotsOf } from './owners.js';
 import type { SlotRanges } from './slot-ranges.js';
+
+/** Members below this level know no contested slots, evicting moves or `reclaim` (levels.ts). */
+export const reclaimLevel = 8;
 
 export interface ShardNode {
   readonly id: string;
@@ -16,6 +19,8 @@ export interface ShardNode {
   readonly zone: string | null;
   /** False if the leader has no connection to it. */
   readonly connected: boolean;
+  /** The ids of the shards that do not serve, as far as this node can tell. Only leaders check. */
+  readonly silent?: readonly string[];
 }
 
 /** What the leader of a shard reports about it. */
@@ -32,11 +37,15 @@ export interface Shard extends ShardFacts {
   /** Random, and never used again. */
   readonly id: string;
   readonly name: string;
-  /** Number of times that a restored cluster has taken the place of the one before. */
+  /** Grows whenever a restored cluster takes the place of the one before. */
   readonly repairs: number;
   /** Grows with each change of the facts in that cluster. */
   readonly version: number;
   readonly isRemoved: boolean;
+  /** The lowest epoch of its fencing tokens since its last repair. */
+  readonly epochMin?: number;
+  /** The ids of the restored and lost clusters for whose forgotten epochs `epochMin` allows. */
+  readonly skippedFor?: readonly string[];
 }
 
 /** An order to move slots from this shard to another. */
@@ -57,6 +66,8 @@ export interface Move {
   /** Size of the keys at the time of the order, and of those in the steps that were taken. */
   readonly bytes: number;
   readonly movedBytes: number;
+  /** True if the target may evict keys to make space, also those that arrive. */
+  readonly mayEvict?: boolean;
 }
 
 /** One attempt to move some slots. */
@@ -83,6 +94,8 @@ export interface Taking extends Step {
   /** What the keyspace had when the step began. The copy is void if one of them changes. */
   readonly evicted: number;
   readonly wallAheadMs: number;
+  /** Set if the step may evict. Then this must stay the same, instead of `evicted`. */
+  readonly protection?: string;
 }
 
 /** What other shards learn. */
@@ -99,12 +112,19 @@ export interface ShardNews {
   readonly taking: Readonly<Record<string, Taking>>;
   /** True from a restore until the repair. The shard serves nothing meanwhile. */
   readonly isRestored: boolean;
+  /**
+   * Set until the repair of a cluster that had no state of a shard: the slots whose keys it has.
+   * All of its owners are hints meanwhile.
+   */
+  readonly held?: SlotRanges | undefined;
 }
 
 export interface ShardState extends ShardNews {
   /** The secret of all shards that belong together. */
   readonly key: string;
   readonly moves: readonly Move[];
+  /** Own slots to which another shard has a newer claim. Their keys stay until a repair. */
+  readonly contested?: SlotRanges | undefined;
   /** The slots of other shards that may still have keys here. */
   readonly leftovers: SlotRanges;
   /** Those of them that are being deleted, and the next record to check. */
@@ -112,8 +132,8 @@ export interface ShardState extends ShardNews {
 }
 
 export function newsOf(state: ShardState): ShardNews {
-  const { id, shards, owners, steps, giving, taking, isRestored } = state;
-  return { id, shards, owners, steps, giving, taking, isRestored };
+  const { id, shards, owners, steps, giving, taking, isRestored, held } = state;
+  return { id, shards, owners, steps, giving, taking, isRestored, held };
 }
 
 export function shardOf({ shards }: ShardNews, id: string): Shard | null {
@@ -134,6 +154,27 @@ export function ownSlots({ owners, id }: ShardNews): SlotRanges {
   return slotsOf(owners, id);
 }
 
+/** Returns the slots of which this shard has a complete set of keys, however old. */
+export function heldSlots(news: ShardNews): SlotRanges {
+  return news.held ?? ownSlots(news);
+}
+
+/** Returns the ids of the other shards that did not serve when the leader last checked. */
+export function silentShards(state: ShardNews): readonly string[] {
+  return ownShard(state).nodes[0]?.silent ?? [];
+}
+
+/** Returns the epoch in the fencing tokens of a slot that this shard serves. */
+export function tokenEpoch(state: ShardNews, slot: number): number {
+  return Math.max(runOf(state.owners, slot)[2], ownShard(state).epochMin ?? 0);
+}
+
+/** Returns the highest epoch that any shard may have used, as far as this one knows. */
+export function topEpoch({ owners, shards, giving }: ShardNews): number {
+  const minimums = shards.map(({ epochMin = 0 }) => epochMin);
+  return Math.max(highestEpoch(owners), giving?.epoch ?? 0, ...minimums);
+}
+
 export function isOpen(taking: Taking | undefined): boolean {
   return taking?.phase === 'copying' || taking?.phase === 'ready';
 }
@@ -144,6 +185,9 @@ export function openTakings({ taking }: ShardNews): readonly Taking[] {
 
 /** What the rules know about the rest of the state. */
 export interface RuleFacts {
+  readonly level: number;
+  /** The settings that decide which keys may be evicted, as one text. */
+  readonly protection: string;
   readonly unixMs: number;
   readonly evicted: number;
   readonly wallAheadMs: number;
@@ -169,3 +213,5 @@ export const Answer = {
 
 export const restoredError =
   "ERR this shard was restored, and may own other slots by now: run 'tgcache-node shard repair'";
+export const contestedError =
+  "ERR another shard claims slots of this one: run 'tgcache-node shard repair'";

@@ -4,8 +4,15 @@ import type { Keyspace } from '../../keyspace/keyspace.js';
 import { SlotUse } from '../../keyspace/state/served-slots.js';
 import { servedSlots } from './giving.js';
 import { runOf } from './owners.js';
-import { openTakings, ownSlots, type RuleFacts, type ShardState, shardOf } from './shard-state.js';
-import { overlaps, type SlotRanges, subtract } from './slot-ranges.js';
+import {
+  heldSlots,
+  openTakings,
+  ownShard,
+  type RuleFacts,
+  type ShardState,
+  shardOf,
+} from './shard-state.js';
+import { hasSlot, type SlotRanges, subtract } from './slot-ranges.js';
 
 export const allSlots: SlotRanges = [[0, HASH_SLOTS - 1]];
 
@@ -28,8 +35,14 @@ export class Shards {
   constructor(readonly keyspace: Keyspace) {}
 
   get facts(): RuleFacts {
-    const { unixMs, evicted, wallAheadMs } = this.keyspace;
-    return { unixMs: Math.floor(unixMs), evicted, wallAheadMs };
+    const { unixMs, evicted, wallAheadMs, level, policy, names } = this.keyspace;
+    return {
+      unixMs: Math.floor(unixMs),
+      evicted,
+      wallAheadMs,
+      level,
+      protection: `${policy} ${names.text}`,
+    };
   }
 
   use(state: ShardState | null): void {
@@ -41,7 +54,7 @@ export class Shards {
     if (state === null) keyspace.slots.use(null);
     else {
       const uses = new Uint8Array(HASH_SLOTS).fill(SlotUse.foreign);
-      for (const [first, last] of ownSlots(state)) uses.fill(SlotUse.paused, first, last + 1);
+      for (const [first, last] of heldSlots(state)) uses.fill(SlotUse.paused, first, last + 1);
       for (const [first, last] of this.served) uses.fill(SlotUse.served, first, last + 1);
       const isTaking = openTakings(state).length > 0;
       keyspace.slots.use({
@@ -57,13 +70,25 @@ export class Shards {
   }
 }
 
+const down = 'CLUSTERDOWN Hash slot not served:';
+const givenUpRefusal = `${down} the other shards have given up this one`;
+const restoredRefusal = `${down} this shard was restored; run 'tgcache-node shard repair'`;
+
+/** Returns why this shard cannot know who owns the slots, as an error for clients; or null. */
+export function mapRefusalOf(state: ShardState): string | null {
+  if (state.isRestored) return restoredRefusal;
+  return ownShard(state).isRemoved && heldSlots(state).length > 0 ? givenUpRefusal : null;
+}
+
 function refusalFor(state: ShardState, slot: number): string {
-  const down = 'CLUSTERDOWN Hash slot not served:';
-  if (state.isRestored) return `${down} this shard was restored; run 'tgcache-node shard repair'`;
-  const { giving, owners } = state;
-  const isGiven = giving?.isGiven === true && overlaps(giving.slots, [[slot, slot]]);
+  if (state.isRestored) return restoredRefusal;
+  const { giving, owners, contested = [] } = state;
+  if (hasSlot(contested, slot)) {
+    return `${down} another shard claims it too; run 'tgcache-node shard repair'`;
+  }
+  const isGiven = giving?.isGiven === true && hasSlot(giving.slots, slot);
   const owner = isGiven ? giving.to : runOf(owners, slot)[3];
-  if (owner === state.id) return `${down} the other shards have given up this one`;
+  if (owner === state.id) return givenUpRefusal;
   const { host, port } = shardOf(state, owner)!.nodes[0]!;
   return `MOVED ${slot} ${host}:${port}`;
 }

@@ -37,6 +37,10 @@ export function overlaps(one: SlotRanges, other: SlotRanges): boolean {
   return intersect(one, other).length > 0;
 }
 
+export function hasSlot(slots: SlotRanges, slot: number): boolean {
+  return slots.some(([first, last]) => first <= slot && slot <= last);
+}
+
 export function countSlots(slots: SlotRanges): number {
   return slots.reduce((sum, [first, last]) => sum + last - first + 1, 0);
 }

@@ -8,16 +8,27 @@ import { Collection, HANDLE_BYTES, isTree, setRootIn } from '../../keyspace/tree
 import type { ItemTree } from '../../keyspace/trees/item-tree.js';
 import { lengthBytes, readLength } from '../../keyspace/trees/lengths.js';
 import { handleOf } from '../../values/tree-access.js';
-import { KeyMark, RecordKind } from './moved-keys.js';
+import { KeyMark, RecordKind, USES_SHIFT } from './moved-keys.js';
+import { reclaimLevel } from './shard-state.js';
 
 /** The items of a value of any type, without their meaning. */
 class BareItems extends Collection {}
 
-/** Returns false if a key would exceed maxkeys, or if a value in pieces was evicted. */
-export function storeMovedKeys(keyspace: Keyspace, bytes: Uint8Array): boolean {
-  const reader = new BatchReader(keyspace, bytes);
+/** An incomplete value gets this TTL if it needs one to be evicted. No step takes that long. */
+const incompleteTtlMs = 365 * 86_400_000;
+
+/**
+ * Returns false if the keys do not fit: one would exceed maxkeys, or a value in pieces was evicted.
+ * With `mayEvict`, that holds only for keys that may not be evicted.
+ */
+export function storeMovedKeys(keyspace: Keyspace, bytes: Uint8Array, mayEvict = false): boolean {
+  const reader = new BatchReader(keyspace, bytes, mayEvict);
   while (reader.at < bytes.length) if (!reader.storeNext()) return false;
-  return true;
+  if (!mayEvict) return true;
+  const { maxmemory, maxkeys, keptBytes, keptKeys, usedBytes, size } = keyspace;
+  const fits = (charge: number, keys: number) =>
+    (maxmemory === 0 || charge <= maxmemory) && (maxkeys === 0 || keys <= maxkeys);
+  return keyspace.canMakeRoom() ? fits(keptBytes, keptKeys) : fits(usedBytes, size);
 }
 
 class BatchReader {
@@ -34,6 +45,7 @@ class BatchReader {
   constructor(
     private readonly keyspace: Keyspace,
     private readonly bytes: Uint8Array,
+    private readonly mayEvict: boolean,
   ) {
     this.view = viewOf(bytes, 0, bytes.length);
     this.sorted = new BareItems(keyspace.nodes, true);
@@ -47,10 +59,11 @@ class BatchReader {
     if ((kind === RecordKind.whole || kind === RecordKind.open) && !this.hasRoom()) return false;
     if (kind === RecordKind.whole) this.whole();
     else if (kind === RecordKind.open) this.open();
+    else if (kind === RecordKind.openMarked) this.openMarked();
     else if (kind === RecordKind.gone) this.remove();
     else {
       const record = this.keyspace.findStored(this.key, this.database);
-      if (record === ABSENT) return false;
+      if (record === ABSENT) return this.mayEvict && this.skip(kind);
       if (kind === RecordKind.range) this.range(record);
       else if (kind === RecordKind.splice) this.splice(record);
       else if (kind === RecordKind.seal) this.seal(record);
@@ -59,10 +72,25 @@ class BatchReader {
     return true;
   }
 
+  /** Skips a piece of a value that was evicted. Returns false if the value has to arrive. */
+  private skip(kind: number): boolean {
+    if (kind === RecordKind.seal) {
+      const type = this.byte();
+      this.deadline();
+      if (isTree(type)) this.text(this.value);
+      return (this.marks & KeyMark.evictable) !== 0;
+    }
+    this.number();
+    this.number();
+    if (kind === RecordKind.range) this.text(this.value);
+    else for (let length = this.number(); length > 0; length = this.number()) this.at += length - 1;
+    return true;
+  }
+
   /** A key that has changed comes again, and then needs no further place. */
   private hasRoom(): boolean {
     const { keyspace } = this;
-    if (keyspace.maxkeys === 0 || keyspace.size < keyspace.maxkeys) return true;
+    if (this.mayEvict || keyspace.maxkeys === 0 || keyspace.size < keyspace.maxkeys) return true;
     return keyspace.findStored(this.key, this.database) !== ABSENT;
   }
 
@@ -83,7 +111,17 @@ class BatchReader {
     this.putTree(type, tree.root);
   }
 
-  private open(): void {
+  private openMarked(): void {
+    const { keyspace } = this;
+    this.remove();
+    const record = this.open();
+    this.marks = this.byte();
+    if (this.marks & KeyMark.due)
+      keyspace.setDue(record, Math.ceil(keyspace.nowMs) + incompleteTtlMs);
+    this.mark(record);
+  }
+
+  private open(): number {
     const [type, form] = [this.byte(), this.byte()];
     this.value.set(this.bytes, 0, 0);
     if (isTree(type)) {
@@ -91,7 +129,7 @@ class BatchReader {
       items.create(form);
       this.value.set(handleOf(items), 0, HANDLE_BYTES);
     }
-    this.keyspace.put(this.key, this.value, 0, this.database, type);
+    return this.keyspace.put(this.key, this.value, 0, this.database, type);
   }
 
   private range(record: number): void {
@@ -131,7 +169,7 @@ class BatchReader {
 
   private seal(record: number): void {
     const { keyspace } = this;
-    const type = keyspace.typeOf(record);
+    const type = this.mayEvict ? this.byte() : keyspace.typeOf(record);
     if (isTree(type)) {
       const items = this.itemsOf(type);
       keyspace.openTree(record, items);
@@ -170,6 +208,9 @@ class BatchReader {
   private mark(record: number): void {
     if (this.marks & KeyMark.kept) this.keyspace.keepKey(record);
     if (this.marks & KeyMark.edited) this.keyspace.markEdited(record);
+    if (this.marks & KeyMark.counted && this.keyspace.level >= reclaimLevel) {
+      this.keyspace.setUses(record, this.marks >>> USES_SHIFT, (this.marks & KeyMark.proven) !== 0);
+    }
   }
 
   /** Reads the marks, and returns the deadline or 0. */

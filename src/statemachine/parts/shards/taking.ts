@@ -11,6 +11,7 @@ import {
   ownSlots,
   type RuleFacts,
   type Ruling,
+  reclaimLevel,
   restoredError,
   type ShardState,
   type Step,
@@ -65,8 +66,10 @@ export function slotsWithKeys(state: ShardState): SlotRanges {
   return unite(ownSlots(state), state.leftovers, ...openTakings(state).map(({ slots }) => slots));
 }
 
+type WantedStep = StepName & Step & { readonly mayEvict?: boolean };
+
 /** Opens a step, unless keys of its slots are still here. */
-export function expect(before: ShardState, wanted: StepName & Step, facts: RuleFacts): Ruling {
+export function expect(before: ShardState, wanted: WantedStep, facts: RuleFacts): Ruling {
   const { from, step, slots, epoch } = wanted;
   const final = finalAnswer(before, wanted);
   if (final !== null) return [before, final];
@@ -74,9 +77,10 @@ export function expect(before: ShardState, wanted: StepName & Step, facts: RuleF
   if (ownShard(before).isRemoved || shardOf(before, from)?.isRemoved) return settle(before, wanted);
   const state = withoutOpenStep(before, from);
   if (overlaps(slots, slotsWithKeys(state))) return [state, Answer.busy];
-  const { evicted, wallAheadMs } = facts;
+  const { evicted, wallAheadMs, protection, level } = facts;
   const taking: Taking = { step, slots, epoch, phase: 'copying', batches: 0, evicted, wallAheadMs };
-  return [withTaking(state, from, taking), Answer.ok];
+  const mayEvict = wanted.mayEvict === true && level >= reclaimLevel;
+  return [withTaking(state, from, mayEvict ? { ...taking, protection } : taking), Answer.ok];
 }
 
 /** Returns the outcome of a step. One that is not taken by now is refused for good. */
@@ -96,6 +100,13 @@ function advance(
   const isNext = taking?.step === message.step && taking.batches === message.batches;
   if (!isNext || !isOpen(taking) || taking.wallAheadMs !== facts.wallAheadMs) {
     return settle(state, message);
+  }
+  if (taking.protection !== undefined) {
+    return taking.protection === facts.protection ? next(taking) : settle(state, message);
+  }
+  // Before the first batch, an eviction cannot have taken a key of the step.
+  if (taking.batches === 0 && facts.level >= reclaimLevel) {
+    return next({ ...taking, evicted: facts.evicted });
   }
   return taking.evicted === facts.evicted ? next(taking) : [settle(state, message)[0], Answer.full];
 }

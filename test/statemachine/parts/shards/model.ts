@@ -3,8 +3,11 @@
  *
  * Each slot has three keys: a counter, a key that can be deleted, and a queue with one job. Clients
  * send to any shard at any time. After a change of the leader the old driver goes on as slowly as
- * it likes, or never, which covers late and lost messages.
+ * it likes, or never, which covers late and lost messages. loss-model.ts has coarser moves, and
+ * more kinds of losses.
  */
+
+import { missingShards, stepEndings } from '../../../../src/statemachine/parts/shards/census.js';
 import { servedSlots, swept } from '../../../../src/statemachine/parts/shards/giving.js';
 import { firstState } from '../../../../src/statemachine/parts/shards/membership.js';
 import { type Run, runOf } from '../../../../src/statemachine/parts/shards/owners.js';
@@ -95,7 +98,7 @@ interface World {
 type Step = readonly [string, (world: World) => unknown, (keyof Budget)?];
 
 const [counter, deletable, job] = [0, 1, 2];
-const facts = { unixMs: 0, evicted: 0, wallAheadMs: 0 };
+export const facts = { level: 8, protection: '', unixMs: 0, evicted: 0, wallAheadMs: 0 };
 const range = (count: number) => Array.from({ length: count }, (_, at) => at);
 const has = (slots: SlotRanges, slot: number) => overlaps(slots, [[slot, slot]]);
 
@@ -250,7 +253,7 @@ class ShardModel {
     // The code takes the time for this, so a restored shard is above the steps that it has lost.
     const old = before.drivers.filter((driver) => driver.from === from).map(({ step }) => step);
     const step = 1 + Math.max(state.steps, target.state.taking[from]?.step ?? 0, ...old);
-    const begin = apply(() => rules.begin(state, { step, slotsMax: 1 }));
+    const begin = apply(() => rules.begin(state, { step, slotsMax: 1 }, facts));
     yield [`auto shard ${from} begins`, (world) => begin(world) && drive(world, 'expect')];
   }
 
@@ -316,7 +319,7 @@ class ShardModel {
   private *newsSteps(before: World, shard: number): Iterable<Step> {
     const { state } = before.at[shard]!;
     const hear = (news: ShardNews) => (world: World) =>
-      log(world.at[shard]!, this.rules.learn(state, { news }));
+      log(world.at[shard]!, this.rules.learn(state, { news }, facts));
     for (const [other, { state: theirs, isLost }] of before.at.entries()) {
       const isHeard = other !== shard && !isLost && (this.hasNews || isOpen(state.taking[other]));
       if (isHeard) yield [`auto shard ${shard} hears ${other}`, hear(theirs)];
@@ -355,24 +358,16 @@ class ShardModel {
         replace({ ...old, state: { ...rules.restored(old.state, facts), moves: [] } }),
       ];
     }
-    const living = ({ at }: World) => at.filter(({ isLost }, other) => !isLost && other !== shard);
-    const others = (world: World) => living(world).map((other) => other.state);
-    const repair = (world: World) => {
-      for (const other of living(world)) {
-        const taking = other.state.taking[shard];
-        if (isOpen(taking))
-          log(other, rules.settle(other.state, { from: state.id, step: taking!.step }));
-      }
-      log(world.at[shard]!, rules.repair(state, { others: others(world) }));
+    const all = before.at.flatMap((each) => (each.isLost ? [] : [each.state]));
+    const census = { all, lost: missingShards(all).map(({ id }) => id), usedEpoch: 0 };
+    if (!state.isRestored && census.lost.length === 0) return;
+    const repair = ({ at }: World) => {
+      const [ending] = stepEndings(census);
+      if (ending === undefined) return log(at[shard]!, rules.reclaim(state, census, facts));
+      const other = at[Number(ending.at)]!;
+      return log(other, rules[ending.rule](other.state, ending.details as never, facts));
     };
-    if (state.isRestored) yield [`auto shard ${shard} is repaired`, repair];
-    const lost = before.at.find(({ isLost }) => isLost)?.state.id;
-    if (lost === undefined) return;
-    for (const rule of ['giveUp', 'inherit'] as const) {
-      const apply = (world: World) =>
-        log(world.at[shard]!, rules[rule](state, { lost, others: others(world) }, facts));
-      yield [`auto shard ${shard}: ${rule}`, apply];
-    }
+    yield [`auto shard ${shard} is repaired`, repair];
   }
 
   /** The client of ONCE repeats a number at one shard until it has an answer. */

@@ -1,0 +1,123 @@
+/** Finds the clusters that take part in a repair. It changes nothing. */
+import { formatHostPort } from '../../net/host-port.js';
+import { type NodeFinder, parseConnect } from '../client/nodes.js';
+import { CommandError } from '../command-error.js';
+import { isLoginRefused, type NameReport, nameIn, outsiderOrder } from './outsiders.js';
+import {
+  askedShard,
+  isNoShard,
+  nodesAt,
+  nodesOfShards,
+  noShard,
+  type ShardRow,
+  type ShardsReport,
+  shardStatus,
+} from './shards.js';
+
+interface Place {
+  readonly nodes: NodeFinder;
+  /** How the operator has named it, possibly with a login. Otherwise empty. */
+  readonly servers: string;
+}
+
+/** An empty or older cluster that is to take the place of the shard `id`. */
+export interface Returning extends Place, NameReport {
+  readonly id: string;
+  /** A shard that knows that one. */
+  readonly inviter: ShardRow;
+}
+
+export interface FoundShards {
+  /** Each as it describes itself, because a restored one knows only the past of the others. */
+  readonly running: readonly ShardRow[];
+  readonly returning: readonly Returning[];
+}
+
+export async function findShards(
+  nodes: NodeFinder,
+  via: readonly string[],
+  lost: readonly string[],
+): Promise<FoundShards> {
+  const named = via.map((servers) => ({ nodes: nodesAt(nodes, parseConnect(servers)), servers }));
+  const { statuses, outsiders } = await visit([{ nodes, servers: '' }, ...named]);
+  const running = statuses.map(askedShard);
+  const silent = statuses
+    .flatMap((status) => status.shards.map((shard) => ({ shard, inviter: askedShard(status) })))
+    .filter(
+      ({ shard }) => !running.some(({ id }) => id === shard.id) && !lost.includes(shard.name),
+    );
+  const returning = new Map<string, Returning>();
+  for (const outsider of outsiders.filter(({ name }) => !lost.includes(name))) {
+    const match = silent.find(({ shard }) => shard.name === outsider.name);
+    if (match === undefined) throw noPlaceFor(outsider.name, running);
+    returning.set(match.shard.id, { ...outsider, id: match.shard.id, inviter: match.inviter });
+  }
+  if (running.length === 0) throw noPlaceFor(outsiders[0]!.name, running);
+  for (const { shard, inviter } of silent) {
+    const { id, name, error } = shard;
+    const outsider = returning.has(id) ? null : await outsiderAt(nodes, shard);
+    if (outsider?.isUnassigned && outsider.name === name)
+      returning.set(id, { ...outsider, id, inviter });
+    // A restored shard may still know one that was removed long ago.
+    if (returning.has(id) || inviter.report?.isRestored !== false) continue;
+    const first = outsider === null ? 'start it' : `start its nodes with shard-name ${name}`;
+    throw new CommandError(
+      `${error}: ${first}, name its new address with --via, or give up its keys with ` +
+        `--lost ${name}`,
+    );
+  }
+  return { running, returning: [...returning.values()] };
+}
+
+/** Asks these clusters, and all shards that answer them. */
+async function visit(places: Place[]) {
+  const statuses = new Map<string, ShardsReport>();
+  const outsiders: (Place & NameReport)[] = [];
+  const known = new Set<string>();
+  for (const { nodes, servers } of places) {
+    const status = await shardStatus(nodes).catch((error: Error) => error);
+    if (status instanceof Error) {
+      if (!isNoShard(status) && !(servers !== '' && isLoginRefused(status))) throw status;
+      const report = await nameIn(outsiderOrder(nodes, servers, 'NAME'));
+      if (report.isUnassigned) outsiders.push({ ...report, nodes, servers });
+      else throw isNoShard(status) ? noName(nodes) : status;
+      continue;
+    }
+    if (!statuses.has(status.self)) statuses.set(status.self, status);
+    known.add(status.self);
+    for (const shard of status.shards.filter(({ id, report }) => report && !known.has(id))) {
+      known.add(shard.id);
+      places.push({ nodes: nodesOfShards(nodes, shard), servers: '' });
+    }
+  }
+  return { statuses: [...statuses.values()], outsiders };
+}
+
+/** Returns the cluster that runs at the addresses of this shard without being one, or null. */
+async function outsiderAt(login: NodeFinder, shard: ShardRow) {
+  const { addresses } = nodesOfShards(login, shard).find();
+  // The error lists what each node has answered to the other shard.
+  const found = addresses.filter((_, nth) =>
+    shard.error?.includes(`${shard.nodes[nth]!.address}: ${noShard}`),
+  );
+  if (found.length === 0) return null;
+  const nodes = nodesAt(login, found);
+  return { ...(await nameIn(outsiderOrder(nodes, '', 'NAME'))), nodes, servers: '' };
+}
+
+function noName(nodes: NodeFinder): CommandError {
+  return new CommandError(
+    `this cluster is no shard (${formatHostPort(nodes.find().addresses[0]!)}): if it is to take ` +
+      'the place of one, start its nodes with shard-name',
+  );
+}
+
+function noPlaceFor(name: string, running: readonly ShardRow[]): CommandError {
+  if (running.some((shard) => shard.name === name)) {
+    return new CommandError(`the shard ${name} still runs in another cluster: stop that for good`);
+  }
+  return new CommandError(
+    `no shard was found that knows ${name}: name one with --via HOST:PORT; if there is none, use ` +
+      `'tgcache-node shard ${running.length > 0 ? 'add' : 'enable'}'`,
+  );
+}

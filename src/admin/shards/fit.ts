@@ -1,0 +1,45 @@
+/** Checks before the first move whether all fit. A source could check only its own. */
+import { CommandError } from '../command-error.js';
+import { sizeText } from '../operator.js';
+import type { MeasuredShard, PlannedMove } from './balance.js';
+import { eachSlot } from './slot-lists.js';
+
+export interface SizedShard extends MeasuredShard {
+  /** The part of each slot that may not be evicted. */
+  readonly protectedBytes: readonly number[];
+  readonly freeBytes: number;
+}
+
+/** Returns a line for each shard that will evict. Throws CommandError if the keys do not fit. */
+export function checkFit(
+  shards: readonly SizedShard[],
+  moves: readonly Omit<PlannedMove, 'bytes'>[],
+  mayEvict: boolean,
+): string[] {
+  const sizeOf = (field: 'bytes' | 'protectedBytes', parts: typeof moves) =>
+    parts
+      .flatMap(({ from, slots }) => {
+        const sizes = shards.find(({ name }) => name === from)![field];
+        return eachSlot(slots).map((slot) => sizes[slot]!);
+      })
+      .reduce((sum, bytes) => sum + bytes, 0);
+  return shards.flatMap(({ name, slots, freeBytes, maxmemory }) => {
+    const arriving = moves.filter(({ to }) => to === name);
+    const needed = sizeOf('bytes', arriving);
+    if (maxmemory === 0 || needed <= freeBytes) return [];
+    const refusal = `nothing was moved: the shard ${name} would get ${sizeText(needed)}`;
+    const excess = sizeText(needed - freeBytes);
+    const kept = sizeOf('protectedBytes', [...arriving, { from: name, to: name, slots }]);
+    if (kept > maxmemory) {
+      throw new CommandError(
+        `${refusal}, and then have ${sizeText(kept)} that not even --evict may evict; ` +
+          `raise its maxmemory of ${sizeText(maxmemory)}`,
+      );
+    }
+    if (mayEvict) return [`To make space, the shard ${name} evicts about ${excess}`];
+    throw new CommandError(
+      `${refusal}, and has space for ${sizeText(freeBytes)}; raise its maxmemory, or let it evict ` +
+        `about ${excess} with --evict`,
+    );
+  });
+}

@@ -1,0 +1,51 @@
+/** Talks to clusters that are no shards yet, and so have users of their own. */
+import { urlsIn } from '../client/login.js';
+import type { NodeFinder } from '../client/nodes.js';
+import { isUserRefused } from '../client/refusals.js';
+import { CommandError } from '../command-error.js';
+import { isUnknownOrder, shardOrder } from './shards.js';
+
+export const isShardAlready = ({ message }: Error) => message === 'this cluster is a shard already';
+
+export const isLoginRefused = ({ cause }: Error) => cause instanceof Error && isUserRefused(cause);
+
+/** Tries the login in `servers`, which has the form of --connect, then that of the shards. */
+export async function outsiderOrder(
+  nodes: NodeFinder,
+  servers: string,
+  ...words: readonly string[]
+): Promise<string> {
+  const { addresses, tls = null } = nodes.find();
+  const [url] = urlsIn(servers);
+  const own = url?.password ? [{ user: url.user || undefined, password: url.password }] : [];
+  for (const login of [...own, nodes.find(), { password: '' }]) {
+    try {
+      return await shardOrder(
+        { isGuess: false, find: () => ({ ...login, addresses, tls }) },
+        ...words,
+      );
+    } catch (error) {
+      if (!isLoginRefused(error as Error)) throw error;
+    }
+  }
+  throw new CommandError(
+    'the new cluster refuses the login: start it with the requirepass of the shards, and with ' +
+      '--user name it as redis://:PASSWORD@HOST:PORT',
+  );
+}
+
+/** The reply to TGCACHE SHARD NAME. */
+export interface NameReport {
+  /** The setting `shard-name` of the node, which may be empty. */
+  readonly name: string;
+  readonly isUnassigned: boolean;
+  readonly keys: number;
+}
+
+/** Older releases have no such setting. */
+export function nameIn(reply: Promise<string>): Promise<NameReport> {
+  return reply.then(JSON.parse, (error) => {
+    if (!isUnknownOrder(error)) throw error;
+    return { name: '', isUnassigned: false, keys: 0 };
+  });
+}

@@ -1,0 +1,156 @@
+/** Asks all shards for their news, for a repair. It writes nothing, here or there. */
+import type { HostPort } from '../../net/host-port.js';
+import {
+  allSlots,
+  type Census,
+  firstState,
+  knownShards,
+  missingShards,
+  ownershipOf,
+  ownShard,
+  type Shard,
+  type ShardNews,
+  wasReplaced,
+} from '../../statemachine/api/shards.js';
+import type { OwnFacts } from './own-facts.js';
+import type { Destination, PeerConnections } from './peers/peer-connections.js';
+import { expected, ShardError, type ShardLog } from './shard-log.js';
+
+export interface CensusParts {
+  readonly log: ShardLog;
+  readonly peers: PeerConnections;
+  readonly facts: OwnFacts;
+}
+
+export interface CensusRequest {
+  /** The names of shards that will never run again. */
+  readonly lost: readonly string[];
+  /** Addresses of other shards that this one may not know. */
+  readonly via: readonly HostPort[];
+  /** For a dry run: the shards whose place an unassigned cluster is about to take. */
+  readonly returning: readonly { readonly id: string; readonly hasKeys: boolean }[];
+  readonly usedEpoch: number;
+}
+
+const placeOf = ({ id, nodes }: Shard) =>
+  JSON.stringify([id, nodes.map(({ host, port, tls }) => [host, port, tls]).sort()]);
+
+export class CensusTaker {
+  /** Where each other shard has answered, by its id. */
+  readonly places = new Map<string, Destination>();
+
+  constructor(
+    private readonly parts: CensusParts,
+    private readonly request: CensusRequest,
+  ) {}
+
+  /** Finds every shard that any shard knows. Throws if the repair must be refused. */
+  async first(): Promise<Census> {
+    const { returning, usedEpoch, lost: names } = this.request;
+    const { all, failures } = await this.findAll();
+    const shards = knownShards(all);
+    for (const { id, hasKeys } of returning) {
+      const shard = shards.find((known) => known.id === id);
+      if (shard === undefined) throw new ShardError('ERR no shard has this id');
+      if (all.some((news) => news.id === id)) throw stillRuns(shard);
+      all.push(
+        firstState({ id, key: '', shards, owners: all[0]!.owners, held: hasKeys ? allSlots : [] }),
+      );
+    }
+    await this.checkReplaced(all);
+    const missing = missingShards(all);
+    for (const name of names.filter((name) => !missing.some((shard) => shard.name === name))) {
+      const named = shards.filter((shard) => shard.name === name);
+      if (named.length === 0) throw new ShardError(`ERR there is no shard called ${name}`);
+      if (named.every(({ isRemoved }) => isRemoved)) continue;
+      throw new ShardError(`ERR the shard ${name} answers, so it is not lost`);
+    }
+    const silent = missing.find(({ name }) => !names.includes(name));
+    if (silent === undefined) return { all, lost: missing.map(({ id }) => id), usedEpoch };
+    const why = failures.get(silent.id) ?? `only a replaced cluster of ${silent.name} answers`;
+    throw new ShardError(
+      `CLUSTERDOWN ${why}: start it, name its new address with --via, or give up its keys with ` +
+        `--lost ${silent.name}`,
+    );
+  }
+
+  /** Asks the same shards again. */
+  async again(census: Census): Promise<Census> {
+    const others = [...this.places.values()].map((place) => this.ask(place));
+    const all = await Promise.all([this.ownNews(), ...others]);
+    if (missingShards(all).every(({ id }) => census.lost.includes(id))) return { ...census, all };
+    throw new ShardError('TRYAGAIN another shard has appeared');
+  }
+
+  /**
+   * Shards answer at different times, so a slot that moves may seem to have no owner. Epochs only
+   * grow, so if two rounds of answers are equal, all of them were true at one moment.
+   */
+  async confirmed(before: Census): Promise<Census> {
+    const census = await this.again(before);
+    const textOf = ({ all }: Census) => String(all.map(ownershipOf).sort());
+    if (textOf(census) === textOf(before)) return census;
+    throw new ShardError('TRYAGAIN slots have moved meanwhile');
+  }
+
+  private async findAll() {
+    const own = await this.ownNews();
+    let all = [own];
+    const take = (news: ShardNews, place: Destination) => {
+      if (all.some(({ id }) => id === news.id)) return;
+      this.places.set(news.id, { ...place, id: news.id, name: ownShard(news).name });
+      const heard = [...all, news];
+      all = heard.filter((each) => !wasReplaced(each, heard));
+      for (const each of heard) if (!all.includes(each)) this.places.delete(each.id);
+      if (all[0] === own) return;
+      throw new ShardError(
+        `ERR another cluster has become the shard ${ownShard(own).name}: stop this one for good`,
+      );
+    };
+    const hasTls = this.parts.facts.present().nodes[0]!.tls !== null;
+    for (const address of this.request.via) {
+      const nodes = (hasTls ? [address, null] : [null]).map((tls) => ({ ...address, tls }));
+      const place = { id: null, name: 'that was named', nodes };
+      take(await this.ask(place), place);
+    }
+    const [tried, failures] = [new Set<string>(), new Map<string, string>()];
+    for (;;) {
+      const missing = missingShards(all).map(({ id }) => id);
+      const next = all
+        .flatMap(({ shards }) => shards)
+        .find((shard) => missing.includes(shard.id) && !tried.has(placeOf(shard)));
+      if (next === undefined) return { all, failures };
+      tried.add(placeOf(next));
+      const news = await this.ask(next).catch(expected);
+      if (news instanceof ShardError) failures.set(next.id, news.reason);
+      else take(news, next);
+    }
+  }
+
+  /** Throws if a cluster still runs of which a restored one is a copy. */
+  private async checkReplaced(all: readonly ShardNews[]): Promise<void> {
+    const former = [this.parts.log.known(), ...all]
+      .flatMap(({ shards }) => shards)
+      .filter((shard) => all.some(({ id, isRestored }) => isRestored && id === shard.id));
+    for (const shard of new Map(former.map((each) => [placeOf(each), each])).values()) {
+      const news = await this.ask(shard).catch(expected);
+      if (news instanceof ShardError || news.isRestored || ownShard(news).isRemoved) continue;
+      throw stillRuns(shard);
+    }
+  }
+
+  private async ownNews(): Promise<ShardNews> {
+    return this.parts.facts.newsFrom(await this.parts.log.current());
+  }
+
+  private ask(place: Destination): Promise<ShardNews> {
+    return this.parts.peers.using(place, (other) => other.ask('news', null));
+  }
+}
+
+function stillRuns({ name }: Shard): ShardError {
+  return new ShardError(
+    `ERR the shard ${name} still runs in another cluster: stop that for good, or make ` +
+      "this copy an ordinary cluster with 'tgcache-node shard disable'",
+  );
+}

@@ -1,0 +1,91 @@
+/**
+ * The setting `shard-name` tells a node that it belongs to a shard, also if its disk does not. Its
+ * cluster is then unassigned: it cannot know its slots, so it serves none and hands out no map.
+ */
+import { changeRefusal, refusalText } from '../../group/refusals.js';
+import { Args } from '../../resp/args.js';
+import type { Client } from '../../server/clients/client.js';
+import type { ClientCommand } from '../../server/clients/session.js';
+import type { ShardRouter } from '../../server/extension.js';
+import type { Server } from '../../server/server.js';
+import { disableError, NO_SLOT, shardEndSpec } from '../../statemachine/api/shards.js';
+import { slotOfCommand } from './router.js';
+import { ShardError, type ShardLog } from './shard-log.js';
+import { unsupported } from './unsupported.js';
+
+/**
+ * The shared setting with which `shard disable` overrides the name. Its value is the id of the
+ * cluster, because a backup cannot know whether shards were enabled again after it.
+ */
+const disabledIn = 'shards-disabled-in';
+
+/** Scripts can use keys that they do not declare. */
+const runsScript = /^(eval|evalsha|fcall)(_ro)?$/;
+
+type NameParts = Pick<Server, 'live' | 'sharedSettings' | 'report' | 'group' | 'dispatcher'>;
+
+export class ShardName implements ShardRouter {
+  constructor(
+    private readonly parts: NameParts,
+    private readonly log: ShardLog,
+  ) {}
+
+  get isUnassigned(): boolean {
+    const { live, sharedSettings, report } = this.parts;
+    if (live.shardName === '' || this.log.state !== null) return false;
+    const disabled = sharedSettings.clusterSetting(disabledIn);
+    return !disabled || disabled !== report.clusterId;
+  }
+
+  /** Says why an unassigned cluster serves nothing, and what to do. */
+  get advice(): string {
+    return (
+      `shard-name is ${this.parts.live.shardName}, but this cluster does not know its slots; ` +
+      "if it has lost its data, run 'tgcache-node shard repair' at another shard, and if it " +
+      "is new, 'shard add' or 'shard enable'"
+    );
+  }
+
+  get mapRefusal(): string {
+    const isCurrent = this.parts.sharedSettings.settingsKnown === 'current';
+    const why = isCurrent ? this.advice : 'this node has not caught up with a leader yet';
+    return `CLUSTERDOWN Hash slot not served: ${why}`;
+  }
+
+  /** Throws if this node is configured for another shard. */
+  check(name: string): void {
+    const { shardName } = this.parts.live;
+    if (shardName === '' || shardName === name) return;
+    throw new ShardError(
+      `ERR this node has shard-name ${shardName}, so its cluster cannot be the shard ${name}`,
+    );
+  }
+
+  /** Makes this an ordinary cluster. The override comes first, so that no command is refused. */
+  async disable(): Promise<string> {
+    const { log } = this;
+    const { sharedSettings, report, group } = this.parts;
+    await log.catchUp();
+    const error = this.isUnassigned ? null : disableError(log.known());
+    if (error !== null) throw new ShardError(error);
+    const outcome = await sharedSettings.changeSettings([[disabledIn, report.clusterId!]]);
+    if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
+    return log.state === null ? 'OK' : log.write(shardEndSpec);
+  }
+
+  route(client: Client, spec: ClientCommand, args: Args): string | null {
+    const usesKeys = (command: { spec: ClientCommand; args: Args }) =>
+      slotOfCommand(command.spec, command.args) !== NO_SLOT || runsScript.test(command.spec.name);
+    const commands = spec.name === 'exec' ? (client.session.queued ?? []) : [{ spec, args }];
+    if (!commands.some(usesKeys)) return unsupported(spec, args);
+    const { sharedSettings, dispatcher, group } = this.parts;
+    if (sharedSettings.settingsKnown === 'current') return this.mapRefusal;
+    // The state of the shard may still come, from the disk or from the leader.
+    const refusal = sharedSettings.settingsKnown === 'loading' ? 'loading' : 'no-leader';
+    return dispatcher.mayWait(client, refusal) ? 'wait' : refusalText(refusal, group, spec, args);
+  }
+
+  movedWithTls(error: string): string {
+    return error;
+  }
+}

@@ -1,0 +1,29 @@
+/** What holds for the state of a shard after every rule. */
+import { assert } from '../../../errors.js';
+import { openTakings, ownSlots, type ShardState, shardOf } from './shard-state.js';
+import { countSlots, subtract, unite } from './slot-ranges.js';
+
+export function assertOwnership(state: ShardState, slotCount: number): void {
+  const { owners, giving, leftovers, contested = [] } = state;
+  let next = 0;
+  for (const [first, last, , owner] of owners) {
+    assert(first === next && last >= first, 'a slot has no owner, or two');
+    assert(shardOf(state, owner) !== null, 'the owner of a slot is no known shard');
+    next = last + 1;
+  }
+  assert(next === slotCount, 'the last slots have no owner');
+  const [own, arriving] = [ownSlots(state), openTakings(state).flatMap(({ slots }) => slots)];
+  const withKeys = [...own, ...leftovers, ...arriving];
+  assert(
+    countSlots(unite(withKeys)) === countSlots(withKeys),
+    'a slot is in more than one of the states owned, arriving and being deleted',
+  );
+  assert(
+    subtract(unite(giving?.slots ?? [], contested), own).length === 0,
+    'a shard gives away or contests a slot that it does not own',
+  );
+  assert(
+    !state.isRestored || (giving === null && arriving.length === 0),
+    'a restored shard has an open step',
+  );
+}
