@@ -13,6 +13,7 @@ const simulator = simulatorFor({
   outages: hasOption('--outages'),
   shards: hasOption('--shards'),
   leases: hasOption('--leases'),
+  full: hasOption('--full'),
 });
 
 async function run(seeds: readonly number[]): Promise<Batch> {

@@ -114,7 +114,7 @@ export class Invariants {
     // Nothing was promised about data that was not durable.
     seen.seenTerm = node.disk.memory.durable.hardState.term;
     seen.seenCommit = 0;
-    seen.checkedCommit = 0;
+    seen.checkedCommit = node.disk.logBegin;
     seen.seenApplied = core.lastApplied;
     seen.leads = 0;
     seen.configuration = null;

@@ -26,6 +26,7 @@ const { values } = parseArgs({
     budgets: { type: 'boolean', default: false },
     outages: { type: 'boolean', default: false },
     shards: { type: 'boolean', default: false },
+    full: { type: 'boolean', default: false },
     leases: { type: 'boolean', default: false },
   },
 });

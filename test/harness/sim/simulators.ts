@@ -65,6 +65,13 @@ export const movingShards: Simulator = {
   run: simulateShards,
 };
 
+const fullShards: Simulator = {
+  ...movingShards,
+  option: ' --shards --full',
+  profileOf: (seed) => shardsProfileOf(seed, undefined, true),
+  run: (seed, without) => simulateShards(seed, without, shardsProfileOf(seed, undefined, true)),
+};
+
 const shardsWithLeases: Simulator = {
   option: ' --shards --leases',
   profileOf: (seed) => shardsProfileOf(seed, ['lease-all']),
@@ -119,6 +126,7 @@ export function simulatorFor({
   outages = false,
   budgets = false,
   shards = false,
+  full = false,
   searches = false,
   leases = false,
 }): Simulator {
@@ -128,6 +136,8 @@ export function simulatorFor({
         'simulators: choose one',
     );
   if (searches) return searching(leases);
+  if (full && (!shards || leases)) throw new Error('--full needs --shards, without --leases');
+  if (full) return fullShards;
   if (shards) return leases ? shardsWithLeases : movingShards;
   if (budgets) return leases ? budgetsWithLeases : tinyBudgets;
   if (outages) return leases ? restartsWithLeases : restartsOfAll;

@@ -4,7 +4,8 @@
  * seeds from S on and prints what was covered. Exit code 1 when a seed failed, with a line for each
  * that repeats it. With --links it runs linked clusters, with --queues workers that wait for jobs,
  * with --outages restarts of all nodes, with --budgets clients that wait for memory, and with
- * --shards slots that move. --leases sets `lease-all`.
+ * --shards slots that move. --leases sets `lease-all`, and --full gives all seeds of --shards full
+ * caches and restores.
  */
 import { parseArgs } from 'node:util';
 import { runCampaign } from './campaign.js';
@@ -31,6 +32,7 @@ async function main(): Promise<void> {
       budgets: { type: 'boolean', default: false },
       outages: { type: 'boolean', default: false },
       shards: { type: 'boolean', default: false },
+      full: { type: 'boolean', default: false },
       leases: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
     },

@@ -8,7 +8,7 @@ import { type Inside, type Plant, replace } from './plant.js';
 
 /** Two busy shards of one node send all values in pieces, and lose connections in hand-overs. */
 export function brokenHandOvers(seed: number): Promise<unknown> {
-  const usual = shardsProfileOf(seed);
+  const usual = shardsProfileOf(seed, undefined, false);
   const faults = [6, 9, 12].map(
     (amount, number): ShardsFault => ({
       ...usual.faults[0]!,

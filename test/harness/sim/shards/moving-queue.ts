@@ -11,6 +11,7 @@ export class MovingQueue {
   private readonly key: string;
   private readonly type: 'list' | 'zset' | 'stream';
   private readonly missing = new Set<string>();
+  private readonly workers: RoutedClient[] = [];
   private isOver = false;
 
   constructor(
@@ -53,11 +54,14 @@ export class MovingQueue {
       await this.producer.think();
     }
     this.isOver = true;
+    for (const worker of this.workers) worker.end();
   }
 
   private addWorker(): void {
     const { world } = this;
-    this.work(world.newClient()).catch((error: unknown) => world.wires.scheduler.fail(error));
+    const client = world.newClient();
+    this.workers.push(client);
+    this.work(client).catch((error: unknown) => world.wires.scheduler.fail(error));
   }
 
   private take(timeoutMs: number): Command {

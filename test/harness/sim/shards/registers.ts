@@ -61,7 +61,7 @@ export class Registers {
 
   private async write(client: RoutedClient, { name, slot, key }: Register): Promise<void> {
     const { random } = client;
-    const { isEvicting, wildWalls } = this.world.profile;
+    const { isEvicting, isFull, wildWalls } = this.world.profile;
     const value = name === 'counter' ? '1' : `v${this.written++};`;
     const vanishes = (call: number, until: number | null) =>
       this.record('expire', key, value, { process: -1, call, return: until });
@@ -86,7 +86,7 @@ export class Registers {
     } else {
       if (isEvicting) vanishes(this.now, null);
       await run('write', 'SET');
-      if (isEvicting) await this.fill(client);
+      if (isEvicting && !isFull) await this.fill(client);
     }
   }
 

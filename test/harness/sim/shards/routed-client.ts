@@ -36,6 +36,7 @@ const usualPatienceMs = 400;
 
 export class RoutedClient {
   private readonly contacts: readonly Contact[];
+  private hasEnded = false;
   private readonly owners = new Map<number, Contact>();
 
   constructor(
@@ -46,6 +47,11 @@ export class RoutedClient {
       ...{ shard, nodes: shard.nodes, session: null, number: 0 },
       client: new QueueClient(world.wires, random),
     }));
+  }
+
+  /** The command that is running will not be repeated, and so may never end. */
+  end(): void {
+    this.hasEnded = true;
   }
 
   think(): Promise<void> {
@@ -96,6 +102,7 @@ export class RoutedClient {
 
   /** Returns true if the error names another shard. */
   private async recover(slot: number, asked: Contact, { text }: ErrorReply): Promise<boolean> {
+    if (this.hasEnded) return new Promise(() => {});
     const [, movedSlot, host] = /^MOVED (\d+) (\w+):/.exec(text) ?? [];
     if (host === undefined) {
       asked.nodes = asked.shard.nodes;

@@ -32,7 +32,7 @@ export class ShardsOperator {
     const client = new QueueClient(world.wires, random);
     const ask = (...words: string[]) => client.ask(source.nodes, [['CLUSTER', ...words]], 300);
     const others = world.shards.filter((shard) => shard !== source);
-    for (; !world.isEnding; await client.sleep(random(200))) {
+    for (; !world.isEnding && others.length > 0; await client.sleep(random(200))) {
       const { owners, id, moves } = source.state!;
       const slots = Array.from({ length: movingSlots }, (_, at) => at + 1).filter(
         (slot) => runOf(owners, slot)[3] === id && random(3) > 0,
@@ -41,7 +41,8 @@ export class ShardsOperator {
       const target = ownShard(pick(random, others).state!);
       const node = redisNodeId(nodeOfShard(target.id, target.nodes[0]!.id));
       const ranges = slots.flatMap((slot) => [String(slot), String(slot)]);
-      const reply = await ask('MIGRATESLOTS', 'SLOTSRANGE', ...ranges, 'NODE', node);
+      const evict = world.profile.isFull && random(8) > 0 ? ['EVICT'] : [];
+      const reply = await ask('MIGRATESLOTS', 'SLOTSRANGE', ...ranges, 'NODE', node, ...evict);
       if (isError(reply)) client.close();
       else if (random(5) === 0) {
         await client.sleep(random(100));
@@ -59,6 +60,10 @@ export class ShardsOperator {
         else this.strike(fault, nth(fault.shard), nth(fault.shard + 1));
       });
     }
+  }
+
+  dropAimedFaults(): void {
+    this.aimed.length = 0;
   }
 
   /** Call it when a source has given slots. */

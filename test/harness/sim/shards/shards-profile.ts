@@ -25,27 +25,36 @@ export interface ShardsFault extends Omit<Fault, 'kind'> {
 
 export type ShardsProfile = ReturnType<typeof shardsProfileOf>;
 
-export function shardsProfileOf(seed: number, reads = consistencies) {
+/** With `isFull`, all shards are full caches, most moves evict, and then shards are restored. */
+export function shardsProfileOf(seed: number, reads = consistencies, isFull = seed % 5 < 2) {
   const random = stream(seed, 60);
   const pick = <T>(...values: readonly T[]) => values[random(values.length)]!;
-  const isEvicting = random(4) === 0;
+  const isEvicting = random(4) === 0 || isFull;
   const wildWalls = random(8) === 0;
   const kinds = faultKinds.filter((kind) => wildWalls || kind !== 'wall-jump');
-  const faultsMs = 700;
+  const faultsMs = isFull ? 450 : 700;
   const settings = {
     'election-timeout-ms': '100',
     'heartbeat-interval-ms': '20',
     'read-consistency': pick(...reads),
     'follower-writes': pick('forward', 'auto', 'redirect'),
     'keep-prefixes': 'kept:',
+    'maxmemory-policy': isFull
+      ? pick('allkeys-tlru', 'allkeys-tlru', 'volatile-tlru', 'tlru-due')
+      : 'allkeys-tlru',
   };
   const shards = Array.from({ length: pick(2, 2, 3, 4) }, (_, number) => ({
-    size: number === seed % 2 ? 3 : pick(1, 1, 1, 1, 1, 3),
-    settings: { ...settings, ...(isEvicting ? { maxkeys: String(pick(13, 18, 60)) } : {}) },
+    // Runs with a disaster start new nodes later, so they begin with fewer.
+    size: number === seed % 2 && !isFull ? 3 : pick(1, 1, 1, 1, 1, 3),
+    settings: {
+      ...{ ...settings, 'shard-name': String.fromCharCode(97 + number) },
+      ...(isFull ? pick<object>({ maxkeys: '24' }, { maxkeys: '32' }, { maxmemory: '60000' }) : {}),
+      ...(isEvicting && !isFull ? { maxkeys: String(pick(13, 18, 60)) } : {}),
+    },
     wallOffsetMs: pick(0, random(40)),
   }));
   return {
-    ...{ seed, shards, isEvicting, wildWalls, faultsMs },
+    ...{ seed, shards, isEvicting, isFull, wildWalls, faultsMs },
     hasLeasesEverywhere: settings['read-consistency'] === 'lease-all',
     snapshotBytes: pick(10_000, 40_000, 1_000_000),
     /** The maximum delay between two shards. */
@@ -59,6 +68,8 @@ export function shardsProfileOf(seed: number, reads = consistencies) {
       shardAnswerMs: pick(200, 500),
       shardWriteMs: pick(400, 1000),
       shardRetryMs: 20,
+      restoredListenMs: 50,
+      shardScanMs: 1000,
       heldCommandMsMax: pick(100, shardLimits.heldCommandMsMax),
       stepSlotsMax: pick(1, 2, shardLimits.stepSlotsMax),
       moveBatchBytes: pick(600, 3000, 20_000),

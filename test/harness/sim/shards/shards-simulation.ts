@@ -1,17 +1,25 @@
 /**
  * Runs several shards in one simulation. Slots move while clients work and faults strike. Then
- * everything is healed, all moves must end, and the clients make their last checks.
+ * everything is healed, all moves must end, and the clients make their last checks. Runs
+ * with full caches end with a disaster.
  */
 import { agreedLimits } from '../../../../src/agreed-limits.js';
-import { openTakings, runOf, type ShardState } from '../../../../src/statemachine/api/shards.js';
+import {
+  openTakings,
+  runOf,
+  type ShardState,
+  tokenEpoch,
+} from '../../../../src/statemachine/api/shards.js';
 import { servedSlots } from '../../../../src/statemachine/parts/shards/giving.js';
-import { overlaps } from '../../../../src/statemachine/parts/shards/slot-ranges.js';
+import { hasSlot, overlaps } from '../../../../src/statemachine/parts/shards/slot-ranges.js';
 import { SimFailure } from '../failure.js';
 import { forbidRealTime } from '../guard.js';
 import { History } from '../history.js';
 import { stream, useLimits } from '../profile.js';
 import { Scheduler } from '../scheduler.js';
 import { Wires } from '../wires.js';
+import { Disaster } from './disaster.js';
+import { FullCache, usedSlots } from './full-cache.js';
 import { MovingQueue } from './moving-queue.js';
 import { Registers } from './registers.js';
 import { RoutedClient, type World } from './routed-client.js';
@@ -43,11 +51,13 @@ export async function simulateShards(
 class ShardsSimulation implements World {
   readonly history = new History();
   readonly wires: Wires;
-  readonly shards: readonly SimShard[];
+  shards: readonly SimShard[];
   isEnding = false;
   private readonly scheduler = new Scheduler(stepsMax);
   private readonly operator: ShardsOperator;
   private readonly counts: Record<string, number> = {};
+  /** The last owner of each slot, and the epoch of its fencing tokens. */
+  private readonly tokens = new Map<number, { epoch: number; shard: SimShard }>();
   private clients = 0;
 
   constructor(readonly profile: ShardsProfile) {
@@ -76,9 +86,19 @@ class ShardsSimulation implements World {
     for (const { nodes } of shards) for (const node of nodes) node.start();
     await this.reach('leaders', () => shards.every(({ agrees }) => agrees));
     await this.reach('shards', this.begin([operator.join()]));
+    const [cache, disaster] = profile.isFull
+      ? [new FullCache(this), new Disaster(this, stream(profile.seed, 63))]
+      : [];
+    if (cache !== undefined) {
+      await this.reach('full caches', this.begin([cache.fill()]));
+      await this.reach('news', () =>
+        shards.every(({ agrees, state }) => agrees && state!.shards.length === shards.length),
+      );
+      disaster!.planBackups();
+    }
     const workloads = [
       new Registers(this),
-      ...[new Twin(this, 'one'), new Twin(this, 'two')],
+      ...[new Twin(this, 'one'), cache ?? new Twin(this, 'two')],
       new MovingQueue(this, profile.seed % 3 > 0),
     ];
     const hasEnded = this.begin([
@@ -95,11 +115,39 @@ class ShardsSimulation implements World {
     await this.reach('agreement', () => shards.every(({ agrees }) => agrees) && this.isSettled);
     for (const shard of shards) this.checkEnd(shard);
     history.check();
+    if (disaster !== undefined) await this.survive(disaster);
     return {
       ...{ seed: profile.seed, trace: scheduler.traceHash, steps: scheduler.steps },
       ...{ virtualMs: scheduler.now, operations: history.operations.length },
       ...{ undecided: history.undecided, ...this.counts },
     };
+  }
+
+  private async survive(disaster: Disaster): Promise<void> {
+    this.operator.dropAimedFaults();
+    const hasEnded = await this.moveFor(20 + (this.profile.seed % 199));
+    const before = this.shards;
+    this.shards = await disaster.strike();
+    for (const shard of this.shards) if (!before.includes(shard)) shard.heal();
+    await this.reach('new leaders', () => hasEnded() && this.shards.every(({ agrees }) => agrees));
+    await this.reach('repair', this.begin([disaster.repair()]));
+    await this.reach('last orders', await this.moveFor(100));
+    await this.reach('rest after the repair', () => this.isSettled);
+    await this.reach('reads after the repair', this.begin([disaster.check()]));
+    await this.reach(
+      'agreement',
+      () => this.shards.every(({ agrees }) => agrees) && this.isSettled,
+    );
+    for (const shard of this.shards) this.checkKeys(shard);
+  }
+
+  /** Orders moves for some time. Returns a function that tells whether all orders are answered. */
+  private async moveFor(ms: number): Promise<() => boolean> {
+    this.isEnding = false;
+    const hasEnded = this.begin(this.shards.map((shard) => this.operator.moveFrom(shard)));
+    await this.scheduler.run(this.scheduler.now + ms);
+    this.isEnding = true;
+    return hasEnded;
   }
 
   /** Returns a function that tells whether all of the work is done. */
@@ -134,9 +182,27 @@ class ShardsSimulation implements World {
   private changed(shard: SimShard, before: ShardState | null): void {
     const state = shard.state!;
     for (const other of this.shards) {
+      other.refresh();
       if (other === shard || other.state === null) continue;
       if (!overlaps(servedSlots(state), servedSlots(other.state))) continue;
       throw new SimFailure('one owner', `${shard.name} and ${other.name} serve the same slot`);
+    }
+    if (state.contested !== undefined)
+      throw new SimFailure('one owner', `${shard.name} has heard of a second owner`);
+    for (const slot of usedSlots.filter((each) => hasSlot(servedSlots(state), each))) {
+      const [epoch, last] = [tokenEpoch(state, slot), this.tokens.get(slot)];
+      if (last !== undefined && epoch < last.epoch + Number(last.shard !== shard)) {
+        throw new SimFailure(
+          'tokens',
+          `the epoch of the slot ${slot} has not grown in ${shard.name}`,
+        );
+      }
+      this.tokens.set(slot, { epoch, shard });
+    }
+    for (const [from, { phase, evicted, protection }] of Object.entries(state.taking)) {
+      const isTaken = phase === 'taken' && before?.taking[from]?.phase === 'ready';
+      if (isTaken && protection !== undefined && shard.evicted > evicted)
+        this.count('evictingSteps');
     }
     const [{ giving }, earlier] = [state, before?.giving];
     if (giving?.isGiven && !earlier?.isGiven) {
@@ -147,8 +213,8 @@ class ShardsSimulation implements World {
     else this.count(earlier.isGiven ? 'returnedSteps' : 'abandonedSteps');
   }
 
-  private checkEnd(shard: SimShard): void {
-    const { owners, id, moves } = shard.state!;
+  private checkKeys(shard: SimShard): void {
+    const { owners, id } = shard.state!;
     const { keyspace } = shard.nemesis.leader!.parts!.state.machine;
     shard.checkDigests();
     for (let record = 0; record < keyspace.slotLimit; record++) {
@@ -156,13 +222,21 @@ class ShardsSimulation implements World {
       if (slot < 0 || runOf(owners, slot)[3] === id) continue;
       throw new SimFailure('old keys', `${shard.name} still has a key of the slot ${slot}`);
     }
+  }
+
+  private checkEnd(shard: SimShard): void {
+    this.checkKeys(shard);
     const { isEvicting, wildWalls } = this.profile;
-    for (const { outcome, message } of moves) {
+    for (const { outcome, message, mayEvict } of shard.state!.moves) {
       this.count(`${outcome}Moves`);
-      if (outcome !== 'failed' || (message.includes('clocks') ? wildWalls : isEvicting)) continue;
+      if (
+        outcome !== 'failed' ||
+        (message.includes('clocks') ? wildWalls : isEvicting && !mayEvict)
+      )
+        continue;
       throw new SimFailure('moves', `a move has failed: ${message}`);
     }
-    this.count('evicted', keyspace.evicted);
+    this.count('evicted', shard.evicted);
     this.count('loadsWithinSteps', shard.loadsWithinSteps);
     for (const { parts } of shard.nodes)
       this.count('leaseReads', parts?.report.leases().reads ?? 0);

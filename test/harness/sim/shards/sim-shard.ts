@@ -21,20 +21,25 @@ export class SimShard {
   readonly nemesis: Nemesis;
   /** The state after the last entry that any node has applied. */
   state: ShardState | null = null;
+  /** Number of keys that were evicted until then. */
+  evicted = 0;
   /** Number of times that a node has begun with a snapshot that has hidden keys. */
   loadsWithinSteps = 0;
+  /** The nodes that are started again whenever they end. */
+  private readonly supervised: SimNode[] = [];
   private newestIndex = 0;
   private readonly machines = new WeakSet<object>();
   private readonly links: Links;
   private readonly invariants: Invariants;
 
   constructor(
-    number: number,
-    { seed, shards, snapshotBytes, loss }: ShardsProfile,
+    private readonly number: number,
+    private readonly profile: ShardsProfile,
     private readonly wires: Wires,
     private readonly onChange: (shard: SimShard, before: ShardState | null) => void,
   ) {
     const { scheduler } = wires;
+    const { seed, shards, snapshotBytes, loss } = profile;
     const { size, settings, wallOffsetMs } = shards[number]!;
     this.name = String.fromCharCode(97 + number);
     const watch: Links['watch'] = (packet) => this.checked(() => this.invariants.watch(packet));
@@ -72,6 +77,15 @@ export class SimShard {
 
   private check(node: SimNode): void {
     this.invariants.check(node);
+    this.observe(node);
+  }
+
+  /** A node may also apply entries between its events, when a promise continues. */
+  refresh(): void {
+    for (const node of this.nodes) this.observe(node);
+  }
+
+  private observe(node: SimNode): void {
     const machine = node.parts?.state.machine;
     if (machine === undefined) return;
     if (!this.machines.has(machine)) {
@@ -80,6 +94,7 @@ export class SimShard {
     }
     if (machine.appliedIndex <= this.newestIndex) return;
     this.newestIndex = machine.appliedIndex;
+    this.evicted = machine.keyspace.evicted;
     const before = this.state;
     this.state = machine.shards.state;
     if (this.state !== before) this.onChange(this, before);
@@ -90,7 +105,16 @@ export class SimShard {
     this.nemesis.end();
     links.loss = 0;
     leaveBroken(nodes, nodes, links, () => 0);
-    keepUp(nodes, this.wires.scheduler);
+    this.supervised.push(...nodes);
+    keepUp(this.supervised, this.wires.scheduler);
+  }
+
+  /** Ends all nodes for good. Returns an empty cluster of one node, which does not run yet. */
+  replace(): SimShard {
+    const { number, profile, wires, onChange } = this;
+    for (const node of this.supervised.splice(0)) node.crash(false);
+    const shards = profile.shards.map((shard) => ({ ...shard, size: 1 as const }));
+    return new SimShard(number, { ...profile, shards, seed: profile.seed + 1 }, wires, onChange);
   }
 
   /** True if all members have applied the whole log. */

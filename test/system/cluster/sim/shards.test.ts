@@ -8,5 +8,6 @@ const covered = testSeeds(1, howMany(8, 200), movingShards);
 
 it('the seeds have moved slots, with faults during hand-overs', () => {
   const names = ['takenSteps', 'abandonedSteps', 'faultsInHandOvers', 'repeatedNumbers', 'jobs'];
+  names.push('evictingSteps', 'cachedValues', 'restoredShards', 'repairedSlots');
   for (const name of names) expect(covered()[name], name).toBeGreaterThan(0);
 });
