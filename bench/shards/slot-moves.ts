@@ -20,6 +20,7 @@ import {
   stopAll,
   valkey,
 } from './deployments.js';
+import { benchFullShards, fullShardsRow } from './full-shards.js';
 
 type Words = readonly [string, ...string[]];
 
@@ -141,4 +142,5 @@ export async function benchMoves(rounds: number, only: string): Promise<void> {
       await stopAll(all);
     }
   }
+  if (fullShardsRow.includes(only)) await benchFullShards();
 }
