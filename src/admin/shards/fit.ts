@@ -38,8 +38,8 @@ export function checkFit(
     }
     if (mayEvict) return [`To make space, the shard ${name} evicts about ${excess}`];
     throw new CommandError(
-      `${refusal}, and has space for ${sizeText(freeBytes)}; raise its maxmemory, or let it evict ` +
-        `about ${excess} with --evict`,
+      `${refusal}, and has space for ${sizeText(freeBytes)}; raise its maxmemory, or let it ` +
+        `evict about ${excess} with --evict`,
     );
   });
 }
