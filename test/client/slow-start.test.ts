@@ -1,4 +1,5 @@
 /** Nothing that a node refuses while it is loading stays refused afterwards. */
+import { WatchError } from 'redis';
 import { connect, locks, nearCache, replica } from 'tgcache';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { itLong, quickOr } from '../harness/quick.js';
@@ -34,14 +35,32 @@ it.each([
   expect(await Promise.all([client.multi().incr('n').exec(), client.incr('n')])).toEqual([[1], 2]);
 });
 
-it('the check after a slow start does not let a transaction ignore its WATCH', async () => {
+it.each([
+  ['other', [1]],
+  ['k', expect.any(WatchError)],
+])(
+  'the first WATCH after a slow start holds, with a write to %s behind it',
+  async (key, result) => {
+    const node = await startNode();
+    const client = await clientOf(node.url);
+    await client.set('k', 0);
+    await restartSlowly(node);
+    await pass(loadMs + 3000);
+    await Promise.all([client.watch('k'), client.set(key, 5)]);
+    const running = client.multi().incr('k').exec();
+    expect(await running.catch((error) => error)).toEqual(result);
+  },
+);
+
+it('the check of a new permission does not let a transaction ignore its WATCH', async () => {
   const node = await startNode();
-  const client = await clientOf(node.url);
-  await restartSlowly(node);
-  await pass(loadMs + 3000);
+  await node.command('ACL', 'SETUSER', 'app', 'on', '>pw', '~*', '+@all', '-multi');
+  const client = await clientOf(node.url.replace('//', '//app:pw@'));
   await client.watch('k');
+  await node.command('ACL', 'SETUSER', 'app', '+multi');
+  await client.watch('second');
   await node.command('SET', 'k', 'other');
-  await expect(client.multi().set('k', 'own').exec()).rejects.toThrow(/WATCH/);
+  await expect(client.multi().set('k', 'own').exec()).rejects.toThrow(WatchError);
   await client.watch('k');
   expect(await client.multi().append('k', '!').exec()).toEqual([6]);
 });

@@ -279,6 +279,8 @@ class SafeClient {
     this.checkWatchedSlot(work.commands);
     this.watches = work.commands;
     const send: Send = async (connection, attempt) => {
+      // The check ends all watches, so it cannot be left to the transaction.
+      if (connection.refusesMulti !== null && !connection.isWatching) await connection.tryMulti();
       connection.isWatching = true;
       const answer = await work.send(connection, attempt);
       this.setWatchedOn(this.watchedOn ?? connection);

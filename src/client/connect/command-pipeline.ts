@@ -201,8 +201,9 @@ export class CommandPipeline implements Traffic {
     if (this.alone !== null && this.inFlight.has(this.alone)) return false;
     const attempt = this.attemptOf(operation);
     if (attempt === null) return false;
-    // No later command may pass a transaction that first checks whether MULTI is allowed.
-    const checksMulti = connection.refusesMulti !== null && operation.kind.name === 'exec';
+    // No later command may pass an operation that first checks whether MULTI is allowed.
+    const checksMulti =
+      connection.refusesMulti !== null && /^(exec|watch)$/.test(operation.kind.name);
     this.alone = checksMulti || operation.losses >= losses.together ? operation : null;
     this.send(operation, connection, attempt);
     return true;
