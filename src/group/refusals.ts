@@ -16,6 +16,8 @@ export const noAuth = 'NOAUTH Authentication required.';
 /** The error for commands that were checked with other users than those that the leader knows. */
 export const usersChanging = 'TRYAGAIN users are being changed; the command was not executed';
 
+export const loadingError = 'LOADING tgcache is loading the dataset in memory';
+
 /**
  * Returns the error for a refusal. Each of these errors guarantees that the command did not and
  * will not happen.
@@ -34,7 +36,7 @@ export function refusalText(
     case 'overloaded':
       return 'TRYAGAIN the node is overloaded or lags behind; the command was not executed';
     case 'loading':
-      return 'LOADING tgcache is loading the dataset in memory';
+      return loadingError;
     case 'older-member':
       return olderMembers(group, spec, args);
     case 'unknown-member':

@@ -170,3 +170,12 @@ it('the slots of a lost shard go to one other, and it stops serving if it return
   await expect(node.command('GET', 'a')).rejects.toThrow('have given up this one');
   await expect(node.command('CLUSTER', 'SLOTS')).rejects.toThrow('have given up this one');
 });
+
+it('a shard that is loading says so to the others, and not that it is no shard', async () => {
+  const [a, b] = await startShards(2, { nodes: 1 });
+  const node = b.leader;
+  node.crash();
+  node.disk.nextLoadMs = 5000;
+  await node.start();
+  await expect(shard(a, 'REPAIR')).rejects.toThrow(/b does not answer \(\S+ tgcache is loading/);
+});

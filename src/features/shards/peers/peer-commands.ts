@@ -1,5 +1,5 @@
 /** TGCACHE SHARD-LOGIN and SHARD-PEER, which only the nodes of other shards can use. */
-import { noLeader } from '../../../group/refusals.js';
+import { loadingError, noLeader } from '../../../group/refusals.js';
 import type { PeerProof } from '../../../net/peer-proof.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
@@ -13,7 +13,8 @@ import type { ShardLog } from '../shard-log.js';
 import type { PeerConnections } from './peer-connections.js';
 import { type Answers, peerRules } from './questions.js';
 
-interface PeerCommandParts extends Pick<Server, 'acl' | 'dispatcher' | 'pubsub' | 'group'> {
+interface PeerCommandParts
+  extends Pick<Server, 'acl' | 'dispatcher' | 'pubsub' | 'group' | 'sharedSettings'> {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly answers: Answers;
@@ -62,7 +63,9 @@ export class PeerCommands {
 
   /** The first call has the challenge of the client, and the second one its proof. */
   private prove(client: Client, bytes: Uint8Array, reply: ReplySink): Outcome {
-    const { log, peers, acl } = this.parts;
+    const { log, peers, acl, sharedSettings } = this.parts;
+    // A node that is loading may not have read yet that it belongs to a shard.
+    if (sharedSettings.settingsKnown === 'loading') return reply.error(loadingError);
     if (log.state === null) return reply.error(noShardError);
     const begun = this.proofs.get(client);
     if (begun === undefined) {
