@@ -1,10 +1,10 @@
 /**
  * The newest part of the log, in memory. These relations always hold:
  *
- * - beforeIndex <= applied <= handedOut <= committed
+ * - applied <= handedOut <= committed, and beforeIndex <= committed
  * - handedOut <= stable <= lastIndex
  *
- * Entries are evicted oldest first, once they are applied and durable. Entries at or below
+ * Entries are evicted oldest first, once they are committed and durable. Entries at or below
  * `committed` are never truncated. Both ends take O(1) amortised time: evicted slots are cleared at
  * once and removed in bulk.
  */
@@ -147,13 +147,27 @@ export class RaftLog {
   /** Evicts the oldest applied and durable entries until at most `bytesMax` is in memory. */
   evict(bytesMax: number): void {
     const through = Math.min(this.applied, this.stable);
-    while (this.windowBytes > bytesMax && this.beforeIndex < through) {
-      const entry = this.slots[this.head]!;
-      this.slots[this.head++] = undefined;
-      this.windowBytes -= entryBytes(entry);
-      this.beforeIndex = entry.index;
-      this.beforeTerm = entry.term;
+    while (this.windowBytes > bytesMax && this.beforeIndex < through) this.evictOldest();
+  }
+
+  /**
+   * Evicts committed and durable entries, applied or not, after which more than `bytesMax` follows.
+   * They are read from the disk when it is their turn, as after a restart.
+   */
+  evictBacklog(bytesMax: number): void {
+    const through = Math.min(this.committed, this.stable);
+    while (this.beforeIndex < through) {
+      if (this.windowBytes - entryBytes(this.slots[this.head]!) <= bytesMax) return;
+      this.evictOldest();
     }
+  }
+
+  private evictOldest(): void {
+    const entry = this.slots[this.head]!;
+    this.slots[this.head++] = undefined;
+    this.windowBytes -= entryBytes(entry);
+    this.beforeIndex = entry.index;
+    this.beforeTerm = entry.term;
     if (this.head >= cutOffSlots && this.head * 2 >= this.slots.length) {
       this.slots.splice(0, this.head);
       this.head = 0;

@@ -34,6 +34,9 @@ import { answerVoteRequest, ignoresVoteRequest, isUpToDate } from './vote.js';
 
 export type { ChangeProposal, Proposal, SnapshotVerdict } from './proposal.js';
 
+/** A follower keeps unapplied entries in memory up to this multiple of `logWindowBytesMax`. */
+const backlogWindows = 4;
+
 const none: readonly never[] = [];
 const ignored: SnapshotVerdict = { action: 'ignore', keepsLog: false };
 
@@ -313,6 +316,8 @@ export class RaftCore {
     const { durability, log, config } = this.state;
     durability.written(seq);
     log.evict(config.logWindowBytesMax);
+    // A leader proposes no faster than it applies, but nothing slows down what a follower receives.
+    if (this.role !== 'leader') log.evictBacklog(backlogWindows * config.logWindowBytesMax);
     this.roles.written();
   }
 

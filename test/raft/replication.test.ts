@@ -2,7 +2,7 @@
  * One test for each rule on entries, acknowledgements and the commit index (Figure 2, requirements
  * 2 and 21-25).
  */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import {
   ack,
   append,
@@ -25,6 +25,20 @@ function termsOf(bench: Bench): (number | null)[] {
 }
 
 describe('a follower', () => {
+  test('that applies slowly keeps few entries in memory, and reads the others from disk', () => {
+    const log = restoredLog({ configuration: three, terms: [], commit: 1 });
+    const bench = new Bench('n1', log, { logWindowBytesMax: 100 }).sync();
+    const applied = vi.spyOn(bench.core, 'applied').mockImplementation(() => {});
+    for (let last = 1; last < 100; last++) append(bench, 1, [1, last], [1], last + 1).sync();
+    expect(termsOf(bench).filter((term) => term !== null).length).toBeLessThan(10);
+    applied.mockRestore();
+    bench.core.applied(bench.applied.at(-1)!.index);
+    expect(bench.pump().wanted).toMatchObject([{ from: 3 }]);
+    bench.core.committedRead(bench.writes.flatMap(({ entries }) => entries));
+    const indexes = bench.pump().applied.map(({ index }) => index);
+    expect(indexes).toEqual(Array.from({ length: 100 }, (_, at) => at + 1));
+  });
+
   test('requirement 2: acks entries only when they are durable', () => {
     const bench = append(follower(), 1, [1, 1], [1, 1]);
     expect(bench.take('append-response')).toEqual([]);
