@@ -19,6 +19,7 @@ import { benchImport } from './import.js';
 import { benchLinks } from './links.js';
 import { benchLongCommands } from './long-commands.js';
 import { benchMemory } from './memory.js';
+import { addMemoryLimit } from './memory-limit/memory-limit.js';
 import { benchProfile } from './profile.js';
 import { benchQueues } from './queues.js';
 import { benchReads } from './reads.js';
@@ -87,6 +88,7 @@ export function addOtherBenches(program: Command): void {
     );
   addStalls(program);
   addMemory(program);
+  addMemoryLimit(program);
   program
     .command('failover')
     .description('from the fault of a leader to the next acknowledged write')
@@ -166,6 +168,7 @@ function addMemory(program: Command): void {
     .addOption(someOf('--layouts <name...>', 'where the clients are', layouts))
     .option('--io-processes <n...>', 'values of this setting for the clients', ['0', '2'])
     .option('--factors <n...>', 'multiples of the number of clients', ['1', '10'])
+    .option('--limit <MiB>', 'memory-limit for the clients, with maxmemory auto', Number)
     .option('--seconds <n>', 'for how long clients write, or read slowly', '10')
     .option('--set <setting...>', 'NAME=VALUE for the nodes of the clients', [])
     .action((given: ClientMemoryOptions & { only: string; more?: true; megabytes: string }) => {

@@ -16,7 +16,6 @@ import { machineAddresses } from '../src/settings/advertised-addresses.js';
 import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-config.js';
 import type { Given, Note, Settings } from '../src/settings/settings.js';
 import { gatherSettings } from '../src/settings/sources.js';
-import { boundGarbage, collectReleased } from './garbage.js';
 import { processLimits } from './limits.js';
 import { settingOption, settingsHelp } from './settings-help.js';
 import { StopSignals } from './stop-signals.js';
@@ -138,18 +137,16 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   // may be low.
   await import('../src/server/server.js');
   const { startNode } = await import('../src/assembly/start-node.js');
+  const { processHeap } = await import('../src/assembly/process-memory.js');
   const starting = startNode(config, {
+    heap: processHeap(),
     logger,
     configFile,
     onShutdownCommand: () => stop.ask('SHUTDOWN'),
   });
   const node = await Promise.race([starting, stop.promise]);
   if (node === undefined) return stopWhileStarting(starting);
-  node.onKeysReleased(collectReleased);
-  void node.untilLoaded().then(() => {
-    letHeapGrow(heapGrowingPercent);
-    boundGarbage(() => node.memory);
-  });
+  void node.untilLoaded().then(() => letHeapGrow(heapGrowingPercent));
   // The settings are logged only now, so that an error of the start is not hidden behind them.
   const settings = config.settings.describe();
   if (Object.keys(settings).length > 0)

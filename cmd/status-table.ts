@@ -39,5 +39,6 @@ function colourOf({ role, loading }: NodeStatus): Colour | null {
 }
 
 export function statusTable(nodes: readonly NodeStatus[], colours = hasColours()): string {
-  return layTable(columns, nodes, leftColumns, colourOf, colours);
+  const warnings = nodes.flatMap(({ memoryWarning: text }) => (text ? [`Warning: ${text}.`] : []));
+  return [layTable(columns, nodes, leftColumns, colourOf, colours), ...warnings].join('\n');
 }

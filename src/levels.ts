@@ -87,6 +87,7 @@ export const levels: readonly Level[] = [
       'than FLOAT32; ' +
       'repairs of shards by a census, and their epochs; contested slots; ' +
       'moves that evict, and use counts of moved keys; ' +
+      'the memory of the smallest voter is a capacity; ' +
       'nested prefixes of links have one home',
   },
 ];

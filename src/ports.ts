@@ -140,6 +140,16 @@ export interface PeerHello {
   readonly messageKinds: number;
   /** A promise on which the leases of release 0.4.0 depend. Later releases send 0, for none. */
   readonly leaseMs: number;
+  /** Nodes up to 0.6 do not send it. */
+  readonly memory?: MemoryLimit;
+}
+
+/** The memory of a node. */
+export interface MemoryLimit {
+  readonly limitBytes: number;
+  /** True if the operator has set `memory-limit`, and false if the node has detected it. */
+  readonly isSet: boolean;
+  readonly ioProcesses: number;
 }
 
 export interface TransportHandler {

@@ -213,9 +213,6 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     // What it prints about certificates and backups, and the files of backups.
     ...['src/certificates/', 'src/server/acl/user-settings', 'src/storage/backup-file'],
     ...['src/statemachine/state-machine', 'src/statemachine/api/keys'],
-    // The size of the process decides when garbage is collected.
-    ...['src/server/metrics/memory', 'src/node/memory/memory-bound'],
-    'src/node/memory/garbage-limits',
   ],
   // It looks at the program from outside: what it takes from src are words on the wire (a relay
   // reads who calls), names of types, and the generator of random numbers.

@@ -13,6 +13,7 @@ export interface ClientMemoryOptions {
   readonly layouts: readonly Layout[];
   readonly ioProcesses: readonly string[];
   readonly factors: readonly string[];
+  readonly limit?: number;
   readonly seconds: string;
   readonly set: readonly string[];
 }
@@ -22,7 +23,10 @@ export async function benchClientMemory(options: ClientMemoryOptions): Promise<v
   const hasRedis = isInstalled('redis-server');
   console.log(`peaks in MB; ${hasRedis ? versionOf('redis-server') : 'no redis-server'}`);
   for (const row of rows.filter(({ name }) => options.rows.includes(name))) {
-    console.log(`${row.name}: ${row.title}; maxmemory ${row.megabytes}mb, bound ${boundOf(row)}`);
+    const size = options.limit === undefined ? `${row.megabytes}mb` : 'auto';
+    console.log(
+      `${row.name}: ${row.title}; maxmemory ${size}, bound ${boundOf(row, 1, options.limit)}`,
+    );
     for (const run of runsOf(row, options)) {
       if (run.layout !== 'redis' || hasRedis) print(row, run, await measure(row, run));
     }
@@ -30,7 +34,7 @@ export async function benchClientMemory(options: ClientMemoryOptions): Promise<v
 }
 
 function* runsOf(row: Row, options: ClientMemoryOptions): Generator<Run> {
-  const common = { loadMs: 1000 * Number(options.seconds), set: options.set };
+  const common = { ...options, loadMs: 1000 * Number(options.seconds) };
   for (const layout of options.layouts) {
     for (const ioProcesses of layout === 'redis' ? [0] : options.ioProcesses.map(Number)) {
       for (const factor of row.count === 0 ? [1] : options.factors.map(Number)) {
@@ -40,16 +44,17 @@ function* runsOf(row: Row, options: ClientMemoryOptions): Generator<Run> {
   }
 }
 
-function print(row: Row, { layout, ioProcesses, factor }: Run, result: Result | null): void {
+function print(row: Row, { layout, ioProcesses, factor, limit }: Run, result: Result | null): void {
   const io = ioProcesses > 0 ? `, io-processes ${ioProcesses}` : '';
-  const more = factor === 1 ? '' : `, ${factor} times the clients, bound ${boundOf(row, factor)}`;
+  const more =
+    factor === 1 ? '' : `, ${factor} times the clients, bound ${boundOf(row, factor, limit)}`;
   const name = `  ${layout}${io}${more}`;
   if (result === null) {
     console.log(`${name}: has no ${row.needs}`);
     return;
   }
   const { peaks, endedBy, load, gets, longestGetMs, acknowledged, lost } = result;
-  const bound = layout === 'redis' ? Number.POSITIVE_INFINITY : boundOf(row, factor);
+  const bound = layout === 'redis' ? Number.POSITIVE_INFINITY : boundOf(row, factor, limit);
   const writes = endedBy === null ? `${lost} of ${acknowledged} writes lost` : `ENDED: ${endedBy}`;
   console.log(`${name}: ${peaks.map((peak) => describePeak(peak, bound)).join(', ')}`);
   console.log(`      load: ${describeTally(load)}; ${writes}`);

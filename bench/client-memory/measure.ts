@@ -32,8 +32,12 @@ const probeMs = 10;
 const connectionMegabytes = 1 / 4;
 
 /** The memory that the manual promises, in MB. Only clients that the factor adds get their cost. */
-export function boundOf({ megabytes, count }: Row, factor = 1): number {
-  return 2 * megabytes + 200 + Math.floor((factor - 1) * count * connectionMegabytes);
+export function boundOf(
+  { megabytes, count }: Row,
+  factor = 1,
+  limit = 2 * megabytes + 200,
+): number {
+  return limit + Math.floor((factor - 1) * count * connectionMegabytes);
 }
 
 /** Returns null if the servers of the layout cannot run the row. */
@@ -46,7 +50,8 @@ export async function measure(row: Row, run: Run): Promise<Result | null> {
       return null;
     }
     const ledger = new Ledger();
-    await fill(own.connect(servers[0]!.port), ledger, 1.05 * row.megabytes);
+    const filler = own.connect(servers[0]!.port);
+    await fill(filler, ledger, (1.05 * (await filler.info('maxmemory'))) / 2 ** 20);
     const bystander = new Bystander(probes.connect(), own.connect(), ledger);
     await bystander.start();
     const load = async () => {

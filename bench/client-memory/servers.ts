@@ -18,6 +18,8 @@ export interface Server {
 export interface Setup {
   readonly layout: Layout;
   readonly ioProcesses: number;
+  /** The `memory-limit` in MiB, with `maxmemory auto`. Without it, the row has its `maxmemory`. */
+  readonly limit?: number;
   /** Further settings of the nodes, as NAME=VALUE. */
   readonly set?: readonly string[];
   /** The `dist` directory of the build, if this file does not run from it. */
@@ -43,7 +45,11 @@ export async function startServers(setup: Setup, megabytes: number): Promise<Ser
       stop,
     };
   }
-  const limit = [`maxmemory=${megabytes}mb`, 'maxmemory-policy=volatile-lru'];
+  const size =
+    setup.limit === undefined
+      ? [`maxmemory=${megabytes}mb`]
+      : [`memory-limit=${setup.limit}mb`, 'maxmemory=auto'];
+  const limit = [...size, 'maxmemory-policy=volatile-lru'];
   const { nodes, ports, stop } = await startCluster({
     ...setup,
     name: layout,

@@ -1,8 +1,9 @@
 # Three nodes. Applications join the network `tgcache` and connect to n1:7001, n2:7001 and n3:7001.
 
 x-node: &node
-  image: tgcache
   build: .
+  # The node stays below this limit, and `maxmemory auto` gives the keys what fits.
+  mem_limit: 2g
   restart: unless-stopped
   # The node ends itself after at most 30 seconds.
   stop_grace_period: 40s
@@ -12,7 +13,7 @@ x-node: &node
 
 x-settings: &settings
   TGCACHE_INITIAL_CLUSTER: n1=n1:17001,n2=n2:17001,n3=n3:17001
-  TGCACHE_MAXMEMORY: 1gb
+  TGCACHE_MAXMEMORY: auto
   TGCACHE_REQUIREPASS: ${TGCACHE_REQUIREPASS:?is the password of the clients}
   TGCACHE_CLUSTER_SECRET: ${TGCACHE_CLUSTER_SECRET:?is the secret of the nodes, with 16 characters or more}
 

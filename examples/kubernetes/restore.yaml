@@ -12,7 +12,8 @@ spec:
     fsGroup: 1000
   containers:
     - name: restore
-      image: tgcache
+      image: tgcache:local
+      imagePullPolicy: IfNotPresent
       command: [sleep, infinity]
       env:
         - { name: TGCACHE_ID, value: tgcache-0 }

@@ -73,7 +73,8 @@ spec:
                   matchLabels: { app: tgcache }
       containers:
         - name: node
-          image: tgcache
+          image: tgcache:local
+          imagePullPolicy: IfNotPresent
           command:
             - sh
             - -c
@@ -104,7 +105,7 @@ spec:
             - name: TGCACHE_HTTP_ADVERTISE
               value: $(TGCACHE_ID).tgcache-peers:8001
             - name: TGCACHE_MAXMEMORY
-              value: 1gb
+              value: auto
             # Only shards have a name (README.md).
             - { name: TGCACHE_SHARD_NAME, value: "" }
             - name: TGCACHE_REQUIREPASS
@@ -130,6 +131,7 @@ spec:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
             timeoutSeconds: 2
+          # The node stays below this limit, and `maxmemory auto` gives the keys what fits.
           resources:
             requests: { cpu: "1", memory: 2Gi }
             limits: { memory: 2Gi }

@@ -5,4 +5,6 @@ peer-listen: 10.0.0.1:17001
 http-listen: 10.0.0.1:8001
 data-dir: /var/lib/tgcache
 initial-cluster: n1=10.0.0.1:17001,n2=10.0.0.2:17001,n3=10.0.0.3:17001
-maxmemory: 4gb
+# The node and its cache fit into this. Leave the system at least 1 GB beside it.
+memory-limit: 4gb
+maxmemory: auto

@@ -2,6 +2,7 @@
  * The environment of a node: clock, randomness, disk, network and the server for clients. This file
  * has the real adapters. The simulator has its own, and both run the same NodeHost.
  */
+
 import { randomBytes, randomInt } from 'node:crypto';
 import { newestLevel, oldestPeer } from '../levels.js';
 import type { Logger } from '../log.js';
@@ -16,6 +17,7 @@ import type { DataDirectory } from '../storage/data-directory.js';
 import { diskSpace } from '../storage/files.js';
 import { type AssembledServer, createClientServer } from './client-server.js';
 import { makeTlsPorts, peerTransport } from './peer-transport.js';
+import { detectMemory } from './process-memory.js';
 
 const chance: Chance = { below: (bound) => randomInt(bound), bytes: (count) => randomBytes(count) };
 
@@ -61,5 +63,14 @@ export async function realAdapters(
       changeFiles: new ChangeFolder(dataDir),
       readDisk: () => diskSpace(dataDir),
     });
-  return { clock, chance, level: newestLevel(), oldestPeer, directory, transport, server };
+  return {
+    clock,
+    chance,
+    level: newestLevel(),
+    oldestPeer,
+    directory,
+    transport,
+    server,
+    memoryBytes: detectMemory(),
+  };
 }

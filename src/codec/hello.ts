@@ -48,6 +48,7 @@ type Place = Pick<
   | 'isSpare'
   | 'joinsAsLearner'
   | 'clientTlsAddress'
+  | 'memory'
 >;
 /** The values of `spare`, which is 0 or absent for other nodes. */
 const [standsBy, joinsAsSpare] = [1, 2];
@@ -94,7 +95,12 @@ function placeOf(hello: Place & Pick<PeerHello, 'joining'>, usesTls: boolean): s
   const learner = hello.joinsAsLearner ? ';learner=1' : '';
   const tls = hello.clientTlsAddress === undefined ? '' : `;tls=${hello.clientTlsAddress}`;
   const peerTls = usesTls ? ';peertls=1' : '';
-  return `${location ?? ''};${numbers}${spare}${learner}${tls}${peerTls}`;
+  return `${location ?? ''};${numbers}${spare}${learner}${tls}${peerTls}${memoryOf(hello)}`;
+}
+
+function memoryOf({ memory }: Place): string {
+  if (memory === undefined) return '';
+  return `;memory=${memory.limitBytes};memoryset=${Number(memory.isSet)};io=${memory.ioProcesses}`;
 }
 
 interface Notes extends Place {
@@ -111,6 +117,11 @@ function readPlace(text: string | null): Notes {
   };
   const tls = said.get('tls');
   if (tls !== undefined && readHostPort(tls) === null) damaged('an address for TLS');
+  const memory = {
+    limitBytes: numberOf('memory', 0),
+    isSet: numberOf('memoryset', 0) > 0,
+    ioProcesses: numberOf('io', 0),
+  };
   return {
     location: location === '' ? null : location!,
     level: numberOf('level', firstLevel),
@@ -121,6 +132,7 @@ function readPlace(text: string | null): Notes {
     usesTls: numberOf('peertls', 0) > 0,
     ...(numberOf('learner', 0) > 0 ? { joinsAsLearner: true } : {}),
     ...(tls === undefined ? {} : { clientTlsAddress: tls }),
+    ...(memory.limitBytes > 0 ? { memory } : {}),
   };
 }
 

@@ -15,7 +15,7 @@ import type { FeatureState } from '../statemachine/state-machine.js';
 import type { LatencyHistogram } from './latency-histogram.js';
 import type { UncertainWrites } from './leadership-history.js';
 import type { LogReport } from './log-report.js';
-import type { LeaseReport, MemberStatus } from './node-reports.js';
+import type { LeaseReport, MemberStatus, MemoryFacts } from './node-reports.js';
 
 /** Is notified of the reads of a client that uses CLIENT TRACKING, to register the keys. */
 export interface ReadTracker {
@@ -127,7 +127,7 @@ export type Refusal =
   | 'unknown-member'
   /** maxmemory is reached and no key may be evicted. */
   | 'out-of-memory'
-  /** The value alone is larger than maxmemory. */
+  /** The value alone is larger than maxmemory, or than memory-limit allows. */
   | 'too-large';
 
 export type SettingPairs = readonly (readonly [string, string])[];
@@ -501,6 +501,7 @@ export interface GroupReport {
   /** Number of bytes received of the snapshot that the leader is sending; null if it sends none. */
   receivedBytes(): number | null;
   snapshotInfo(): SnapshotInfo;
+  readonly memory: MemoryReport;
   /**
    * Writes a snapshot of all that is applied here. Resolves to whether it is on the disk. Returns
    * null if another snapshot is being written, or if there is no state yet.
@@ -517,4 +518,20 @@ export interface GroupReport {
    * Rebuilds the state from a snapshot of itself, as a start does. Everything else waits meanwhile.
    */
   reload(): void;
+}
+
+/** What the server needs of the memory plan of its node (node/memory). */
+export interface MemoryReport {
+  facts(): MemoryFacts;
+  /** The setting in bytes, also if it is `auto`. */
+  readonly maxmemory: number;
+  readonly isAuto: boolean;
+  /** What keys and indexes may count: `maxmemory`, or less if that does not fit. 0 means any. */
+  readonly usedBytesMax: number;
+  /** The budget of all clients; 0 means none. */
+  readonly clientsBytesMax: number;
+  /** The part of their limits in bytes that searches may use, up to 1. */
+  readonly searchesShare: number;
+  /** Returns the shared settings to log for a value of `maxmemory`. */
+  settingsFor(maxmemory: string): SettingPairs;
 }

@@ -123,6 +123,31 @@ export interface CertificateFacts {
   readonly isDue: boolean;
 }
 
+/** How a node divides its `memory-limit`, in bytes. The shares add up to it. */
+export interface MemoryShares {
+  /** Node.js, the code, the buffers of the log, and the I/O processes. */
+  readonly program: number;
+  /** Keys, values and search indexes, as they are allocated. */
+  readonly data: number;
+  /** What deleted keys leave, until it is compacted and returned to the system. */
+  readonly gaps: number;
+  readonly clients: number;
+  /** Searches that wait, and the values that running ones have copied. */
+  readonly searches: number;
+  /** Copies of the data that changes while a snapshot is written. */
+  readonly snapshots: number;
+  readonly garbage: number;
+  /** What a node with a low `maxmemory` does not need. */
+  readonly unused: number;
+}
+
+export interface MemoryFacts {
+  readonly limitBytes: number;
+  readonly shares: MemoryShares;
+  /** Says what does not fit the limit, and what to do. Null if everything fits. */
+  readonly warning: string | null;
+}
+
 /** The state that a node reports. */
 export interface NodeFacts {
   /** Null if the node does not belong to a cluster yet. */
@@ -172,6 +197,8 @@ export interface NodeFacts {
   readonly receivedBytes: number | null;
   /** Nodes up to 0.4 do not report this field. */
   readonly lease?: LeaseReport;
+  /** Nodes up to 0.6 do not report this field. */
+  readonly memory?: MemoryFacts;
 }
 
 /** The read leases as one node knows them. */

@@ -5,6 +5,7 @@ import {
   fullMemory,
   fullText,
   largerThanMemory,
+  valueTooLargeText,
 } from '../statemachine/api/admission.js';
 import type { StreamedView } from '../statemachine/api/keys.js';
 import { slotOf } from '../statemachine/api/shards.js';
@@ -44,13 +45,26 @@ export function refusalText(
     case 'out-of-memory':
       return fullMemory(spec, outOfMemory(group.keyspace()));
     case 'too-large':
-      return fullMemory(spec, largerThanMemory);
+      return fullMemory(spec, tooLarge(group.keyspace(), args));
   }
+}
+
+function tooLarge({ capacity, maxmemory }: StreamedView, { byteLength }: Args): string {
+  const isOfLimit = maxmemory === 0 || (byteLength < maxmemory && capacity.isTooLarge(byteLength));
+  return isOfLimit ? valueTooLargeText(capacity.valueBytesMax) : largerThanMemory;
 }
 
 function outOfMemory(keyspace: StreamedView): string {
   const early = keyspace.level < capacityLevel ? keyspace.capacity.earlyRefusal : null;
   return early ?? fullText(keyspace);
+}
+
+/**
+ * Returns the error for a command that is too large even to be received, or null. One that is only
+ * somewhat too large is refused when it is complete, so that its connection can stay.
+ */
+export function uploadRefusal({ capacity }: StreamedView, bytes: number): string | null {
+  return capacity.isTooLarge(bytes / 2) ? valueTooLargeText(capacity.valueBytesMax) : null;
 }
 
 const uncertainText =

@@ -65,15 +65,13 @@ export const nodeLimits = {
   uncountedLogBytesMax: 512 * MiB,
   /** Long commands that have overtaken a snapshot continue at this share of its speed. */
   snapshotLeadShare: 0.75,
-  /** Garbage is collected early when less than this is left of the bound (memory-bound.ts). */
-  garbageReserveBytes: 128 * MiB,
-  /** What the program, its buffers and its garbage may need of that bound under load. */
-  ownReserveBytes: 300 * MiB,
-  /** The view of a snapshot is spooled if it does not fit beside that, and has this size. */
-  viewChangedBytesMin: 8 * MiB,
+  /** A view is spooled before it has copied this much, even if the memory plan allows more. */
+  viewChangedBytesMax: 8192 * MiB,
   /** A view is spooled this many times as fast as data changes, in steps of at most this time. */
   spoolSpeedMin: 8,
   spoolStepMsMax: 50,
+  /** Entries wait while the changes are this far ahead of the spool. */
+  spoolLeadBytesMax: 4 * MiB,
   /**
    * Interval of the checks whether clients write so little that a snapshot can be written early.
    * Such snapshots write at most this number of bytes per ms on average.

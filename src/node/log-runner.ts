@@ -19,6 +19,7 @@ import { WallCorrection } from './consensus/wall-correction.js';
 import { nodeLimits } from './limits.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
 import type { Spares } from './members/spares.js';
+import { CapacityRecorder } from './memory/capacity-recorder.js';
 import type { NodeParts } from './node-parts.js';
 import { Applier } from './operations/applier.js';
 import { leaseLevel } from './operations/lease-reads.js';
@@ -82,6 +83,7 @@ export class LogRunner {
   private readonly correction: WallCorrection;
   private readonly touches: Touches;
   private readonly recorder: LeadershipRecorder;
+  private readonly capacity: CapacityRecorder;
   private readonly arrivals = new Arrivals();
   private ticks = 0;
   private settingsProposed = false;
@@ -108,24 +110,8 @@ export class LogRunner {
       sendSnapshot: (to) => this.snapshotter.send(to),
       onFatal: options.onFatal,
     });
-    this.snapshotter = new Snapshotter({
-      groupId,
-      driver: this.driver,
-      logStore,
-      snapshotStore: options.snapshotStore,
-      transport,
-      clock,
-      openView: () => state.machine.openSnapshot(),
-      stateBytes: () => state.machine.keyspace.usedBytes,
-      keyspace: () => state.machine.keyspace,
-      level: () => state.machine.level,
-      changes: () => state.changingWrites,
-      thresholdBytes: options.snapshotThresholdBytes,
-      loadedBytes: recovered.snapshotBytes,
-      isLoading: () => state.loading,
-      logger: options.logger,
-      onError: options.onError,
-    });
+    this.snapshotter = this.makeSnapshotter();
+    this.capacity = new CapacityRecorder({ ...parts, level: options.level });
     this.installer = this.makeInstaller();
     this.pulse = new Pulse({ state, consensus, queue, now: () => logClock.now() });
     this.correction = new WallCorrection({ state, consensus, clock, wallMs: options.wallMs });
@@ -163,6 +149,31 @@ export class LogRunner {
     return messages.map((each) => ('leaseMs' in each ? { ...each, leaseMs: 0 } : each));
   }
 
+  private makeSnapshotter(): Snapshotter {
+    const { options } = this;
+    const { recovered, clock, logStore, transport, groupId } = options;
+    const { state, memory } = options.parts;
+    return new Snapshotter({
+      groupId,
+      driver: this.driver,
+      logStore,
+      snapshotStore: options.snapshotStore,
+      transport,
+      clock,
+      openView: () => state.machine.openSnapshot(),
+      stateBytes: () => state.machine.keyspace.usedBytes,
+      keyspace: () => state.machine.keyspace,
+      copiesBytesMax: () => memory.copiesBytesMax,
+      level: () => state.machine.level,
+      changes: () => state.changingWrites,
+      thresholdBytes: options.snapshotThresholdBytes,
+      loadedBytes: recovered.snapshotBytes,
+      isLoading: () => state.loading,
+      logger: options.logger,
+      onError: options.onError,
+    });
+  }
+
   private makeInstaller(): SnapshotInstaller {
     const { driver, snapshotter, arrivals, options } = this;
     const { state } = options.parts;
@@ -189,6 +200,7 @@ export class LogRunner {
       arrivals: this.arrivals,
       onApplied: (index, bytes, hasLongValues) =>
         this.snapshotter.applied(index, bytes, hasLongValues),
+      isHeld: () => this.snapshotter.holdsEntries,
       replayThrough,
       loadedThrough,
     });
@@ -212,6 +224,7 @@ export class LogRunner {
       this.recorder.check(this.driver.core);
       this.raiseLevel();
       this.options.logStore.useLevel?.(parts.state.machine.level);
+      this.capacity.check();
       this.correction.check();
     }
     this.touches.tick();
@@ -310,9 +323,11 @@ export class LogRunner {
     if (this.settingsProposed || core.role !== 'leader' || !core.readyToServe) return;
     if (parts.state.machine.settingsInitialised || !parts.consensus.hasTime) return;
     this.settingsProposed = true;
-    void parts.sharedSettings.propose(firstSettings()).then((refusal) => {
-      if (refusal !== null) this.settingsProposed = false;
-    });
+    void parts.sharedSettings
+      .propose(this.capacity.firstSettings(firstSettings()))
+      .then((refusal) => {
+        if (refusal !== null) this.settingsProposed = false;
+      });
     // The level follows directly in the log. Writes of clients are accepted later (admission.ts).
     level.formed();
     this.raiseLevel();

@@ -13,7 +13,6 @@ import type { RoleChange } from '../raft/effects.js';
 import type { RaftCore } from '../raft/raft.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import type { NodeConfig } from '../settings/node-config.js';
-import type { Keyspace } from '../statemachine/api/keys.js';
 import type { RaftDriver } from './consensus/raft-driver.js';
 import { clockSlewMaxMs } from './consensus/wall-correction.js';
 import { releaseIdleBuffers } from './idle-buffers.js';
@@ -30,7 +29,7 @@ import { PeerManager } from './members/peer-manager.js';
 import { Questions } from './members/questions.js';
 import { RemovalDetector } from './members/removal-detector.js';
 import { Spares } from './members/spares.js';
-import { SurplusMemory } from './memory/surplus-memory.js';
+import { Governor } from './memory/governor.js';
 import { NodeParts, type NodePartsOptions } from './node-parts.js';
 import type { ClientServer, NodeAdapters, NodeHooks } from './node-ports.js';
 import { PeerEvents } from './peer-events.js';
@@ -56,8 +55,6 @@ const handOverMs = 1500;
 /** Maximum time that a stopping node waits for operations in progress. */
 const drainMs = 2000;
 
-export type KeyspaceMemory = Pick<Keyspace, 'allocatedBytes' | 'untouchedBytes' | 'maxmemory'>;
-
 export interface RunningNode {
   /** Transfers leadership, answers operations in progress and closes everything. */
   stop(): Promise<void>;
@@ -65,10 +62,6 @@ export interface RunningNode {
   readonly failed: Promise<TgError>;
   /** Resolves when the state from before the start is restored. */
   untilLoaded(): Promise<void>;
-  /** What the keyspace holds. What it has let go of needs a garbage collection. */
-  readonly memory: KeyspaceMemory;
-  /** Calls `run` with the size of the keys that a snapshot has made garbage. */
-  onKeysReleased(run: (bytes: number) => void): void;
 }
 
 export class NodeHost<Server extends ClientServer = ClientServer> implements RunningNode {
@@ -93,7 +86,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private readonly leaderZone: LeaderZone;
   private endZoneChecks: () => void = () => {};
   private endIdleChecks: () => void = () => {};
-  private surplusMemory: SurplusMemory | null = null;
+  private governor: Governor | null = null;
   private readonly peerManager: PeerManager;
   private runner: LogRunner | null = null;
   /** Null until the data directory is open. */
@@ -138,7 +131,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.peerManager = this.makePeerManager(adapters);
     const sendApplication = (to: NodeId, ...payload: readonly Uint8Array[]) =>
       this.transport.sendApplication(to, theGroupId, ...payload);
-    this.parts = this.makeParts(sendApplication);
+    this.parts = this.makeParts(sendApplication, adapters);
     this.spares = this.makeSpares();
     this.broadcast = new Broadcast({
       clock,
@@ -166,8 +159,12 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     });
   }
 
-  private makeParts(sendApplication: NodePartsOptions['sendApplication']): NodeParts {
+  private makeParts(
+    sendApplication: NodePartsOptions['sendApplication'],
+    { memoryBytes }: NodeAdapters,
+  ): NodeParts {
     return new NodeParts({
+      memoryBytes,
       self: this.config.id,
       clusterId: () => this.directory.identity.clusterId,
       clock: this.clock,
@@ -291,6 +288,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     return new PeerManager({
       config,
       identity: () => directory.identity,
+      memory: () => this.parts.memory.limit,
       core: () => this.core,
       isAlive: (id) => this.core?.role === 'leader' && view.reachable(this.core).has(id),
       level: this.level,
@@ -309,6 +307,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   async start(): Promise<void> {
     const { directory, transport, server, config } = this;
     const fromMs = this.clock.monotonicMs();
+    this.governor = this.makeGovernor();
     const lastLeaderMs = await directory.lastLeaderMs(theGroupId);
     this.parts.lastLeader.restore(lastLeaderMs, () => directory.recordLeader(theGroupId));
     // Clients get LOADING instead of a refused connection.
@@ -324,6 +323,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const hasMembership =
       recovered.log.snapshot !== null || recovered.log.configurations.length > 0;
     await transport.start(this.makePeerEvents());
+    config.settings.onChange('memory-limit', () =>
+      // CONFIG SET takes the value back at once if another one of its values is invalid.
+      this.clock.nextIteration(() => transport.refreshHello()),
+    );
     if (hasMembership || directory.identity.clusterId !== null) this.run(recovered, stores);
     else {
       this.parts.state.loading = false;
@@ -334,7 +337,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.endZoneChecks = this.clock.every(leaderZoneCheckMs, () => this.leaderZone.check());
     const core = () => this.driver?.core ?? null;
     this.endIdleChecks = releaseIdleBuffers(this.clock, core, this.parts.queue);
-    this.surplusMemory = new SurplusMemory(this.clock, () => this.parts.state.machine.keyspace);
     this.hooks.logger.info(
       {
         client: formatHostPort(config.clientAdvertise),
@@ -344,6 +346,14 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       },
       hasMembership ? 'started with the log of this directory' : 'started with an empty directory',
     );
+  }
+
+  private makeGovernor(): Governor {
+    const { clock, hooks, server } = this;
+    const { memory, state } = this.parts;
+    const { logger, heap = null } = hooks;
+    const derivedBytes = () => server.derivedBytes();
+    return new Governor({ clock, logger, memory, state, heap, derivedBytes });
   }
 
   private makeLogOpener(stores: Stores): LogOpener {
@@ -397,20 +407,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     await directory.endLeasePromise();
   }
 
-  get memory(): KeyspaceMemory {
-    const { machine } = this.parts.state;
-    return {
-      allocatedBytes: machine.keyspace.allocatedBytes + this.server.derivedBytes(),
-      untouchedBytes: machine.keyspace.untouchedBytes,
-      // The limit of the keyspace lacks the share of what is derived from it.
-      maxmemory: Number(machine.clusterSetting('maxmemory')),
-    };
-  }
-
-  onKeysReleased(run: (bytes: number) => void): void {
-    this.parts.state.onKeysReleased = run;
-  }
-
   untilLoaded(): Promise<void> {
     const { signal, state } = this.parts;
     return new Promise((resolve) => {
@@ -427,7 +423,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.stopped = true;
     this.endZoneChecks();
     this.endIdleChecks();
-    this.surplusMemory?.stop();
     this.peerManager.stop();
     const { clock, reconciler, driver } = this;
     if (driver !== null) {
@@ -440,7 +435,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.ticker.stop();
     await this.runner?.stop();
     await this.transport.stop();
-    await this.directory.close();
+    // Closing the log moves its entries through memory once more.
+    await this.directory.close().finally(() => this.governor?.stop());
   }
 
   /** Writes would otherwise wait for this node until its lease ends. */
@@ -471,7 +467,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.clockStarter.tick();
     this.broadcast.exchange.tick();
     this.runner?.tick();
-    this.surplusMemory?.check();
+    this.governor?.tick();
     if (this.core === null || !this.removalDetector.tick(this.core)) return;
     this.fail(new TgError('REMOVED', 'this node was removed from the cluster'));
   }

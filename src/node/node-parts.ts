@@ -13,6 +13,7 @@ import { Consensus } from './consensus/consensus.js';
 import { LogWatch } from './consensus/log-watch.js';
 import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
+import { NodeMemory } from './memory/node-memory.js';
 import { Freshness } from './operations/freshness.js';
 import { Hooks } from './operations/hooks.js';
 import { LeaseReads } from './operations/lease-reads.js';
@@ -42,6 +43,8 @@ export interface NodePartsOptions {
   readonly logClock: LogClock;
   readonly randomU32: () => number;
   readonly settings: Settings;
+  /** See NodeAdapters. */
+  readonly memoryBytes: number;
   readonly view: ClusterView;
   readonly level: ClusterLevel;
   /** Returns false if the message was certainly not sent. */
@@ -83,6 +86,7 @@ export class NodeParts {
   readonly group: ReplicatedGroup;
   readonly received: ReceivedBatches;
   readonly sharedSettings: ReplicatedSettings;
+  readonly memory: NodeMemory;
   readonly report: StateReport;
   /** Null until the node has a log. */
   snapshotter: Snapshotter | null = null;
@@ -121,6 +125,8 @@ export class NodeParts {
     this.received = this.makeReceived();
     this.signal.watch(() => this.received.resume());
     this.sharedSettings = this.makeSharedSettings();
+    const { self, settings, view, memoryBytes: detectedBytes } = options;
+    this.memory = new NodeMemory({ self, settings, view, detectedBytes, state, consensus });
     this.report = this.makeReport();
   }
 
@@ -269,6 +275,7 @@ export class NodeParts {
       state,
       consensus,
       logWatch,
+      memory: this.memory,
       snapshotter: () => this.snapshotter,
       leases: () => this.leaseReads.report(),
     });

@@ -2,6 +2,7 @@
  * What NodeHost needs from the code that assembles a node: clock, randomness, disk, network and the
  * server for clients. src/assembly has the real ones, and the simulator has its own.
  */
+
 import type { PublishedMessage } from '../group/cluster-subscribers.js';
 import type { Group, GroupReport, SharedSettings } from '../group/group.js';
 import type { Membership } from '../group/membership.js';
@@ -11,6 +12,7 @@ import type { Chance, Clock, PeerHello, Transport } from '../ports.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
 import type { Questions } from './members/questions.js';
+import type { Heap } from './memory/garbage.js';
 
 export interface NodeHooks {
   readonly logger: Logger;
@@ -18,6 +20,8 @@ export interface NodeHooks {
   onShutdownCommand(): void;
   /** Absolute path of the configuration file, or null if none was given. */
   readonly configFile: string | null;
+  /** Present if the node has its process to itself, and so decides when garbage is collected. */
+  readonly heap?: Heap;
 }
 
 /** The parts of a node that the server for clients uses. */
@@ -47,6 +51,8 @@ export interface ClientServer {
 export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   readonly clock: Clock;
   readonly chance: Chance;
+  /** The default of `memory-limit`: what the container or the machine has for this node. */
+  readonly memoryBytes: number;
   /** Feature level of the build (levels.ts). */
   readonly level: number;
   /** Peers of a lower level are refused. */

@@ -5,6 +5,7 @@ import type {
   GroupReport,
   KeyspaceInfo,
   LoadingInfo,
+  MemoryReport,
   OnceInfo,
   OpenBackup,
   RaftNumbers,
@@ -46,6 +47,7 @@ export interface StateReportOptions {
   readonly consensus: Consensus;
   readonly level: ClusterLevel;
   readonly logWatch: LogWatch;
+  readonly memory: MemoryReport;
   /** Returns null until the node has a log. */
   readonly leases: () => LeaseReport;
   readonly snapshotter: () => Snapshotter | null;
@@ -159,6 +161,10 @@ export class StateReport implements GroupReport {
       hits: machine.hits,
       misses: machine.misses,
     };
+  }
+
+  get memory(): MemoryReport {
+    return this.options.memory;
   }
 
   scriptsInfo(): ScriptsInfo {

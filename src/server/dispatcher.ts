@@ -40,7 +40,7 @@ export interface DispatcherParts {
   readonly live: LiveSettings;
   readonly acl: Acl;
   readonly budget: { readonly eviction: { readonly holdsPublishers: boolean } };
-  readonly pubsub: Pick<PubSub, 'listeners' | 'reaches'>;
+  readonly pubsub: Pick<PubSub, 'hasSlowSubscriber'>;
   readonly usage: UsageMeter;
   readonly monitors: Monitors;
   readonly pause: ClientPause;
@@ -167,7 +167,7 @@ export class Dispatcher {
     if (client.session.queued !== null && !notQueued.has(spec.name)) {
       return this.enqueue(client, spec, args);
     }
-    if (this.parts.budget.eviction.holdsPublishers && this.addsMessages(spec, args)) {
+    if (this.parts.budget.eviction.holdsPublishers && this.addsToBacklog(spec, args)) {
       this.parts.clientScheduler.park(client);
       return 'wait';
     }
@@ -191,10 +191,10 @@ export class Dispatcher {
     return this.refuse(client, error, spec);
   }
 
-  private addsMessages({ name }: AnySpec, args: Args): boolean {
+  private addsToBacklog({ name }: AnySpec, args: Args): boolean {
     const { pubsub } = this.parts;
-    if (name === 'spublish') return pubsub.listeners('shards', args.text(1)) > 0;
-    return name === 'publish' && pubsub.reaches(args.text(1));
+    if (name === 'spublish') return pubsub.hasSlowSubscriber('shards', args.text(1));
+    return name === 'publish' && pubsub.hasSlowSubscriber('channels', args.text(1));
   }
 
   /** Dispatches the command inside TGCACHE ONCE like any other, together with its attempt. */

@@ -5,10 +5,9 @@
 
 import { getHeapStatistics } from 'node:v8';
 import { assert } from '../errors.js';
-import type { SharedSettings } from '../group/group.js';
+import type { MemoryReport, SharedSettings } from '../group/group.js';
 import { bytesOfSetting, type SettingsAccess } from '../settings/settings-access.js';
 import { hashPassword } from './acl/passwords.js';
-import { budgetLimits } from './clients/memory/limits.js';
 import { serverLimits } from './limits.js';
 
 const heapBytesMax = getHeapStatistics().heap_size_limit;
@@ -44,6 +43,8 @@ export class LiveSettings {
   queryBytesMax!: number;
   /** The budget of all clients (maxmemory-clients); 0 means none. */
   clientsBytesMax!: number;
+  /** See MemoryReport. */
+  searchesShare!: number;
   /** Maximum size of unread output, by client class (Redis: client-output-buffer-limit). */
   normalOutput!: OutputLimit;
   pubsubOutput!: OutputLimit;
@@ -81,6 +82,7 @@ export class LiveSettings {
   constructor(
     private readonly settings: SettingsAccess,
     private readonly shared: Pick<SharedSettings, 'clusterSetting' | 'onSettings'>,
+    private readonly memory: Pick<MemoryReport, 'clientsBytesMax' | 'searchesShare'>,
   ) {
     shared.onSettings((changed) => {
       if (changed === null || changed.has(clusterEnabled) || changed.has('maxmemory'))
@@ -103,7 +105,8 @@ export class LiveSettings {
     this.keepAliveMs = this.number('tcp-keepalive') * 1000;
     this.bulkBytesMax = this.number('proto-max-bulk-len');
     this.queryBytesMax = this.number('client-query-buffer-limit');
-    this.clientsBytesMax = this.clientsBudget();
+    this.clientsBytesMax = this.memory.clientsBytesMax;
+    this.searchesShare = this.memory.searchesShare;
     const keysMax = this.number('tracking-table-max-keys');
     this.trackedKeysMax = Math.min(
       keysMax || serverLimits.trackedKeysMax,
@@ -131,15 +134,6 @@ export class LiveSettings {
     this.normalOutput = this.outputLimit('normal');
     this.pubsubOutput = this.outputLimit('pubsub');
     for (const run of this.followers) run();
-  }
-
-  private clientsBudget(): number {
-    const text = this.text('maxmemory-clients');
-    const number = Number.parseInt(text, 10);
-    if (!text.endsWith('%') || number === 0) return number;
-    const maxmemory = Number(this.shared.clusterSetting('maxmemory') ?? this.text('maxmemory'));
-    if (maxmemory === 0) return budgetLimits.withoutMaxmemoryBytes;
-    return Math.max(budgetLimits.percentageBytesMin, Math.floor((maxmemory * number) / 100));
   }
 
   private outputLimit(name: string): OutputLimit {

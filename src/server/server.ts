@@ -244,7 +244,7 @@ type Basics = ReturnType<typeof createBasics>;
 function createBasics(options: ServerOptions) {
   const { nodeId, group, sharedSettings, clock, chance, settings, others, onFault } = options;
   const clients = new Map<number, Client>();
-  const live = new LiveSettings(settings, sharedSettings);
+  const live = new LiveSettings(settings, sharedSettings, options.report.memory);
   const extensions = new Extensions();
   const requests = new NodeRequests(nodeId, others);
   return {

@@ -4,8 +4,10 @@
  * the setting. CONFIG GET, CONFIG SET, --set, the environment, the file and --help all use this
  * table. To add a setting, add a row here, run `npm run docs`, and read it from Settings.
  */
+
 import { z } from 'zod';
 import { agreedLimits } from '../agreed-limits.js';
+import { limits } from '../limits.js';
 
 /** Converts the text that an operator writes to the format of CONFIG GET. */
 type Schema = z.ZodType<string, string>;
@@ -118,6 +120,13 @@ function time(unit: 'us' | 'ms' | 's', min: number, max: number): Schema {
   const message = `must be a whole number from ${min} to ${max} (${unit}), or a time such as 5m`;
   return numbers(parse, min, max, message);
 }
+
+const bytesOrAuto: Schema = z
+  .string()
+  .transform((text) => (text.trim().toLowerCase() === 'auto' ? 'auto' : String(parseBytes(text))))
+  .refine((text) => text === 'auto' || (Number(text) >= 0 && Number(text) <= 2 ** 50), {
+    message: `must be a size from 0 to ${2 ** 50} bytes, such as 100mb, or auto`,
+  });
 
 const bytesOrPercentage: Schema = z
   .string()
@@ -330,12 +339,21 @@ interface Row extends Omit<Setting, 'live' | 'clusterWide' | 'isSupported'> {
 
 const memoryRows: readonly Row[] = [
   {
+    name: 'memory-limit',
+    default: '0',
+    schema: bytes(0, 2 ** 50).refine(
+      (text) => text === '0' || Number(text) >= limits.memoryLimitBytesMin,
+      { message: `must be 0 or at least ${limits.memoryLimitBytesMin / MiB}mb` },
+    ),
+    doc: 'Memory of this node with its I/O processes; 0 means that of the container or machine.',
+  },
+  {
     name: 'maxmemory',
     default: '0',
-    schema: bytes(0, 2 ** 50),
+    schema: bytesOrAuto,
     remark: memoryRemark,
     clusterWide: true,
-    doc: 'Maximum bytes of keys and values; 0 means no limit.',
+    doc: 'Bytes of keys and values above which keys are evicted; auto: what fits; 0: none.',
   },
   {
     name: 'maxkeys',
@@ -574,7 +592,8 @@ const clientRows: readonly Row[] = [
     schema: bytesOrPercentage,
     doc:
       'Memory for the commands, replies and messages of all clients of a node; 0 means no limit. ' +
-      'A percentage of maxmemory gives at least 32 MiB, and 1 GiB if there is no maxmemory.',
+      'A percentage of maxmemory gives at least 32 MiB, and 1 GiB if there is no maxmemory, ' +
+      'as far as memory-limit allows.',
   },
   {
     name: 'tracking-table-max-keys',

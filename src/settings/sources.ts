@@ -50,3 +50,15 @@ export function parseSet(text: string): Given {
   checkSettingName(name, from);
   return { name, value: text.slice(at + 1), from };
 }
+
+/**
+ * `cluster start` tells its nodes in this variable how many share the machine. It is no setting,
+ * because a share is still only a detected limit, and older releases refuse unknown settings.
+ */
+export const localNodesVariable = 'LOCAL_TGCACHE_NODES';
+
+export function localNodes(environment: NodeJS.ProcessEnv): number {
+  const text = environment[localNodesVariable] ?? '1';
+  if (/^[1-9]\d{0,3}$/.test(text)) return Number(text);
+  throw badConfig(`environment variable ${localNodesVariable}`, 'must be a number of nodes');
+}

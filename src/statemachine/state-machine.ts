@@ -28,6 +28,11 @@ import { Keyspace } from './keyspace/keyspace.js';
 import { KeyspaceRestorer, type RestoreMode } from './keyspace/keyspace-restorer.js';
 import { DATABASES_MAX } from './keyspace/records/databases.js';
 import { AHEAD_MAX } from './keyspace/records/key-prefetcher.js';
+import {
+  memoryCapacitySetting,
+  memoryHeadroomSetting,
+  memoryLevel,
+} from './keyspace/state/capacity.js';
 import { type PolicyName, policyNumbers } from './keyspace/state/policy-numbers.js';
 import { machineLimits } from './limits.js';
 import { fullMemory, mayGrow } from './machine/growth.js';
@@ -432,6 +437,9 @@ export class StateMachine {
       maxmemory: this.indexes.limitOfKeys(number('maxmemory')),
       maxkeys: number('maxkeys'),
       policy,
+      memoryCapacity:
+        this.level < memoryLevel ? 0 : this.indexes.limitOfKeys(number(memoryCapacitySetting)),
+      memoryHeadroom: number(memoryHeadroomSetting),
     });
     this.keyspace.keepPrefixes(this.keptPrefixes);
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;

@@ -111,4 +111,9 @@ describe('status', () => {
     `);
     expect(statusTable([down], true)).toContain('\u001b[31mn3');
   });
+
+  it('ends with the warnings about memory', () => {
+    const nodes = [{ ...leader, memoryWarning: 'it does not fit' }, down];
+    expect(statusTable(nodes, false).split('\n').slice(3)).toEqual(['Warning: it does not fit.']);
+  });
 });

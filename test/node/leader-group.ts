@@ -40,6 +40,7 @@ export function leaderGroup(
   const logClock = new LogClock(clock, () => clock.wallMs());
   logClock.start(clock.wallMs());
   const parts: NodeParts = new NodeParts({
+    memoryBytes: 2 ** 40,
     plainTextPeers: () => 0,
     clockAheadMs: () => 0,
     self: 'n1',
@@ -68,6 +69,7 @@ export function leaderGroup(
   parts.state.replace(new StateMachine(undefined, 0, firstSettings));
   parts.state.loading = false;
   const applier = new Applier({
+    isHeld: () => false,
     ...parts,
     logClock,
     clockStarter: { isLeaderOlder: false },

@@ -2,6 +2,7 @@
  * The page Nodes: the state of each node, the impact of failures, the last leaders, and changes of
  * members.
  */
+
 import { useState } from 'preact/hooks';
 import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
 import type { Leaders } from '../../src/features/inspection/shapes/leaders.js';
@@ -21,6 +22,7 @@ import { IfOneFails } from './nodes/if-one-fails.js';
 import { LeadershipHistory } from './nodes/leadership-history.js';
 import { Links } from './nodes/links.js';
 import { useTimeLeft } from './nodes/log-share.js';
+import { MemoryPlan } from './nodes/memory-plan.js';
 import { type NodeDialog, NodeTable } from './nodes/node-table.js';
 import { sentenceOf } from './nodes/sentence.js';
 import { ThisCluster } from './nodes/this-cluster.js';
@@ -109,6 +111,7 @@ export function Nodes() {
           <ThisCluster cluster={cluster} newest={terms[0]} />
         </div>
       </div>
+      <MemoryPlan nodes={cluster.nodes} />
       {question !== null && (
         <OpenDialog cluster={cluster} question={question} onClose={() => setQuestion(null)} />
       )}

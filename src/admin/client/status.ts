@@ -47,6 +47,8 @@ export interface NodeStatus {
   readonly keys: number | null;
   /** Bytes of keys and values. */
   readonly memory: number | null;
+  /** Present if something does not fit the node's memory-limit. */
+  readonly memoryWarning?: string;
   readonly clients: number | null;
   /** Progress in percent while the node loads its data at the start, otherwise null. */
   readonly loading: number | null;
@@ -136,6 +138,7 @@ function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeSt
     lag: null,
     keys: Number(/keys=(\d+)/.exec(info.get('db0') ?? '')?.[1] ?? 0),
     memory: number('used_memory'),
+    ...(info.get('memory_warning') ? { memoryWarning: info.get('memory_warning')! } : {}),
     clients: number('connected_clients'),
     loading: info.get('loading') === '1' ? number('loading_loaded_perc') : null,
     read: number('loading_loaded_bytes') || number('master_sync_read_bytes') || null,

@@ -15,9 +15,11 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { localNodesVariable } from '../../settings/sources.js';
 import type { ProcessState } from '../client/status.js';
 import { ownScript } from '../own-command.js';
 import { type ClusterFile, type NodePlace, nodeArguments } from './cluster-file.js';
+import { readShardsFile } from './shards-file.js';
 
 interface PidFile {
   readonly pid: number;
@@ -118,6 +120,13 @@ async function waitWhile(holds: () => boolean, timeoutMs: number): Promise<boole
   return true;
 }
 
+/** Returns the number of shards that `cluster start` runs together with this node's, or 1. */
+function shardsAround({ dataDir }: NodePlace): number {
+  const dir = path.dirname(dataDir);
+  const names = readShardsFile(path.dirname(dir))?.names ?? [];
+  return names.includes(path.basename(dir)) ? names.length : 1;
+}
+
 /**
  * Starts the node in its own session, so that neither Ctrl-C nor the end of this process affects
  * it. Its output is appended to `node.log`.
@@ -133,6 +142,7 @@ export function spawnNode(
   const child = spawn(process.execPath, [script, ...nodeArguments(place, places, cluster)], {
     detached: true,
     stdio: ['ignore', log, log],
+    env: { ...process.env, [localNodesVariable]: String(places.length * shardsAround(place)) },
   });
   closeSync(log);
   child.unref();

@@ -40,7 +40,10 @@ const tooLong =
 type CallerEnds = Endpoints & Partial<Pick<Socket, 'writableLength' | 'writableNeedDrain'>>;
 
 /** The parts of the server that a caller uses. */
-export type CallerParts = Pick<Server, 'connections' | 'streamedReplies' | 'live' | 'budget'>;
+export type CallerParts = Pick<
+  Server,
+  'connections' | 'streamedReplies' | 'live' | 'budget' | 'group'
+>;
 
 export class Caller implements ClientLink {
   readonly client: Client;
@@ -71,7 +74,7 @@ export class Caller implements ClientLink {
     private readonly ends: CallerEnds,
   ) {
     this.certificateUsers = certificateUsers(ends);
-    this.memory = new RequestMemory(server.budget.input, this);
+    this.memory = new RequestMemory(server.budget.input, this, server.group);
     this.client = server.connections.admit(this, ends);
     this.piece.allowedBytes = server.budget.unreadBytesMax;
   }

@@ -8,6 +8,7 @@ import { bytesOf, gapBytes, putAll, type Word } from '../../resp/words.js';
 import type { Caller } from './caller.js';
 import { HttpError } from './http-error.js';
 import { httpLimits } from './limits.js';
+import type { RequestMemory } from './request-memory.js';
 
 /**
  * The owner of the bytes of a body. No other code uses them, so a long body becomes part of the log
@@ -24,13 +25,20 @@ interface Sender {
   readonly caller: Caller;
 }
 
-/** Throws HttpError 408 if the next part of a body does not arrive in time. */
-function inTime<T>(part: Promise<T>, clock: Pick<Clock, 'after'>): Promise<T> {
-  return new Promise((resolve, reject) => {
+/** Throws HttpError 408 if the next part of a body is late, or other clients need its memory. */
+function inTime<T>(
+  part: Promise<T>,
+  clock: Pick<Clock, 'after'>,
+  memory: RequestMemory,
+): Promise<T> {
+  return new Promise<T>((resolve, reject) => {
+    const late = (text: string) => () => reject(new HttpError(408, text, { connection: 'close' }));
     const text = `nothing of the body came for ${httpLimits.httpIdleMsMax / 1000} s`;
-    const late = () => reject(new HttpError(408, text, { connection: 'close' }));
-    const cancel = clock.after(httpLimits.httpIdleMsMax, late);
+    const cancel = clock.after(httpLimits.httpIdleMsMax, late(text));
+    memory.giveUpBody = late('the body has stalled, and other clients need its memory');
     part.then(resolve, reject).finally(cancel);
+  }).finally(() => {
+    memory.giveUpBody = null;
   });
 }
 
@@ -53,7 +61,7 @@ export class Bodies {
     try {
       for (;;) {
         isWaiting = true;
-        const { value, done } = await inTime(parts.next(), this.clock);
+        const { value, done } = await inTime(parts.next(), this.clock, caller.memory);
         isWaiting = false;
         if (done === true) return;
         received += value.length;

@@ -2,10 +2,17 @@
  * The memory that one HTTP request has reserved in the budget of all clients: for its body, and for
  * the replies that it collects. It is released when the answer has been written.
  */
+import type { Group } from '../../group/group.js';
+import { uploadRefusal } from '../../group/refusals.js';
 import type { Client } from '../../server/clients/client.js';
 import { budgetLimits } from '../../server/clients/memory/limits.js';
-import { Account, type AccountOwner, type Pool } from '../../server/clients/memory/pool.js';
-import { busy } from './http-error.js';
+import {
+  Account,
+  type AccountOwner,
+  type Pool,
+  type Uploader,
+} from '../../server/clients/memory/pool.js';
+import { busy, errorOfReply } from './http-error.js';
 
 /** A collected reply is in memory as it was read, as JSON, and as the bytes of the answer. */
 const replyCopies = 3;
@@ -13,12 +20,20 @@ const replyCopies = 3;
 export class RequestMemory implements AccountOwner {
   private readonly account = new Account(this);
   private bodyBytes = 0;
+  /** Ends the request while the node waits for the next part of its body; otherwise null. */
+  giveUpBody: (() => void) | null = null;
   private readonly waiting = new Set<() => void>();
 
   constructor(
     private readonly pool: Pool,
     private readonly caller: { readonly client: Client },
+    private readonly group: Pick<Group, 'keyspace'>,
   ) {}
+
+  get uploader(): Uploader | null {
+    const { id, address, session } = this.caller.client;
+    return this.giveUpBody && { id, address, session, close: this.giveUpBody };
+  }
 
   get isWaitingForNode(): boolean {
     return this.caller.client.isWaitingForNode;
@@ -35,11 +50,13 @@ export class RequestMemory implements AccountOwner {
 
   /**
    * Resolves when there is memory for a body of which `filled` bytes have arrived. Throws HttpError
-   * 503 if it needs some and its client is closed.
+   * 503 if it needs some and its client is closed, and 507 if the node has too little memory.
    */
   async reserveBody(bytes: number, filled: number): Promise<void> {
     this.bodyBytes = filled;
     if (bytes <= budgetLimits.allowanceBytes) return;
+    const refusal = uploadRefusal(this.group.keyspace(), bytes);
+    if (refusal !== null) throw errorOfReply(new Error(refusal));
     const { client } = this.caller;
     await new Promise<void>((resolve) => {
       if (client.closed || this.reserve(bytes, filled, resolve)) resolve();

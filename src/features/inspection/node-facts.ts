@@ -43,5 +43,6 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     oldReadsMsMax: readsOld ? Number(settings.redisValue('max-staleness-ms')) : null,
     receivedBytes: report.receivedBytes(),
     lease: report.leases(),
+    memory: report.memory.facts(),
   };
 }

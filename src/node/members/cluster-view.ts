@@ -5,7 +5,7 @@
 import type { ClusterNode, NodeAddress } from '../../group/group.js';
 import { newestLevel } from '../../levels.js';
 import { formatHostPort } from '../../net/host-port.js';
-import type { PeerHello } from '../../ports.js';
+import type { MemoryLimit, PeerHello } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, NodeId } from '../../raft/types.js';
 import { type NodeConfig, parseHostPort } from '../../settings/node-config.js';
@@ -80,6 +80,11 @@ export class ClusterView {
   /** Returns the last reported zone of a node, even if it is disconnected. */
   zone(id: NodeId): string | null {
     return id === this.config.id ? this.config.zone : (this.peers.get(id)?.hello.zone ?? null);
+  }
+
+  /** Returns the last reported memory of a peer, even if it is disconnected. */
+  memory(id: NodeId): MemoryLimit | null {
+    return this.peers.get(id)?.hello.memory ?? null;
   }
 
   nodes(core: RaftCore | null): ClusterNode[] {

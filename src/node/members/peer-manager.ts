@@ -6,7 +6,7 @@ import { newestApplicationKind } from '../../codec/application.js';
 import type { Release } from '../../levels.js';
 import type { Logger } from '../../log.js';
 import { formatHostPort } from '../../net/host-port.js';
-import type { Clock, PeerHello, PeerPlace } from '../../ports.js';
+import type { Clock, MemoryLimit, PeerHello, PeerPlace } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, LogIndex, Member, NodeId } from '../../raft/types.js';
 import type { NodeConfig } from '../../settings/node-config.js';
@@ -22,6 +22,7 @@ const askSeedsMs = 2000;
 
 export interface PeerManagerOptions {
   readonly config: NodeConfig;
+  readonly memory: () => MemoryLimit;
   readonly identity: () => Identity;
   readonly core: () => RaftCore | null;
   /** Returns true if this node is the leader and has recently had contact with this member. */
@@ -207,6 +208,7 @@ export class PeerManager {
       level: this.options.level.own,
       clusterLevel: this.options.level.logged,
       messageKinds: newestApplicationKind,
+      memory: this.options.memory(),
     };
   }
 

@@ -1,4 +1,4 @@
-/** Decides when the whole heap is collected. cmd/garbage.ts checks every 100 ms, and collects. */
+/** The rules for when a collection is worth its time. garbage.ts checks them every 100 ms. */
 
 /** V8 alone collects earlier than this in a node with little data and short values. */
 const growthBytesMin = 64 * 1024 * 1024;
@@ -46,15 +46,15 @@ export class GrowthLimit {
 
   /**
    * `heldBytes` is what keys and indexes hold. Their growth alone is no reason for a pause, nor is
-   * their release, until collectShrunk() has ended.
+   * their release, until collectShrunk() has ended. `bytesMax` is what the plan allows.
    */
-  check(isIdle: boolean, heldBytes = 0): void {
+  check(isIdle: boolean, heldBytes = 0, bytesMax = Number.POSITIVE_INFINITY): void {
     const bytes = this.used();
     this.heldNow = heldBytes;
     this.heldMost = Math.max(this.heldMost, heldBytes);
     if (bytes <= this.leastBytes) this.measureFrom(bytes);
     const growth = bytes - this.leastBytes;
-    const most = Math.max(growthBytesMin, this.leastBytes * growthOfUsed);
+    const most = Math.min(bytesMax, Math.max(growthBytesMin, this.leastBytes * growthOfUsed));
     const hasGrown = growth > most * earlyShare;
     if (hasGrown) this.idleChecks = 0;
     if (growth > most + Math.max(0, this.heldMost - this.heldThen)) {
@@ -110,5 +110,50 @@ export class ShrinkLimit {
     if (released < shrinkBytesMax && !(isWorthIt && isSettled)) return;
     this.collect();
     this.mostBytes = bytes;
+  }
+}
+
+/**
+ * Decides when the buffers through which commands have passed are collected, which for young ones
+ * takes about a ms. V8 alone waits for 32 MiB of them, and the allocator would keep that memory.
+ */
+export class BufferLimit {
+  private leastBytes = Number.POSITIVE_INFINITY;
+
+  /** Returns true if the caller must collect. */
+  hasGrown(bytes: number, growthBytesMax: number): boolean {
+    this.leastBytes = Math.min(this.leastBytes, bytes);
+    if (bytes - this.leastBytes <= growthBytesMax) return false;
+    // Another thread frees the buffers, so only the next checks find the new least size.
+    this.leastBytes = bytes;
+    return true;
+  }
+}
+
+/** Numbers of pages of 4 KiB that the system provides between two checks: 48 MiB and 4 MiB. */
+const suddenFaultsMin = 12 * 1024;
+const steadyFaultsMin = 1024;
+/** Number of checks in a row at which the smaller number counts, if the event loop is busy. */
+const steadyChecksMin = 10;
+
+/**
+ * Finds the first time that page faults cost a node much of its speed. Keeping memory cannot be
+ * undone, and a node that never needs it is 10 to 20 MB smaller without it.
+ */
+export class HeavyLoad {
+  private steadyChecks = 0;
+  private lastFaults = Number.POSITIVE_INFINITY;
+  isFound = false;
+
+  constructor(private readonly onFound: () => void) {}
+
+  /** `pageFaults` is the total since the start of the process. */
+  check(isBusy: boolean, pageFaults: number): void {
+    const faults = pageFaults - this.lastFaults;
+    this.lastFaults = pageFaults;
+    this.steadyChecks = isBusy && faults > steadyFaultsMin ? this.steadyChecks + 1 : 0;
+    if (this.isFound || (this.steadyChecks < steadyChecksMin && faults <= suddenFaultsMin)) return;
+    this.isFound = true;
+    this.onFound();
   }
 }

@@ -7,7 +7,6 @@
 import type { Clock } from '../../ports.js';
 import type { Keyspace } from '../../statemachine/api/keys.js';
 import { nodeLimits } from '../limits.js';
-import { allocatedBytesMax } from './memory-bound.js';
 
 /** The pause after each step, which takes about a ms. */
 const pauseMs = 3;
@@ -19,7 +18,7 @@ const returnedBytesPerMs = 128 * 1024;
 /** Maximum number of steps without a pause while the keyspace grows faster than that. */
 const hurriedStepsMax = 32;
 
-type Memory = Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory' | 'allocatedBytes' | 'maxmemory'>;
+type Memory = Pick<Keyspace, 'hasSurplusMemory' | 'returnMemory' | 'allocatedBytes'>;
 
 export class SurplusMemory {
   private cancel: () => void;
@@ -32,6 +31,8 @@ export class SurplusMemory {
   constructor(
     private readonly clock: Pick<Clock, 'after'>,
     private readonly keyspace: () => Memory,
+    /** Returns the size of the keyspace above which unused pages are returned without a wait. */
+    private readonly allocatedBytesMax: () => number,
   ) {
     this.cancel = this.wait(false);
   }
@@ -44,8 +45,8 @@ export class SurplusMemory {
   /** Call it often under load. Values of another size cannot use the pages of evicted ones. */
   check(): void {
     const keyspace = this.keyspace();
-    const most = allocatedBytesMax(keyspace.maxmemory) || Number.POSITIVE_INFINITY;
-    const bytes = keyspace.maxmemory === 0 ? 0 : keyspace.allocatedBytes;
+    const most = this.allocatedBytesMax();
+    const bytes = keyspace.allocatedBytes;
     this.allowedBytes = Math.max(most, Math.min(this.allowedBytes, bytes));
     if (this.isStopped || this.isHurried || bytes <= most || !keyspace.hasSurplusMemory) return;
     this.isHurried = bytes > this.allowedBytes;

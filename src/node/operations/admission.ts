@@ -68,10 +68,11 @@ export class Admission {
 
   /** Checks memory before the command is logged. Apply refuses only what cannot be stored. */
   memory(spec: SpecBase, args: Args, database: number): Refusal | null {
+    const { keyspace } = this.options.state.machine;
+    if (keyspace.capacity.isTooLarge(args.byteLength)) return 'too-large';
     // The write may already have been done and then needs no memory. This is known only when it is
     // applied.
     if (args.attempt !== null) return null;
-    const { keyspace } = this.options.state.machine;
     const isFull =
       !keyspace.canMakeRoom() ||
       (keyspace.level < capacityLevel && keyspace.capacity.earlyRefusal !== null);

@@ -30,6 +30,8 @@ import type { WaitingReads } from './waiting-reads.js';
 const entryOverheadBytes = 64;
 
 export interface ApplierOptions {
+  /** Returns true while entries must wait for the next event loop iteration. */
+  readonly isHeld: () => boolean;
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly consensus: Pick<Consensus, 'isLeader' | 'core'>;
   readonly state: AppliedState;
@@ -82,7 +84,7 @@ export class Applier implements EntryApplier {
     const begunMs = bytes < longValueBytesMin ? 0 : clock.monotonicMs();
     let work = 0;
     if (entry.kind !== 'command') state.machine.skipEntry(entry.index);
-    else if (!state.machine.prepare(entry.data)) return null;
+    else if (this.options.isHeld() || !state.machine.prepare(entry.data)) return null;
     else work = this.applyCommands(entry);
     if (state.loading) state.loadingProgress.took(bytes);
     this.observeTime(entry);

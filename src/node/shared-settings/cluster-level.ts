@@ -49,6 +49,11 @@ export class ClusterLevel {
     return this.lowestWith(this.options.leads() ? this.logged : this.own);
   }
 
+  /** The lowest level of the members that have reported theirs. */
+  get lowestKnown(): number {
+    return this.lowestWith(this.own);
+  }
+
   /** `unheard` is the level that counts for members that have not reported theirs. */
   private lowestWith(unheard: number): number {
     const { levelOf } = this.options;
@@ -66,7 +71,7 @@ export class ClusterLevel {
     if (logged === this.own) return null;
     const needed = neededLevel(spec, args);
     if (needed <= logged || needed <= this.lowest) return null;
-    return needed > this.lowestWith(this.own) ? 'older-member' : 'unknown-member';
+    return needed > this.lowestKnown ? 'older-member' : 'unknown-member';
   }
 
   /**

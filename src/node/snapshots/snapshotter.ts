@@ -13,7 +13,6 @@ import type { Keyspace } from '../../statemachine/api/keys.js';
 import type { StateView } from '../../statemachine/state-machine.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
 import { nodeLimits } from '../limits.js';
-import { viewedBytesMax } from '../memory/memory-bound.js';
 import { SnapshotScheduler } from './snapshot-scheduler.js';
 import { SpooledView } from './spooled-view.js';
 
@@ -32,6 +31,8 @@ export interface SnapshotterOptions {
     Keyspace,
     'snapshotBytes' | 'workOwed' | 'maxmemory' | 'allocatedBytes' | 'copiedBytes'
   >;
+  /** Returns the memory that a view which is opened now may take. */
+  readonly copiesBytesMax: () => number;
   /** Returns the level at which the cluster works. */
   readonly level: () => number;
   /** Returns the number of changes, which never decreases. */
@@ -139,6 +140,11 @@ export class Snapshotter {
       failed: this.lastFailed,
       isOvertaken: this.saving && this.appliedBytes - this.bytesAtSnapshot > this.leadBytesMax,
     };
+  }
+
+  /** True while applying an entry would let the snapshot in progress take too much memory. */
+  get holdsEntries(): boolean {
+    return this.view?.isBehind ?? false;
   }
 
   /** How far the log may get ahead. It grows with each chunk, so that writers wait only briefly. */
@@ -312,9 +318,7 @@ export class Snapshotter {
 
   private openView(): SpooledView {
     const { keyspace, snapshotStore, clock, onError } = this.options;
-    const { maxmemory, allocatedBytes, copiedBytes } = keyspace();
-    const spaceBytes = viewedBytesMax(maxmemory) - Math.max(allocatedBytes, maxmemory);
-    const most = Math.max(nodeLimits.viewChangedBytesMin, spaceBytes);
+    const { allocatedBytes, snapshotBytes, copiedBytes } = keyspace();
     const { appliedBytes } = this;
     return new SpooledView({
       view: this.options.openView(),
@@ -327,7 +331,8 @@ export class Snapshotter {
       // The view keeps long values without a copy, so only the log shows that they are replaced.
       changedBytes: () =>
         Math.max(keyspace().copiedBytes - copiedBytes, this.appliedBytes - appliedBytes),
-      changedBytesMax: maxmemory > 0 && allocatedBytes > most ? most : Number.POSITIVE_INFINITY,
+      changedBytesMax: Math.min(this.options.copiesBytesMax(), nodeLimits.viewChangedBytesMax),
+      viewBytes: snapshotBytes,
     });
   }
 

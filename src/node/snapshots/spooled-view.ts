@@ -13,7 +13,10 @@ export interface SpooledViewOptions {
   readonly openSpool: () => Promise<SnapshotSpool | null>;
   /** Returns the approximate size of the data that has changed since the view was opened. */
   readonly changedBytes: () => number;
+  /** What may change until the whole view is read or spooled. */
   readonly changedBytesMax: number;
+  /** The approximate size of all chunks. */
+  readonly viewBytes: number;
 }
 
 export class SpooledView {
@@ -22,14 +25,43 @@ export class SpooledView {
   private spool: SnapshotSpool | null = null;
   private isClosed = false;
   private buffer = new Uint8Array(0);
+  /** The changes after which the spool begins; infinite if a copy of the whole view fits. */
+  private readonly spoolFromBytes: number;
+  /** Size of the chunks that the view has returned. */
+  private readBytes = 0;
+  /** What the spool must take for each byte that changes; 0 unless it is being filled. */
+  private speed = 0;
+  private spoolingFrom = { readBytes: 0, changedBytes: 0 };
 
-  constructor(private readonly options: SpooledViewOptions) {}
+  constructor(private readonly options: SpooledViewOptions) {
+    const { changedBytesMax: most, viewBytes } = options;
+    const meanwhile = Math.min(most / 2, viewBytes / nodeLimits.spoolSpeedMin);
+    this.spoolFromBytes = viewBytes > most ? most - meanwhile : Number.POSITIVE_INFINITY;
+  }
+
+  /** True while data has changed faster than the spool could follow. */
+  get isBehind(): boolean {
+    return this.speed > 0 && this.owedBytes > this.speed * nodeLimits.spoolLeadBytesMax;
+  }
+
+  private get owedBytes(): number {
+    const { readBytes, changedBytes } = this.spoolingFrom;
+    return (this.options.changedBytes() - changedBytes) * this.speed - (this.readBytes - readBytes);
+  }
+
+  private next(): Uint8Array | null {
+    const chunk = this.options.view.next();
+    this.readBytes += chunk?.length ?? 0;
+    return chunk;
+  }
 
   /** Call it for each applied entry. */
   check(): void {
-    const { changedBytes, changedBytesMax } = this.options;
-    if (this.spooled !== null || this.isClosed || changedBytes() <= changedBytesMax) return;
-    this.spooled = this.spoolRest();
+    const { changedBytes } = this.options;
+    if (this.spooled !== null || this.isClosed || changedBytes() <= this.spoolFromBytes) return;
+    this.spooled = this.spoolRest().finally(() => {
+      this.speed = 0;
+    });
     // chunks() reports the error, unless it needs no further chunk.
     this.spooled.catch(() => {});
   }
@@ -39,7 +71,7 @@ export class SpooledView {
     for (;;) {
       if (this.spooled !== null) await this.spooled;
       if (this.spool !== null) return yield* this.spool.read();
-      const chunk = this.options.view.next();
+      const chunk = this.next();
       if (chunk === null) return;
       yield this.keep(chunk);
     }
@@ -47,36 +79,38 @@ export class SpooledView {
 
   /** The view reuses its buffer, and may be spooled while the store still needs this chunk. */
   private keep(chunk: Uint8Array): Uint8Array {
-    if (this.options.changedBytesMax === Number.POSITIVE_INFINITY) return chunk;
+    if (this.spoolFromBytes === Number.POSITIVE_INFINITY) return chunk;
     if (this.buffer.length < chunk.length) this.buffer = new Uint8Array(chunk.length);
     this.buffer.set(chunk);
     return this.buffer.subarray(0, chunk.length);
   }
 
   private async spoolRest(): Promise<void> {
-    const { view, clock, openSpool, changedBytes } = this.options;
+    const { view, clock, openSpool, changedBytes, changedBytesMax, viewBytes } = this.options;
+    const { readBytes } = this;
+    const needed = (viewBytes - readBytes) / (changedBytesMax - this.spoolFromBytes);
+    this.speed = Math.max(nodeLimits.spoolSpeedMin, needed);
+    this.spoolingFrom = { readBytes, changedBytes: changedBytes() };
     this.spool = await openSpool();
     if (this.spool === null) return;
-    let changedBefore = changedBytes();
     while (!this.isClosed) {
-      const leastBytes = (changedBytes() - changedBefore) * nodeLimits.spoolSpeedMin;
-      if (!this.spoolSome(this.spool, leastBytes)) return closeView(view, clock);
-      changedBefore = changedBytes();
+      if (!this.spoolSome(this.spool)) {
+        this.speed = 0;
+        return closeView(view, clock);
+      }
       await new Promise<void>((resolve) => clock.nextIteration(resolve));
     }
   }
 
   /** Does the work of one event loop iteration. Returns false after the last chunk. */
-  private spoolSome(spool: SnapshotSpool, leastBytes: number): boolean {
-    const { view, clock } = this.options;
+  private spoolSome(spool: SnapshotSpool): boolean {
+    const { clock } = this.options;
     const begunMs = clock.monotonicMs();
-    let bytes = 0;
     do {
-      const chunk = view.next();
+      const chunk = this.next();
       if (chunk === null) return false;
       spool.add(chunk);
-      bytes += chunk.length;
-    } while (bytes < leastBytes && clock.monotonicMs() - begunMs < nodeLimits.spoolStepMsMax);
+    } while (this.owedBytes > 0 && clock.monotonicMs() - begunMs < nodeLimits.spoolStepMsMax);
     return true;
   }
 

@@ -563,6 +563,14 @@ export class Client implements Origin, Subscriber {
     return this.pending > 0 || this.stall === 'wait';
   }
 
+  get uploader(): Client | null {
+    return this.stall === 'busy' || this.isWaitingForNode ? null : this;
+  }
+
+  get hasBacklog(): boolean {
+    return this.replies.pushBytes > budgetLimits.unreadBytesMin;
+  }
+
   get isWaitingForMemory(): boolean {
     return this.memory.isWaiting || this.link.isWaitingForMemory === true;
   }

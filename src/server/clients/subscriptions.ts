@@ -8,6 +8,8 @@ export interface Subscriber {
   readonly isEncrypted: boolean;
   readonly user: User;
   readonly subscriptions: Subscriptions;
+  /** True while more messages wait for it than any client may have. */
+  readonly hasBacklog: boolean;
   /** Sends a message that is not the reply to a command. */
   push(message: Push): void;
 }

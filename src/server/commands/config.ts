@@ -136,6 +136,7 @@ const standaloneLevel = 6;
 /** Returns the current value. A shared setting has the same value at all nodes. */
 function inForce(parts: ConfigCommandParts, name: string): string | null {
   const { settings, sharedSettings } = parts;
+  if (name === 'maxmemory') return String(parts.report.memory.maxmemory);
   // Empty settings are not stored.
   if (name === keepPrefixes) return sharedSettings.clusterSetting(name) ?? '';
   const shares = settings.isClusterWide(name) ? sharedSettings.clusterSetting(name) : null;
@@ -245,6 +246,7 @@ async function share(
   const outcome = await acl.change(client, args, () =>
     [...values].flatMap(([name, value]): SettingPairs => {
       if (name === 'requirepass') return acl.settingsForPassword(bytesOfSetting(value));
+      if (name === 'maxmemory') return parts.report.memory.settingsFor(value);
       return name === keyEventsSetting ? sharedKeyEvents(value) : [[name, value]];
     }),
   );

@@ -259,7 +259,8 @@ function memory(parts: InfoCommandParts): Fields {
   const setting = (name: string) =>
     parts.sharedSettings.clusterSetting(name) ?? parts.settings.redisValue(name) ?? '';
   // Without a limit nothing is ever evicted. Job queues check for this policy by name.
-  const isLimited = Number(setting('maxmemory')) > 0 || Number(setting('maxkeys')) > 0;
+  const { maxmemory } = parts.report.memory;
+  const isLimited = maxmemory > 0 || Number(setting('maxkeys')) > 0;
   const { stats } = parts;
   const peak = Math.max(stats.peakDatasetBytes, used);
   const overhead = keys * keyOverheadBytes;
@@ -280,8 +281,9 @@ function memory(parts: InfoCommandParts): Fields {
     ['allocator_active', measured.reserved],
     ['allocator_resident', measured.resident],
     ...sized('total_system_memory', totalmem()),
-    ...sized('maxmemory', Number(setting('maxmemory'))),
+    ...sized('maxmemory', maxmemory),
     ['maxmemory_policy', isLimited ? setting('maxmemory-policy') : 'noeviction'],
+    ...memoryPlan(parts),
     ...scripting(parts),
     ['once_sessions', once.sessions],
     ['used_memory_once', once.bytes],
@@ -307,6 +309,24 @@ function memory(parts: InfoCommandParts): Fields {
     ['lazyfreed_objects', 0],
     ['heap_and_external_memory', measured.used],
     ['heap_and_external_memory_peak', measured.peak],
+  ];
+}
+
+function memoryPlan({ report, group }: InfoCommandParts): [string, string | number][] {
+  const { limitBytes, shares, warning } = report.memory.facts();
+  const { memoryBytes, memoryBytesMax, valueBytesMax } = group.keyspace().capacity;
+  const orZero = (bytes: number) => (Number.isFinite(bytes) ? bytes : 0);
+  return [
+    ['maxmemory_auto', Number(report.memory.isAuto)],
+    ...sized('memory_limit', limitBytes),
+    ...Object.entries(shares).map(([name, bytes]): [string, number] => [
+      `memory_share_${name}`,
+      bytes,
+    ]),
+    ['memory_capacity', orZero(memoryBytesMax)],
+    ['memory_capacity_used', Math.max(0, Math.ceil(memoryBytes))],
+    ['memory_value_max', orZero(valueBytesMax)],
+    ['memory_warning', warning ?? ''],
   ];
 }
 

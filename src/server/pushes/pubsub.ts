@@ -110,10 +110,12 @@ export class PubSub {
     return this.tables.channels.size > 0 || this.tables.patterns.size > 0;
   }
 
-  /** Returns whether a client of this node gets the messages of the channel. */
-  reaches(channel: string): boolean {
-    const { channels, patterns } = this.tables;
-    return channels.has(channel) || [...patterns.keys()].some((each) => matchesGlob(each, channel));
+  /** Returns whether a client of this node that is behind gets the messages of the channel. */
+  hasSlowSubscriber(kind: 'channels' | 'shards', channel: string): boolean {
+    const hasSlow = (those: Iterable<Subscriber> = []) => [...those].some((one) => one.hasBacklog);
+    if (hasSlow(this.tables[kind].get(channel))) return true;
+    const patterns = kind === 'channels' ? [...this.tables.patterns] : [];
+    return patterns.some(([pattern, those]) => matchesGlob(pattern, channel) && hasSlow(those));
   }
 
   /** The names with subscribers at this node. */

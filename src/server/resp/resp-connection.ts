@@ -12,6 +12,8 @@
 
 import type { Socket } from 'node:net';
 import { agreedLimits } from '../../agreed-limits.js';
+import type { Group } from '../../group/group.js';
+import { uploadRefusal } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import { RemoteSocket } from '../../net/io/remote-socket.js';
 import { type CertificateUsers, certificateUsers } from '../../net/tls/certificate-user.js';
@@ -46,6 +48,7 @@ const pushBurstBytesMax = 4 * 1024 * 1024;
 
 /** The parts of the server that a connection uses. */
 export interface RespConnectionParts {
+  readonly group: Pick<Group, 'keyspace'>;
   readonly clock: Pick<Clock, 'monotonicMs' | 'nextIteration' | 'wallMs'>;
   readonly connections: Pick<Connections, 'admit'>;
   readonly live: Pick<LiveSettings, 'bulkBytesMax' | 'queryBytesMax' | 'certificateUserPart'>;
@@ -81,6 +84,8 @@ export class RespConnection implements ClientLink {
   private overSoftSinceMs = 0;
   /** True if the connection ends with an error that the client must receive. */
   private endsBroken = false;
+  /** The error that ends the connection although its input is valid. */
+  private refusal: string | null = null;
   /**
    * Unix time in milliseconds since which input is only read and discarded, so that the client can
    * receive the error; 0 before that.
@@ -172,9 +177,15 @@ export class RespConnection implements ClientLink {
   private reserve(): boolean {
     const { memory, session } = this.client;
     const { expected, held } = this.parser;
-    if (!memory.reserveCommand(session.queuedBytes + expected, session.queuedBytes + held)) {
+    const bytes = session.queuedBytes + expected;
+    const refusal = bytes === 0 ? null : uploadRefusal(this.server.group.keyspace(), bytes);
+    if (refusal !== null) {
+      this.parser.error = this.refusal = refusal;
+      memory.releaseCommand();
+      this.endBroken();
       return false;
     }
+    if (!memory.reserveCommand(bytes, session.queuedBytes + held)) return false;
     this.remote?.expect(memory.hasReserved ? expected - held : 0);
     return true;
   }
@@ -395,7 +406,7 @@ export class RespConnection implements ClientLink {
     if (this.parser.tooLarge) this.server.stats.inputDisconnections++;
     if (this.parser.error === null) return client.close();
     if (client.pending > 0) return;
-    client.replyError(`ERR Protocol error: ${this.parser.error}`);
+    client.replyError(this.refusal ?? `ERR Protocol error: ${this.parser.error}`);
     this.endsBroken = true;
     client.finish();
   }

@@ -3,7 +3,13 @@
  * refused.
  */
 export { capacityText } from '../bytes/capacity-error.js';
-export { capacityLevel } from '../keyspace/state/capacity.js';
+export {
+  capacityLevel,
+  memoryCapacitySetting,
+  memoryHeadroomSetting,
+  memoryLevel,
+  valueTooLargeText,
+} from '../keyspace/state/capacity.js';
 export { CHARGE_OVERHEAD_BYTES } from '../keyspace/state/keyspace-state.js';
 export { fullMemory, mayGrow } from '../machine/growth.js';
 export { fullText, largerThanMemory, resultFits } from '../specs/apply-write.js';

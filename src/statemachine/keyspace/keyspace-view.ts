@@ -102,6 +102,8 @@ export interface StreamedView extends KeyspaceView {
   readonly maxkeys: number;
   readonly policy: PolicyName;
   readonly capacity: Capacity;
+  /** Returns true if a limit is set, and the policy has a key that it may evict. */
+  canEvict(): boolean;
   /** A preview of the next evictions, valid until the next change. */
   readonly outlook: EvictionPreview;
   /** The names of keys that are never evicted. */

@@ -4,18 +4,24 @@
  * write for which the free pages are not certainly enough runs on trial. If it needs a page too
  * many, it is undone like a script at its limits, and refused, equally on every node.
  */
+
 import { agreedLimits } from '../../agreed-limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { CapacityError, capacityText } from '../bytes/capacity-error.js';
+import { CapacityError, capacityText, noFreePage } from '../bytes/capacity-error.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
 import { SIZE_CLASSES } from '../keyspace/memory/header.js';
 import { SLAB_PAGE_BYTES } from '../keyspace/memory/slab.js';
-import { MEMBER_CHANGE_BYTES } from '../keyspace/state/capacity.js';
+import {
+  MEMBER_CHANGE_BYTES,
+  memoryFullText,
+  valueTooLargeText,
+} from '../keyspace/state/capacity.js';
 import { chargeIn, countIn, isTree, rootIn } from '../keyspace/trees/collection.js';
 import { chargeOf } from '../keyspace/trees/item-tree.js';
 import { type ApplyContext, mayTakeLong, type WriteSpec } from './command-spec.js';
 import { HeldReply } from './held-reply.js';
+import { heldBytes } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
 
 /**
@@ -43,6 +49,13 @@ const alsoAdding: ReadonlySet<string> = new Set([
   'xnack',
 ]);
 
+/** Commands that build a value from other keys. */
+const building: ReadonlySet<string> = new Set([
+  ...['sunionstore', 'sinterstore', 'sdiffstore', 'sort'],
+  ...['zunionstore', 'zinterstore', 'zdiffstore', 'zrangestore'],
+  ...['geosearchstore', 'georadius', 'georadiusbymember'],
+]);
+
 function needsMemory(spec: WriteSpec, args: Args): boolean {
   return spec.flags.includes('denyoom') && (spec.needsMemory?.(args) ?? true);
 }
@@ -56,10 +69,40 @@ export function applyWithinCapacity(
   args: Args,
   reply: ReplySink,
 ): void {
+  const refusal = memoryRefusal(context, spec, args);
+  if (refusal !== null) return reply.error(refusal);
   // A write of strings allocates at most one block for each argument.
   const isPlain = spec.group === 'string' && context.keyspace.capacity.hasRoomForBlocks(args.count);
   if (isPlain) spec.apply(context, args, reply);
   else checkAndApply(context, spec, args, reply);
+}
+
+/**
+ * The leader refuses writes when the memory is full. But it cannot see what those in flight will
+ * allocate, which may be far more than their arguments.
+ */
+function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): string | null {
+  const { keyspace } = context;
+  const { capacity } = keyspace;
+  if (capacity.isOverdrawn && needsMemory(spec, args) && !keyspace.canEvict()) {
+    // The writes of scripts are checked one by one.
+    if (spec.group !== 'scripting') return memoryFullText;
+  }
+  if (spec.resultBytes === undefined || !needsMemory(spec, args)) return null;
+  const bytes = spec.resultBytes(context, args);
+  if (!capacity.isTooLarge(bytes) || bytes <= heldBytes(context, args, spec.keys.first))
+    return null;
+  return valueTooLargeText(capacity.valueBytesMax);
+}
+
+/** Returns the pages for a write that may build a larger value than the memory holds, or null. */
+function pagesInMemory(context: ApplyContext, spec: WriteSpec, args: Args): number | null {
+  const { keyspace } = context;
+  const { capacity } = keyspace;
+  const isBuilding = spec.unpackedGrowth !== undefined || building.has(spec.name);
+  if (!isBuilding) return null;
+  const free = capacity.freeMemoryBytes + capacity.overdraftBytes;
+  return certainlyFits(context, spec, args, free) ? null : Math.floor(free / SLAB_PAGE_BYTES);
 }
 
 function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply: ReplySink): void {
@@ -67,10 +110,13 @@ function checkAndApply(context: ApplyContext, spec: WriteSpec, args: Args, reply
   const refusal = capacity.lastRefusal ?? treeRefusal(context, spec, args);
   if (refusal !== null && mayAdd(spec, args)) return reply.error(refusal);
   const { pagesToGrow } = capacity;
-  if (certainlyFits(context, spec, args, (pagesToGrow - roundingPages) * SLAB_PAGE_BYTES)) {
+  const inMemory = pagesInMemory(context, spec, args);
+  const free = (pagesToGrow - roundingPages) * SLAB_PAGE_BYTES;
+  if (inMemory === null && certainlyFits(context, spec, args, free)) {
     return spec.apply(context, args, reply);
   }
-  const pages = needsMemory(spec, args) ? pagesToGrow : capacity.pagesToRemove;
+  const addressable = needsMemory(spec, args) ? pagesToGrow : capacity.pagesToRemove;
+  const pages = Math.min(addressable, inMemory ?? addressable);
   // A script is undone as a whole.
   if (context.keyspace.isUndoable) applyWithPages(pages, context, spec, args, reply);
   else applyOnTrial(pages, context, spec, args, reply);
@@ -142,8 +188,13 @@ function applyWithPages(
 ): void {
   const { blocks } = context.keyspace.nodes;
   blocks.pagesAllowed = blocks.openPages + Math.max(0, pages);
+  const isForMemory = pages < context.keyspace.capacity.pagesToGrow;
   try {
     spec.apply(context, args, reply);
+  } catch (error) {
+    const lacksMemory =
+      isForMemory && error instanceof CapacityError && error.message === noFreePage;
+    throw lacksMemory ? new CapacityError(valueTooLargeText(pages * SLAB_PAGE_BYTES)) : error;
   } finally {
     blocks.pagesAllowed = Number.POSITIVE_INFINITY;
   }

@@ -223,7 +223,7 @@ itLong('keys and indexes share maxmemory at each node, and deletes free both', a
   }
   expect(await share()).toBeGreaterThan(0.9);
   expect(await count(leader)).toEqual([await leader.command('DBSIZE')]);
-  expect(leader.host.memory.maxmemory).toBe(limit);
+  expect(leader.parts.memory.maxmemory).toBe(limit);
   await cluster.equalDigest();
   await leader.command('DEL', ...times(8000, (n) => `k:${n}`));
   await pass(1000);

@@ -121,7 +121,7 @@ export function budgetProfileOf(seed: number): Profile {
     workloads: [...waiting, 'bulk'],
     // Snapshots have no memory either, and so are spooled.
     settings: { ...profile.settings, maxmemory: '1gb' },
-    limits: { ...profile.limits, ownReserveBytes: 2 ** 50, viewChangedBytesMin: 100 },
+    limits: { ...profile.limits, viewChangedBytesMax: 200 },
   };
 }
 

@@ -90,6 +90,8 @@ class SimTransport extends MemoryTransport {
 }
 
 export class SimNode {
+  /** The memory that the node detects at its next start. */
+  memoryBytes = 2 ** 40;
   disk: SimDisk;
   host: AssembledNode | null = null;
   parts: NodeParts | null = null;
@@ -221,6 +223,7 @@ export class SimNode {
     const logger = this.options.logger ?? silent((error) => scheduler.fail(error));
     const hooks = { logger, configFile: null, onShutdownCommand: () => this.stopGently() };
     const adapters: NodeAdapters<AssembledServer> = {
+      memoryBytes: this.memoryBytes,
       level: this.level,
       oldestPeer: this.oldestPeer,
       clock,

@@ -15,6 +15,7 @@ function peerManager(options: Record<string, string>, core: RaftCore | null = nu
   const places: (readonly PeerPlace[])[] = [];
   const warnings: string[] = [];
   const made = new PeerManager({
+    memory: () => ({ limitBytes: 2 ** 30, isSet: false, ioProcesses: 0 }),
     config: nodeConfig(given.map(([name, value]) => ({ name, value, from: 'test' }))),
     identity: () => ({
       nodeId: 'n1',

@@ -40,7 +40,14 @@ class Node {
 }
 
 function newClient(): Subscriber {
-  return { protocol: 2, isEncrypted: false, user, subscriptions: new Subscriptions(), push() {} };
+  return {
+    protocol: 2,
+    isEncrypted: false,
+    hasBacklog: false,
+    user,
+    subscriptions: new Subscriptions(),
+    push() {},
+  };
 }
 
 let a: Node;

@@ -9,7 +9,6 @@ it('pauses briefly after a page that was moved, and for long after an arena', ()
   const keyspace = {
     allocatedBytes: 10 * machineLimits.pageArenaBytes,
     hasSurplusMemory: true,
-    maxmemory: 0,
     returnMemory(): boolean {
       const bytes = releasedBySteps.shift();
       this.allocatedBytes -= bytes ?? 0;
@@ -23,20 +22,22 @@ it('pauses briefly after a page that was moved, and for long after an arena', ()
     next = run;
     return () => {};
   };
-  new SurplusMemory({ after }, () => keyspace);
+  new SurplusMemory(
+    { after },
+    () => keyspace,
+    () => Number.POSITIVE_INFINITY,
+  );
   while (pausesMs.length < 7) next();
   const { sparePagesMs } = nodeLimits;
   expect(pausesMs).toEqual([sparePagesMs, sparePagesMs, 3, 256, 3, 256, sparePagesMs]);
 });
 
 it.each([
-  [0, []],
-  [90, []],
-  [70, [3]],
-])('ends its wait only far above maxmemory: 100 bytes of %i', (maxmemory, expected) => {
+  [100, []],
+  [99, [3]],
+])('ends its wait only above its share: 100 bytes of %i', (share, expected) => {
   const keyspace = {
     allocatedBytes: 100,
-    maxmemory,
     hasSurplusMemory: true,
     returnMemory: () => true,
   };
@@ -45,7 +46,11 @@ it.each([
     pausesMs.push(delayMs);
     return () => {};
   };
-  const surplus = new SurplusMemory({ after }, () => keyspace);
+  const surplus = new SurplusMemory(
+    { after },
+    () => keyspace,
+    () => share,
+  );
   surplus.check();
   surplus.check();
   expect(pausesMs.slice(1)).toEqual(expected);
@@ -54,7 +59,6 @@ it.each([
 it('keeps pace with writers that replace the values by those of another size', () => {
   const keyspace = {
     allocatedBytes: 100,
-    maxmemory: 100,
     hasSurplusMemory: true,
     returnMemory: () => --keyspace.allocatedBytes > 0,
   };
@@ -63,7 +67,12 @@ it('keeps pace with writers that replace the values by those of another size', (
     if (delayMs === 0) due.push(run);
     return () => {};
   };
-  const surplus = new SurplusMemory({ after }, () => keyspace);
+  let share = 125;
+  const surplus = new SurplusMemory(
+    { after },
+    () => keyspace,
+    () => share,
+  );
   const grow = (bytes: number) => {
     keyspace.allocatedBytes += bytes;
     surplus.check();
@@ -72,6 +81,6 @@ it('keeps pace with writers that replace the values by those of another size', (
     return keyspace.allocatedBytes;
   };
   expect([20, 20, 20, 50, 0].map(grow)).toEqual([120, 125, 125, 143, 125]);
-  keyspace.maxmemory = 10;
+  share = 12;
   expect([0, 20].map(grow)).toEqual([125, 125]);
 });

@@ -51,6 +51,7 @@ class World extends DriverWorld {
         allocatedBytes: 0,
         copiedBytes: 0,
       }),
+      copiesBytesMax: () => 64 * mib,
       level: () => 1,
       changes: () => this.changes,
       thresholdBytes: () => 64 * mib,

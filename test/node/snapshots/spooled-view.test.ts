@@ -1,8 +1,9 @@
 /** Snapshots that are slower than the writes of clients. */
+import { MiB } from '../../../src/limits.js';
+import { SpooledView } from '../../../src/node/snapshots/spooled-view.js';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { MemorySnapshotStore } from '../../harness/in-memory/memory-snapshot-store.js';
 import { pass, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
-import { currentLimits, setLimits } from '../../harness/set-limits.js';
 import { SimSnapshotStore } from '../../harness/sim/sim-disk.js';
 
 const keys = Array.from({ length: 40 }, (_, at) => `key:${at}`);
@@ -11,9 +12,8 @@ let node: ScenarioNode;
 let openStore: () => void;
 
 beforeEach(async () => {
-  const before = currentLimits();
-  setLimits({ viewChangedBytesMin: 3 * valueBytes });
   node = await startNode({ maxmemory: '10mb' });
+  vi.spyOn(node.parts.memory, 'copiesBytesMax', 'get').mockReturnValue(4 * valueBytes);
   for (const key of keys) await node.command('SET', key, 'v'.repeat(valueBytes));
   const opened = new Promise<void>((resolve) => {
     openStore = resolve;
@@ -32,7 +32,6 @@ beforeEach(async () => {
     };
     return { ...writer, write };
   });
-  return () => setLimits(before);
 });
 afterEach(() => vi.restoreAllMocks());
 
@@ -82,4 +81,29 @@ it('fails alone if its spool does', async () => {
   expect(remove).toHaveBeenCalledOnce();
   expect(await node.command('SAVE')).toBe('OK');
   await expectWholeAfterCrash();
+});
+
+it('holds entries back while the data changes faster than a slow spool can follow', async () => {
+  const chunk = new Uint8Array(MiB);
+  let [left, changed, nowMs] = [1000, 0, 0];
+  const due: (() => void)[] = [];
+  const add = () => {
+    nowMs += 10;
+  };
+  const view = new SpooledView({
+    view: { next: () => (left-- > 0 ? chunk : null), close() {}, giveBack: () => false },
+    clock: { nextIteration: (run) => due.push(run), monotonicMs: () => nowMs },
+    openSpool: async () => ({ add, read: vi.fn(), remove: vi.fn() }),
+    changedBytes: () => changed * MiB,
+    changedBytesMax: 100 * MiB,
+    viewBytes: 1000 * MiB,
+  });
+  while (left >= 0) {
+    if (!view.isBehind) changed += 2;
+    view.check();
+    for (const run of due.splice(0)) run();
+    await Promise.resolve();
+  }
+  expect(changed).toBeLessThan(110);
+  expect(view.isBehind).toBe(false);
 });

@@ -8,7 +8,7 @@ const setting = 'maxmemory-clients';
 function NodeMemory({ node, bytesMax, usedBytes, waiting, evicted, largest }: ClientsMemoryRow) {
   const notes = [
     ...(waiting === 0 ? [] : [`${plural(waiting, 'client waits', 'clients wait')} for memory`]),
-    ...(evicted === 0 ? [] : [`${count(evicted)} closed for reading too slowly`]),
+    ...(evicted === 0 ? [] : [`${count(evicted)} closed for reading or sending too slowly`]),
   ];
   return (
     <li>

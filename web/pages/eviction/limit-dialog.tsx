@@ -9,8 +9,10 @@ import { Field } from '../../parts/field.js';
 
 /** Describes what this limit means for the keys. */
 function effect({ usedBytes, keys, policy }: Eviction, bytes: number | null): string {
-  if (bytes === null) return 'For example 512 MB or 4 GB. 0 means no limit.';
-  if (bytes === 0) return 'No limit: no key is evicted, whatever memory they take.';
+  if (bytes === null)
+    return 'For example 512 MB or 4 GB. auto takes what fits, and 0 means no limit.';
+  if (bytes === 0)
+    return 'No limit: no key is evicted, and writes are rejected when the memory is full.';
   if (bytes >= usedBytes) return `Keys and values take ${size(usedBytes)} now.`;
   const evicted = plural(Math.ceil(((usedBytes - bytes) / usedBytes) * keys), 'key');
   if (policy === 'noeviction') return `They take ${size(usedBytes)} now: writes will be rejected.`;
@@ -31,15 +33,20 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
   const [isTried, setTried] = useState(false);
   // An unchanged text keeps the exact limit, so that no key is evicted by the rounding.
   const bytes = text === rounded && maxmemory > 0 ? maxmemory : bytesOfText(text);
+  const isAuto = text.trim().toLowerCase() === 'auto';
+  const isValid = isAuto || bytes !== null;
   const save = async () => {
     setTried(true);
-    if (bytes === null) return;
+    if (!isValid) return;
     onClose();
     const outcome = await changeJson('POST', 'v1/command', [
-      ...['CONFIG', 'SET', 'maxmemory', String(bytes)],
-      ...(prefixes === kept.prefixes ? [] : ['keep-prefixes', prefixes]),
+      ...['CONFIG', 'SET'],
+      // Setting the same size again would end `auto`.
+      ...(bytes === maxmemory ? [] : ['maxmemory', String(bytes ?? 'auto')]),
+      ...(prefixes === kept.prefixes && bytes !== maxmemory ? [] : ['keep-prefixes', prefixes]),
     ]);
-    const done = bytes === 0 ? 'No limit is set.' : `The limit is ${size(bytes)} on all nodes.`;
+    const limit = bytes === null ? 'the most that fits' : size(bytes);
+    const done = bytes === 0 ? 'No limit is set.' : `The limit is ${limit} on all nodes.`;
     reportOutcome(outcome, {
       about: 'memory limit',
       done,
@@ -53,7 +60,7 @@ export function LimitDialog({ view, onClose, onDone }: LimitDialogProps) {
       <Field
         label="Maximum memory for keys and values on each node"
         hint={effect(view, bytes)}
-        wrong={isTried && bytes === null ? 'Enter a size, such as 512 MB or 4 GB.' : null}
+        wrong={isTried && !isValid ? 'Enter a size, such as 512 MB or 4 GB.' : null}
       >
         {(tied) => (
           <input

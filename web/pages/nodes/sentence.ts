@@ -93,6 +93,7 @@ function troublesOf(state: State, { spare }: Votes): readonly string[] {
     eviction === null ? null : whyRejected(eviction),
     eviction === null ? null : evictedJobs(eviction),
     ...nodes.map(diskTrouble),
+    ...nodes.map(({ id, says }) => (says?.memory?.warning ? `${id} has too little memory.` : null)),
     ...links.map(linkTrouble),
     ...nodes.map((node) => certificateTrouble(node, now)),
     ...nodes.map(backupTrouble),

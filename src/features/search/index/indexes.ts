@@ -18,7 +18,7 @@ import { type Task, TaskQueue, type Work } from './task-queue.js';
 
 export type IndexesParts = Pick<
   Server,
-  'group' | 'sharedSettings' | 'listeners' | 'clock' | 'chance' | 'faults'
+  'group' | 'sharedSettings' | 'report' | 'live' | 'listeners' | 'clock' | 'chance' | 'faults'
 >;
 
 export interface NamedIndex {
@@ -60,7 +60,7 @@ export class Indexes implements KeyListener {
   private readonly lanes = [this.busy, this.searched];
 
   constructor(private readonly parts: IndexesParts) {
-    this.reserved = new ReservedMemory(parts.group, parts.sharedSettings);
+    this.reserved = new ReservedMemory(parts.group, parts.sharedSettings, parts.report.memory);
     this.cursors = new Cursors(parts.clock, parts.chance, () => this.bytesMax.copied / 2);
     parts.sharedSettings.onSettings((changed) => {
       if (changed === null) return this.followDefinitions();
@@ -169,7 +169,8 @@ export class Indexes implements KeyListener {
   /** The bounds for the whole node. Searches and cursors together stay within their sum. */
   private get bytesMax() {
     const { searchWaitingBytesMax: waiting, searchCopiedBytesMax: copied } = searchLimits;
-    return { waiting, copied };
+    const share = this.parts.live.searchesShare;
+    return { waiting: waiting * share, copied: copied * share };
   }
 
   private get waitingBytes(): number {

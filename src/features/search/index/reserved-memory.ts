@@ -2,7 +2,7 @@
  * Makes the indexes count towards maxmemory. The leader logs what they take, and all nodes leave
  * that much less to the keys. So eviction still depends on the log alone.
  */
-import type { Group, SharedSettings } from '../../../group/group.js';
+import type { Group, MemoryReport, SharedSettings } from '../../../group/group.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
 import { searchLimits } from '../limits.js';
 
@@ -17,11 +17,12 @@ export class ReservedMemory {
   constructor(
     private readonly group: Pick<Group, 'isLeader' | 'keyspace'>,
     private readonly settings: SharedSettings,
+    private readonly memory: Pick<MemoryReport, 'usedBytesMax'>,
   ) {}
 
   /** Without this limit, a new index could end all nodes of a cluster that evicts no keys. */
   allowsBuilding(bytes: number): boolean {
-    const limit = Number(this.settings.clusterSetting('maxmemory'));
+    const limit = this.memory.usedBytesMax;
     const free = Math.max(0, limit - this.group.keyspace().usedBytes);
     const excess = Math.max(searchLimits.searchExcessBytesMin, limit * excessShare);
     return limit === 0 || bytes <= free + excess;
@@ -32,7 +33,7 @@ export class ReservedMemory {
     const { group, settings } = this;
     if (!group.isLeader || this.isLogging) return;
     const logged = Number(settings.clusterSetting(indexBytesSetting));
-    const limit = Number(settings.clusterSetting('maxmemory'));
+    const limit = this.memory.usedBytesMax;
     // Above the limit, keys and indexes shrink together. With all bytes reserved, an index that is
     // larger than its keys would cause far too many evictions.
     const total = bytes + group.keyspace().usedBytes;

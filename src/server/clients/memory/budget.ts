@@ -35,10 +35,10 @@ export class ClientsBudget {
 
   constructor(private readonly parts: BudgetParts) {
     const soon = (run: () => void) => parts.clock.endOfIteration(run);
-    this.input = new Pool(budgetLimits.commandIdleChecksMax, soon, (bytes) =>
+    this.input = new Pool(budgetLimits.commandTurnChecksMax, soon, (bytes) =>
       this.waitsForSnapshot(bytes),
     );
-    this.output = new Pool(budgetLimits.backlogIdleChecksMax, soon);
+    this.output = new Pool(budgetLimits.backlogTurnChecksMax, soon);
     this.eviction = new ClientEviction(parts, this);
   }
 
@@ -86,6 +86,9 @@ export class ClientsBudget {
   check(): void {
     for (const client of this.parts.clients.values()) client.checkMemory();
     this.eviction.check();
+    for (const account of this.input.stalled()) {
+      if (this.eviction.closeStalled(account)) this.input.release(account);
+    }
     this.input.check();
     this.output.check();
   }

@@ -1,17 +1,15 @@
-/** Closes clients when output that cannot wait exceeds the budget, the largest first. */
+/** Closes clients whose unread output or stalled input exceeds the budget, the largest first. */
+
 import type { Clock } from '../../../ports.js';
 import type { ClientMemory } from './client-memory.js';
 import { budgetLimits } from './limits.js';
+import type { Account, Uploader } from './pool.js';
 
-export interface EvictableClient {
-  readonly id: number;
-  readonly address: string;
+export interface EvictableClient extends Uploader {
   readonly lastActiveMs: number;
   readonly isWaitingForMemory: boolean;
   readonly memory: Pick<ClientMemory, 'streamedBytes' | 'unreadChecks'>;
   readonly replies: { readonly pushBytes: number };
-  readonly session: { readonly noEvict: boolean; readonly name: string };
-  close(): void;
 }
 
 export interface EvictionParts {
@@ -126,13 +124,29 @@ export class ClientEviction {
       .sort((a, b) => bytesOf(b) - bytesOf(a));
   }
 
+  /** Returns false if the client of this account must not be closed. */
+  closeStalled({ owner: { uploader }, filled }: Account): boolean {
+    if (uploader === null || uploader.session.noEvict) return false;
+    this.close(
+      uploader,
+      filled,
+      `stopped after ${filled} bytes of a command or transaction`,
+      'send',
+    );
+    return true;
+  }
+
   private evict(client: EvictableClient, bytes: number, what: string): void {
+    this.close(client, bytes, `not read ${bytes} bytes of ${what}`, 'read');
+  }
+
+  private close(client: Uploader, bytes: number, cause: string, verb: string): void {
     const { id, address, session } = client;
     this.parts.stats.evictedClients++;
     this.parts.onWarning(
       { client: id, address, clientName: session.name, bytes },
-      `closed the client ${address}: it has not read ${bytes} bytes of ${what}, and all clients ` +
-        `together need more than maxmemory-clients (${this.budget.size} bytes). Let it read ` +
+      `closed the client ${address}: it has ${cause}, and all clients ` +
+        `together need more than maxmemory-clients (${this.budget.size} bytes). Let it ${verb} ` +
         'faster, or raise that setting',
     );
     client.close();

@@ -1,11 +1,8 @@
 /** The limits of the memory of clients, in bytes. The README of this folder explains them. */
 import { assert } from '../../../errors.js';
-import { KiB, MiB } from '../../../limits.js';
+import { KiB } from '../../../limits.js';
 
 export const budgetLimits = {
-  /** The smallest budget that a percentage gives, and its budget if there is no `maxmemory`. */
-  percentageBytesMin: 32 * MiB,
-  withoutMaxmemoryBytes: 1024 * MiB,
   /** What each client may hold of each pool, even if the pool is used up. */
   allowanceBytes: 64 * KiB,
   /** Unread output up to this size never makes a client wait. */
@@ -17,12 +14,14 @@ export const budgetLimits = {
   /** The longest reply that is assumed. Longer ones are streamed. */
   expectedReplyBytesMax: 256 * KiB,
   /**
-   * A client keeps a reservation while it fills this much of it within a number of periodic checks:
-   * one second for a command, and less for commands that wait behind unread replies.
+   * The length of a turn in periodic checks: one second for a command, and less for commands that
+   * wait behind unread replies.
    */
+  commandTurnChecksMax: 10,
+  backlogTurnChecksMax: 3,
+  /** A client has stalled if it sends less than this size within this number of checks. */
   progressBytesMin: 64 * KiB,
-  commandIdleChecksMax: 10,
-  backlogIdleChecksMax: 3,
+  stalledSenderChecksMax: 20,
   /**
    * If messages exceed the budget, clients that have read nothing for the first number of checks
    * are closed. Others get the second number to catch up, while publishers wait.

@@ -5,9 +5,18 @@
  */
 import { budgetLimits } from './limits.js';
 
+export interface Uploader {
+  readonly id: number;
+  readonly address: string;
+  readonly session: { readonly noEvict: boolean; readonly name: string };
+  close(): void;
+}
+
 export interface AccountOwner {
   /** True while the node, and not the client, is the reason why the client makes no progress. */
   readonly isWaitingForNode: boolean;
+  /** The client, while the node waits for it to send the rest of what it has reserved. */
+  readonly uploader: Uploader | null;
   /** Called when a reservation that had to wait is granted. */
   memoryGranted(): void;
 }
@@ -23,6 +32,8 @@ export class Account {
   /** The value of `filled` at the last progress, and the number of checks since then. */
   filledBefore = 0;
   idleChecks = 0;
+  /** Number of checks for which the node has waited for the client in this turn. */
+  turnChecks = 0;
 
   constructor(readonly owner: AccountOwner) {}
 
@@ -48,7 +59,7 @@ export class Pool {
    * size, for a reason that ends without the help of any client.
    */
   constructor(
-    private readonly idleChecksMax: number,
+    private readonly turnChecksMax: number,
     private readonly soon: (run: () => void) => void,
     private readonly mustWait: (bytes: number) => boolean = () => false,
   ) {}
@@ -131,19 +142,47 @@ export class Pool {
   }
 
   /**
-   * Call periodically. A client that has stopped sending keeps only what it has filled, and leaves
-   * the overdraft to the next one.
+   * Call periodically. A client whose turn is over keeps only what it has filled, and leaves the
+   * overdraft to the next one. But one that still sends keeps its turn while the pool is clogged,
+   * because only a command that is complete frees memory.
    */
   check(): void {
+    const mayInterrupt = this.isContended && !this.isClogged;
     for (const account of this.reserving) {
       if (account.filled - account.filledBefore >= budgetLimits.progressBytesMin) restart(account);
       if (account.wanted > 0 || account.owner.isWaitingForNode) continue;
-      if (++account.idleChecks <= this.idleChecksMax) continue;
+      account.idleChecks++;
+      account.turnChecks++;
+      if ((mayInterrupt ? account.turnChecks : account.idleChecks) <= this.turnChecksMax) continue;
       // One byte stays, as 0 would mean that the reservation has been released.
       this.grant(account, Math.max(1, Math.min(account.reserved, account.filled)));
       if (account === this.overdrawn && this.waiting.size > 0) this.overdrawn = null;
     }
     this.grantSoon();
+  }
+
+  /** Yields the accounts whose clients have stalled and keep others waiting, the largest first. */
+  *stalled(): Generator<Account> {
+    if (!this.isContended) return;
+    const stalled = [...this.reserving].filter(
+      ({ wanted, idleChecks }) => wanted === 0 && idleChecks > budgetLimits.stalledSenderChecksMax,
+    );
+    for (const account of stalled.sort((a, b) => b.filled - a.filled)) {
+      if (!this.isClogged) return;
+      yield account;
+    }
+  }
+
+  /** True if an account waits for the memory of others. */
+  private get isContended(): boolean {
+    return [...this.waiting].some((account) => !this.isHeldBack(account, account.wanted));
+  }
+
+  /** True if parts of commands take more than half of the pool. */
+  private get isClogged(): boolean {
+    let bytes = 0;
+    for (const { filled } of this.reserving) bytes += filled;
+    return bytes > this.size / 2;
   }
 
   /** A reservation leaves space for smaller ones, which then need not wait for a slow sender. */
@@ -155,6 +194,7 @@ export class Pool {
   private grant(account: Account, bytes: number): void {
     if (account.reserved === 0 || account.wanted > 0) {
       restart(account);
+      account.turnChecks = 0;
       account.wanted = 0;
       this.waiting.delete(account);
       this.reserving.add(account);

@@ -67,8 +67,14 @@ export const Num = {
   ownReleaseStep: 32,
   /** Number of such keys that eviction has passed over since it last found another one. */
   postponedInRow: 33,
+  /** Total size of the separate buffers that are in use. */
+  longBytes: 34,
+  /** What the data may take at the smallest voter, or 0; and what that node has beyond it. */
+  memoryCapacity: 35,
+  memoryHeadroom: 36,
 } as const;
 
+/** A snapshot has only these first numbers. The others are counted, or come from the settings. */
 export const NUM_COUNT = 34;
 /** At level 6 a snapshot has only these first numbers. The others are zero. */
 export const COMPACTED_NUM_COUNT = 30;
@@ -153,7 +159,7 @@ export function newHeader(): Header {
   ints[Int.sweepAt] = -1;
   ints[Int.cascading] = -1;
   return {
-    nums: new Float64Array(NUM_COUNT),
+    nums: new Float64Array(Object.keys(Num).length),
     ints,
     timed: new Int32Array(DATABASE_TTLS - DATABASE_SIZES + 1),
   };

@@ -85,6 +85,12 @@ export class OpenViews {
   /** Buffers of closed views, whose memory giveBack() frees. */
   private readonly unused: ArrayBuffer[] = [];
 
+  /** The present size of the buffers with copies. */
+  get copiesBytes(): number {
+    const buffers = [...this.copies.values()].flatMap((copies) => copies.buffers);
+    return [...buffers, ...this.unused].reduce((sum, { byteLength }) => sum + byteLength, 0);
+  }
+
   /** Returns the epoch for a new view. */
   nextEpoch(): number {
     assert(this.count < machineLimits.snapshotViewsMax, 'too many open snapshot views');

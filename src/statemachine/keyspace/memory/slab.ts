@@ -96,6 +96,7 @@ export class BlockStore {
   recount(): void {
     const { nums } = this;
     for (const at of [Num.openPages, Num.liveBytes, Num.reachedBytes]) nums[at] = 0;
+    nums[Num.longBytes] = this.own.bytes.reduce((sum, { length }) => sum + length, 0);
     for (let page = 0; page < this.ints[Int.slabPages]!; page++) {
       const sizeClass = this.meta(page, PageMeta.sizeClass) - 1;
       if (sizeClass < 0) continue;
@@ -322,11 +323,13 @@ export class BlockStore {
     ownMeta.set(address * LARGE_META_WORDS + 1, 0);
     this.own.addPage(address, units * 8);
     this.newLongBytes += units * 8;
+    this.nums[Num.longBytes]! += units * 8;
     return address;
   }
 
   private freeOwn(address: number): void {
     this.freedBytes += this.capacity(address, true);
+    this.nums[Num.longBytes]! -= this.capacity(address, true);
     this.own.dropPage(address);
     this.ownMeta.set(address * LARGE_META_WORDS, 0);
     this.ownMeta.set(address * LARGE_META_WORDS + 1, this.ints[Int.freeLarge]!);

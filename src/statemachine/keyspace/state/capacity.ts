@@ -2,6 +2,7 @@
  * The capacities of the keyspace, which follow from the widths of addresses and slots. They act
  * like `maxmemory` and `maxkeys`, well before a width is used up. What lies between is the reserve
  * for pages that are partly used, and for writes that were accepted already (within-capacity.ts).
+ * The memory of the smallest voter is one more capacity, which the leader logs (node/memory).
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import { capacityText, noFreePage } from '../../bytes/capacity-error.js';
@@ -12,6 +13,32 @@ import { chargeOf } from '../trees/item-tree.js';
 
 /** Members below this level apply every write, and evict nothing for a capacity (levels.ts). */
 export const capacityLevel = 6;
+
+/** From this level on, the two shared settings below limit the data. */
+export const memoryLevel = 8;
+export const memoryCapacitySetting = 'memory-capacity';
+export const memoryHeadroomSetting = 'memory-headroom';
+
+/** What a key takes beside its block: its record, and its share of the index and the ghosts. */
+const KEY_TABLE_BYTES = 62;
+/** Separate buffers are rounded up to four sizes per doubling, which adds this on average. */
+const LONG_ROUNDING = 9 / 8;
+/** A large value is in memory this many times while it is stored, or loaded from the log. */
+const VALUE_COPIES = 6;
+/** The share of the headroom for writes that were accepted already, and for gaps. */
+const OVERDRAFT_SHARE = 1 / 4;
+
+export const memoryFullText = capacityText(
+  'the data fills what the memory-limit of the smallest voter allows; delete keys, raise ' +
+    'memory-limit, or let maxmemory auto evict keys',
+);
+
+export function valueTooLargeText(bytesMax: number): string {
+  return capacityText(
+    `memory-limit leaves space for a command or value of at most ${bytesMax} bytes; split it, or ` +
+      'raise memory-limit',
+  );
+}
 
 /**
  * Maximum size of the nodes that the change of one member allocates: each of its two items may be
@@ -54,7 +81,7 @@ export class Capacity {
 
   constructor(
     private readonly header: Header,
-    private readonly blocks: Pick<BlockStore, 'openPages' | 'liveBytes'>,
+    private readonly blocks: Pick<BlockStore, 'openPages' | 'liveBytes' | 'holeBytes'>,
     private readonly graves: Pick<Graves, 'bytes'>,
   ) {}
 
@@ -98,15 +125,67 @@ export class Capacity {
     return liveBytes > bytes && liveBytes - this.graves.bytes > bytes;
   }
 
+  /** What the data may take; infinite unless the leader has logged it. */
+  get memoryBytesMax(): number {
+    return this.header.nums[Num.memoryCapacity] || Number.POSITIVE_INFINITY;
+  }
+
+  /**
+   * The memory of the data, equal on all nodes. It leaves out gaps and deleted values, which the
+   * next entries free, and which evicting a key would only increase.
+   */
+  get memoryBytes(): number {
+    return this.unfreedMemoryBytes - this.graves.bytes;
+  }
+
+  private get unfreedMemoryBytes(): number {
+    const { nums, ints } = this.header;
+    const blocks = nums[Num.liveBytes]! + nums[Num.longBytes]! * LONG_ROUNDING;
+    return blocks + ints[Int.size]! * KEY_TABLE_BYTES;
+  }
+
+  get freeMemoryBytes(): number {
+    return Math.max(0, Math.floor(this.memoryBytesMax - this.memoryBytes));
+  }
+
+  private get isMemoryFull(): boolean {
+    return this.memoryBytes > this.memoryBytesMax;
+  }
+
+  /** What the data may take beyond its capacity, until keys are evicted or writes are refused. */
+  get overdraftBytes(): number {
+    return this.header.nums[Num.memoryHeadroom]! * OVERDRAFT_SHARE;
+  }
+
+  /** True if the data, with its gaps and deleted values, has used that up too. */
+  get isOverdrawn(): boolean {
+    const bytes = this.unfreedMemoryBytes + this.blocks.holeBytes;
+    return bytes > this.memoryBytesMax + this.overdraftBytes;
+  }
+
+  /** Size of the largest command or string that every voter can store now, and load again. */
+  get valueBytesMax(): number {
+    const spare = this.freeMemoryBytes + this.header.nums[Num.memoryHeadroom]!;
+    return Math.floor(spare / VALUE_COPIES);
+  }
+
+  /** Returns true if this size is above `valueBytesMax`. It is quick for usual sizes. */
+  isTooLarge(bytes: number): boolean {
+    const headroom = this.header.nums[Num.memoryHeadroom]!;
+    return bytes * VALUE_COPIES > headroom && bytes > this.valueBytesMax;
+  }
+
   /** Returns true if a capacity is exceeded with this number of further keys. */
   isExceeded(moreKeys: number): boolean {
     const keys = this.header.ints[Int.size]! + moreKeys;
-    return keys > this.limits.keysMax || this.holdsMoreThan(this.limits.blockBytesMax);
+    const { keysMax, blockBytesMax } = this.limits;
+    return keys > keysMax || this.holdsMoreThan(blockBytesMax) || this.isMemoryFull;
   }
 
   /** True from three quarters of a capacity on. */
   get isNear(): boolean {
     const keys = this.header.ints[Int.size]!;
+    if (this.memoryBytes * 4 >= this.memoryBytesMax * 3) return true;
     return (
       keys * 4 >= this.limits.keysMax * 3 || this.holdsMoreThan(this.limits.blockBytesMax * 0.75)
     );
@@ -114,6 +193,7 @@ export class Capacity {
 
   /** The error for writes that need memory, if no key may be evicted. Null below the capacities. */
   get refusal(): string | null {
+    if (this.isMemoryFull) return memoryFullText;
     if (this.header.ints[Int.size]! >= this.limits.keysMax) return capacityText(keysLimitText());
     return this.holdsMoreThan(this.limits.blockBytesMax) ? capacityText(blocksLimitText()) : null;
   }

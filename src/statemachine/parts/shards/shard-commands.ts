@@ -101,7 +101,10 @@ function storeBatch(shards: Shards, state: ShardState, args: Args): string {
   const { keyspace } = shards;
   const { maxmemory, usedBytes } = keyspace;
   const mayEvict = next.taking[head.from]!.protection !== undefined;
-  const isFull = !mayEvict && maxmemory > 0 && usedBytes + head.charge > maxmemory;
+  const lacksMemory = head.charge > keyspace.capacity.freeMemoryBytes;
+  const isFull = mayEvict
+    ? lacksMemory && !keyspace.canEvict()
+    : lacksMemory || (maxmemory > 0 && usedBytes + head.charge > maxmemory);
   // The state changes last, because a capacity may interrupt the batch and undo its keys.
   if (isFull || !storeMovedKeys(keyspace, args.view(2), mayEvict)) {
     shards.use(settle(next, head)[0]);

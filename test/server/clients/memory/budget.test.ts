@@ -190,6 +190,39 @@ describe('writers', () => {
     expect(now() - begunMs).toBeLessThan(1500);
     expect(await stopped.ask(rest, replies.length)).toBe(replies);
   });
+
+  it('lose their turn after a second if they are slow, and finish later', async () => {
+    const [slow, other] = (await connect(2)) as [Client, Client];
+    slow.send(longSet.slice(0, 40_000));
+    await pass(10);
+    other.send(longSet);
+    for (let at = 40_000; at < 170_000; at += 10_000) {
+      slow.send(longSet.slice(at, at + 10_000));
+      await pass(100);
+    }
+    expect(other.received).toBe('+OK\r\n');
+    expect(await slow.ask(longSet.slice(170_000), 5)).toBe('+OK\r\n');
+  });
+
+  it.each([
+    ['a command', false, longSet.slice(0, -9)],
+    [
+      'an HTTP body',
+      true,
+      `PUT /v1/keys/a HTTP/1.1\r\nhost: localhost\r\ncontent-length: 3000000\r\n\r\n${longSet}`,
+    ],
+  ])('that stall within %s are closed, but only when others wait', async (_, isHttp, text) => {
+    const [stalled] = await connect(1, isHttp ? node.httpPort : undefined);
+    stalled!.send(text);
+    await pass(3000);
+    expect(await info('evicted_clients')).toBe('0');
+    const [other] = await connect(1);
+    expect(await other!.ask(longSet, 5)).toBe('+OK\r\n');
+    expect(await info('evicted_clients')).toBe('1');
+    const begunMs = now();
+    await stalled!.rest();
+    expect(now() - begunMs).toBeLessThan(100);
+  });
 });
 
 describe('slow readers', () => {
@@ -353,7 +386,10 @@ describe('subscribers that do not read', () => {
     const published = publish('news', 300, 10_000);
     await pass(300);
     expect(node.server.budget.usedBytes).toBeLessThan(1.1 * budget);
-    expect(await node.command('PUBLISH', 'other', 'x')).toBe(0);
+    await subscribe(1, 'SUBSCRIBE', 'other');
+    const begunMs = now();
+    expect(await node.command('PUBLISH', 'other', 'x')).toBe(1);
+    expect(now() - begunMs).toBeLessThan(50);
     client!.socket.resume();
     await expectText(client!, messages(await published, 'message', 'news'));
   });

@@ -1,0 +1,180 @@
+/** `npm run bench -- memory-limit`: the peaks and the speed of full nodes with that setting. */
+import { randomInt } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import path from 'node:path';
+import { type Command, Option } from 'commander';
+import { MiB } from '../../src/limits.js';
+import { Clients } from '../client-memory/clients.js';
+import { peakOf } from '../client-memory/servers.js';
+import { type BenchNode, type Cluster, infoField, startCluster } from '../peers/cluster.js';
+import { ask, until } from '../peers/process.js';
+import { type Kind, type KindName, kinds, write } from './writers.js';
+
+export interface Setup {
+  /** The `memory-limit` in MiB. */
+  readonly limit: number;
+  readonly kind: KindName;
+  readonly set?: readonly string[];
+  /** The `dist` directory of the build, if this file does not run from it. */
+  readonly dist?: string;
+}
+
+const catchUpMs = 900_000;
+
+const peak = ({ id, port, runner }: BenchNode) => peakOf({ role: id, port, pid: runner.pid }).sum;
+
+function info(port: number, section: string, name: string): Promise<number> {
+  return until(name, () => infoField(port, section, name), catchUpMs);
+}
+
+/** Waits until the node has applied all acknowledged writes. */
+function countKeys({ id, port }: BenchNode): Promise<number> {
+  const count = async () => /^:(\d+)/.exec(await ask(port, 'DBSIZE', 1, 60_000))?.[1] ?? null;
+  return until(`${id} to catch up`, count, catchUpMs).then(Number);
+}
+
+async function withCluster<Result>(
+  setup: Setup & { readonly size?: number },
+  maxmemory: string,
+  run: (cluster: Cluster, clients: Clients, kind: Kind) => Promise<Result>,
+): Promise<Result> {
+  // The roles must stay although the load takes all cores.
+  const own = [`memory-limit=${setup.limit}mb`, `maxmemory=${maxmemory}`, 'election-timeout-ms=5s'];
+  const cluster = await startCluster({
+    ...setup,
+    name: 'limited',
+    set: [...own, ...(setup.set ?? [])],
+  });
+  const clients = new Clients(cluster.ports[0]!);
+  try {
+    const kind: Kind = kinds[setup.kind];
+    await Promise.all(cluster.nodes.map(countKeys));
+    if (kind.prepare !== undefined) await clients.connect().demand(...kind.prepare);
+    return await run(cluster, clients, kind);
+  } finally {
+    clients.close();
+    await cluster.stop();
+  }
+}
+
+/** Returns `maxmemory`, and a function that writes as much again: to old and new keys at random. */
+async function fill({ ports }: Cluster, clients: Clients, kind: Kind) {
+  const maxmemory = await info(ports[0]!, 'memory', 'maxmemory');
+  const count = Math.ceil(maxmemory / kind.bytes);
+  const all = async (keyOf: (nth: number) => number) => {
+    const refusal = await write(clients, kind, count, keyOf);
+    if (refusal !== null) throw new Error(refusal);
+  };
+  await all((nth) => nth);
+  return { maxmemory, count, overwrite: () => all(() => randomInt(2 * count)) };
+}
+
+/** Overwrites a full cache twice. Before the second time, a follower loses its data. */
+export function measureOverwrites(setup: Setup) {
+  return withCluster(setup, 'auto', async (cluster, clients, kind) => {
+    const [leader] = cluster.ports as [number];
+    const { maxmemory, overwrite } = await fill(cluster, clients, kind);
+    await overwrite();
+    const follower = cluster.nodes.find(({ port }) => port !== leader)!;
+    const replaced = peak(follower);
+    await follower.runner.kill();
+    rmSync(path.join(follower.runner.dir, follower.id), { recursive: true });
+    follower.runner.start();
+    await overwrite();
+    await Promise.all(cluster.nodes.map(countKeys));
+    const used = await info(leader, 'memory', 'used_memory');
+    const snapshots = await info(leader, 'persistence', 'rdb_saves');
+    const { errors } = clients.tally;
+    return { maxmemory, used, snapshots, errors, peaks: [...cluster.nodes.map(peak), replaced] };
+  });
+}
+
+/** Writes new keys without `maxmemory` until they are refused, and then kills all nodes. */
+export function measureRefusal(setup: Setup) {
+  return withCluster(setup, '0', async ({ nodes, ports }, clients, kind) => {
+    const before = clients.tally.answered;
+    const refusal = await write(clients, kind, (setup.limit * MiB) / kind.bytes, (nth) => nth);
+    const acknowledged = clients.tally.answered - before;
+    const used = await info(ports[0]!, 'memory', 'used_memory');
+    await Promise.all(nodes.map(countKeys));
+    const peaks = nodes.map(peak);
+    await Promise.all(nodes.map(({ runner }) => runner.kill()));
+    for (const { runner } of nodes) runner.start();
+    const keys = await Promise.all(nodes.map(countKeys));
+    return { refusal, used, acknowledged, keys, peaks, restartPeaks: nodes.map(peak) };
+  });
+}
+
+/** Returns the writes per second with which a single node overwrites its full cache. */
+function measureSpeed(setup: Setup, setting: string) {
+  return withCluster({ ...setup, size: 1 }, setting, async (cluster, clients, kind) => {
+    const { maxmemory, count, overwrite } = await fill(cluster, clients, kind);
+    const seconds = async () => {
+      const of = (name: string) => info(cluster.ports[0]!, 'cpu', name);
+      return [performance.now() / 1000, (await of('used_cpu_user')) + (await of('used_cpu_sys'))];
+    };
+    const before = await seconds();
+    await overwrite();
+    const [rate, cpuRate] = (await seconds()).map((now, at) => count / (now - before[at]!));
+    return { maxmemory, rate: rate!, cpuRate: cpuRate!, peak: peak(cluster.nodes[0]!) };
+  });
+}
+
+const share = (bytes: number, { limit }: Setup) =>
+  `${Math.round(bytes / MiB)} (${((100 * bytes) / MiB / limit).toFixed(1)} %)`;
+const judged = (peaks: readonly number[], { limit }: Setup) =>
+  `${peaks.join(', ')}${Math.max(...peaks) > limit ? ' MISSED' : ''}`;
+
+const cases = {
+  async overwrite(setup: Setup) {
+    const { maxmemory, used, snapshots, errors, peaks } = await measureOverwrites(setup);
+    return (
+      `maxmemory ${share(maxmemory, setup)}, used ${share(used, setup)}, ${snapshots} snapshots, ` +
+      `${errors} errors; peaks ${judged(peaks, setup)}`
+    );
+  },
+  async refuse(setup: Setup) {
+    const { refusal, used, acknowledged, keys, peaks, restartPeaks } = await measureRefusal(setup);
+    return (
+      `${refusal === null ? 'NO' : 'got'} OOM at ${share(used, setup)}; ${acknowledged} keys ` +
+      `acknowledged, ${keys.join(', ')} found; peaks ${judged(peaks, setup)}; ` +
+      `after kill -9 ${judged(restartPeaks, setup)}`
+    );
+  },
+  async speed(setup: Setup) {
+    const tight = await measureSpeed(setup, 'auto');
+    const ample = await measureSpeed({ ...setup, limit: 4 * setup.limit }, String(tight.maxmemory));
+    return (
+      `${Math.round(tight.rate)} writes/s with a peak of ${tight.peak}, and with ample memory ` +
+      `${Math.round(ample.rate)} with ${ample.peak}: ${(tight.rate / ample.rate).toFixed(2)}; ` +
+      `by CPU time ${(tight.cpuRate / ample.cpuRate).toFixed(2)}`
+    );
+  },
+};
+
+interface Given {
+  readonly only: readonly (keyof typeof cases)[];
+  readonly limits: readonly string[];
+  readonly kinds: readonly KindName[];
+  readonly set: readonly string[];
+}
+
+export function addMemoryLimit(program: Command): void {
+  const someOf = (flags: string, text: string, table: object, chosen: readonly string[]) =>
+    new Option(flags, text).choices(Object.keys(table)).default(chosen);
+  program
+    .command('memory-limit')
+    .description('peaks in MiB, refusals and speed of full nodes that have a memory-limit')
+    .addOption(someOf('--only <name...>', 'what is measured', cases, ['overwrite', 'refuse']))
+    .addOption(someOf('--kinds <name...>', 'what is written', kinds, ['strings']))
+    .option('--limits <MiB...>', 'values of memory-limit', ['512', '2048'])
+    .option('--set <setting...>', 'NAME=VALUE for the nodes', [])
+    .action(async ({ only, limits, kinds, set }: Given) => {
+      const setups = limits.flatMap((each) => kinds.map((kind) => ({ limit: Number(each), kind })));
+      for (const { limit, kind } of setups) {
+        for (const name of only) {
+          console.log(`${limit} MiB, ${kind}, ${name}: ${await cases[name]({ limit, kind, set })}`);
+        }
+      }
+    });
+}

@@ -1,0 +1,83 @@
+/** The memory of this process: what the machine gives it, and the controls of V8 and glibc. */
+import { totalmem } from 'node:os';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { measureMemory, runInNewContext } from 'node:vm';
+import { KiB, MiB } from '../limits.js';
+import type { Heap } from '../node/memory/garbage.js';
+import { residentBytes } from '../server/metrics/memory.js';
+import { localNodes } from '../settings/sources.js';
+
+/** Returns this node's part of the memory of its container, or else of the machine. */
+export function detectMemory(): number {
+  // Without a limit this is 0, undefined or about 2^64, depending on the version of Node.js.
+  const ofContainer = process.constrainedMemory() || Number.POSITIVE_INFINITY;
+  return Math.floor(Math.min(ofContainer, totalmem()) / localNodes(process.env));
+}
+
+/** Only a node that has the process to itself may use this. */
+export function processHeap(): Heap {
+  setFlagsFromString('--expose-gc');
+  const gc: (options?: { type: 'minor' }) => void = runInNewContext('gc');
+  let before = performance.eventLoopUtilization();
+  return {
+    residentBytes,
+    objectBytes: () => getHeapStatistics().used_heap_size,
+    bufferBytes,
+    countsResizableBuffers: countsResizableBuffers(),
+    youngSpaceBytes: () =>
+      getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')!.space_size,
+    pageFaults: () => process.resourceUsage().minorPageFault,
+    utilization() {
+      const since = before;
+      before = performance.eventLoopUtilization();
+      return performance.eventLoopUtilization(before, since).utilization;
+    },
+    collectYoung: () => gc({ type: 'minor' }),
+    collect: () => gc(),
+    collectInSteps,
+    // The maximum size is fixed at the start of the process, but V8 reads this factor each time.
+    letYoungSpaceGrow: (mayGrow) =>
+      setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`),
+    keepReleasedMemory,
+  };
+}
+
+function bufferBytes(): number {
+  return getHeapStatistics().external_memory;
+}
+
+function countsResizableBuffers(): boolean {
+  const before = bufferBytes();
+  // The buffer is never written, so it takes no memory.
+  const { byteLength } = new ArrayBuffer(4 * MiB, { maxByteLength: 4 * MiB });
+  return bufferBytes() - before > byteLength / 2;
+}
+
+/**
+ * Starts a collection whose marking runs between other work. Measuring the memory is the only
+ * function of Node.js that does so. Its warning that it is experimental says nothing to operators.
+ */
+function collectInSteps(): Promise<unknown> {
+  const { emitWarning } = process;
+  process.emitWarning = () => {};
+  try {
+    return measureMemory({ execution: 'eager' });
+  } finally {
+    process.emitWarning = emitWarning;
+  }
+}
+
+/**
+ * Lets this process keep the memory of released buffers. glibc returns the memory of each large
+ * buffer to the system, and writing to memory that comes from the system takes about a ms per MiB,
+ * 30 times longer than a copy. Long values need several buffers each, so most of the time of a node
+ * would be spent there.
+ *
+ * glibc stops doing so for buffers up to the size of the largest one that was released
+ * (M_MMAP_THRESHOLD in mallopt(3)), and then keeps up to twice that size. Other allocators are not
+ * affected.
+ */
+function keepReleasedMemory(): void {
+  // The largest buffer that counts has 32 MiB with its header. The next collection releases it.
+  void new ArrayBuffer(32 * MiB - 64 * KiB);
+}

@@ -1,0 +1,45 @@
+/** Lets the leader log what the memory of the voters allows (cluster-memory.ts). */
+import type { SettingPairs } from '../../group/group.js';
+import { memoryLevel } from '../../statemachine/api/admission.js';
+import type { Consensus } from '../consensus/consensus.js';
+import type { ClusterLevel } from '../shared-settings/cluster-level.js';
+import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
+import { detectsSetting, dueSettings } from './cluster-memory.js';
+import type { NodeMemory } from './node-memory.js';
+
+export interface CapacityRecorderOptions {
+  readonly memory: NodeMemory;
+  readonly consensus: Pick<Consensus, 'isLeader' | 'raiseLevel'>;
+  readonly level: Pick<ClusterLevel, 'lowest' | 'lowestKnown' | 'logged'>;
+  readonly sharedSettings: Pick<ReplicatedSettings, 'isIdle' | 'propose'>;
+  readonly group: { readonly hasAppliedSettings: boolean; readonly isHeld: boolean };
+}
+
+export class CapacityRecorder {
+  constructor(private readonly options: CapacityRecorderOptions) {}
+
+  /** Completes the first settings of a new cluster, so that they limit its first write. */
+  firstSettings(given: SettingPairs): SettingPairs {
+    const { memory, level } = this.options;
+    const all = new Map([...given, ...memory.settingsFor(new Map(given).get('maxmemory')!)]);
+    if (level.lowestKnown < memoryLevel) return [...all];
+    all.set(detectsSetting, 'yes');
+    return [...all, ...dueSettings(memory.voters, (name) => all.get(name) ?? null)];
+  }
+
+  /** Call it regularly. If a change is lost, the next call finds the same difference. */
+  check(): void {
+    const { memory, consensus, level, sharedSettings, group } = this.options;
+    if (!consensus.isLeader || !group.hasAppliedSettings || group.isHeld) return;
+    // A change of maxmemory that is in flight must not be overwritten.
+    if (!sharedSettings.isIdle) return;
+    const { voters } = memory;
+    if (level.logged < memoryLevel) {
+      const isRequested = memory.isAuto || voters.some((each) => each?.isSet);
+      if (isRequested && level.lowest >= memoryLevel) consensus.raiseLevel(memoryLevel);
+      return;
+    }
+    const due = dueSettings(voters, memory.shared);
+    if (due.length > 0) void sharedSettings.propose(due);
+  }
+}

@@ -1,0 +1,139 @@
+/**
+ * Keeps garbage within its share. V8 collects it when memory has grown in proportion to what was in
+ * use at its last collection, which with much data is far too late. And it may collect nothing for
+ * a long time after the keyspace has shrunk.
+ */
+import type { MemoryShares } from '../../group/node-reports.js';
+import type { Clock } from '../../ports.js';
+import { nodeLimits } from '../limits.js';
+import {
+  BufferLimit,
+  GrowthLimit,
+  HeavyLoad,
+  ShrinkLimit,
+  shrinkBytesMin,
+} from './garbage-limits.js';
+import { usefulBytes } from './plan.js';
+
+/** The heap and the allocator of the process. */
+export interface Heap {
+  residentBytes(): number;
+  objectBytes(): number;
+  bufferBytes(): number;
+  /** Whether bufferBytes() includes resizable buffers, as from Node.js 24 on. */
+  readonly countsResizableBuffers: boolean;
+  youngSpaceBytes(): number;
+  /** The total since the start of the process. */
+  pageFaults(): number;
+  /** Returns the share of the time since the last call for which the event loop has worked. */
+  utilization(): number;
+  collectYoung(): void;
+  collect(): void;
+  collectInSteps(): Promise<unknown>;
+  letYoungSpaceGrow(mayGrow: boolean): void;
+  keepReleasedMemory(): void;
+}
+
+export interface GarbageOwner {
+  shares(): MemoryShares;
+  isLoading(): boolean;
+  /** Returns what keys and indexes hold. */
+  heldBytes(): number;
+  /** Returns the part of the buffers that takes no memory, or is freed without a collection. */
+  uncollectedBytes(): number;
+}
+
+const checkMs = 100;
+/** While buffers are collected early, they are checked more often, for three seconds. */
+const quickCheckMs = 10;
+const quickChecksMax = 300;
+/** Shares of the time for which an idle and a busy event loop work. */
+const idleUtilization = 0.15;
+const busyUtilization = 0.8;
+/** Parts of the share: for old garbage, for old buffers when memory is short, for young objects. */
+const oldPart = 1 / 2;
+const oldBuffersPart = 1 / 8;
+const youngSpacePart = 1 / 5;
+
+export class Garbage {
+  private readonly growth: GrowthLimit;
+  private readonly shrinking: ShrinkLimit;
+  private readonly load: HeavyLoad;
+  private readonly youngBuffers = new BufferLimit();
+  private readonly oldBuffers = new BufferLimit();
+  /** True while a busy node has begun to use the share, and must rather be slow than be killed. */
+  private isShort = false;
+  private mayYoungGrow = true;
+  private quickChecks = 0;
+  private readonly endChecks: () => void;
+  private endQuickChecks: (() => void) | null = null;
+
+  constructor(
+    private readonly clock: Pick<Clock, 'every' | 'nextIteration'>,
+    private readonly heap: Heap,
+    private readonly owner: GarbageOwner,
+  ) {
+    const used = () => heap.objectBytes() + this.bufferBytes;
+    this.growth = new GrowthLimit(used, heap.collect, heap.collectInSteps);
+    this.shrinking = new ShrinkLimit(owner.heldBytes, () => void this.growth.collectShrunk());
+    this.load = new HeavyLoad(heap.keepReleasedMemory);
+    this.endChecks = clock.every(checkMs, () => this.check());
+  }
+
+  stop(): void {
+    this.endChecks();
+    this.endQuickChecks?.();
+  }
+
+  /** Frees the keys that a snapshot replaces, as soon as the stack no longer refers to them. */
+  keysReleased(bytes: number): void {
+    if (bytes > shrinkBytesMin) this.clock.nextIteration(this.heap.collect);
+  }
+
+  private get bufferBytes(): number {
+    return this.heap.bufferBytes() - this.owner.uncollectedBytes();
+  }
+
+  private check(): void {
+    const { heap, owner } = this;
+    const shares = owner.shares();
+    const utilization = heap.utilization();
+    const isLoading = owner.isLoading();
+    const isIdle = utilization < idleUtilization && !isLoading;
+    // The page faults of a start are those of the keyspace.
+    if (!isLoading) this.load.check(utilization > busyUtilization, heap.pageFaults());
+    this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
+    this.shrinking.check();
+    this.isShort = !isIdle && heap.residentBytes() > usefulBytes(shares) - shares.clients;
+    this.checkYoung();
+  }
+
+  private checkYoung(): void {
+    const { heap, isShort } = this;
+    const { garbage } = this.owner.shares();
+    // V8 doubles this space, from Node.js 24 on up to 128 MiB.
+    const mayGrow = 2 * heap.youngSpaceBytes() <= garbage * youngSpacePart;
+    if (mayGrow !== this.mayYoungGrow) heap.letYoungSpaceGrow(mayGrow);
+    this.mayYoungGrow = mayGrow;
+    this.quickChecks = Math.max(0, this.quickChecks - 1);
+    // Under heavy load many buffers are in use for longer, and would become old objects.
+    if (isShort || !(this.load.isFound || this.owner.isLoading())) this.checkBuffers(garbage);
+    if (isShort || this.quickChecks > 0) {
+      this.endQuickChecks ??= this.clock.every(quickCheckMs, () => this.checkYoung());
+    } else {
+      this.endQuickChecks?.();
+      this.endQuickChecks = null;
+    }
+  }
+
+  private checkBuffers(garbage: number): void {
+    const bytes = this.bufferBytes;
+    // Entries of the log would become old objects if they were alive at two collections.
+    if (this.youngBuffers.hasGrown(bytes, nodeLimits.logWindowBytesMax)) {
+      this.heap.collectYoung();
+      this.quickChecks = quickChecksMax;
+    }
+    const oldBytesMax = Math.max(garbage * oldBuffersPart, 2 * nodeLimits.logWindowBytesMax);
+    if (this.isShort && this.oldBuffers.hasGrown(bytes, oldBytesMax)) this.heap.collect();
+  }
+}

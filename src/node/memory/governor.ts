@@ -1,0 +1,74 @@
+/** Keeps a node within its memory plan, and warns about what cannot fit. */
+import type { MemoryShares } from '../../group/node-reports.js';
+import type { Logger } from '../../log.js';
+import type { Clock } from '../../ports.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import { Garbage, type Heap } from './garbage.js';
+import type { NodeMemory } from './node-memory.js';
+import { SurplusMemory } from './surplus-memory.js';
+
+export interface GovernorOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly memory: Pick<NodeMemory, 'shares' | 'warning'>;
+  readonly state: Pick<AppliedState, 'machine' | 'loading' | 'onKeysReleased'>;
+  /** Returns the size of the search indexes. */
+  readonly derivedBytes: () => number;
+  /** Null if the node shares its process, as in tests. */
+  readonly heap: Heap | null;
+}
+
+const planMs = 100;
+/** A warning that comes and goes is logged again only after this time. */
+const sameWarningMs = 10 * 60_000;
+
+export class Governor {
+  private shares: MemoryShares;
+  private derivedBytes = 0;
+  private plannedMs = Number.NEGATIVE_INFINITY;
+  private readonly surplus: SurplusMemory;
+  private readonly garbage: Garbage | null;
+  private warned = { text: '', seenMs: 0 };
+
+  constructor(private readonly options: GovernorOptions) {
+    const { clock, state, memory, heap, derivedBytes } = options;
+    const keyspace = () => state.machine.keyspace;
+    this.shares = memory.shares;
+    const allocatedBytesMax = () => this.shares.data + this.shares.gaps - this.derivedBytes;
+    this.surplus = new SurplusMemory(clock, keyspace, allocatedBytesMax);
+    this.garbage =
+      heap &&
+      new Garbage(clock, heap, {
+        shares: () => this.shares,
+        isLoading: () => state.loading,
+        heldBytes: () => keyspace().allocatedBytes + derivedBytes(),
+        uncollectedBytes: () =>
+          keyspace().untouchedBytes + (heap.countsResizableBuffers ? keyspace().copiesBytes : 0),
+      });
+    state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);
+  }
+
+  tick(): void {
+    const { clock, memory, state, derivedBytes } = this.options;
+    const nowMs = clock.monotonicMs();
+    if (nowMs - this.plannedMs >= planMs) {
+      this.plannedMs = nowMs;
+      this.shares = memory.shares;
+      this.derivedBytes = derivedBytes();
+      if (!state.loading && state.machine.settingsInitialised) this.warn(memory.warning, nowMs);
+    }
+    this.surplus.check();
+  }
+
+  private warn(text: string | null, nowMs: number): void {
+    if (text === null) return;
+    const isNew = text !== this.warned.text || nowMs - this.warned.seenMs > sameWarningMs;
+    if (isNew) this.options.logger.warn({}, text);
+    this.warned = { text, seenMs: nowMs };
+  }
+
+  stop(): void {
+    this.surplus.stop();
+    this.garbage?.stop();
+  }
+}

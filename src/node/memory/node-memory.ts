@@ -1,0 +1,159 @@
+/** The memory plan of this node for its present settings, and what does not fit into it. */
+import type { MemoryReport, SettingPairs } from '../../group/group.js';
+import type { MemoryFacts, MemoryShares } from '../../group/node-reports.js';
+import { MiB } from '../../limits.js';
+import type { MemoryLimit } from '../../ports.js';
+import type { NodeId } from '../../raft/types.js';
+import type { Settings } from '../../settings/settings.js';
+import { memoryCapacitySetting, memoryLevel } from '../../statemachine/api/admission.js';
+import { indexBytesSetting } from '../../statemachine/api/entries.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import type { Consensus } from '../consensus/consensus.js';
+import type { ClusterView } from '../members/cluster-view.js';
+import { isAuto, isBinding, maxmemorySettings, type Voters } from './cluster-memory.js';
+import {
+  autoMaxmemory,
+  capacityBytes,
+  clientsBytesMin,
+  countedBytes,
+  isAmple,
+  limitBytesMin,
+  planMemory,
+  searchesBytesMax,
+} from './plan.js';
+
+export interface NodeMemoryOptions {
+  readonly self: NodeId;
+  readonly settings: Settings;
+  /** The memory of the container or the machine. */
+  readonly detectedBytes: number;
+  readonly state: Pick<AppliedState, 'machine'>;
+  readonly consensus: Pick<Consensus, 'core'>;
+  readonly view: Pick<ClusterView, 'memory'>;
+}
+
+/** The budget that a percentage in `maxmemory-clients` asks for if there is no `maxmemory`. */
+const clientsBytesWithoutMaxmemory = 1024 * MiB;
+
+const mebibytes = (bytes: number) => `${Math.round(bytes / MiB)} MiB`;
+
+export class NodeMemory implements MemoryReport {
+  constructor(private readonly options: NodeMemoryOptions) {}
+
+  readonly shared = (name: string) => this.options.state.machine.clusterSetting(name);
+
+  get limit(): MemoryLimit {
+    const { settings, detectedBytes } = this.options;
+    const set = settings.number('memory-limit');
+    const ioProcesses = settings.number('io-processes');
+    return { limitBytes: set || detectedBytes, isSet: set > 0, ioProcesses };
+  }
+
+  get voters(): Voters {
+    const { self, consensus, view } = this.options;
+    const { voters = [], outgoing = [] } = consensus.core?.configuration ?? {};
+    return [...voters, ...outgoing].map((id) => (id === self ? this.limit : view.memory(id)));
+  }
+
+  get maxmemory(): number {
+    const value = this.shared('maxmemory') ?? this.options.settings.get('maxmemory');
+    return value === 'auto' ? autoMaxmemory(this.limit) : Number(value);
+  }
+
+  get isAuto(): boolean {
+    return isAuto(this.shared);
+  }
+
+  settingsFor(maxmemory: string): SettingPairs {
+    const known = this.voters.filter((each) => each !== null);
+    return maxmemorySettings(maxmemory, known.length > 0 ? known : [this.limit], this.shared);
+  }
+
+  get shares(): MemoryShares {
+    const clientsBytes = this.wantedClientsBytes || Number.POSITIVE_INFINITY;
+    return planMemory(this.limit, { maxmemory: this.maxmemory, clientsBytes });
+  }
+
+  /** What the view of a snapshot may copy: its share, and half of what the data leaves free. */
+  get copiesBytesMax(): number {
+    const { snapshots, data } = this.shares;
+    const { allocatedBytes } = this.options.state.machine.keyspace;
+    const free = data - allocatedBytes - Number(this.shared(indexBytesSetting));
+    return snapshots + Math.max(0, free / 2);
+  }
+
+  get usedBytesMax(): number {
+    const { maxmemory } = this;
+    if (this.options.state.machine.level < memoryLevel) return maxmemory;
+    const fitting = countedBytes(Number(this.shared(memoryCapacitySetting)));
+    return Math.min(maxmemory, fitting) || Math.max(maxmemory, fitting);
+  }
+
+  private get wantedClientsBytes(): number {
+    const text = this.options.settings.get('maxmemory-clients');
+    const number = Number.parseInt(text, 10);
+    if (!text.endsWith('%')) return number;
+    if (this.maxmemory === 0) return clientsBytesWithoutMaxmemory;
+    return Math.max(clientsBytesMin, Math.floor((this.maxmemory * number) / 100));
+  }
+
+  /** A size that the operator has set is never reduced. */
+  get clientsBytesMax(): number {
+    const isPercentage = this.options.settings.get('maxmemory-clients').endsWith('%');
+    const isPlanned = isPercentage && isBinding(this.limit, this.shared);
+    return isPlanned ? this.shares.clients : this.wantedClientsBytes;
+  }
+
+  get searchesShare(): number {
+    return isBinding(this.limit, this.shared) ? this.shares.searches / searchesBytesMax : 1;
+  }
+
+  facts(): MemoryFacts {
+    return { limitBytes: this.limit.limitBytes, shares: this.shares, warning: this.warning };
+  }
+
+  get warning(): string | null {
+    const { limit, maxmemory, options } = this;
+    const name = `the memory-limit of ${options.self} (${mebibytes(limit.limitBytes)})`;
+    const hasAmple = !this.isAuto && isAmple(limit, maxmemory);
+    if (!hasAmple && limit.limitBytes < limitBytesMin(limit)) {
+      return `${name} is too low for a busy node: give it ${mebibytes(limitBytesMin(limit))}`;
+    }
+    if (!hasAmple && maxmemory > autoMaxmemory(limit)) {
+      return (
+        `maxmemory (${mebibytes(maxmemory)}) does not fit ${name}, which has space for ` +
+        `${mebibytes(autoMaxmemory(limit))}: ${this.effect('the cache stays smaller')}. Give the ` +
+        'node more memory, or run CONFIG SET maxmemory auto'
+      );
+    }
+    if (this.isDataTooLarge) {
+      return (
+        `the data fills ${name}: ${this.effect('writes get OOM')}. Delete keys, give the node ` +
+        'more memory, or evict keys with maxmemory auto'
+      );
+    }
+    const { clients } = this.shares;
+    if (!isBinding(limit, this.shared) || this.clientsBytesMax <= clients) return null;
+    return `maxmemory-clients does not fit ${name}: lower it to ${mebibytes(clients)}`;
+  }
+
+  private get capacityBytes(): number {
+    return capacityBytes(this.limit, this.maxmemory, this.isAuto);
+  }
+
+  /** True if the logged capacity keeps the data within the limit of this node. */
+  private get isProtected(): boolean {
+    return this.options.state.machine.keyspace.capacity.memoryBytesMax <= this.capacityBytes;
+  }
+
+  private effect(ifProtected: string): string {
+    return this.isProtected ? ifProtected : 'the node may run out of memory';
+  }
+
+  private get isDataTooLarge(): boolean {
+    const { keyspace } = this.options.state.machine;
+    if (keyspace.isReleased) return false;
+    const bytes = keyspace.capacity.memoryBytes + Number(this.shared(indexBytesSetting));
+    return bytes > this.capacityBytes && !(this.isProtected && keyspace.canEvict());
+  }
+}

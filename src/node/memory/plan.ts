@@ -1,0 +1,101 @@
+/** Divides the memory of a node. Every part that needs much of it takes its size from here. */
+import { assert } from '../../errors.js';
+import type { MemoryShares } from '../../group/node-reports.js';
+import { limits, MiB } from '../../limits.js';
+import type { MemoryLimit } from '../../ports.js';
+
+type Size = Pick<MemoryLimit, 'limitBytes' | 'ioProcesses'>;
+
+export interface Demands {
+  /** 0 means none. */
+  readonly maxmemory: number;
+  /** The budget that `maxmemory-clients` asks for. */
+  readonly clientsBytes: number;
+}
+
+const programBytes = 140 * MiB;
+const ioProcessBytes = 30 * MiB;
+/** A string takes up to this much for each byte that it counts, and a member up to the second. */
+const stringRounding = 9 / 8;
+const memberRounding = 3 / 2;
+export const clientsBytesMin = 32 * MiB;
+export const searchesBytesMax = 128 * MiB;
+/** The least that gaps, snapshots and garbage get together, if the limit has that much. */
+const workingBytesMin = 48 * MiB;
+
+/** Returns the limit without the I/O processes. Less than the minimum cannot be kept. */
+function ownBytes({ limitBytes, ioProcesses }: Size): number {
+  return Math.max(limits.memoryLimitBytesMin, limitBytes - ioProcesses * ioProcessBytes);
+}
+
+/** Returns the least limit that a node can keep. */
+export function limitBytesMin({ ioProcesses }: Size): number {
+  return limits.memoryLimitBytesMin + ioProcesses * ioProcessBytes;
+}
+
+/** Returns the most that a node with this `maxmemory` takes, however high its limit is. */
+function ampleBytes({ ioProcesses }: Size, maxmemory: number): number {
+  if (maxmemory === 0) return Number.POSITIVE_INFINITY;
+  return 2 * maxmemory + 200 * MiB + Math.max(0, ioProcesses - 2) * ioProcessBytes;
+}
+
+export function isAmple(size: Size, maxmemory: number): boolean {
+  return ampleBytes(size, maxmemory) <= size.limitBytes;
+}
+
+/** Returns the largest share that the data can have. Small nodes save on all other shares. */
+function dataBytesMax(size: Size): number {
+  const bytes = ownBytes(size);
+  return Math.floor(Math.max((bytes * 7) / 8 - 340 * MiB, (bytes - 200 * MiB) * 0.45));
+}
+
+/** Returns what strings count towards `maxmemory` at least, if they take this much memory. */
+export function countedBytes(dataBytes: number): number {
+  return Math.floor(dataBytes / stringRounding);
+}
+
+export function autoMaxmemory(size: Size): number {
+  return countedBytes(dataBytesMax(size));
+}
+
+/** Returns what the data may take. With ample memory, `maxmemory` is always reached before. */
+export function capacityBytes(size: Size, maxmemory: number, isAuto: boolean): number {
+  const promised = !isAuto && isAmple(size, maxmemory) ? maxmemory * memberRounding : 0;
+  return Math.max(dataBytesMax(size), Math.ceil(promised));
+}
+
+/** Returns the memory beside program and data, which a single large write may borrow. */
+export function headroomBytes(size: Size): number {
+  return ownBytes(size) - programBytes - dataBytesMax(size);
+}
+
+export function planMemory(size: Size, { maxmemory, clientsBytes }: Demands): MemoryShares {
+  const { floor, min, max } = Math;
+  const total = max(size.limitBytes, limitBytesMin(size));
+  const program = programBytes + size.ioProcesses * ioProcessBytes;
+  const wanted = Math.ceil(maxmemory * stringRounding) || Number.POSITIVE_INFINITY;
+  const data = isAmple(size, maxmemory) ? wanted : min(wanted, dataBytesMax(size));
+  const rest = total - program - data;
+  // What clients send is copied several times on its way to the disk.
+  const clientsMax = isAmple(size, maxmemory)
+    ? max(rest / 3, maxmemory / 4)
+    : (rest - 128 * MiB) / 5;
+  const clients = min(clientsBytes, max(clientsBytesMin, floor(clientsMax)));
+  const searches = min(searchesBytesMax, floor((rest - clients) / 8));
+  const needed = max(workingBytesMin, ampleBytes(size, maxmemory) - program - data - clients);
+  const working = min(rest - clients - searches, needed);
+  const gaps = floor(min(data / 9, working / 4));
+  const garbage = floor(min((working - gaps) * 0.8, max(160 * MiB, (working - gaps) / 2)));
+  const snapshots = working - gaps - garbage;
+  const unused = rest - clients - searches - working;
+  const shares = { program, data, gaps, clients, searches, snapshots, garbage, unused };
+  const sizes = Object.values(shares);
+  assert(min(...sizes) >= 0, 'no share of the memory is negative');
+  assert(sizes.reduce((sum, each) => sum + each) === total, 'the shares add up to the limit');
+  return shares;
+}
+
+/** Returns the resident size that the main process may have apart from garbage and searches. */
+export function usefulBytes({ data, gaps, clients, snapshots }: MemoryShares): number {
+  return programBytes + data + gaps + clients + snapshots;
+}

@@ -1,0 +1,88 @@
+/** Garbage stays within its share, without more collections than needed. */
+import { expect, it } from 'vitest';
+import { MiB } from '../../../src/limits.js';
+import { Garbage } from '../../../src/node/memory/garbage.js';
+import { HeavyLoad } from '../../../src/node/memory/garbage-limits.js';
+import { planMemory } from '../../../src/node/memory/plan.js';
+
+/** Sizes are in MiB. */
+function start(limit: number, given: Partial<typeof usual> = {}) {
+  const now = { ...usual, ...given };
+  const done: string[] = [];
+  const timers = new Map<number, () => void>();
+  const every = (ms: number, run: () => void) => {
+    timers.set(ms, run);
+    return () => void timers.delete(ms);
+  };
+  const size = { limitBytes: limit * MiB, ioProcesses: 0 };
+  let faults = 0;
+  new Garbage(
+    { every, nextIteration: (run) => run() },
+    {
+      residentBytes: () => now.resident * MiB,
+      objectBytes: () => 0,
+      bufferBytes: () => (now.buffers + now.copies) * MiB,
+      countsResizableBuffers: true,
+      youngSpaceBytes: () => now.young * MiB,
+      pageFaults: () => (now.isHeavy ? ++faults * 1e6 : 0),
+      utilization: () => 1,
+      collectYoung: () => done.push('young'),
+      collect: () => done.push('all'),
+      collectInSteps: async () => done.push('in steps'),
+      letYoungSpaceGrow: (mayGrow) => done.push(mayGrow ? 'growing' : 'fixed'),
+      keepReleasedMemory: () => {},
+    },
+    {
+      shares: () => planMemory(size, { maxmemory: 0, clientsBytes: 32 * MiB }),
+      isLoading: () => now.isLoading,
+      heldBytes: () => 0,
+      uncollectedBytes: () => now.copies * MiB,
+    },
+  );
+  const grow = (what: 'buffers' | 'copies', steps: number) => {
+    for (let step = 0; step < steps; step++, now[what]++) timers.get(100)!();
+    return done;
+  };
+  return { grow, timers };
+}
+
+const usual = { resident: 150, buffers: 0, copies: 0, young: 2, isHeavy: true, isLoading: false };
+
+it.each([
+  ['near the limit', 512, { resident: 400 }, ['young', 'young', 'all']],
+  ['far from the limit', 512, {}, []],
+  ['with time to spare', 512, { isHeavy: false }, ['young', 'young']],
+  ['with much space for young objects', 512, { young: 16 }, ['fixed']],
+  ['with as much in a large node', 8192, { young: 16 }, []],
+])('saves as much memory as is needed %s', (_, limit, given, expected) => {
+  expect(start(limit, given).grow('buffers', 20)).toEqual(expected);
+});
+
+it('bounds the garbage while the log is loaded', () => {
+  expect(start(256, { isLoading: true }).grow('buffers', 30)).toContain('all');
+});
+
+it('does not take the copies of a snapshot for garbage', () => {
+  expect(start(512, { resident: 400 }).grow('copies', 100)).toEqual([]);
+});
+
+it('checks more often for three seconds after it has collected young buffers', () => {
+  const { grow, timers } = start(512, { isHeavy: false });
+  grow('buffers', 8);
+  let checks = 0;
+  for (; timers.has(10); checks++) timers.get(10)!();
+  expect(checks).toBe(300);
+});
+
+it.each([
+  ['a second of full load with page faults', true, 5, [10]],
+  ['no full load without them', true, 3, []],
+  ['long values', false, 50, [1]],
+  ['nothing else', false, 40, []],
+])('released memory is kept from the first time of %s on', (_, isBusy, step, expected) => {
+  const found: number[] = [];
+  let check = 0;
+  const load = new HeavyLoad(() => found.push(check));
+  for (; check < 30; check++) load.check(isBusy, (check * step * MiB) / 4096);
+  expect(found).toEqual(expected);
+});

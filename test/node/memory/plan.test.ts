@@ -1,0 +1,53 @@
+/** The shares of the memory, and the sizes that the manual promises. */
+import { readFileSync } from 'node:fs';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { MiB } from '../../../src/limits.js';
+import {
+  autoMaxmemory,
+  capacityBytes,
+  headroomBytes,
+  limitBytesMin,
+  planMemory,
+} from '../../../src/node/memory/plan.js';
+
+const sized = (mebibytes: number) => ({ limitBytes: mebibytes * MiB, ioProcesses: 0 });
+const bytes = fc.oneof(
+  ...[2 ** 27, 2 ** 30, 2 ** 34, 2 ** 50].map((max) => fc.integer({ min: 1, max })),
+);
+
+it('gives each part a share, and no more than the limit, whatever the settings are', () => {
+  const size = fc.record({ limitBytes: bytes, ioProcesses: fc.nat(16) });
+  const demands = fc.record({ maxmemory: fc.oneof(fc.constant(0), bytes), clientsBytes: bytes });
+  const property = fc.property(size, demands, (size, demands) => {
+    const shares = planMemory(size, demands);
+    const sum = Object.values(shares).reduce((all, each) => all + each);
+    expect(sum).toBe(Math.max(size.limitBytes, limitBytesMin(size)));
+    expect(Math.min(shares.garbage / 4, shares.snapshots, shares.searches)).toBeGreaterThan(
+      2 * MiB,
+    );
+  });
+  fc.assert(property, { numRuns: 2000, seed: 1 });
+});
+
+it('gives the keys 60 % of 2 GiB, and 70 % from 4 GiB on', () => {
+  expect(autoMaxmemory(sized(2048))).toBeGreaterThan(0.6 * 2048 * MiB);
+  for (let limit = 4096; limit < 1e6; limit *= 1.5) {
+    expect(autoMaxmemory(sized(limit))).toBeGreaterThan(0.7 * limit * MiB);
+  }
+});
+
+it.each([32, 156, 1024, 8192])('takes nothing from %i MiB in twice as much and 200', (size) => {
+  const [limit, maxmemory] = [sized(2 * size + 200), size * MiB];
+  const clientsBytes = Math.max(32 * MiB, maxmemory / 4);
+  expect(capacityBytes(limit, maxmemory, false)).toBeGreaterThanOrEqual(1.5 * maxmemory);
+  expect(planMemory(limit, { maxmemory, clientsBytes }).clients).toBe(clientsBytes);
+});
+
+it('has the sizes of the manual', () => {
+  const page = readFileSync('docs/eviction.md', 'utf8');
+  for (const limit of [512, 1024, 2048, 4096, 16_384]) {
+    const sizes = [limit * MiB, autoMaxmemory(sized(limit)), headroomBytes(sized(limit)) / 6];
+    expect(page).toContain(sizes.map((each) => `${Math.floor(each / MiB)} MiB`).join(' | '));
+  }
+});

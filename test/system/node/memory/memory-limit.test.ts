@@ -1,0 +1,23 @@
+/** Real nodes stay below their memory-limit. The soak does the same with gigabytes. */
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+import { measureOverwrites, measureRefusal } from '../../../../bench/memory-limit/memory-limit.js';
+import { howMany } from '../../../harness/full.js';
+
+const dist = fileURLToPath(new URL('../../../../dist', import.meta.url));
+const setup = { limit: howMany(320, 2048), kind: 'strings', dist } as const;
+const timeout = howMany(180_000, 1_800_000);
+
+it('while a full cache is overwritten, and a follower is replaced', { timeout }, async () => {
+  const { peaks, used, maxmemory, snapshots } = await measureOverwrites(setup);
+  expect(Math.max(...peaks)).toBeLessThan(setup.limit);
+  expect(used).toBeGreaterThan(0.99 * maxmemory);
+  expect(snapshots).toBeGreaterThan(0);
+});
+
+it('without maxmemory, and when they start again with all keys', { timeout }, async () => {
+  const { refusal, acknowledged, keys, peaks, restartPeaks } = await measureRefusal(setup);
+  expect(refusal).toMatch(/^OOM .*memory-limit/);
+  expect(keys).toEqual([acknowledged, acknowledged, acknowledged]);
+  expect(Math.max(...peaks, ...restartPeaks)).toBeLessThan(setup.limit);
+});
