@@ -530,6 +530,8 @@ export interface MemoryReport {
   readonly usedBytesMax: number;
   /** The budget of all clients; 0 means none. */
   readonly clientsBytesMax: number;
+  /** The most that commands in flight may take of that budget. */
+  readonly inputBytesMax: number;
   /** The part of their limits in bytes that searches may use, up to 1. */
   readonly searchesShare: number;
   /** Returns the shared settings to log for a value of `maxmemory`. */

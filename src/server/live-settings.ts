@@ -44,6 +44,7 @@ export class LiveSettings {
   /** The budget of all clients (maxmemory-clients); 0 means none. */
   clientsBytesMax!: number;
   /** See MemoryReport. */
+  inputBytesMax!: number;
   searchesShare!: number;
   /** Maximum size of unread output, by client class (Redis: client-output-buffer-limit). */
   normalOutput!: OutputLimit;
@@ -82,7 +83,10 @@ export class LiveSettings {
   constructor(
     private readonly settings: SettingsAccess,
     private readonly shared: Pick<SharedSettings, 'clusterSetting' | 'onSettings'>,
-    private readonly memory: Pick<MemoryReport, 'clientsBytesMax' | 'searchesShare'>,
+    private readonly memory: Pick<
+      MemoryReport,
+      'clientsBytesMax' | 'inputBytesMax' | 'searchesShare'
+    >,
   ) {
     shared.onSettings((changed) => {
       if (changed === null || changed.has(clusterEnabled) || changed.has('maxmemory'))
@@ -106,6 +110,7 @@ export class LiveSettings {
     this.bulkBytesMax = this.number('proto-max-bulk-len');
     this.queryBytesMax = this.number('client-query-buffer-limit');
     this.clientsBytesMax = this.memory.clientsBytesMax;
+    this.inputBytesMax = this.memory.inputBytesMax;
     this.searchesShare = this.memory.searchesShare;
     const keysMax = this.number('tracking-table-max-keys');
     this.trackedKeysMax = Math.min(

@@ -3,7 +3,9 @@
  * use at its last collection, which with much data is far too late. And it may collect nothing for
  * a long time after the keyspace has shrunk.
  */
+
 import type { MemoryShares } from '../../group/node-reports.js';
+import { MiB } from '../../limits.js';
 import type { Clock } from '../../ports.js';
 import { nodeLimits } from '../limits.js';
 import {
@@ -54,6 +56,8 @@ const busyUtilization = 0.8;
 const oldPart = 1 / 2;
 const oldBuffersPart = 1 / 8;
 const youngSpacePart = 1 / 5;
+/** What the allocator may hold on to after keepReleasedMemory(). */
+const keptBytesMax = 64 * MiB;
 
 export class Garbage {
   private readonly growth: GrowthLimit;
@@ -63,7 +67,8 @@ export class Garbage {
   private readonly oldBuffers = new BufferLimit();
   /** True while a busy node has begun to use the share, and must rather be slow than be killed. */
   private isShort = false;
-  private mayYoungGrow = true;
+  /** Null until it is first decided. */
+  private mayYoungGrow: boolean | null = null;
   private quickChecks = 0;
   private readonly endChecks: () => void;
   private endQuickChecks: (() => void) | null = null;
@@ -101,7 +106,9 @@ export class Garbage {
     const isLoading = owner.isLoading();
     const isIdle = utilization < idleUtilization && !isLoading;
     // The page faults of a start are those of the keyspace.
-    if (!isLoading) this.load.check(utilization > busyUtilization, heap.pageFaults());
+    if (!isLoading && shares.garbage >= keptBytesMax) {
+      this.load.check(utilization > busyUtilization, heap.pageFaults());
+    }
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
     this.shrinking.check();
     this.isShort = !isIdle && heap.residentBytes() > usefulBytes(shares) - shares.clients;

@@ -16,6 +16,7 @@ import {
   capacityBytes,
   clientsBytesMin,
   countedBytes,
+  inputBytesMax,
   isAmple,
   limitBytesMin,
   planMemory,
@@ -35,7 +36,7 @@ export interface NodeMemoryOptions {
 /** The budget that a percentage in `maxmemory-clients` asks for if there is no `maxmemory`. */
 const clientsBytesWithoutMaxmemory = 1024 * MiB;
 
-const mebibytes = (bytes: number) => `${Math.round(bytes / MiB)} MiB`;
+const mebibytes = (bytes: number) => `${Math.floor(bytes / MiB)} MiB`;
 
 export class NodeMemory implements MemoryReport {
   constructor(private readonly options: NodeMemoryOptions) {}
@@ -98,10 +99,17 @@ export class NodeMemory implements MemoryReport {
   }
 
   /** A size that the operator has set is never reduced. */
+  private get areClientsPlanned(): boolean {
+    return this.options.settings.get('maxmemory-clients').endsWith('%');
+  }
+
   get clientsBytesMax(): number {
-    const isPercentage = this.options.settings.get('maxmemory-clients').endsWith('%');
-    const isPlanned = isPercentage && isBinding(this.limit, this.shared);
+    const isPlanned = this.areClientsPlanned && isBinding(this.limit, this.shared);
     return isPlanned ? this.shares.clients : this.wantedClientsBytes;
+  }
+
+  get inputBytesMax(): number {
+    return this.areClientsPlanned ? inputBytesMax(this.shares) : Number.POSITIVE_INFINITY;
   }
 
   get searchesShare(): number {

@@ -99,3 +99,8 @@ export function planMemory(size: Size, { maxmemory, clientsBytes }: Demands): Me
 export function usefulBytes({ data, gaps, clients, snapshots }: MemoryShares): number {
   return programBytes + data + gaps + clients + snapshots;
 }
+
+/** Returns the size of the commands in flight. Each leaves several copies as garbage. */
+export function inputBytesMax({ garbage }: MemoryShares): number {
+  return Math.floor(garbage / 6);
+}

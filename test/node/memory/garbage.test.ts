@@ -29,7 +29,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       collectYoung: () => done.push('young'),
       collect: () => done.push('all'),
       collectInSteps: async () => done.push('in steps'),
-      letYoungSpaceGrow: (mayGrow) => done.push(mayGrow ? 'growing' : 'fixed'),
+      letYoungSpaceGrow: (mayGrow) => mayGrow || done.push('fixed'),
       keepReleasedMemory: () => {},
     },
     {

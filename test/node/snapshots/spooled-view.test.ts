@@ -1,7 +1,8 @@
 /** Snapshots that are slower than the writes of clients. */
+
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { MiB } from '../../../src/limits.js';
 import { SpooledView } from '../../../src/node/snapshots/spooled-view.js';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { MemorySnapshotStore } from '../../harness/in-memory/memory-snapshot-store.js';
 import { pass, type ScenarioNode, startNode } from '../../harness/scenario/index.js';
 import { SimSnapshotStore } from '../../harness/sim/sim-disk.js';

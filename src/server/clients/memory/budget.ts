@@ -24,7 +24,7 @@ export interface BudgetParts extends EvictionParts {
   readonly group: Pick<Group, 'isLeader' | 'nodes' | 'forwardedBytes'>;
   readonly report: Pick<GroupReport, 'snapshotInfo'>;
   readonly clients: ReadonlyMap<number, BudgetedClient>;
-  readonly live: { readonly clientsBytesMax: number };
+  readonly live: { readonly clientsBytesMax: number; readonly inputBytesMax: number };
 }
 
 export class ClientsBudget {
@@ -102,7 +102,7 @@ export class ClientsBudget {
     const input = group.isLeader
       ? half - group.forwardedBytes
       : half / Math.max(1, group.nodes().length - 1);
-    this.input.resize(Math.ceil(Math.max(least, input)));
+    this.input.resize(Math.min(Math.ceil(Math.max(least, input)), this.parts.live.inputBytesMax));
     this.output.resize(Math.ceil(Math.max(least, half)));
   }
 

@@ -13,10 +13,17 @@ import { prefault } from './prefaulted-memory.js';
 /** Unused pages stay as long as they are at most this share of the used ones. */
 const spareShare = 1 / 64;
 
+/**
+ * The first arenas use only this share of their buffers. An arena is copied before it is returned,
+ * which would otherwise double the memory of a small keyspace.
+ */
+const firstArenasShare = 1 / 4;
+
 export type MemorySize = 'usedBytes' | 'allocatedBytes' | 'untouchedBytes';
 
 interface Arena {
   readonly buffer: ArrayBuffer;
+  readonly pagesMax: number;
   /** Number of pages that were ever taken. The system has provided no memory for the others. */
   reached: number;
   /** Released pages. */
@@ -68,9 +75,9 @@ export class PageMemory {
     return this.allocated * this.pageBytes;
   }
 
-  /** The part of the newest arena for which the system has provided no memory yet. */
+  /** The part of the arenas for which the system has provided no memory. */
   get untouchedBytes(): number {
-    return this.newest === null ? 0 : (this.pagesPerArena - this.newest.reached) * this.pageBytes;
+    return (this.arenas.size * this.pagesPerArena + this.alone - this.allocated) * this.pageBytes;
   }
 
   /** Returns a page filled with zeros. */
@@ -122,9 +129,15 @@ export class PageMemory {
       this.alone++;
       return new Uint8Array(pageBytes);
     }
-    if (this.newest === null || this.newest.reached === this.pagesPerArena) {
+    if (this.newest === null || this.newest.reached === this.newest.pagesMax) {
       const buffer = new ArrayBuffer(this.pagesPerArena * pageBytes);
-      this.newest = { buffer, reached: 0, free: [] };
+      const share = this.allocated <= this.aloneMax + this.pagesPerArena ? firstArenasShare : 1;
+      this.newest = {
+        buffer,
+        pagesMax: Math.ceil(share * this.pagesPerArena),
+        reached: 0,
+        free: [],
+      };
       this.arenas.set(buffer, this.newest);
     }
     return new Uint8Array(this.newest.buffer, this.newest.reached++ * pageBytes, pageBytes);

@@ -147,7 +147,12 @@ export class KeyspaceState {
       pagesAlone: machineLimits.slabPagesAloneMax,
     });
     const own = new PagedRegion(views, Kind.own, SLAB_PAGE_BYTES, OWN_GRANULE_BYTES, {
-      longAloneBytes: () => machineLimits.longValuesAloneBytes,
+      // Such buffers become garbage when they are replaced, for which a small cache has no space.
+      longAloneBytes: () =>
+        Math.min(
+          machineLimits.longValuesAloneBytes,
+          header.nums[Num.maxmemory]! / 16 || Number.POSITIVE_INFINITY,
+        ),
     });
     this.regions = [null, slabMeta, ownMeta, buckets, records, ghosts, heap, slab, own];
     const ints = (region: PagedRegion): PagedInts => new PagedInts(views, region);
