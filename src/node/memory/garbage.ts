@@ -65,8 +65,10 @@ export class Garbage {
   private readonly load: HeavyLoad;
   private readonly youngBuffers = new BufferLimit();
   private readonly oldBuffers = new BufferLimit();
-  /** True while a busy node has begun to use the share, and must rather be slow than be killed. */
+  /** True while clients could make a busy node use the share. It must rather be slow than die. */
   private isShort = false;
+  /** True while it does use the share. */
+  private isUsingShare = false;
   /** Null until it is first decided. */
   private mayYoungGrow: boolean | null = null;
   private quickChecks = 0;
@@ -111,7 +113,11 @@ export class Garbage {
     }
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
     this.shrinking.check();
-    this.isShort = !isIdle && heap.residentBytes() > usefulBytes(shares) - shares.clients;
+    const freeBytes = isIdle
+      ? Number.POSITIVE_INFINITY
+      : usefulBytes(shares) - heap.residentBytes();
+    this.isShort = freeBytes < shares.clients;
+    this.isUsingShare = freeBytes < 0;
     this.checkYoung();
   }
 
@@ -140,7 +146,7 @@ export class Garbage {
       this.heap.collectYoung();
       this.quickChecks = quickChecksMax;
     }
-    const oldBytesMax = Math.max(garbage * oldBuffersPart, 2 * nodeLimits.logWindowBytesMax);
+    const oldBytesMax = garbage * oldBuffersPart * (this.isUsingShare ? 1 : 2);
     if (this.isShort && this.oldBuffers.hasGrown(bytes, oldBytesMax)) this.heap.collect();
   }
 }

@@ -102,5 +102,5 @@ export function usefulBytes({ data, gaps, clients, snapshots }: MemoryShares): n
 
 /** Returns the size of the commands in flight. Each leaves several copies as garbage. */
 export function inputBytesMax({ garbage }: MemoryShares): number {
-  return Math.floor(garbage / 6);
+  return Math.max(2 * limits.batchBytesMax, Math.floor((garbage - 32 * MiB) / 4));
 }

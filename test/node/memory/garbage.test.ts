@@ -49,7 +49,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
 const usual = { resident: 150, buffers: 0, copies: 0, young: 2, isHeavy: true, isLoading: false };
 
 it.each([
-  ['near the limit', 512, { resident: 400 }, ['young', 'young', 'all']],
+  ['near the limit', 512, { resident: 420 }, ['young', 'young', 'all']],
   ['far from the limit', 512, {}, []],
   ['with time to spare', 512, { isHeavy: false }, ['young', 'young']],
   ['with much space for young objects', 512, { young: 16 }, ['fixed']],
