@@ -20,7 +20,9 @@ describe('PageMemory', () => {
       ...new Array(alone).fill(false),
       ...new Array(perArena + 1).fill(true),
     ]);
-    expect(new Set(pages.map(({ buffer }) => buffer)).size).toBe(alone + 2);
+    // The first arenas use a quarter of their buffers.
+    expect(new Set(pages.map(({ buffer }) => buffer)).size).toBe(pages.length);
+    expect(memory.untouchedBytes).toBe((perArena + 1) * (perArena - 1) * pageBytes);
     for (const [at, page] of pages.entries()) page.fill(at + 1);
     expect(pages.map((page) => [page[0], page[pageBytes - 1]])).toEqual(
       pages.map((_, at) => [at + 1, at + 1]),
@@ -45,7 +47,7 @@ describe('PageMemory', () => {
     expect([memory.hasSurplus, memory.allocatedBytes]).toEqual([true, pages.length * pageBytes]);
     expect(memory.returnArena()).toBe(null);
     expect(memory.allocatedBytes).toBe((alone + perArena) * pageBytes);
-    expect(memory.returnArena()).toBe(null);
+    for (let first = 0; first < perArena; first++) expect(memory.returnArena()).toBe(null);
     expect([memory.hasSurplus, memory.allocatedBytes]).toEqual([false, alone * pageBytes]);
     const { buffer } = memory.take();
     expect(pages.some((page) => page.buffer === buffer)).toBe(false);
@@ -58,9 +60,10 @@ describe('PageMemory', () => {
     const staying = pages.filter((page) => page >= alone && page % perArena === 0);
     for (const page of staying) region.words[page]![100] = page;
     for (const page of pages.slice(alone)) if (!staying.includes(page)) region.dropPage(page);
+    const sparse = region.bytes[staying.at(-1)!]!.buffer;
     while (region.returnMemory());
     expect(staying.map((page) => region.words[page]![100])).toEqual(staying);
-    expect(new Set(staying.map((page) => region.bytes[page]!.buffer)).size).toBe(1);
+    expect(staying.map((page) => region.bytes[page]!.buffer)).not.toContain(sparse);
     expect(region.total('allocatedBytes')).toBe((alone + perArena) * pageBytes);
   });
 
