@@ -205,6 +205,11 @@ export class LevelDb {
           for (const [, value] of block) bytes += value.length;
           pairs.push(...block);
         }
+        if ((pairs.at(-1)?.[1].length ?? 0) > iteratedBytes) {
+          // Reading nothing makes the binding free its copy of that value.
+          iterator.seek(lt);
+          await iterator.nextv(1);
+        }
       } finally {
         await iterator.close();
       }

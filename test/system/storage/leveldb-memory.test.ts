@@ -29,6 +29,20 @@ it('keeps nothing of the batches it wrote', async () => {
   await database.close();
 });
 
+it('keeps nothing of the large values it read', async () => {
+  const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-level-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const database = await LevelDb.open(dir, true);
+  const key = Buffer.from('key');
+  await database.batch([{ type: 'put', key, value: Buffer.alloc(MiB, 7) }], false);
+  const before = ownMemory();
+  const read: unknown[] = [];
+  while (read.length < 40) read.push(await database.pairs(key, Buffer.from('z'), 1));
+  // 80 MiB where each iterator keeps a copy until a collection of garbage.
+  expect(ownMemory() - before).toBeLessThan(60 * MiB);
+  await database.close();
+});
+
 /** Size of the pages of files in this directory that are in the memory of this process. */
 function mappedBytes(dir: string): number {
   const maps = readFileSync('/proc/self/smaps', 'latin1').split(/^(?=[0-9a-f]+-[0-9a-f]+ )/m);
