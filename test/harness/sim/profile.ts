@@ -105,7 +105,7 @@ function withTinyBudget(profile: Profile): Profile {
       ...profile.limits,
       allowanceBytes: pick(1, 200, 4000, 64 * 1024),
       unknownReplyBytes: pick(1, 100, 64 * 1024),
-      commandIdleChecksMax: pick(0, 2, 10),
+      commandTurnChecksMax: pick(0, 2, 10),
       connectionHeldBytesMax: pick(100, 64 * 1024),
       connectionUnreadInputMax: pick(70_000, 1_000_000),
     },
