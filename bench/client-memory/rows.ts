@@ -1,8 +1,8 @@
 /** The loads with which clients make a node hold much memory. Each runs on a full cache. */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { item } from '../documents.js';
-import { encodeWords } from '../loads.js';
+import { encodeWords } from '../load/loads.js';
+import { item } from '../values/documents.js';
 import type { Client, Clients } from './clients.js';
 import type { Ledger } from './ledger.js';
 import type { Server } from './servers.js';

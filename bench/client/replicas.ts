@@ -7,8 +7,8 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { createClient } from 'redis';
 import { replica } from '../../src/client/index.js';
-import { fillKeys } from '../fill.js';
-import { keyName } from '../loads.js';
+import { fillKeys } from '../load/fill.js';
+import { keyName } from '../load/loads.js';
 import { startCluster } from '../peers/cluster.js';
 
 const valueBytes = 100;

@@ -2,7 +2,7 @@
  * Draws the acknowledged writes of a failover as SVG. It has no background, and its colours have
  * enough contrast on white and on black.
  */
-import { escapeXml } from '../report.js';
+import { escapeXml } from '../results/report.js';
 import { beforeMs, writesPerSecond } from './failovers.js';
 import { type Failover, type Headline, lostIn, systemNames } from './results.js';
 

@@ -1,5 +1,7 @@
 /** Puts the results into the README and docs/benchmarks.md, between their markers. */
-import { type LoadResult, median } from '../load-result.js';
+
+import { type LoadResult, median } from '../load/load-result.js';
+import { pairedRatio } from '../results/ratio.js';
 import {
   type Failover,
   type Headline,
@@ -34,10 +36,26 @@ function clientsOf({ connections, pipeline }: RateRow): string {
 
 const loadName = (row: RateRow) => `${row.command}, ${clientsOf(row)}`;
 
-const shareOf = ({ results }: RateRow, other: Server) =>
-  digits(results.tgcache!.opsPerSecond / results[other]!.opsPerSecond, 2);
+const ratesOf = (rounds: readonly LoadResult[]) => rounds.map(({ opsPerSecond }) => opsPerSecond);
+const withRange = (value: number, lowest: number, highest: number) =>
+  `${digits(value, 2)} (${digits(lowest, 2)}–${digits(highest, 2)})`;
 
-function resultTable(rates: readonly RateRow[], cell: (result: LoadResult) => string): string {
+function shareOf({ results }: RateRow, other: Server): string {
+  const theirs = results[other];
+  if (theirs === undefined) return none;
+  const { value, lowest, highest } = pairedRatio(ratesOf(results.tgcache!), ratesOf(theirs));
+  return withRange(value, lowest, highest);
+}
+
+function thousandsOf(rounds: readonly LoadResult[]): string {
+  const rates = ratesOf(rounds).map((rate) => rate / 1000);
+  return withRange(median(rates), Math.min(...rates), Math.max(...rates));
+}
+
+function resultTable(
+  rates: readonly RateRow[],
+  cell: (rounds: readonly LoadResult[]) => string,
+): string {
   const rows = rates.map((row) => [
     loadName(row),
     ...servers.map((server) => row.results[server]).map((each) => (each ? cell(each) : none)),
@@ -52,17 +70,6 @@ function ratioTable(rates: readonly RateRow[]): string {
     .filter(({ connections, pipeline }) => pipeline === 1 && connections !== 8)
     .map((row) => [loadName(row), ...others.map((other) => shareOf(row, other))]);
   return table(['', ...others.map((server) => serverNames[server])], rows);
-}
-
-/** Compares SETs with a Redis that syncs them, and GETs with one that has no persistence. */
-function singleTable(rates: readonly RateRow[]): string {
-  const rows = [...new Set(rates.map(({ command }) => command))].map((command) => [
-    command,
-    ...rates
-      .filter((row) => row.command === command)
-      .map((row) => shareOf(row, command === 'SET' ? 'redisSynced' : 'redisInMemory')),
-  ]);
-  return table(['', ...new Set(rates.map(clientsOf))], rows);
 }
 
 function failoverTable({ failovers }: Headline): string {
@@ -92,9 +99,8 @@ export function partsOfPages(headline: Headline): Record<string, Record<string, 
     'README.md': { ratios: `${ratioTable(rates)}\n\n${run}` },
     'docs/benchmarks.md': {
       run: `${run}\n${turns} Load average before: ${load}.`,
-      rates: resultTable(rates, ({ opsPerSecond }) => digits(opsPerSecond, 3)),
-      latencies: resultTable(rates, ({ p99Ms }) => digits(p99Ms, 2)),
-      single: singleTable(rates),
+      rates: resultTable(rates, thousandsOf),
+      latencies: resultTable(rates, (turns) => digits(median(turns.map(({ p99Ms }) => p99Ms)), 2)),
       failovers: failoverTable(headline),
     },
   };

@@ -1,83 +1,27 @@
-/** Measures GETs and SETs at two clusters, at two redis-servers and at etcd, in turns. */
-import { closedLoop } from '../closed-loop.js';
-import { etcdLoop, fillEtcd } from '../etcd-loop.js';
-import { fillKeys } from '../fill.js';
-import { medianResult } from '../load-result.js';
-import { makeLoad } from '../loads.js';
-import { startCluster } from '../peers/cluster.js';
-import { startEtcd } from '../peers/etcd.js';
-import type { Peer } from '../peers/process.js';
-import { appendfsyncAlways, noPersistence, startRedis } from '../peers/redis.js';
-import { tableHead, tableRow } from '../report.js';
-import { takeTurns } from '../turns.js';
-import type { RateRow, Server } from './results.js';
-
-type Load = Omit<RateRow, 'results'> & { readonly command: (typeof commands)[number] };
-
-const shape = { keys: 100_000, valueBytes: 100 };
-const commands = ['GET', 'SET'] as const;
-const loads: readonly Load[] = commands.flatMap((command) => [
-  { command, connections: 1, pipeline: 1 },
-  { command, connections: 8, pipeline: 1 },
-  { command, connections: 50, pipeline: 1 },
-  { command, connections: 50, pipeline: 16 },
-]);
-
-const starters: Readonly<Record<Server | 'leased', (name: string) => Promise<Peer>>> = {
-  tgcache: (name) => startCluster({ name }),
-  leased: async (name) => {
-    const cluster = await startCluster({ name, set: ['read-consistency=lease-all'] });
-    const follower = cluster.nodes.find(({ port }) => port !== cluster.ports[0])!;
-    return { ...cluster, ports: [follower.port] };
-  },
-  redisSynced: (name) => startRedis(name, appendfsyncAlways),
-  redisInMemory: (name) => startRedis(name, noPersistence),
-  etcd: startEtcd,
-};
-
-const isEtcd = ({ name }: Peer) => name === 'etcd';
-
-function run(peer: Peer, { command, connections, pipeline }: Load, seconds: number) {
-  const options = { connections, pipeline, warmUpMs: 200, measureMs: seconds * 1000 };
-  if (isEtcd(peer)) return etcdLoop(peer, command === 'GET' ? 'Range' : 'Put', shape, options);
-  return closedLoop(peer, makeLoad(command, shape), options);
-}
+/** Measures the rows of the headline. A follower under a lease becomes a row of its own. */
+import { deployments } from '../rates/deployments.js';
+import { measureRow, printRow } from '../rates/runner.js';
+import { headlineRows } from '../rates/table.js';
+import type { RateRow } from './results.js';
 
 export async function measureRates(rounds: number, seconds: number): Promise<RateRow[]> {
-  const peers: Peer[] = [];
-  try {
-    for (const [name, start] of Object.entries(starters)) peers.push(await start(name));
-    for (const peer of peers) await (isEtcd(peer) ? fillEtcd : fillKeys)(peer, shape);
-    const rows: RateRow[] = [];
-    for (const load of loads) rows.push(...(await measure(peers, load, rounds, seconds)));
-    return rows.sort((one, other) => one.command.localeCompare(other.command));
-  } finally {
-    await Promise.all(peers.map((peer) => peer.stop()));
+  const rates: RateRow[] = [];
+  for (const row of headlineRows) {
+    const turns = await measureRow(row, { rounds, seconds });
+    printRow(row, turns);
+    const { load, connections, pipeline, valueBytes, isFull } = row;
+    const { leased, ...results } = Object.fromEntries(
+      row.at.map((id) => [id, turns.get(deployments[id])!]),
+    );
+    const command = isFull ? `${load} of ${valueBytes / 1000} KB in a full cache` : load;
+    const rate = { command, connections, pipeline, results };
+    rates.push(rate);
+    if (leased === undefined) continue;
+    rates.push({
+      ...rate,
+      command: 'GET with `lease-all`',
+      results: { ...results, tgcache: leased },
+    });
   }
-}
-
-async function measure(
-  peers: readonly Peer[],
-  load: Load,
-  rounds: number,
-  seconds: number,
-): Promise<RateRow[]> {
-  const able = peers
-    .filter((peer) => load.pipeline === 1 || !isEtcd(peer))
-    .filter(({ name }) => load.command === 'GET' || name !== 'leased');
-  // The nodes compile the code for a load while they run it.
-  for (const peer of able)
-    if (['tgcache', 'leased'].includes(peer.name)) await run(peer, load, 4 * seconds);
-  const turns = await takeTurns(able, rounds, (peer) => run(peer, load, seconds));
-  const medians = [...turns].map(([{ name }, results]) => [name, medianResult(results)] as const);
-  const scenario = `${load.command}, ${load.connections} x ${load.pipeline}`;
-  console.log(tableHead(scenario));
-  for (const [peer, result] of medians) console.log(tableRow({ scenario, peer, result }));
-  const { leased, ...results } = Object.fromEntries(medians);
-  const row = { ...load, results };
-  if (leased === undefined) return [row];
-  return [
-    row,
-    { ...row, command: 'GET with `lease-all`', results: { ...results, tgcache: leased } },
-  ];
+  return rates.sort((one, other) => one.command.localeCompare(other.command));
 }

@@ -1,14 +1,14 @@
 /** What one run of `npm run bench -- headline` has measured. */
-import type { LoadResult } from '../load-result.js';
+import type { LoadResult } from '../load/load-result.js';
 
 export type Server = 'tgcache' | 'redisSynced' | 'redisInMemory' | 'etcd';
 
 export interface RateRow {
-  readonly command: 'GET' | 'GET with `lease-all`' | 'SET';
+  readonly command: string;
   readonly connections: number;
   readonly pipeline: number;
-  /** Has no result for a server that cannot run this load. */
-  readonly results: Partial<Record<Server, LoadResult>>;
+  /** The result of each round. A server that cannot run this load has none. */
+  readonly results: Partial<Record<Server, readonly LoadResult[]>>;
 }
 
 export type Fault = 'kill' | 'cut';

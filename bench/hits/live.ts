@@ -5,7 +5,7 @@
  * with the time that the trace stands for.
  */
 import { Redis } from 'ioredis';
-import { keyName } from '../loads.js';
+import { keyName } from '../load/loads.js';
 import { startCluster } from '../peers/cluster.js';
 import type { Peer } from '../peers/process.js';
 import { isInstalled, noPersistence, startRedis } from '../peers/redis.js';

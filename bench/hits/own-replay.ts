@@ -18,7 +18,7 @@ import {
 } from '../../src/statemachine/entries/batch-format.js';
 import { encodeTouches, TouchCollector } from '../../src/statemachine/entries/touches.js';
 import { StateMachine } from '../../src/statemachine/state-machine.js';
-import { keyName } from '../loads.js';
+import { keyName } from '../load/loads.js';
 import { type Capacity, keyBytes, noTtlMs, Op, type Trace, valueBytesOf } from './workloads.js';
 
 export interface OwnOptions {

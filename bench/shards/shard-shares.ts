@@ -5,12 +5,12 @@
  */
 
 import { HASH_SLOTS, type SlotRange, slotOf } from '../../src/statemachine/api/shards.js';
-import { CpuQuotas } from '../cpu-quota.js';
-import { LoadConnection } from '../load-connection.js';
-import { median } from '../load-result.js';
-import { encodeCommand, keyName } from '../loads.js';
+import { CpuQuotas } from '../cpu-shares/cpu-quota.js';
+import { LoadConnection } from '../load/load-connection.js';
+import { median } from '../load/load-result.js';
+import { encodeCommand, keyName } from '../load/loads.js';
 import { isInstalled } from '../peers/redis.js';
-import { takeTurns } from '../turns.js';
+import { takeTurns } from '../results/turns.js';
 import { type Deployment, move, startOwn, startValkey, stopAll, valkey } from './deployments.js';
 
 const counts = [1, 2, 4];

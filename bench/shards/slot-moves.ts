@@ -6,9 +6,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { HASH_SLOTS } from '../../src/statemachine/api/shards.js';
-import { fillKeys, inBatches } from '../fill.js';
-import { median } from '../load-result.js';
-import { encodeCommand, keyName } from '../loads.js';
+import { fillKeys, inBatches } from '../load/fill.js';
+import { median } from '../load/load-result.js';
+import { encodeCommand, keyName } from '../load/loads.js';
 import type { Peer } from '../peers/process.js';
 import { isInstalled } from '../peers/redis.js';
 import {

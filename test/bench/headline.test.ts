@@ -5,18 +5,19 @@ import { failoverChart } from '../../bench/headline/chart.js';
 import { partsOfPages, withParts } from '../../bench/headline/pages.js';
 import type { Failover, Headline } from '../../bench/headline/results.js';
 
-const rate = (opsPerSecond: number) => ({
+const round = (opsPerSecond: number) => ({
   ...{ opsPerSecond, p50Ms: 1, p99Ms: 2.345, p999Ms: 3, maxMs: 4, cpuSecondsPerMillion: 5 },
   cpuSecondsByProcess: [5],
   loadCpuSecondsPerMillion: 1,
 });
+const rate = (middle: number, by = 0) => [middle - by, middle, middle + by].map(round);
 const run = (tookMs: number, lost: number): Failover => ({
   ...{ tookMs, endMs: 3000 },
   writes: Array.from({ length: 30 }, (_, at) => ({ atMs: at * 100, isLost: at < lost })),
 });
 const kept = [run(100, 0), run(300, 0), run(200, 0)];
 const results = {
-  ...{ tgcache: rate(12_345), redisSynced: rate(24_690) },
+  ...{ tgcache: rate(12_345, 2469), redisSynced: rate(24_690) },
   ...{ redisInMemory: rate(123_450), etcd: rate(1000) },
 };
 const headline: Headline = {
@@ -39,10 +40,13 @@ function written(name: string): string {
 }
 
 it('replaces the figures of both pages', () => {
-  expect(written('README.md')).toContain('| SET, 50 clients | 0.5 | 0.1 | 12 |');
+  expect(written('README.md')).toContain(
+    '| SET, 50 clients | 0.5 (0.4–0.6) | 0.1 (0.08–0.12) | 12 (9.9–15) |',
+  );
   const page = written('docs/benchmarks.md');
-  expect(page).toContain('| SET, 50 clients | 12,300 | 24,700 | 123,000 | 1,000 |');
-  expect(page).toContain('|  | 50 clients |\n| --- | ---: |\n| SET | 0.5 |');
+  expect(page).toContain(
+    '| SET, 50 clients | 12 (9.9–15) | 25 (25–25) | 120 (120–120) | 1 (1–1) |',
+  );
   expect(page).toContain('| cut off: seconds | 0.20 (0.30) | 1.50 (2.00) | - |');
   expect(page).toContain('| cut off: lost writes | 0 / 0 / 0 | 20 / 3 / 7 | - |');
   expect(() => withParts('text', { rates: '' })).toThrow('lacks <!-- headline rates -->');

@@ -1,0 +1,13 @@
+/** The command line of the benchmarks of the headline. */
+import type { Command } from 'commander';
+import { benchHeadline } from './headline.js';
+
+export function addHeadlineCommands(program: Command): void {
+  program
+    .command('headline')
+    .description('rates and failovers beside Redis and etcd; writes them into the manual')
+    .option('--rounds <n>', 'turns for each rate; figures are medians', Number, 5)
+    .option('--seconds <n>', 'length of each', Number, 1)
+    .option('--failovers <n>', 'runs for each fault and system', Number, 3)
+    .action(benchHeadline);
+}

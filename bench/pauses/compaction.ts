@@ -1,0 +1,160 @@
+/**
+ * `npm run bench -- stalls --only compacted`: the longest wait of a client while memory is
+ * compacted. Three of four keys are deleted evenly, so that every page is sparse.
+ */
+import { loadavg } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fillKeys, inBatches } from '../load/fill.js';
+import { LoadConnection } from '../load/load-connection.js';
+import { encodeCommand, encodeWords, keyName } from '../load/loads.js';
+import { mib } from '../memory/memory.js';
+import { type Cluster, infoField } from '../peers/cluster.js';
+import { until } from '../peers/process.js';
+import { clearStalls, stallLine, startProbedCluster } from './node-stalls.js';
+
+export interface CompactionOptions {
+  readonly megabytes: number;
+  readonly nodes: number;
+}
+
+const waitMsAim = 25;
+const valueBytes = 500;
+/** Approximate memory of a key or field in addition to its value. */
+const overheadBytes = 60;
+const keptEvery = 4;
+const hashes = 16;
+const fieldsAtOnce = 8;
+const deletedAtOnce = 5000;
+/** Compaction has ended if the allocated memory has not fallen for this time. */
+const quietMs = 10_000;
+
+/** Each function writes this number of values, and returns the number of keys. */
+const fills = {
+  async strings(cluster: Cluster, values: number): Promise<number> {
+    await fillKeys(cluster, { keys: values, valueBytes });
+    return values;
+  },
+  /** The hashes grow in turns, so that they share their pages. */
+  async hashes(cluster: Cluster, values: number): Promise<number> {
+    const value = 'x'.repeat(valueBytes);
+    const command = (nth: number) => {
+      const fields = Array.from({ length: fieldsAtOnce }, (_, at) => nth * fieldsAtOnce + at);
+      const pairs = fields.flatMap((field) => [keyName(field, 'field:'), value]);
+      return encodeWords(['HSET', keyName(nth % hashes), ...pairs]);
+    };
+    await inBatches(cluster, Math.ceil(values / fieldsAtOnce), command, 100);
+    return hashes;
+  },
+} as const;
+
+export async function benchCompaction(
+  type: keyof typeof fills,
+  { megabytes, nodes }: CompactionOptions,
+): Promise<void> {
+  console.log(`${megabytes} MiB of ${type} are compacted, on ${nodes} node(s)`);
+  const cluster = await startProbedCluster(nodes);
+  try {
+    const values = Math.floor((megabytes * 2 ** 20) / (valueBytes + overheadBytes));
+    const keys = await fills[type](cluster, values);
+    await allApplied(cluster);
+    await measure(cluster, 'before the deletions', () => sleep(quietMs));
+    const full = await memoryOf(cluster, 'used_memory_allocated');
+    await deleteMost(cluster, keys);
+    await allApplied(cluster);
+    const sparse = await memoryOf(cluster, 'used_memory_allocated');
+    let end = { bytes: sparse, tookMs: 0 };
+    const waitMs = await measure(cluster, 'after the deletions', async () => {
+      end = await shrinking(cluster, sparse);
+    });
+    console.log(
+      `  allocated per node: ${mib(full)} when full, ${mib(sparse)} after the deletions, ` +
+        `${mib(end.bytes)} ${(end.tookMs / 1000).toFixed(1)} s later; ` +
+        `used ${mib(await memoryOf(cluster, 'used_memory'))}`,
+    );
+    const verdict =
+      end.bytes > 0.9 * sparse
+        ? 'NO COMPACTION WAS MEASURED'
+        : waitMs > waitMsAim
+          ? 'missed'
+          : 'met';
+    console.log(`  longest wait ${waitMs.toFixed(1)} ms (aim ${waitMsAim}): ${verdict}`);
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Uses few commands, because each entry also compacts a little. */
+function deleteMost(cluster: Cluster, keys: number): Promise<void> {
+  const command = (nth: number) => {
+    const from = nth * deletedAtOnce;
+    const numbers = Array.from({ length: deletedAtOnce }, (_, at) => from + at);
+    const deleted = numbers.filter((number) => number % keptEvery !== 0);
+    return encodeWords(['DEL', ...deleted.map((number) => keyName(number))]);
+  };
+  return inBatches(cluster, Math.ceil(keys / deletedAtOnce), command, 4);
+}
+
+async function allApplied({ nodes, ports }: Cluster): Promise<void> {
+  const index = await infoField(ports[0]!, 'raft', 'commit_index');
+  for (const { port } of nodes) {
+    const hasAll = async () => (await infoField(port, 'raft', 'last_applied')) >= index || null;
+    await until('a node to apply all entries', hasAll);
+  }
+}
+
+/** Returns the mean of a field of INFO over the nodes. */
+async function memoryOf({ nodes }: Cluster, field: string): Promise<number> {
+  const read = (port: number) => until(field, () => infoField(port, 'memory', field));
+  const all = await Promise.all(nodes.map(({ port }) => read(port)));
+  return all.reduce((sum, bytes) => sum + bytes) / all.length;
+}
+
+/** Waits until deleted values are freed, and the allocated memory has stopped falling. */
+async function shrinking(cluster: Cluster, from: number) {
+  const begunMs = performance.now();
+  let lowest = { bytes: from, tookMs: 0 };
+  for (
+    let freeingMs = 0;
+    performance.now() - begunMs < Math.max(lowest.tookMs, freeingMs) + quietMs;
+  ) {
+    await sleep(250);
+    if ((await memoryOf(cluster, 'used_memory_unfreed')) > 0)
+      freeingMs = performance.now() - begunMs;
+    const bytes = await memoryOf(cluster, 'used_memory_allocated');
+    if (bytes < lowest.bytes) lowest = { bytes, tookMs: performance.now() - begunMs };
+  }
+  return lowest;
+}
+
+/** Sends a SET and a GET in turns until `during` ends. Returns the longest wait in ms. */
+async function measure(
+  cluster: Cluster,
+  what: string,
+  during: () => Promise<void>,
+): Promise<number> {
+  const connection = await LoadConnection.open(cluster, 0);
+  const commands = [encodeCommand('SET', 'other', 'value'), encodeCommand('GET', 'other')];
+  const longestMs = [0, 0];
+  let isOver = false;
+  const probe = async () => {
+    for (let nth = 0; !isOver; nth = 1 - nth) {
+      const sentMs = performance.now();
+      await connection.exchange(commands[nth]!, 1);
+      longestMs[nth] = Math.max(longestMs[nth]!, performance.now() - sentMs);
+      await sleep(1);
+    }
+  };
+  clearStalls(cluster);
+  await Promise.all([
+    probe(),
+    during().finally(() => {
+      isOver = true;
+    }),
+  ]);
+  connection.close();
+  const [set, get] = longestMs.map((ms) => ms.toFixed(1));
+  const busy = loadavg()[0]!.toFixed(1);
+  console.log(`  ${what}: longest SET ${set} ms, longest GET ${get} ms (load average ${busy})`);
+  for (const node of cluster.nodes) console.log(`    ${node.id}: ${stallLine(node)}`);
+  return Math.max(...longestMs);
+}

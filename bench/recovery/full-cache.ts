@@ -1,0 +1,125 @@
+/**
+ * `npm run bench -- full-cache`: one node is filled twice over, killed and started again, beside a
+ * Redis that syncs each write (Linux).
+ */
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { inBatches } from '../load/fill.js';
+import { cpuSeconds, median } from '../load/load-result.js';
+import { encodeCommand, keyName } from '../load/loads.js';
+import { startCluster } from '../peers/cluster.js';
+import { ask, type Runner } from '../peers/process.js';
+import { appendfsyncAlways, preferRedis8, startServer } from '../peers/redis.js';
+import { takeTurns } from '../results/turns.js';
+
+export interface FullCacheOptions {
+  readonly megabytes: number;
+  readonly bytes: number;
+  readonly rounds: number;
+  readonly redis: boolean;
+  readonly baseline?: string;
+}
+
+interface Server {
+  readonly runner: Runner;
+  readonly port: number;
+  readonly httpPort?: number;
+}
+
+const connections = 8;
+const pipeline = 32;
+const keyOverheadBytes = 72;
+const waitSecondsMax = 1800;
+
+export async function benchFullCache(options: FullCacheOptions): Promise<void> {
+  const { megabytes, baseline, redis, rounds } = options;
+  preferRedis8();
+  const node = { name: 'tgcache', size: 1, http: true, set: [`maxmemory=${megabytes}mb`] } as const;
+  const limit = ['--maxmemory', `${megabytes}mb`, '--maxmemory-policy', 'allkeys-lru'];
+  const starters: Record<string, () => Promise<Server>> = {
+    tgcache: async () => (await startCluster(node)).nodes[0]!,
+    ...(baseline && {
+      baseline: async () => (await startCluster({ ...node, dist: baseline })).nodes[0]!,
+    }),
+    ...(redis && { Redis: () => startServer(() => [...appendfsyncAlways, ...limit]) }),
+  };
+  const turns = await takeTurns(Object.keys(starters), rounds, async (name) => {
+    const server = await starters[name]!();
+    return measure(server, options).finally(() => server.runner.remove());
+  });
+  const table: Record<string, Record<string, number>> = {};
+  for (const [name, results] of turns) {
+    for (const figure of Object.keys(results[0]!)) {
+      const value = median(results.map((result) => result[figure]!));
+      table[figure] = { ...table[figure], [name]: Number(value.toFixed(1)) };
+    }
+  }
+  console.table(table);
+}
+
+async function measure(
+  server: Server,
+  { megabytes, bytes }: FullCacheOptions,
+): Promise<Record<string, number>> {
+  const { runner, port, httpPort } = server;
+  const each = Math.floor((2 * megabytes * 2 ** 20) / (bytes + keyOverheadBytes) / connections);
+  const value = 'x'.repeat(bytes);
+  const peer = { name: '', ports: [port], pids: () => [runner.pid], stop: () => runner.remove() };
+  const fill = (_: unknown, nth: number) =>
+    inBatches(
+      peer,
+      each,
+      (key) => encodeCommand('SET', keyName(nth * each + key), value),
+      pipeline,
+    );
+  await Promise.all(Array.from({ length: connections }, fill));
+  const isSaved = async () =>
+    !/in_progress:1|scheduled:1/.test(await ask(port, 'INFO persistence'));
+  await secondsUntil(isSaved);
+  const sets = each * connections;
+  const figures = {
+    'CPU for a SET, µs': (1e6 * cpuSeconds([runner.pid], true)) / sets,
+    'bytes written for each byte': writtenBytes(runner.pid) / sets / bytes,
+  };
+  const [afterLoad, live] = await restart(server);
+  await secondsUntil(isSaved);
+  // Redis starts from its append-only file, which begins with a snapshot once it is rewritten.
+  await ask(port, httpPort === undefined ? 'BGREWRITEAOF' : 'BGSAVE', 1, 60_000);
+  const snapshot = await secondsUntil(isSaved);
+  return {
+    ...figures,
+    'start after the load, s': afterLoad,
+    'start after a snapshot, s': (await restart(server))[0],
+    'a snapshot, s': snapshot,
+    ...(live !== null && { 'no answer at /livez, s': live }),
+  };
+}
+
+/** Returns the seconds from a kill until the first write, and until `/livez` answers. */
+async function restart({ runner, port, httpPort }: Server): Promise<[number, number | null]> {
+  await runner.kill();
+  runner.start();
+  const isLive = async () => (await fetch(`http://127.0.0.1:${httpPort}/livez`)).ok;
+  return Promise.all([
+    secondsUntil(async () => (await ask(port, 'SET started 1')).startsWith('+OK')),
+    httpPort === undefined ? null : secondsUntil(isLive),
+  ]);
+}
+
+/** Asks seldom, because the answers take CPU time of the server. */
+async function secondsUntil(isReached: () => Promise<boolean>): Promise<number> {
+  const fromMs = performance.now();
+  const seconds = () => (performance.now() - fromMs) / 1000;
+  while (!(await isReached().catch(() => false))) {
+    if (seconds() > waitSecondsMax) throw new Error(`the server took over ${waitSecondsMax} s`);
+    await sleep(100);
+  }
+  return seconds();
+}
+
+/** Files that were deleted before they reached the disk do not count. */
+function writtenBytes(pid: number): number {
+  const text = readFileSync(`/proc/${pid}/io`, 'latin1');
+  const [, written, cancelled] = /^write_bytes: (\d+)\ncancelled_write_bytes: (\d+)/m.exec(text)!;
+  return Number(written) - Number(cancelled);
+}
