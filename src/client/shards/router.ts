@@ -5,7 +5,7 @@
 import { shardsIn } from '../connect/cluster-map.js';
 import type { CommandPipeline, Redirect } from '../connect/command-pipeline.js';
 import type { Operation } from '../connect/operation.js';
-import { shownName } from '../connect/outcome.js';
+import { shownName, UncertainError } from '../connect/outcome.js';
 import type { Command } from '../driver/driver.js';
 import { orAfter, pause } from '../waiting.js';
 import { forAllShards } from './all-shards.js';
@@ -88,6 +88,10 @@ export class Router {
     try {
       const reply = await run(command, null);
       await directory.known();
+      if (!directory.wasAnswered) {
+        const reason = 'a node has executed it, but has not said whether there are other shards';
+        throw new UncertainError(String(command[0]).toLowerCase(), reason, null);
+      }
       if (!directory.isSharded) return reply;
       return await this.spread(command, (each, to) =>
         to === home && each === command ? Promise.resolve(reply) : run(each, to),
