@@ -88,7 +88,7 @@ export const levels: readonly Level[] = [
       'repairs of shards by a census, and their epochs; contested slots; ' +
       'moves that evict, and use counts of moved keys; ' +
       'the memory of the smallest voter is a capacity; ' +
-      'nested prefixes of links have one home',
+      'gaps in the log database after a power failure, which the journal fills',
   },
 ];
 

@@ -395,7 +395,7 @@ const memoryRows: readonly Row[] = [
     default: '0',
     schema: time('s', 0, secondsMax),
     clusterWide: true,
-    doc: 'TTL in seconds of keys that are written without one, unless kept; 0 means none.',
+    doc: 'TTL in seconds of keys that are written without one, unless protected; 0 means none.',
   },
   {
     name: 'max-ttl',

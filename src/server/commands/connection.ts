@@ -129,7 +129,7 @@ const asking = local(
     since: '3.0.0',
     group: 'cluster',
     flags: ['fast'],
-    summary: 'Accepted without effect: slots are never migrated.',
+    summary: 'Accepted without effect: slots move atomically, so there is no ASK.',
   },
   (_client, _args, reply) => reply.ok(),
 );

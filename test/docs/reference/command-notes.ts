@@ -24,7 +24,7 @@ export const sections: readonly Section[] = [
   { title: 'Lists', group: 'list' },
   { title: 'Sets', group: 'set' },
   { title: 'Sorted sets', group: 'sorted-set', intro: 'A score of -0 becomes 0.' },
-  { title: 'Positions', group: 'geo' },
+  { title: 'Geospatial', group: 'geo' },
   { title: 'HyperLogLogs', group: 'hyperloglog', intro: 'Estimates and strings are as in Redis.' },
   {
     title: 'Streams',

@@ -5,13 +5,13 @@
 export const settingNotes: Readonly<Record<string, string>> = {
   'maxmemory-policy': 'See [Eviction](../eviction.md).',
   'keep-prefixes': 'See [Eviction](../eviction.md).',
-  'default-ttl': 'Kept keys are those of `keep-prefixes`.',
+  'default-ttl': 'Protected keys are those of `keep-prefixes`.',
   'read-consistency':
     'With `lease-all` every node has a [lease](../consistency.md#leases), with `lease` only the ' +
     'leader.',
   'replica-reads': 'With `local` they also work without a leader.',
   'lost-pops':
-    'For all commands that wait: with `return` it [returns to its key](../queues.md) also if its ' +
+    'For all blocking commands: with `return` it [returns to its key](../queues.md) also if its ' +
     'node is lost, and with `drop` never. The reset must come before the next command.',
   'follower-writes':
     '`auto` forwards them unless the connection has sent `READONLY`. See [Clients](../clients.md).',
@@ -24,7 +24,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
   durability:
     'With `os` a write survives the end of the process, but after a power failure a node may ' +
     'refuse its directory.',
-  storage: '`files` is [faster](../production.md#storage) with many long values.',
+  storage: '`files` is [faster](../production.md#storage) with many large values.',
   'max-staleness-ms':
     'A node whose data may be older refuses local reads, and empties ' +
     '[client-side caches](../watching.md).',
