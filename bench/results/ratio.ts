@@ -12,7 +12,7 @@ export interface PairedRatio {
 
 /** Student's t for a confidence of 99 %, from 2 rounds on. More rounds use the last value. */
 const studentT = [63.66, 9.92, 5.84, 4.6, 4.03, 3.71, 3.5, 3.36, 3.25, 3.17, 3.11, 3.05, 3.01];
-/** Two processes of one build can differ by this share in all rounds, as V8 compiles each anew. */
+/** Two processes of one build can differ by this share in all rounds, as V8 compiles each one. */
 const processNoise = 0.03;
 
 export function pairedRatio(own: readonly number[], theirs: readonly number[]): PairedRatio {
