@@ -13,7 +13,7 @@ import {
   wasReplaced,
 } from '../../statemachine/api/shards.js';
 import type { OwnFacts } from './own-facts.js';
-import type { Destination, PeerConnections } from './peers/peer-connections.js';
+import { type Destination, NotReady, type PeerConnections } from './peers/peer-connections.js';
 import { expected, ShardError, type ShardLog } from './shard-log.js';
 
 export interface CensusParts {
@@ -132,11 +132,29 @@ export class CensusTaker {
     const former = [this.parts.log.known(), ...all]
       .flatMap(({ shards }) => shards)
       .filter((shard) => all.some(({ id, isRestored }) => isRestored && id === shard.id));
-    for (const shard of new Map(former.map((each) => [placeOf(each), each])).values()) {
-      const news = await this.ask(shard).catch(expected);
-      if (news instanceof ShardError || news.isRestored || ownShard(news).isRemoved) continue;
-      throw stillRuns(shard);
+    // Each node is asked, because the restored cluster may have only some of the former addresses.
+    const nodes = former.flatMap((shard) =>
+      shard.nodes.map((node) => ({ ...shard, nodes: [node] })),
+    );
+    const places = new Map(nodes.map((each) => [placeOf(each), each]));
+    for (const shard of all.map(ownShard)) {
+      // The news that is assumed for a returning shard has the addresses of its former cluster.
+      if (this.request.returning.some(({ id }) => id === shard.id)) continue;
+      for (const node of shard.nodes) places.delete(placeOf({ ...shard, nodes: [node] }));
     }
+    await Promise.all([...places.values()].map((place) => this.checkStopped(place)));
+  }
+
+  private async checkStopped(shard: Shard): Promise<void> {
+    const news = await this.ask(shard).catch(expected);
+    if (news instanceof NotReady) {
+      throw new ShardError(
+        `${news.message}, but may still run there in another cluster: ` +
+          'stop that node for good, or repeat the command when it is ready',
+      );
+    }
+    if (news instanceof ShardError || news.isRestored || ownShard(news).isRemoved) return;
+    throw stillRuns(shard);
   }
 
   private async ownNews(): Promise<ShardNews> {

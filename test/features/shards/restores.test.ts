@@ -14,7 +14,7 @@ import {
   stateOf,
   statusAt,
 } from '../../harness/scenario/shards.js';
-import { backupOf } from '../../harness/sim/backups.js';
+import { backupOf, restoreOn } from '../../harness/sim/backups.js';
 
 const one = { nodes: 1 };
 /** The key `b` is in the first of two or three shards, and the key `a` in the last. */
@@ -204,6 +204,34 @@ itLong('a refused repair of a copy writes nothing, and the copy works by itself'
   await shard(copy, 'DISABLE');
   expect(await copy.leader.command('GETSET', 'b', 'test')).toBe('live');
   expect(await a.leader.command('GET', 'b')).toBe('live');
+});
+
+itLong('a copy does not replace a cluster that is loading, or has no leader', async () => {
+  const [a] = await startShards(1);
+  const copy = await startCluster({ ...one, seed: 3 });
+  await restart(copy, backUp(a));
+  const node = a.leader;
+  await node.command('SAVE');
+  for (const each of a.nodes) each.crash();
+  node.disk.nextLoadMs = 10_000;
+  await node.start();
+  await expect(repair(copy)).rejects.toThrow(/loading.*may still run/);
+  await pass(10_000);
+  await expect(repair(copy)).rejects.toThrow(/^(?!.*loading).*may still run/);
+  node.crash();
+  expect((await repair(copy)).waitsFor).toBeNull();
+});
+
+itLong('a restore at the address of one node does not hide that the others run', async () => {
+  const [a] = await startShards(1);
+  const node = a.leader;
+  await restoreOn(node.sim, backUp(a), node.peerAddress);
+  await node.start();
+  await pass(5000);
+  const repairNode = () => node.command('TGCACHE', 'SHARD', 'REPAIR');
+  await expect(repairNode()).rejects.toThrow('a still runs in another cluster');
+  for (const each of a.nodes) if (each !== node) each.crash();
+  expect(await repairNode()).toContain('"waitsFor":null');
 });
 
 itLong('copies of all shards with another secret never name or change those in use', async () => {

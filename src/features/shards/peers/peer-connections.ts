@@ -31,6 +31,9 @@ interface PeerParts {
   readonly clusterSecret: string;
 }
 
+/** A node runs and may belong to the shard, but it is loading or cannot reach a leader. */
+export class NotReady extends ShardError {}
+
 /** All methods reject with a ShardError, also if the other node replies with an error. */
 export class PeerConnection {
   constructor(private readonly client: RespClient) {}
@@ -88,6 +91,7 @@ export class PeerConnections {
     const before = this.failed.get(shard.id);
     const rank = (node: HostPort) => Number(before?.has(formatHostPort(node)) ?? false);
     const reasons = new Map<string, string>();
+    let Failure = ShardError;
     for (const node of [...shard.nodes].sort((one, other) => rank(one) - rank(other))) {
       try {
         const connection = await this.login(node, shard.id, key);
@@ -95,10 +99,11 @@ export class PeerConnections {
         return connection;
       } catch (error) {
         reasons.set(formatHostPort(node), expected(error).reason);
+        if (error instanceof NotReady || expected(error).code === 'LOADING') Failure = NotReady;
       }
     }
     const list = [...reasons].map(([address, reason]) => `${address}: ${reason}`).join('; ');
-    throw new ShardError(`CLUSTERDOWN the shard ${shard.name} does not answer (${list})`);
+    throw new Failure(`CLUSTERDOWN the shard ${shard.name} does not answer (${list})`);
   }
 
   /** Runs `use` with a connection of its own. */
@@ -126,7 +131,9 @@ export class PeerConnections {
       if (own === null) {
         throw new ShardError('ERR it belongs to other shards, or has another cluster-secret');
       }
-      const found = String(await send(own));
+      const found = await send(own).then(String, (cause) => {
+        throw new NotReady(expected(cause).message, { cause });
+      });
       if (id !== null && found !== id) throw new ShardError('ERR another shard has this address');
       return connection;
     } catch (error) {
