@@ -68,8 +68,11 @@ export class Admission {
 
   /** Checks memory before the command is logged. Apply refuses only what cannot be stored. */
   memory(spec: SpecBase, args: Args, database: number): Refusal | null {
-    const { keyspace } = this.options.state.machine;
-    if (keyspace.capacity.isTooLarge(args.byteLength)) return 'too-large';
+    const { keyspace, sessions } = this.options.state.machine;
+    if (keyspace.capacity.isTooLarge(args.byteLength)) {
+      // An earlier attempt of this very write may have taken the space. Its answer is repeated.
+      if (args.attempt === null || sessions.isOpen(args.attempt)) return 'too-large';
+    }
     // The write may already have been done and then needs no memory. This is known only when it is
     // applied.
     if (args.attempt !== null) return null;

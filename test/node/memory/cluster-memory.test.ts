@@ -104,6 +104,15 @@ describe('without maxmemory', () => {
     expect(await client.call('DBSIZE')).toBe(0);
   });
 
+  itLong('repeats the answer to a write that has left no space for itself', async () => {
+    const node = await startNode(small);
+    const once = ['TGCACHE', 'ONCE', String(await node.command('TGCACHE', 'SESSION'))];
+    const value = 'v'.repeat(Number(await info(node, 'memory_value_max')) - 1000);
+    expect(await node.command(...once, 1, 'RPUSH', 'a', value)).toBe(1);
+    expect(await node.command(...once, 1, 'RPUSH', 'a', value)).toBe(1);
+    await expect(node.command(...once, 2, 'RPUSH', 'a', value)).rejects.toThrow(tooLarge);
+  });
+
   itLong('undoes a command that builds too large a value from others', async () => {
     const node = await startNode(small);
     for (let from = 0; from < 100_000; from += 5000) {
