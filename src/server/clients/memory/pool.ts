@@ -167,8 +167,11 @@ export class Pool {
     const stalled = [...this.reserving].filter(
       ({ wanted, idleChecks }) => wanted === 0 && idleChecks > budgetLimits.stalledSenderChecksMax,
     );
+    let bytes = stalled.reduce((sum, { filled }) => sum + filled, 0);
     for (const account of stalled.sort((a, b) => b.filled - a.filled)) {
-      if (!this.isClogged) return;
+      // Clients that still send may clog the pool alone. Closing small holders then helps nobody.
+      if (!this.isClogged || bytes <= this.size / 4) return;
+      bytes -= account.filled;
       yield account;
     }
   }

@@ -191,6 +191,20 @@ describe('writers', () => {
     expect(await stopped.ask(rest, replies.length)).toBe(replies);
   });
 
+  it('may pause within a small transaction while large uploads wait for each other', async () => {
+    const [paused, sending, waiting] = (await connect(3)) as [Client, Client, Client];
+    paused.send(`MULTI\r\n${encode('SET', 'b', 'v'.repeat(80_000))}`);
+    await pass(3000);
+    sending.send(longSet.slice(0, -9));
+    await pass(100);
+    waiting.send(longSet);
+    await pass(300);
+    expect(await sending.ask(longSet.slice(-9), 5)).toBe('+OK\r\n');
+    expect(await info('evicted_clients')).toBe('0');
+    paused.send('EXEC\r\n');
+    await expectText(paused, '+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n');
+  });
+
   it('lose their turn after a second if they are slow, and finish later', async () => {
     const [slow, other] = (await connect(2)) as [Client, Client];
     slow.send(longSet.slice(0, 40_000));
