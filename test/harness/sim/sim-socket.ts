@@ -67,7 +67,8 @@ export class SimSocket extends Duplex {
   private checkAtMs = Number.POSITIVE_INFINITY;
 
   constructor(private readonly options: SimSocketOptions) {
-    super({ allowHalfOpen: options.allowHalfOpen });
+    // The default size differs between versions of Node.js, and a seed must run alike on all.
+    super({ allowHalfOpen: options.allowHalfOpen, highWaterMark: 16 * 1024 });
     this.endpoint = options.endpoint;
     [this.localAddress, this.localPort] = [options.local.host, options.local.port];
     [this.remoteAddress, this.remotePort] = [options.remote.host, options.remote.port];
