@@ -122,6 +122,11 @@ export class CensusTaker {
       if (next === undefined) return { all, failures };
       tried.add(placeOf(next));
       const news = await this.ask(next).catch(expected);
+      if (news instanceof NotReady && this.request.lost.includes(next.name)) {
+        throw new ShardError(
+          `${news.message}, but a node of it runs: wait for it, or stop it for good`,
+        );
+      }
       if (news instanceof ShardError) failures.set(next.id, news.reason);
       else take(news, next);
     }

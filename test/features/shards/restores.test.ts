@@ -222,6 +222,18 @@ itLong('a copy does not replace a cluster that is loading, or has no leader', as
   expect((await repair(copy)).waitsFor).toBeNull();
 });
 
+itLong('a shard that is only loading is not given up', async () => {
+  const [a, b] = await startShards(2, spread);
+  const node = b.leader;
+  const giveUp = () => a.leader.command('TGCACHE', 'SHARD', 'REPAIR', 'LOST', 'b');
+  node.crash();
+  node.disk.nextLoadMs = 60_000;
+  await node.start();
+  await expect(giveUp()).rejects.toThrow('a node of it runs');
+  node.crash();
+  expect(await giveUp()).toContain('"waitsFor":null');
+});
+
 itLong('a restore at the address of one node does not hide that the others run', async () => {
   const [a] = await startShards(1);
   const node = a.leader;
