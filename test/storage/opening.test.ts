@@ -198,6 +198,21 @@ it('without symbolic links the files are copied, and another user of them is not
   expect(await start()).toBe(3);
 });
 
+it('tables are checked only after the identity is known, and count as progress', async () => {
+  await start(3);
+  await start();
+  const loading = new Loading(0);
+  const directory = await DataDirectory.identify(dir, options);
+  await directory.openDatabases(loading);
+  await expect(DataDirectory.identify(dir, options)).rejects.toMatchObject(locked);
+  await directory.close();
+  expect(loading.info().loadedBytes).toBeGreaterThan(3000);
+  expect(loading.info().totalBytes).toBe(2 * loading.info().loadedBytes);
+  writeFileSync(newest('.ldb'), 'damaged');
+  const damaged = await DataDirectory.identify(dir, options);
+  await expect(damaged.openDatabases()).rejects.toMatchObject(corrupt);
+});
+
 it('a mount that does not follow symbolic links opens again', async () => {
   system.followsLinks = false;
   await start(3);
