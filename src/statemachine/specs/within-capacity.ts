@@ -23,6 +23,7 @@ import { type ApplyContext, mayTakeLong, type WriteSpec } from './command-spec.j
 import { HeldReply } from './held-reply.js';
 import { heldBytes } from './key-access.js';
 import { keyPositions } from './key-arguments.js';
+import { stringBytesMax } from './spec-helpers.js';
 
 /**
  * Maximum size of the pages that a write needs for each byte of its arguments and of the values
@@ -92,6 +93,8 @@ function memoryRefusal(context: ApplyContext, spec: WriteSpec, args: Args): stri
   const bytes = spec.resultBytes(context, args);
   if (!capacity.isTooLarge(bytes) || bytes <= heldBytes(context, args, spec.keys.first))
     return null;
+  // No memory would help beyond the maximum of a string, for which the command has its own error.
+  if (spec.group === 'string' && bytes > stringBytesMax) return null;
   return valueTooLargeText(capacity.valueBytesMax);
 }
 
