@@ -89,8 +89,8 @@ export class RoutedClient {
         const patienceMs = this.random(8) === 0 ? this.random(8) : usualPatienceMs;
         const reply = await client.ask(contact.nodes, numbered, patienceMs);
         if (!isError(reply)) return reply;
-        if (meaningOf(reply, []) === 'unknown') this.world.count('repeatedNumbers');
         isAnswered = (await this.recover(slot, contact, reply)) || reply.text.startsWith('OOM ');
+        if (meaningOf(reply, []) === 'unknown') this.world.count('repeatedNumbers');
       }
     }
   }
