@@ -7,7 +7,7 @@ export function addHeadlineCommands(program: Command): void {
     .command('headline')
     .description('rates and failovers beside Redis and etcd; writes them into the manual')
     .option('--rounds <n>', 'turns for each rate; figures are medians', Number, 5)
-    .option('--seconds <n>', 'length of each', Number, 1)
+    .option('--seconds <n>', 'length of each', Number, 1.5)
     .option('--failovers <n>', 'runs for each fault and system', Number, 3)
     .action(benchHeadline);
 }
