@@ -1,5 +1,6 @@
 /** Reads all keys of a server, to compare them with those of another one. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
 import { FAR_DUE_MAX_MS } from '../../../src/agreed-limits.js';
 import type { Reply, RespPipe } from './resp-pipe.js';
@@ -31,6 +32,17 @@ function contentOf(type: string, { raw, elements }: Reply): unknown {
   return type === 'hash' ? pairs.sort() : pairs;
 }
 
+/** Before 7.4, Redis counts trimmed entries in the lag of a group, which then exceeds the length. */
+function groupsOf(groups: Reply, length: number): unknown {
+  if (groups.elements === null) return groups.raw;
+  return groups.elements.map(({ elements }) =>
+    elements!.map(({ raw }, at) => {
+      const isLag = elements![at - 1]?.raw === '$3\r\nlag\r\n' && raw.startsWith(':');
+      return isLag ? Math.min(Number(raw.slice(1)), length) : raw;
+    }),
+  );
+}
+
 /** Returns type, expiry and value of these keys, and the groups of streams. */
 async function valuesOf(pipe: RespPipe, keys: readonly string[]): Promise<readonly unknown[]> {
   const types = (await pipe.ask(keys.map((key) => ['TYPE', key]))).map(({ raw }) =>
@@ -47,7 +59,7 @@ async function valuesOf(pipe: RespPipe, keys: readonly string[]): Promise<readon
     // Here a time far in the future is a double, which is never rounded up to 2^63.
     Math.min(Number(expiries[at]!.raw.slice(1)), FAR_DUE_MAX_MS),
     contentOf(types[at]!, values[at]!),
-    contentOf('', groups[at]!),
+    groupsOf(groups[at]!, values[at]!.elements?.length ?? 0),
   ]);
 }
 
@@ -64,6 +76,21 @@ async function keysOf(pipe: RespPipe): Promise<string[][]> {
   return lists.map((keys) => keys.map(nameOf).sort());
 }
 
+/** Reports the first place that differs, because vitest shows no difference inside a large value. */
+function expectSame(own: unknown, theirs: unknown, place: string): void {
+  if (isDeepStrictEqual(own, theirs)) return;
+  if (Array.isArray(own) && Array.isArray(theirs)) {
+    const inside = `${place}, ${typeof own[0] === 'string' ? own[0].slice(0, 40).trim() : 'list'}`;
+    const lengths = own.length === theirs.length ? '' : ` (${own.length} for ${theirs.length})`;
+    for (let at = 0; at < Math.max(own.length, theirs.length); at++) {
+      if (!isDeepStrictEqual(own[at], theirs[at])) {
+        expectSame(own[at], theirs[at], `${inside}${lengths} at ${at}`);
+      }
+    }
+  }
+  expect(own, place).toEqual(theirs);
+}
+
 /** Expects the same keys, types, expiries and values in both, except for keys that are left out. */
 export async function expectSameKeys(
   own: RespPipe,
@@ -77,7 +104,7 @@ export async function expectSameKeys(
     for (const pipe of [own, theirs]) await pipe.ask([['SELECT', String(database)]]);
     for (let at = 0; at < all.length; at += 500) {
       const part = all.slice(at, at + 500);
-      expect(await valuesOf(own, part)).toEqual(await valuesOf(theirs, part));
+      expectSame(await valuesOf(own, part), await valuesOf(theirs, part), `database ${database}`);
     }
   }
 }
