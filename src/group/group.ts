@@ -534,6 +534,8 @@ export interface MemoryReport {
   readonly inputBytesMax: number;
   /** The part of their limits in bytes that searches may use, up to 1. */
   readonly searchesShare: number;
+  /** Returns why this value of `maxmemory` would do the opposite of what it says, or null. */
+  problemWith(maxmemory: string): string | null;
   /** Returns the shared settings to log for a value of `maxmemory`. */
   settingsFor(maxmemory: string): SettingPairs;
 }

@@ -70,6 +70,23 @@ export class NodeMemory implements MemoryReport {
     return maxmemorySettings(maxmemory, known.length > 0 ? known : [this.limit], this.shared);
   }
 
+  /** A `maxmemory` that is no longer ample loses the larger capacity that an ample one has. */
+  problemWith(maxmemory: string): string | null {
+    const wanted = Number(maxmemory);
+    if (this.maxmemory === 0 || !(wanted > this.maxmemory)) return null;
+    const { capacity } = this.options.state.machine.keyspace;
+    const held = Math.min(capacity.memoryBytes, capacity.memoryBytesMax);
+    const tooSmall = this.voters.find(
+      (each) =>
+        each !== null && isBinding(each, this.shared) && capacityBytes(each, wanted, false) < held,
+    );
+    if (tooSmall == null) return null;
+    return (
+      `it does not fit a memory-limit of ${mebibytes(tooSmall.limitBytes)}, so the cache would ` +
+      'become smaller than it is now. Raise memory-limit first'
+    );
+  }
+
   get shares(): MemoryShares {
     const clientsBytes = this.wantedClientsBytes || Number.POSITIVE_INFINITY;
     return planMemory(this.limit, { maxmemory: this.maxmemory, clientsBytes });

@@ -238,10 +238,11 @@ async function share(
       .filter(({ name }) => isShared(parts, name))
       .map(({ name }) => [name, settings.redisValue(name) ?? '']),
   );
-  const tooNew = await olderMemberError(parts, client, values, args);
-  if (tooNew !== null) {
+  const error =
+    maxmemoryError(parts, values) ?? (await olderMemberError(parts, client, values, args));
+  if (error !== null) {
     revert(parts, changes);
-    return client.reply.error(tooNew);
+    return client.reply.error(error);
   }
   const outcome = await acl.change(client, args, () =>
     [...values].flatMap(([name, value]): SettingPairs => {
@@ -255,6 +256,15 @@ async function share(
   if (values.has(keyEventsSetting)) adoptKeyEvents(parts);
   if (outcome === null) succeed(parts, changes, client.reply);
   else client.reply.error(changeRefusal(outcome, seenBy(client, group), args));
+}
+
+function maxmemoryError(
+  { report }: ConfigCommandParts,
+  values: ReadonlyMap<string, string>,
+): string | null {
+  const value = values.get('maxmemory');
+  const problem = value === undefined ? null : report.memory.problemWith(value);
+  return problem === null ? null : failed('maxmemory', problem);
 }
 
 /** Returns an error if a member would ignore one of these values, or null. */

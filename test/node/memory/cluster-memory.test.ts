@@ -124,6 +124,20 @@ describe('without maxmemory', () => {
   });
 });
 
+itLong('refuses a higher maxmemory that would evict keys, until the limit is higher', async () => {
+  const node = await startNode({ ...small, maxmemory: '28mb' });
+  await fill(node, 26);
+  const raise = () => node.command('CONFIG', 'SET', 'maxmemory', '29mb');
+  await expect(raise()).rejects.toThrow(
+    /memory-limit of 256 MiB, so the cache would become smaller/,
+  );
+  expect(await maxmemoryOf(node)).toBe(28 * MiB);
+  await node.command('CONFIG', 'SET', 'memory-limit', '258mb');
+  expect(await raise()).toBe('OK');
+  await pass(500);
+  expect(await node.command('DBSIZE')).toBe(26);
+});
+
 describe('maxmemory auto', () => {
   const set = { maxmemory: 'auto', 'memory-limit': '1gb' };
 
