@@ -2,6 +2,7 @@
  * Interfaces between the parts of a node, as types only. Each has a real adapter and an in-memory
  * implementation for the simulator (test/harness/in-memory/), and both pass the same tests.
  */
+import type { EntryMemory } from './codec/entry-memory.js';
 import type { LogWrite } from './raft/effects.js';
 import type { Message } from './raft/messages.js';
 import type {
@@ -33,6 +34,8 @@ export interface LogStore {
   accept?(): Promise<void>;
   /** Reports the level of the cluster. No older release needs to open this log any more. */
   useLevel?(level: number): void;
+  /** Of the entries whose write has ended, the store refers only to those after this index. */
+  readonly copiedThrough: LogIndex;
   /**
    * Writes atomically. With `write.sync` the data is durable when the promise resolves. The next
    * write may start before this one ends if both only append; they complete in order. After a
@@ -171,6 +174,8 @@ export interface TransportHandler {
   onPeerAlive(peer: NodeId): void;
   /** Returns true while peers may be busy with a long entry. Silent connections are then kept. */
   peersMayBeBusy(): boolean;
+  /** The memory in which messages with entries should arrive, if the handler has a log. */
+  readonly entryMemory?: EntryMemory;
   onMessages(from: NodeId, messages: readonly Message[]): void;
   /** Receives a message of the layer above Raft, such as forwarded commands or touches. */
   onApplication(from: NodeId, group: GroupId, payload: Uint8Array): void;
@@ -196,7 +201,7 @@ export interface Transport {
   setPeers(members: readonly PeerPlace[]): void;
   /**
    * Never waits or throws, and may drop messages. Messages of one event loop iteration leave in one
-   * write per peer.
+   * write per peer. Entries that are needed after that iteration must be kept (keepBytes).
    */
   send(to: NodeId, messages: readonly Message[]): void;
   /**

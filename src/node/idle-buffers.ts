@@ -7,13 +7,12 @@ import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import type { RaftCore } from '../raft/raft.js';
 import { nodeLimits } from './limits.js';
-import type { OperationQueue } from './operations/operation-queue.js';
 
 /** Returns the function that ends the checks. `core` returns null while the node has no log. */
 export function releaseIdleBuffers(
   clock: Pick<Clock, 'every'>,
   core: () => Pick<RaftCore, 'lastLogIndex' | 'shrinkWindow'> | null,
-  queue: Pick<OperationQueue, 'shrink'>,
+  buffers: readonly { shrink(): void }[],
 ): () => void {
   let lastIndex = -1;
   return clock.every(limits.idleBuffersMs, () => {
@@ -21,7 +20,7 @@ export function releaseIdleBuffers(
     if (log === null) return;
     if (log.lastLogIndex === lastIndex) {
       log.shrinkWindow(nodeLimits.idleLogWindowBytes);
-      queue.shrink();
+      for (const each of buffers) each.shrink();
     }
     lastIndex = log.lastLogIndex;
   });

@@ -87,6 +87,7 @@ export class LogRunner {
   private readonly arrivals = new Arrivals();
   private ticks = 0;
   private settingsProposed = false;
+  private isReleasing = false;
 
   constructor(private readonly options: LogRunnerOptions) {
     const { recovered, parts, clock, logClock, logStore, transport, groupId } = options;
@@ -198,8 +199,10 @@ export class LogRunner {
       clockStarter,
       clock: this.options.clock,
       arrivals: this.arrivals,
-      onApplied: (index, bytes, hasLongValues) =>
-        this.snapshotter.applied(index, bytes, hasLongValues),
+      onApplied: (index, bytes, hasLongValues) => {
+        this.snapshotter.applied(index, bytes, hasLongValues);
+        this.releaseEntries();
+      },
       isHeld: () => this.snapshotter.holdsEntries,
       replayThrough,
       loadedThrough,
@@ -228,6 +231,20 @@ export class LogRunner {
       this.correction.check();
     }
     this.touches.tick();
+  }
+
+  /** Releases the memory of entries that have left the core, and that the store has copied. */
+  private releaseEntries(): void {
+    const { parts, logStore, clock } = this.options;
+    const { firstIndexInMemory, lastApplied } = this.driver.core;
+    const through = Math.min(firstIndexInMemory - 1, lastApplied, logStore.copiedThrough);
+    if (this.isReleasing || !parts.entryMemory.canRelease(through)) return;
+    this.isReleasing = true;
+    // Messages with these entries may still wait for the end of this iteration.
+    clock.nextIteration(() => {
+      this.isReleasing = false;
+      parts.entryMemory.release(through);
+    });
   }
 
   /** Number of ticks until the next one that has more to do than count, if nothing else happens. */

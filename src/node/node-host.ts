@@ -336,7 +336,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.ticker.start();
     this.endZoneChecks = this.clock.every(leaderZoneCheckMs, () => this.leaderZone.check());
     const core = () => this.driver?.core ?? null;
-    this.endIdleChecks = releaseIdleBuffers(this.clock, core, this.parts.queue);
+    const { queue, entryMemory } = this.parts;
+    this.endIdleChecks = releaseIdleBuffers(this.clock, core, [queue, entryMemory]);
     this.hooks.logger.info(
       {
         client: formatHostPort(config.clientAdvertise),
@@ -389,6 +390,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       clockStarter,
       logger: hooks.logger,
       signal: parts.signal,
+      entryMemory: parts.entryMemory,
       runner: () => this.runner,
       onPeerBeforeLog: (peer) => this.logOpener!.peerUp(peer),
       refuseNewerCluster: (peer) => this.refuseNewerCluster(peer),

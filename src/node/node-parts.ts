@@ -3,6 +3,7 @@
  * settings and reports. LogRunner connects them with a log.
  */
 
+import { EntryMemory } from '../codec/entry-memory.js';
 import type { Clock } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
 import type { Settings } from '../settings/settings.js';
@@ -70,6 +71,7 @@ export class NodeParts {
   readonly users = new CurrentUsers();
   readonly lost = new UncertainCounts();
   readonly lastLeader = new LastLeader();
+  readonly entryMemory = new EntryMemory();
   readonly state: AppliedState;
   readonly hooks: Hooks;
   readonly consensus: Consensus;
@@ -190,6 +192,7 @@ export class NodeParts {
       state,
       consensus,
       hooks,
+      entryMemory: this.entryMemory,
       queue,
       reads,
       sent,

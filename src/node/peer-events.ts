@@ -2,6 +2,7 @@
 
 import { ApplicationKind } from '../codec/application.js';
 import { ByteReader } from '../codec/byte-cursor.js';
+import type { EntryMemory } from '../codec/entry-memory.js';
 import type { Logger } from '../log.js';
 import type { Clock, PeerHello, TransportHandler } from '../ports.js';
 import type { Message } from '../raft/messages.js';
@@ -20,6 +21,7 @@ import type { WallClocks } from './time/wall-clocks.js';
 export interface PeerEventsOptions {
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly logger: Pick<Logger, 'warn'>;
+  readonly entryMemory: EntryMemory;
   readonly view: ClusterView;
   readonly reconciler: MemberReconciler;
   readonly peerManager: PeerManager;
@@ -42,6 +44,10 @@ export class PeerEvents implements TransportHandler {
 
   private get runner(): LogRunner | null {
     return this.options.runner();
+  }
+
+  get entryMemory(): EntryMemory {
+    return this.options.entryMemory;
   }
 
   hello(): PeerHello {

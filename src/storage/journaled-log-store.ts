@@ -130,6 +130,10 @@ export class JournaledLogStore implements LogStore {
     this.mayFlush = this.isBuffer && this.options.fsync && level >= flushLevel;
   }
 
+  get copiedThrough(): LogIndex {
+    return this.isBuffer ? this.log.last : Number.POSITIVE_INFINITY;
+  }
+
   write(write: LogWrite): Promise<void> {
     if (this.failed !== null) return Promise.reject(this.failed);
     if (this.waitingCount === 0 && this.fitsNow(write)) return this.append(write);

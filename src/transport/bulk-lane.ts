@@ -3,6 +3,7 @@
  * sent, so small frames can go in between: heartbeats do not wait for a value of 512 MB. The
  * payloads keep their order. The caller must bound `bytes`.
  */
+import { keepBytes } from '../codec/entry-memory.js';
 import type { FrameSocket } from './frame-socket.js';
 
 interface Payload {
@@ -35,6 +36,7 @@ export class BulkLane {
   }
 
   push(type: number, parts: readonly Uint8Array[], bytes: number): void {
+    for (const part of parts) keepBytes(part);
     this.#queue.push({ type, parts, bytes });
     this.#bytes += bytes;
     if (this.#queue.length === 1) void this.#run();

@@ -4,6 +4,7 @@
  * afterwards.
  */
 import type { Socket } from 'node:net';
+import { keepBytes } from '../codec/entry-memory.js';
 import { announcedBytes } from '../codec/messages.js';
 import { type ErrorCode, TgError } from '../errors.js';
 import { serverProblem } from '../net/tls/causes.js';
@@ -21,6 +22,8 @@ const faultsOfPeer: ReadonlySet<ErrorCode> = new Set(['PROTOCOL', 'CORRUPT', 'UN
 export interface FrameSocketEvents {
   /** A TgError that this method throws closes the connection with its message. */
   onFrame(type: number, payload: Uint8Array): void;
+  /** Returns the memory for a frame with Raft messages, or null if it should get a new buffer. */
+  memoryFor(bytes: number): Uint8Array | null;
   /** Called when a part of a long payload has arrived. */
   onPart(): void;
   onClose(reason: string): void;
@@ -55,6 +58,8 @@ export class FrameSocket {
       messageBytesMax: helloBytesMax,
       announced: (type, begin) =>
         type === frameType.messages || type === frameType.bulk ? announcedBytes(begin) : 0,
+      memoryFor: (type, bytes) =>
+        type === frameType.messages && this.#isTrusted ? events.memoryFor(bytes) : null,
       onPart: () => events.onPart(),
       onFrame: (type, payload) => events.onFrame(type, payload),
     });
@@ -139,7 +144,10 @@ export class FrameSocket {
 
   #stream(parts: readonly Uint8Array[]): void {
     this.#socket.cork();
-    for (const part of parts) this.#socket.write(outsidePool(part));
+    for (const part of parts) {
+      keepBytes(part);
+      this.#socket.write(outsidePool(part));
+    }
     this.#socket.uncork();
   }
 

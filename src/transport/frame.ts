@@ -126,6 +126,8 @@ export interface FrameReaderOptions {
    * if it is not known.
    */
   readonly announced?: (type: number, begin: Uint8Array) => number;
+  /** Returns the memory for a payload of one frame, or null if it should get a new buffer. */
+  readonly memoryFor?: (type: number, bytes: number) => Uint8Array | null;
   /** Called after each frame whose payload continues in another one. */
   readonly onPart?: () => void;
   /** The receiver owns `payload`. If this method throws, it is not called again. */
@@ -205,6 +207,8 @@ export class FrameReader {
     if (this.#pieces.bytes + bytes > this.#messageBytesMax) refuse('a message above the limit');
     // Empty frames would never complete the payload, and a peer could send them forever.
     if (continues && bytes === 0) refuse('an empty frame that continues');
+    const memory = this.#pieces === this.#single ? this.#options.memoryFor?.(type, bytes) : null;
+    if (memory != null) this.#single.use(memory);
     this.#missing = bytes;
     this.#sum = crc32(this.#header.subarray(0, sumAt));
     if (bytes === 0) this.#endFrame();

@@ -27,6 +27,8 @@ export interface PeerConnectionEvents {
   onOpen(connection: PeerConnection): void;
   /** The peer has sent a changed hello. */
   onRenewed(connection: PeerConnection): void;
+  /** See FrameSocketEvents. */
+  memoryFor(bytes: number): Uint8Array | null;
   onFrame(connection: PeerConnection, type: number, payload: Uint8Array): void;
   /** The peer is alive, but busy with a long message. */
   onAlive(connection: PeerConnection): void;
@@ -90,6 +92,7 @@ export class PeerConnection {
       socket,
       {
         onFrame: (type, payload) => this.#take(type, payload),
+        memoryFor: (bytes) => options.events.memoryFor(bytes),
         onPart: () => this.#alive(),
         onClose: (reason) => this.#ended(reason),
       },

@@ -47,6 +47,11 @@ export class PieceList {
     }
   }
 
+  /** Collects the next payload in this memory, which has exactly its size. */
+  use(block: Uint8Array): void {
+    this.#block = block;
+  }
+
   /** Allocates memory for a payload of `total` bytes. */
   expect(total: number): void {
     if (total <= this.bytes) return;

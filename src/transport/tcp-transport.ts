@@ -257,6 +257,7 @@ export class TcpTransport implements Transport {
   ): PeerConnectionEvents {
     return {
       hello: () => this.#live().hello(),
+      memoryFor: (bytes) => this.#live().entryMemory?.take(bytes) ?? null,
       helloSequence: () => this.#helloSequence,
       admit: (peer) => this.#admit(peer),
       onRenewed: (connection) => this.#renewed(connection),
@@ -426,7 +427,9 @@ export class TcpTransport implements Transport {
     const receiver = this.#receivers.get(connection);
     if (receiver !== undefined) receiver.onFrame(type, payload);
     else if (type === frameType.messages || type === frameType.bulk) {
-      this.#live().onMessages(from, decodeMessages(payload, from, this.#settings.nodeId));
+      const messages = decodeMessages(payload, from, this.#settings.nodeId);
+      this.#live().entryMemory?.placeMessages(payload, messages);
+      this.#live().onMessages(from, messages);
     } else if (type === frameType.application) this.#takeApplication(connection, payload);
     else if (type === frameType.pong) this.#peers.get(from)?.renewed(connection);
     else throw new TgError('PROTOCOL', `frame ${type} on a connection for messages`);

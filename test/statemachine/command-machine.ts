@@ -8,6 +8,7 @@ import { BatchWriter } from '../../src/statemachine/entries/batch-format.js';
 import { execSpec } from '../../src/statemachine/machine/logged-commands.js';
 import { openSessionSpec } from '../../src/statemachine/parts/once/open-session.js';
 import { StateMachine, StateMachineRestorer } from '../../src/statemachine/state-machine.js';
+import '../harness/reused-entries.js';
 import { argsOf, specOf } from './words.js';
 
 export class CommandMachine {

@@ -7,7 +7,7 @@ import { DataDirectory } from '../../src/storage/data-directory.js';
 import { blockBytes } from '../../src/storage/journal-record.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { entryKey } from '../../src/storage/leveldb-keys.js';
-import { append, appendOnly, entryAt } from '../harness/conformance/log-store.js';
+import { append, appendOnly, entryAt, range } from '../harness/conformance/log-store.js';
 import { firstInQuick } from '../harness/quick.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { memoryDir } from './memory-dir.js';
@@ -100,4 +100,20 @@ it.each([
     steps[order] = sync ? 'sync' : 'write';
   }
   expect(Object.values(steps).join(' ').slice(-expected.length)).toBe(expected);
+});
+
+it('reads no entry from memory after it has said that it has a copy', async () => {
+  const directory = await DataDirectory.open(dir, options);
+  const log = directory.logStore(1);
+  await log.load(1e9);
+  await log.write(append([]));
+  log.useLevel!(8);
+  const entries = range(1, 30, 1, 3000);
+  for (const entry of entries) {
+    await log.write(appendOnly([entry]));
+    for (const { data } of entries.slice(0, log.copiedThrough)) data.fill(0xdb);
+  }
+  expect(log.copiedThrough).toBeGreaterThan(10);
+  await directory.close();
+  expect(await start()).toEqual(entries.map(({ index }) => index));
 });

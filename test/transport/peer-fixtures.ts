@@ -1,4 +1,5 @@
 /** A handler that remembers what it was told, hellos, entries, and waiting for conditions. */
+import { EntryMemory } from '../../src/codec/entry-memory.js';
 import type { PeerHello, TransportHandler } from '../../src/ports.js';
 import type { AppendRequest, Message } from '../../src/raft/messages.js';
 import type { Entry, GroupId, NodeId, SnapshotMeta } from '../../src/raft/types.js';
@@ -62,6 +63,7 @@ export interface ReceivedSnapshot {
 }
 
 export class RecordingHandler implements TransportHandler {
+  readonly entryMemory = new EntryMemory();
   hello_: PeerHello;
   admit_: (peer: PeerHello) => string | null = () => null;
   install: (snapshot: ReceivedSnapshot, chunks: AsyncIterable<Uint8Array>) => Promise<void>;

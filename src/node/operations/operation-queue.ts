@@ -16,6 +16,7 @@
  *
  * This class alone decides the order. Other parts report what has happened to a batch.
  */
+import type { EntryMemory } from '../../codec/entry-memory.js';
 import { assert } from '../../errors.js';
 import type { Origin, SessionReadSpec } from '../../group/group.js';
 import { limits } from '../../limits.js';
@@ -336,8 +337,8 @@ export class OperationQueue {
   }
 
   /** Returns the encoded entry of the forming batch. Call batchLogged() afterwards. */
-  finishBatch(stampMs: number, seed: number): Uint8Array {
-    return this.writer.finish(stampMs, seed);
+  finishBatch(stampMs: number, seed: number, memory: EntryMemory | null = null): Uint8Array {
+    return this.writer.finish(stampMs, seed, memory);
   }
 
   /**

@@ -3,6 +3,7 @@
  * the end of the event loop iteration proposes that as one entry, or has it sent to the leader
  * (SentBatches). The reads of the iteration get their round after that.
  */
+import type { EntryMemory } from '../../codec/entry-memory.js';
 import type { Origin } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { RoleChange } from '../../raft/effects.js';
@@ -26,6 +27,7 @@ export interface ProposerOptions {
   readonly state: Pick<AppliedState, 'machine'>;
   readonly consensus: Pick<Consensus, 'stamp' | 'propose'>;
   readonly hooks: Pick<Hooks, 'followers'>;
+  readonly entryMemory: EntryMemory;
   readonly queue: OperationQueue;
   readonly reads: WaitingReads;
   readonly sent: SentBatches;
@@ -133,14 +135,15 @@ export class Proposer {
   }
 
   private proposeBatch(): void {
-    const { consensus, randomU32, readTime } = this.options;
+    const { consensus, randomU32, readTime, entryMemory } = this.options;
     // Waiting reads may run right before this batch, so the time that they need is logged first.
     if (this.queue.hasReadsToConfirm) readTime.floor();
     const stamp = consensus.stamp();
     // A missed tick may have proposed the batch in the meantime.
     if (!this.queue.hasUnlogged) return;
-    const data = this.queue.finishBatch(stamp, randomU32());
+    const data = this.queue.finishBatch(stamp, randomU32(), entryMemory);
     const proposal = consensus.propose(data, stamp, batchRoomBytes);
+    entryMemory.place(data, proposal.ok ? proposal.index : 0);
     this.queue.batchLogged(proposal.ok ? proposal : null, lostReplies.unlogged);
   }
 

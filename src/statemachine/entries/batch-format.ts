@@ -87,6 +87,10 @@ const varintFactorMax = 2 ** (7 * varintBytesMax);
 /** A larger buffer, left by one huge batch, is replaced before the next batch. */
 const keptBytesMax = 4 * 1024 * 1024;
 
+export interface PayloadMemory {
+  take(bytes: number): Uint8Array | null;
+}
+
 /** Encodes the commands of one event loop iteration as a batch. */
 export class BatchWriter {
   private buffer: Uint8Array = new Uint8Array(initialBytes);
@@ -158,11 +162,14 @@ export class BatchWriter {
     this.commandCount += count;
   }
 
-  /** Returns the payload, with batchRoomBytes free before it. Its buffer is not written again. */
-  finish(stampMs: number, seed: number): Uint8Array {
+  /**
+   * Returns the payload, with batchRoomBytes free before it. This writer does not use its buffer
+   * again. A copy is made in `memory`, if that has space for it.
+   */
+  finish(stampMs: number, seed: number, memory: PayloadMemory | null = null): Uint8Array {
     if (this.marks.length > 0) this.writeMarks();
     const { from, used, isTaken } = this;
-    const bytes = isTaken ? this.buffer.subarray(from, used) : this.copy();
+    const bytes = isTaken ? this.buffer.subarray(from, used) : this.copy(memory);
     writeHeader(bytes, PayloadKind.batch, stampMs, seed, this.commandCount);
     return bytes;
   }
@@ -179,8 +186,12 @@ export class BatchWriter {
     }
   }
 
-  private copy(): Uint8Array {
-    return this.buffer.slice(0, this.used).subarray(batchRoomBytes);
+  private copy(memory: PayloadMemory | null): Uint8Array {
+    const { buffer, used } = this;
+    const target = memory?.take(used) ?? null;
+    if (target === null) return buffer.slice(0, used).subarray(batchRoomBytes);
+    target.set(buffer.subarray(0, used));
+    return new Uint8Array(target.buffer, target.byteOffset + batchRoomBytes, used - batchRoomBytes);
   }
 
   /**

@@ -4,9 +4,11 @@ import type { LogStore } from '../../../src/ports.js';
 import type { LogWrite } from '../../../src/raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../../../src/raft/types.js';
 import { LogScan } from '../../../src/storage/log-scan.js';
+import { copiedEntry } from './copied-entry.js';
 import type { MemoryDisk } from './memory-disk.js';
 
 export class MemoryLogStore implements LogStore {
+  readonly copiedThrough = Number.POSITIVE_INFINITY;
   private failed: TgError | null = null;
   private writes = 0;
   private writesAlone = false;
@@ -89,7 +91,7 @@ export class MemoryLogStore implements LogStore {
     }
     for (const entry of write.entries) {
       assert(entry.index === state.firstIndex + state.entries.length, 'a log write leaves a gap');
-      state.entries.push(entry);
+      state.entries.push(copiedEntry(entry));
     }
     if (write.sync) this.disk.sync();
   }

@@ -169,16 +169,23 @@ export class MemoryNetwork {
 
   #hand(packet: Packet, handler: TransportHandler): void {
     const { kind, from, to } = packet;
-    if (kind === 'messages') handler.onMessages(from, this.#pass(packet.messages, from, to));
+    if (kind === 'messages') handler.onMessages(from, this.#pass(packet, handler));
     else if (kind === 'application') handler.onApplication(from, packet.group, packet.payload);
     else if (kind === 'snapshot') packet.run(handler);
     else if (handler.admit(packet.hello) === null) handler.onPeerUp(packet.hello);
     else this.disconnect(from, to);
   }
 
-  #pass(messages: readonly Message[], from: NodeId, to: NodeId): readonly Message[] {
+  #pass(
+    { messages, from, to }: Extract<Packet, { kind: 'messages' }>,
+    { entryMemory }: TransportHandler,
+  ): readonly Message[] {
     if (this.#options.codec !== true) return messages;
-    return decodeMessages(Buffer.concat(encodeMessages(messages)), from, to);
+    const sent = Buffer.concat(encodeMessages(messages));
+    const received = entryMemory?.take(sent.length)?.fill(sent) ?? sent;
+    const decoded = decodeMessages(received, from, to);
+    entryMemory?.placeMessages(received, decoded);
+    return decoded;
   }
 
   #connectAll(): number {

@@ -9,6 +9,7 @@ import type { GroupId, Member, NodeId, SnapshotMeta } from '../../../src/raft/ty
 import { ChunkQueue } from '../../../src/transport/chunk-queue.js';
 import { transportLimits } from '../../../src/transport/limits.js';
 import { SnapshotGate } from '../../../src/transport/snapshot-gate.js';
+import { copiedEntry } from './copied-entry.js';
 import type { MemoryNetwork } from './memory-network.js';
 
 interface Stream {
@@ -72,8 +73,11 @@ export class MemoryTransport implements Transport {
 
   send(to: NodeId, messages: readonly Message[]): void {
     if (messages.length === 0) return;
-    // The caller may use its list again.
-    this.#network.enqueue({ kind: 'messages', from: this.nodeId, to, messages: [...messages] });
+    // The caller may use its list and the memory of its entries again.
+    const copies = messages.map((each) =>
+      each.kind === 'append-request' ? { ...each, entries: each.entries.map(copiedEntry) } : each,
+    );
+    this.#network.enqueue({ kind: 'messages', from: this.nodeId, to, messages: copies });
   }
 
   sendApplication(to: NodeId, group: GroupId, ...payload: readonly Uint8Array[]): boolean {

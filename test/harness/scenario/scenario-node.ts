@@ -1,5 +1,6 @@
 /** A node in a scenario: a simulated machine, and what a test can do to it. */
 
+import '../reused-entries.js';
 import type { AssembledNode } from '../../../src/assembly/start-node.js';
 import type { TgError } from '../../../src/errors.js';
 import type { Feature } from '../../../src/features/feature.js';

@@ -175,6 +175,7 @@ export class SimDisk {
 }
 
 export class SimLogStore implements LogStore {
+  readonly copiedThrough = Number.POSITIVE_INFINITY;
   private readonly inner: MemoryLogStore;
 
   constructor(

@@ -409,6 +409,7 @@ export class SimNode {
       onPeerDown: (peer) => this.enter(() => handler.onPeerDown(peer)),
       onPeerAlive: (peer) => this.enter(() => handler.onPeerAlive(peer)),
       peersMayBeBusy: () => handler.peersMayBeBusy(),
+      entryMemory: handler.entryMemory!,
       onMessages: (from, messages) => receive(() => handler.onMessages(from, messages)),
       onApplication: (from, group, payload) =>
         receive(() => handler.onApplication(from, group, payload)),

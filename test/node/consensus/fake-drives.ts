@@ -46,6 +46,7 @@ export class DriverWorld {
       sendSnapshot: () => new Promise(() => {}),
     };
     this.logStore = {
+      copiedThrough: 0,
       load: async () => restored,
       write: (write) => this.startWrite(write),
       read: async () => [],

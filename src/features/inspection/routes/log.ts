@@ -3,6 +3,7 @@
  * membership changes are always included, because they explain most.
  */
 
+import { keepBytes } from '../../../codec/entry-memory.js';
 import {
   askLeadersLog,
   type LeadersLog,
@@ -169,6 +170,7 @@ async function find(
     if (entry === null || isEnd) return { entries, lookedTo: index + 1 };
     search.open(entry);
     while (!search.searchNext(commandsPerRequest) || clock.monotonicMs() > restMs) {
+      keepBytes(entry.data);
       await new Promise<void>((resolve) => clock.nextIteration(resolve));
       restMs = clock.monotonicMs() + logSearchStepMs;
     }

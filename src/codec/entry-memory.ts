@@ -1,0 +1,111 @@
+/**
+ * The memory of the newest log entries, in pages that are used again. With a buffer for each entry,
+ * V8 would collect the whole heap after every 30 MB or so that a node logs.
+ *
+ * Bytes have one owner at a time. From take() on it is the caller, and from place() on the log. The
+ * log gives them back with release(). A part of the node that needs the bytes of an entry for longer
+ * than the log calls keepBytes(). In every unusual case a page is left to the garbage collector.
+ */
+import { limits } from '../limits.js';
+import type { Message } from '../raft/messages.js';
+import type { LogIndex } from '../raft/types.js';
+
+interface Page {
+  readonly bytes: Buffer;
+  usedBytes: number;
+  /** Number of parts that were taken and not yet placed. */
+  taken: number;
+  /** The highest index of an entry in this page. */
+  lastIndex: LogIndex;
+  isKept: boolean;
+}
+
+const pages = new WeakMap<ArrayBufferLike, Page>();
+const poison = 0xdb;
+
+/** Lets these bytes stay as they are for as long as something refers to them. */
+export function keepBytes({ buffer }: Uint8Array): void {
+  const page = pages.get(buffer);
+  if (page !== undefined) page.isKept = true;
+}
+
+/** Returns true if these bytes are in a page of an EntryMemory. */
+export function isEntryMemory({ buffer }: Uint8Array): boolean {
+  return pages.has(buffer);
+}
+
+export class EntryMemory {
+  private open: Page | null = null;
+  /** The oldest page comes first. */
+  private full: Page[] = [];
+  private spare: Page[] = [];
+
+  /** Returns memory with unknown contents, or null if this size should get a buffer of its own. */
+  take(bytes: number): Buffer | null {
+    if (bytes < limits.pagedEntryBytesMin || bytes > limits.entryPageBytes) return null;
+    const { open } = this;
+    const fits = open !== null && open.usedBytes + bytes <= open.bytes.length;
+    const page = fits ? open : this.openPage();
+    page.taken++;
+    page.usedBytes += bytes;
+    return page.bytes.subarray(page.usedBytes - bytes, page.usedBytes);
+  }
+
+  /** Passes bytes to the log, as entries up to `lastIndex`. 0 means that it has not taken them. */
+  place({ buffer }: Uint8Array, lastIndex: LogIndex): void {
+    const page = pages.get(buffer);
+    if (page === undefined) return;
+    page.taken--;
+    page.lastIndex = Math.max(page.lastIndex, lastIndex);
+  }
+
+  /** Does the same for the bytes from which these messages were decoded. */
+  placeMessages(bytes: Uint8Array, messages: readonly Message[]): void {
+    let lastIndex = 0;
+    for (const message of messages) {
+      if (message.kind !== 'append-request') continue;
+      for (const { kind, index } of message.entries) {
+        // The core and the view of the log remember the other kinds.
+        if (kind !== 'command') keepBytes(bytes);
+        lastIndex = Math.max(lastIndex, index);
+      }
+    }
+    this.place(bytes, lastIndex);
+  }
+
+  /** Returns true if release() would free a page. */
+  canRelease(through: LogIndex): boolean {
+    return this.full.some((page) => isDone(page, through));
+  }
+
+  /** Call it when nothing will read the entries up to this index any more. */
+  release(through: LogIndex): void {
+    const done = this.full.filter((page) => isDone(page, through));
+    this.full = this.full.filter((page) => !isDone(page, through));
+    for (const page of done.filter(({ isKept }) => !isKept)) {
+      page.bytes.fill(poison, 0, Math.min(page.usedBytes, limits.entryPoisonBytes));
+      if (this.spare.length < limits.spareEntryPagesMax) this.spare.push(page);
+    }
+  }
+
+  /** Leaves all pages to the garbage collector. */
+  shrink(): void {
+    this.open = null;
+    this.full = [];
+    this.spare = [];
+  }
+
+  private openPage(): Page {
+    if (this.open !== null) this.full.push(this.open);
+    // A connection may have broken in the middle of a frame, or the disk may be far behind.
+    if (this.full.length > limits.entryPagesMax) this.full.shift();
+    const bytes = this.spare.pop()?.bytes ?? Buffer.allocUnsafeSlow(limits.entryPageBytes);
+    this.open = { bytes, usedBytes: 0, taken: 0, lastIndex: 0, isKept: false };
+    pages.set(bytes.buffer, this.open);
+    return this.open;
+  }
+}
+
+function isDone({ taken, lastIndex }: Page, through: LogIndex): boolean {
+  return taken === 0 && lastIndex <= through;
+}

@@ -1,0 +1,56 @@
+/** Pages of entries are used again, but never while one of their entries has an owner. */
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { EntryMemory, keepBytes } from '../../src/codec/entry-memory.js';
+import { limits } from '../../src/limits.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
+
+const real = currentLimits();
+beforeAll(() => setLimits({ pagedEntryBytesMin: 4, entryPageBytes: 100, entryPoisonBytes: 100 }));
+afterAll(() => setLimits(real));
+
+it('needs no new page once the log releases as much as it takes', () => {
+  const memory = new EntryMemory();
+  const buffers = new Set<ArrayBufferLike>();
+  for (let index = 1; index < 1000; index++) {
+    const bytes = memory.take(30)!;
+    buffers.add(bytes.buffer);
+    memory.place(bytes, index);
+    memory.release(index - 6);
+  }
+  expect(buffers.size).toBeLessThanOrEqual(4);
+});
+
+it('leaves very small and very large entries to the caller', () => {
+  const memory = new EntryMemory();
+  const taken = [3, 4, 100, 101].map((bytes) => memory.take(bytes)?.length);
+  expect(taken).toEqual([undefined, 4, 100, undefined]);
+});
+
+it('changes no bytes that are unplaced, kept, or after the released index', () => {
+  const step = fc.record({
+    bytes: fc.integer({ min: 4, max: limits.entryPageBytes }),
+    fate: fc.constantFrom('placed', 'placed', 'placed', 'refused', 'unplaced', 'kept'),
+    ahead: fc.nat(8),
+    released: fc.nat(2),
+  });
+  const property = fc.property(fc.array(step, { maxLength: 100, size: 'max' }), (steps) => {
+    const memory = new EntryMemory();
+    const owned: { bytes: Uint8Array; mark: number; lastIndex: number }[] = [];
+    let through = 0;
+    for (const [mark, { fate, ahead, released, ...step }] of steps.entries()) {
+      const bytes = memory.take(step.bytes)!.fill(mark);
+      const index = fate === 'refused' ? 0 : through + ahead;
+      if (fate !== 'unplaced') memory.place(bytes, index);
+      if (fate === 'kept') keepBytes(bytes);
+      const isForGood = fate === 'kept' || fate === 'unplaced';
+      owned.push({ bytes, mark, lastIndex: isForGood ? Number.POSITIVE_INFINITY : index });
+      through += released;
+      memory.release(through);
+    }
+    return owned.every(
+      ({ bytes, mark, lastIndex }) => lastIndex <= through || bytes.every((each) => each === mark),
+    );
+  });
+  fc.assert(property, { numRuns: 200, seed: 1 });
+});
