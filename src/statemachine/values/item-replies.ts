@@ -54,6 +54,8 @@ const all: Choice = () => 0;
 const overheadBytes = 500;
 /** Approximate length of an encoded number. */
 const numberBytes = 16;
+/** To check whether an item has expired takes as long as to send this much. */
+const checkedItemBytes = 32;
 
 /**
  * Replies with the strings of the chosen items of an open tree. The caller has written the array
@@ -155,7 +157,7 @@ class ItemsReply implements StreamedReply {
     for (let left = pieceBytes; left > 0; ) {
       if (!held.exists()) return true;
       if (!this.isWanted) {
-        left -= lineEnd.length * this.seekWanted(left);
+        left -= (strings.isExpired ? checkedItemBytes : lineEnd.length) * this.seekWanted(left);
         continue;
       }
       held.read();

@@ -16,7 +16,7 @@ const newest = [['level', String(newestLevel())]] as const;
 afterEach(() => vi.restoreAllMocks());
 
 /** Reads as a client does, with a reply in pieces. */
-function read(machine: CommandMachine, ...words: string[]): string[] {
+function readWith(betweenPieces: () => void, machine: CommandMachine, ...words: string[]) {
   let seed = 1;
   const random = () => {
     seed = (Math.imul(seed, 1_664_525) + 1_013_904_223) >>> 0;
@@ -25,8 +25,10 @@ function read(machine: CommandMachine, ...words: string[]): string[] {
   const reply = new ReplyBuffer(undefined, true);
   const context = machine.machine.readContext(machine.nowMs, random);
   (specOf(words[0]!) as ReadSpec).read(context, argsOf(...words), reply);
-  return stringsOf(drain(reply, () => {}));
+  return stringsOf(drain(reply, betweenPieces));
 }
+
+const read = (machine: CommandMachine, ...words: string[]) => readWith(() => {}, machine, ...words);
 
 it.each(firstInQuick(1, [1001, 1250, 1251, 10_000, 19_999]))(
   '%i of 20,000 are different',
@@ -64,6 +66,15 @@ itLong('fields are found while half of them wait for their removal', () => {
   }
   expect(reads.mock.calls.length).toBeLessThan(count / 4);
   expect(new Set(read(machine, 'HRANDFIELD', 'h', '500')).size).toBe(500);
+  // Others are served between the pieces, also if these have few of the fields that they visit.
+  const visits = vi.spyOn(HeldTree.prototype, 'next');
+  const perPiece: number[] = [];
+  const endPiece = () => {
+    perPiece.push(visits.mock.calls.length);
+    visits.mockClear();
+  };
+  expect(readWith(endPiece, machine, 'HRANDFIELD', 'h', '1001').length).toBe(1001);
+  expect(Math.max(...perPiece, visits.mock.calls.length)).toBeLessThan(count / 2);
   expect(read(machine, 'HRANDFIELD', 'h', String(count)).sort()).toEqual(
     fields.filter(isLive).sort(),
   );
