@@ -4,12 +4,10 @@
  * makes a full handshake, sends a PING and is closed. The shares are not limited.
  */
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
+import { readFileSync } from 'node:fs';
 import { connect, createSecureContext, type SecureContext } from 'node:tls';
 import { type LoadResult, loadResult, Recorder, watchCpu } from '../load/load-result.js';
-import { type Files, writeCertificates } from '../peers/certificates.js';
+import { type Files, temporaryCertificates } from '../peers/certificates.js';
 import { startCluster } from '../peers/cluster.js';
 import { type Report, tableHead, tableRow } from '../results/report.js';
 
@@ -25,21 +23,16 @@ export async function benchHandshakes(
   report: Report,
 ): Promise<void> {
   if (!scenario.includes(only)) return;
-  const dir = mkdtempSync(path.join(tmpdir(), 'bench-tls-'));
-  try {
-    const files = await writeCertificates(dir);
-    console.log(tableHead(scenario));
-    for (const count of [ioProcesses, 0]) {
-      const result = await measure(files, count);
-      const row = { scenario, peer: `tgcache, io-processes ${count}`, result };
-      report.rows.push(row);
-      console.log(tableRow(row));
-      const ms = result.cpuSecondsPerMillion / 1000;
-      const wanted = count === 0 ? '' : ` (aim ${aimMs}${ms <= aimMs ? '' : ', missed'})`;
-      console.log(`  CPU of the node's thread for each: ${ms.toFixed(2)} ms${wanted}`);
-    }
-  } finally {
-    rmSync(dir, { recursive: true, force: true });
+  const files = await temporaryCertificates();
+  console.log(tableHead(scenario));
+  for (const count of [ioProcesses, 0]) {
+    const result = await measure(files, count);
+    const row = { scenario, peer: `tgcache, io-processes ${count}`, result };
+    report.rows.push(row);
+    console.log(tableRow(row));
+    const ms = result.cpuSecondsPerMillion / 1000;
+    const wanted = count === 0 ? '' : ` (aim ${aimMs}${ms <= aimMs ? '' : ', missed'})`;
+    console.log(`  CPU of the node's thread for each: ${ms.toFixed(2)} ms${wanted}`);
   }
 }
 

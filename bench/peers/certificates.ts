@@ -12,13 +12,9 @@ export interface Files {
 }
 
 /** The files are deleted when this process ends. */
-export function temporaryCertificates(): Promise<Files> {
+export async function temporaryCertificates(): Promise<Files> {
   const dir = mkdtempSync(path.join(tmpdir(), 'bench-tls-'));
   process.on('exit', () => rmSync(dir, { recursive: true, force: true }));
-  return writeCertificates(dir);
-}
-
-export async function writeCertificates(dir: string): Promise<Files> {
   const now = new Date();
   const authority = await createAuthority(now);
   const subject = { kind: 'node', name: 'bench', hosts: ['127.0.0.1'] } as const;
