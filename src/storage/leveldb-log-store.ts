@@ -179,7 +179,7 @@ export class LevelDbLogStore {
     const lastKey = await database.lastKey(next(), end);
     this.lastKeyIndex = lastKey === null ? 0 : indexOfEntryKey(lastKey);
     this.mappedBytes = Math.max(mappedBytesMin, mappedShare * (await database.size(next(), end)));
-    let large: Entry[] = [];
+    const large: Entry[] = [];
     for (;;) {
       const pairs = await database.pairs(next(), end, scannedAtOnceBytes);
       if (pairs.length === 0) return;
@@ -191,8 +191,8 @@ export class LevelDbLogStore {
         look(entry.index, entry.data.length);
         if (entry.data.length >= freedBytesMin) large.push(entry);
       }
-      freeBuffers(large.flatMap(({ index, data }) => (index <= scan.beforeIndex ? [data] : [])));
-      large = large.filter(({ index }) => index > scan.beforeIndex);
+      const kept = large.findIndex(({ index }) => index > scan.beforeIndex);
+      freeBuffers(large.splice(0, kept < 0 ? large.length : kept).map(({ data }) => data));
       await database.unmap(this.mappedBytes);
     }
   }
