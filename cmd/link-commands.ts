@@ -121,7 +121,7 @@ async function add(given: string, options: JsonOptions & LinkOptions): Promise<v
 const pendingText = (prefix: string) =>
   `'${prefix}' is pending: it cannot be written here, and no link has found its home yet`;
 const withoutLine =
-  'has no line, as it was linked below level 7: a new reader with another home is refused, ' +
+  'has no lineage, as it was linked below level 7: a new reader with another home is refused, ' +
   'but do not add a link here from such a cluster';
 
 function seconds(ms: number | null): string {

@@ -402,7 +402,7 @@ const memoryRows: readonly Row[] = [
     default: '0',
     schema: time('s', 0, secondsMax),
     clusterWide: true,
-    doc: 'Maximum TTL in seconds of keys that are not kept; 0 means no limit.',
+    doc: 'Maximum TTL in seconds of keys that are not protected; 0 means no limit.',
   },
 ];
 

@@ -18,13 +18,13 @@ export function reasonText(reason: Reason, prefix: string, source: string, reade
       );
     case 'line':
       return (
-        `the keys under ${keys} in ${there} and ${here} belong to different lines, so none are ` +
-        `copied: remove the link in ${here}, or add it again with REPLACE to ${replace}`
+        `the keys under ${keys} in ${there} and ${here} belong to different lineages, so none ` +
+        `are copied: remove the link in ${here}, or add it again with REPLACE to ${replace}`
       );
     case 'stranger':
       return (
-        `the keys under ${keys} in ${there} and ${here} have different homes and no common line, ` +
-        `so none are copied: remove the link in ${here}. ${restart}`
+        `the keys under ${keys} in ${there} and ${here} have different homes and no common ` +
+        `lineage, so none are copied: remove the link in ${here}. ${restart}`
       );
     case 'tie':
       return (

@@ -249,8 +249,9 @@ export class Links {
       const next = added(standingOf(prefix), name, theirs.get(prefix)?.home, replaces);
       if (typeof next === 'string') {
         return (
-          `ERR the cluster '${name}' has '${prefix}' in another line than this one, which shares ` +
-          `these keys with '${next}': first remove the links between this cluster and '${next}'`
+          `ERR the cluster '${name}' has '${prefix}' in another lineage than this one, which ` +
+          `shares these keys with '${next}': first remove the links between this cluster and ` +
+          `'${next}'`
         );
       }
       if (!next.readers.includes(name)) read.delete(prefix);

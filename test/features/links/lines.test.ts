@@ -1,4 +1,4 @@
-/** Pending links, and clusters of different lines: what they refuse, and what they say. */
+/** Pending links, and clusters of different lineages: what they refuse, and what they say. */
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import * as features from '../../../src/features/features.js';
 import { LinkChanges } from '../../../src/features/links/link-changes.js';
@@ -96,12 +96,12 @@ async function pointUsAtAp(): Promise<void> {
   await follows('us', 'ap');
 }
 
-describe('a link from another line', () => {
+describe('a link from another lineage', () => {
   itLong('copies nothing and says why, until it is added with REPLACE', async () => {
     await pointUsAtAp();
-    await says('eu', 'us', /different lines/);
-    expect(await typed('eu', 'list')).toMatch(/us +waits.*different lines.* with --replace/s);
-    expect(JSON.stringify(nodes.eu.log)).toContain('different lines');
+    await says('eu', 'us', /different lineages/);
+    expect(await typed('eu', 'list')).toMatch(/us +waits.*different lineages.* with --replace/s);
+    expect(JSON.stringify(nodes.eu.log)).toContain('different lineages');
     expect(JSON.stringify(linkMetrics([statusOf('eu', 'us')!])[0])).toContain('[0,{"link":"us"}]');
     await add('eu', 'us');
     await pass(10_000);
@@ -113,14 +113,14 @@ describe('a link from another line', () => {
 
   itLong('does not confirm writes that it has not copied', async () => {
     await pointUsAtAp();
-    await says('eu', 'us', /different lines/);
+    await says('eu', 'us', /different lineages/);
     expect(await run('us', 'TGCACHE', 'LINK-WAIT', 'eu', '1000')).toBe(0);
   });
 
   it('is not added while a third cluster shares the keys', async () => {
     await pointUsAtAp();
     await expect(add('us', 'eu', 'REPLACE')).rejects.toThrow(
-      /another line .* first remove .* 'ap'/,
+      /another lineage .* first remove .* 'ap'/,
     );
   });
 
@@ -248,8 +248,8 @@ it('a home without a line keeps its keys, and gets a line with new links', async
   onTestFinished(() => newLine.mockRestore());
   await pointUsAtAp();
   newLine.mockRestore();
-  await says('eu', 'us', /different homes and no common line/);
-  expect(await typed('eu', 'list')).toContain("'k:' has no line");
+  await says('eu', 'us', /different homes and no common lineage/);
+  expect(await typed('eu', 'list')).toContain("'k:' has no lineage");
   await link('eu', 'REMOVE', 'us');
   await link('us', 'REMOVE', 'ap');
   await add('us', 'eu', 'REPLACE');

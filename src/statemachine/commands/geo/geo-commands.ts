@@ -257,7 +257,7 @@ export const geoCommands: readonly KeyspaceSpec[] = [
       keys: withKeyUses(oneKey, 'RW update'),
       since: '3.2.0',
       complexity: 'O(log(N))',
-      summary: 'Adds members with their positions to a sorted set.',
+      summary: 'Adds geospatial members to a sorted set.',
       syntax: 'key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]',
       isQuick: () => true,
     },
@@ -285,7 +285,7 @@ export const geoCommands: readonly KeyspaceSpec[] = [
       ...described,
       since: '3.2.0',
       complexity: 'O(N)',
-      summary: 'Returns the positions of members as geohash strings.',
+      summary: 'Returns geospatial members as geohash strings.',
       syntax: 'key [member [member ...]]',
     },
     each(

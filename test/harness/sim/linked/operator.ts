@@ -89,14 +89,14 @@ export class Operator {
 
   /**
    * A link that is added again stays paused, and another fault may remove it before it resumes.
-   * Between different lines it may be refused for good.
+   * Between different lineages it may be refused for good.
    */
   private async restoreLink(region: Region, source: Region): Promise<void> {
     for (;;) {
       const added = await this.ask(region, ...addWords(region, source, this.world.prefixes));
       const resumed = await this.ask(region, 'TGCACHE', 'LINK', 'RESUME', source.name);
       if (added.kind === 'done' && resumed.kind === 'done') return;
-      if (added.kind === 'refused' && added.text.includes('in another line')) return;
+      if (added.kind === 'refused' && added.text.includes('in another lineage')) return;
       await this.sleep(20);
     }
   }
