@@ -52,7 +52,10 @@ it.each(firstInQuick(1, [1001, 1250, 1251, 10_000, 19_999]))(
 itLong('fields are found while half of them wait for their removal', () => {
   const machine = new CommandMachine(newest);
   const fields = Array.from({ length: count }, (_, at) => `field:${at}`);
-  machine.run('HSET', 'h', ...fields.flatMap((field) => [field, 'v']));
+  // All at once would fill the stack.
+  for (const half of [fields.slice(0, count / 2), fields.slice(count / 2)]) {
+    machine.run('HSET', 'h', ...half.flatMap((field) => [field, 'v']));
+  }
   machine.run('HPEXPIRE', 'h', '5', 'FIELDS', String(count / 2), ...fields.slice(0, count / 2));
   machine.nowMs += 10;
   machine.run('DBSIZE');
