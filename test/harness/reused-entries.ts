@@ -12,7 +12,8 @@ const { beginEntry, endEntry } = prototype;
 const copies = new WeakMap<StateMachine, Uint8Array | null>();
 
 prototype.beginEntry = function (index, data) {
-  const copy = data.length > copiedBytesMax ? null : new Uint8Array(data);
+  // As at a follower it is a Buffer, whose slice() makes no copy.
+  const copy = data.length > copiedBytesMax ? null : Buffer.from(data);
   copies.set(this, copy);
   return beginEntry.call(this, index, copy ?? data);
 };

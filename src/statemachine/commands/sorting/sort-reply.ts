@@ -53,7 +53,8 @@ export class Sorting {
     this.sorted = new SortedElements(this.held, read.count, strings, context, args, options);
     this.first = options.isSorted ? from : 0;
     this.chosen = chosen;
-    this.gets = options.gets.map((at) => new KeyPattern(args.view(at)));
+    // A streamed reply outlives the bytes of its command.
+    this.gets = options.gets.map((at) => new KeyPattern(new Uint8Array(args.view(at))));
     this.readsKeys = options.patternAt > 0;
   }
 
