@@ -51,6 +51,8 @@ export interface ShardRow {
 
 export interface ShardsReport {
   readonly self: string;
+  /** Older releases leave this out. */
+  readonly sharesUsers?: boolean;
   readonly shards: readonly ShardRow[];
   readonly unservedSlots: SlotRanges;
   readonly contestedSlots?: SlotRanges;

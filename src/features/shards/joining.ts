@@ -52,12 +52,17 @@ const invitationShape = z.object({
   nodes: z.array(address.extend({ tls: address.nullable() })),
 });
 
-export async function enable(parts: JoiningParts, name: string): Promise<string> {
+export async function enable(
+  parts: JoiningParts,
+  name: string,
+  isShared: boolean,
+): Promise<string> {
   const shard = await newShard(parts, name, true);
   const { id } = shard;
   const key = parts.chance.bytes(32).toString('hex');
   const epoch = parts.group.state.shards.formerEpoch;
-  return begin(parts, { id, key, shards: [shard], owners: [[0, HASH_SLOTS - 1, epoch, id]] });
+  const owners: Beginning['owners'] = [[0, HASH_SLOTS - 1, epoch, id]];
+  return begin(parts, { id, key, shards: [shard], owners, isShared: isShared || undefined });
 }
 
 /** Returns what another cluster needs to join. It contains the key of the shards. */
@@ -73,7 +78,7 @@ export async function invite({ log, facts }: JoiningParts, isForRepair = false):
 export async function join(parts: JoiningParts, name: string, text: string): Promise<string> {
   const shard = await newShard(parts, name, false);
   const { key, news, setup } = await askInviter(parts, text);
-  const { shards, owners, isRestored } = news;
+  const { shards, owners, isRestored, isShared } = news;
   if (isRestored) throw new ShardError(restoredError);
   if (shards.some((known) => known.name === name && !known.isRemoved)) {
     throw new ShardError(
@@ -82,7 +87,7 @@ export async function join(parts: JoiningParts, name: string, text: string): Pro
     );
   }
   await adopt(parts, setup);
-  return begin(parts, { id: shard.id, key, owners, shards: [...shards, shard] });
+  return begin(parts, { id: shard.id, key, owners, shards: [...shards, shard], isShared });
 }
 
 /** Makes an unassigned cluster a restored copy of the shard with this id. A repair follows. */
@@ -92,7 +97,7 @@ export async function rejoin(
   text: string,
   isDryRun: boolean,
 ): Promise<string> {
-  const { log, group, shardName, chance } = parts;
+  const { group, shardName } = parts;
   await checkBeginning(parts, true);
   if (!shardName.isUnassigned) {
     throw new ShardError('ERR only a cluster that has shard-name can take the place of a shard');
@@ -104,8 +109,8 @@ export async function rejoin(
   if (isDryRun) return Answer.ok;
   await adopt(parts, setup);
   const held = group.keyspace().size > 0 ? allSlots : [];
-  const beginning: Beginning = { id, key, owners: news.owners, shards: news.shards, held };
-  return log.write(shardBeginSpec, jsonText(beginning), chance.bytes(4).toString('hex'));
+  const { owners, shards, isShared } = news;
+  return begin(parts, { id, key, owners, shards, held, isShared });
 }
 
 async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
@@ -169,6 +174,8 @@ async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: b
   if (error !== null) throw new ShardError(error);
 }
 
-function begin({ log }: JoiningParts, beginning: Beginning): Promise<string> {
-  return log.write(shardBeginSpec, jsonText(beginning));
+function begin({ log, chance }: JoiningParts, beginning: Beginning): Promise<string> {
+  const isLevel7 = beginning.held === undefined && beginning.isShared === undefined;
+  const random = isLevel7 ? [] : [chance.bytes(4).toString('hex')];
+  return log.write(shardBeginSpec, jsonText(beginning), ...random);
 }

@@ -16,6 +16,7 @@ const noShards: ShardsStatus = {
   unservedSlots: [],
   contestedSlots: [],
   differentUsers: [],
+  sharesUsers: false,
 };
 
 async function giveShards({ response, parts, caller, server }: Exchange<Parts>): Promise<void> {

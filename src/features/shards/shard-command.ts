@@ -30,7 +30,7 @@ export function shardCommand(parts: CommandParts): LocalSpec {
       isSecret: (args, at) => at >= 3 && (args.is(2, 'JOIN') || args.is(2, 'REJOIN')),
       summary: 'Manages shards, which divide the keys among several clusters.',
       syntax:
-        '<STATUS | SIZES | NAME | ENABLE name | DISABLE | INVITE [REPAIR] | ' +
+        '<STATUS | SIZES | NAME | ENABLE name [SHARED] | DISABLE | INVITE [REPAIR] | ' +
         'JOIN name invitation | REJOIN id invitation [DRYRUN] | LEAVE | ' +
         'REPAIR [LOST name] [VIA address] [EPOCH epoch] | ' +
         'PLAN [LOST name] [VIA address] [EMPTY id] [OLDER id]>',
@@ -58,7 +58,9 @@ async function run(
   if (what === 'rejoin' && (words.length === 2 || endsWith('dryrun', 3))) {
     return rejoin(parts, words[0]!, words[1]!, words.length === 3);
   }
-  if (what === 'enable' && words.length === 1) return enable(parts, words[0]!);
+  if (what === 'enable' && (words.length === 1 || endsWith('shared', 2))) {
+    return enable(parts, words[0]!, words.length === 2);
+  }
   if (what === 'join' && words.length === 2) return join(parts, words[0]!, words[1]!);
   switch (words.length === 0 ? what : null) {
     case 'status':

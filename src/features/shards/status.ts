@@ -12,6 +12,7 @@ import {
   ownSlots,
   type Shard,
   type SlotRanges,
+  sharesUsers,
   slotsOf,
   subtract,
   unite,
@@ -133,6 +134,7 @@ async function askAll(parts: StatusParts) {
   const down = shards.filter(({ report }) => report === null || report.isRestored);
   return {
     self: state.id,
+    sharesUsers: sharesUsers(state),
     shards: shards.sort((one, other) =>
       one.name.localeCompare(other.name, 'en', { numeric: true }),
     ),

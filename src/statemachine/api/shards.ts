@@ -46,6 +46,7 @@ export {
   type ShardNode,
   type ShardState,
   shardOf,
+  sharesUsers,
   silentShards,
   tokenEpoch,
 } from '../parts/shards/shard-state.js';

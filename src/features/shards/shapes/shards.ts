@@ -85,6 +85,8 @@ export interface ShardStatus {
 export interface ShardsStatus {
   /** The id of the shard that was asked. */
   readonly self: string;
+  /** True if a change of users, tokens or settings at any node reaches all shards. */
+  readonly sharesUsers: boolean;
   /** In the order of their names. */
   readonly shards: readonly ShardStatus[];
   /** The slots of shards that do not answer, have no leader, or need a repair. */

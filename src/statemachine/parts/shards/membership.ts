@@ -29,11 +29,20 @@ export interface Beginning {
   readonly owners: Owners;
   /** Set if the cluster takes the place of a shard. It then begins as a restored one. */
   readonly held?: SlotRanges;
+  readonly isShared?: true | undefined;
 }
 
-export function firstState({ id, key, shards, owners, held }: Beginning): ShardState {
+export function firstState({ id, key, shards, owners, held, isShared }: Beginning): ShardState {
   const idle = { steps: 0, giving: null, taking: {}, moves: [], leftovers: [], sweep: null };
-  const state = { id, key, shards, owners, isRestored: false, ...idle };
+  const state = {
+    id,
+    key,
+    shards,
+    owners,
+    isRestored: false,
+    ...idle,
+    ...(isShared && { isShared }),
+  };
   return held === undefined ? state : { ...state, isRestored: true, held };
 }
 

@@ -2,7 +2,7 @@
  * The commands with which shards write to the log. Clients cannot send them (features/shards/).
  *
  * - SHARD-BEGIN has a Beginning as JSON, and makes the cluster a shard. SHARD-END undoes that.
- *   If the Beginning has `held`, a random hexadecimal number follows it.
+ *   If the Beginning has `held` or `isShared`, a random hexadecimal number follows it.
  * - SHARD-RULE has the name of a rule, and its details as JSON. After those of `take` follow the
  *   indexes of the slots as JSON, and their names that clients have waited for.
  * - SHARD-STORE has an InStep as JSON, and a batch of keys (moved-keys.ts).

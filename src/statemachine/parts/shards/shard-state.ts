@@ -117,6 +117,8 @@ export interface ShardNews {
    * All of its owners are hints meanwhile.
    */
   readonly held?: SlotRanges | undefined;
+  /** Set if all shards have the same users, tokens and settings. */
+  readonly isShared?: true | undefined;
 }
 
 export interface ShardState extends ShardNews {
@@ -132,8 +134,13 @@ export interface ShardState extends ShardNews {
 }
 
 export function newsOf(state: ShardState): ShardNews {
-  const { id, shards, owners, steps, giving, taking, isRestored, held } = state;
-  return { id, shards, owners, steps, giving, taking, isRestored, held };
+  const { id, shards, owners, steps, giving, taking, isRestored, held, isShared } = state;
+  return { id, shards, owners, steps, giving, taking, isRestored, held, isShared };
+}
+
+/** Returns true if the cluster is a shard that shares users, tokens and settings with the others. */
+export function sharesUsers(state: ShardNews | null): boolean {
+  return state?.isShared === true;
 }
 
 export function shardOf({ shards }: ShardNews, id: string): Shard | null {
