@@ -85,6 +85,7 @@ function addStart(cluster: Command): void {
       'how many shards of that size (default: none)',
       wholeNumber(1, localShardsMax),
     )
+    .option('--shared', 'keep users, tokens and settings equal in all shards')
     .option(
       '--base-port <PORT>',
       'client port of the first node (default: 7001)',

@@ -31,7 +31,7 @@ export async function startCluster(
   if (!options.detach) interrupt.endWithTerminal();
   const beganMs = performance.now();
   const started = await startNodes(clusters, interrupt, async () => {
-    if (shards !== null) await formShards(options.dir, shards, print);
+    if (shards !== null) await formShards(options, shards, print);
   });
   const tookMs = performance.now() - beganMs;
   const { cluster, nodes } = started[0]!;

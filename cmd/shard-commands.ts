@@ -12,11 +12,13 @@ import {
   progressText,
   runMoves,
 } from '../src/admin/shards/moves.js';
-import { type RepairOrder, repairShards } from '../src/admin/shards/repair.js';
+import { type Repaired, type RepairOrder, repairShards } from '../src/admin/shards/repair.js';
 import { missingNames, problemsIn, shardOrder, shardStatus } from '../src/admin/shards/shards.js';
+import { oldUsersText, sharingLines } from '../src/admin/shards/sharing.js';
 import { parseSlots, slotsText } from '../src/admin/shards/slot-lists.js';
 import { anyShardOf, type JsonOptions, nodesOf, withNodesAndJson } from './connection-options.js';
 import { shardsTable } from './shards-table.js';
+import { addSharingCommands } from './sharing-commands.js';
 import { print, say } from './terminal.js';
 
 type MoveOptions = JsonOptions & { readonly evict?: true };
@@ -35,11 +37,8 @@ export function addShardCommands(program: Command): void {
   ).action(status);
   verb('enable', 'make a cluster the first shard, which has all slots')
     .argument('[NAME]', 'a name for the shard (default: its shard-name, or s1)')
-    .action(async (wanted: string | undefined, options: JsonOptions) => {
-      const name = await enableShards(nodesOf(options), wanted);
-      report(options, { name }, `This cluster is the shard ${name}`);
-      for (const line of missingNames((await shardStatus(nodesOf(options))).shards)) say(line);
-    });
+    .option('--shared', 'keep users, tokens and settings equal in all shards')
+    .action(enable);
   verb('add', 'add an empty cluster, which gets the users and functions of the shards')
     .argument('<NAME=ADDRESSES>', 'an optional name, and HOST:PORT,... or URLs with a login')
     .action(add);
@@ -75,6 +74,7 @@ export function addShardCommands(program: Command): void {
     .option('--token <N>', 'the highest fencing token in use; restored shards continue above it')
     .option('--dry-run', 'only show what each shard would get, keep and drop')
     .action(repair);
+  addSharingCommands(verb);
   verb('disable', 'make the only, a removed or a restored shard an ordinary cluster').action(
     async (options: JsonOptions) => {
       await shardOrder(nodesOf(options), 'DISABLE');
@@ -90,9 +90,16 @@ function report(options: JsonOptions, result: object, text: string): void {
 async function status(options: JsonOptions): Promise<void> {
   const found = await shardStatus(anyShardOf(options));
   print(options.json ? JSON.stringify(found, null, 2) : shardsTable(found.shards));
-  if (!options.json) for (const line of missingNames(found.shards)) print(line);
+  const remarks = [...sharingLines(found), ...missingNames(found.shards)];
+  if (!options.json) for (const line of remarks) print(line);
   const problems = problemsIn(found);
   if (problems.length > 0) throw new CommandError(problems.join('\n  '));
+}
+
+async function enable(wanted: string | undefined, options: JsonOptions & { shared?: true }) {
+  const name = await enableShards(nodesOf(options), wanted, options.shared);
+  report(options, { name }, `This cluster is the shard ${name}`);
+  for (const line of missingNames((await shardStatus(nodesOf(options))).shards)) say(line);
 }
 
 async function add(given: string, options: JsonOptions): Promise<void> {
@@ -121,7 +128,7 @@ async function repair(options: JsonOptions & RepairOrder): Promise<void> {
   const [got, dropped, kept] = options.dryRun
     ? ['would get', 'would drop', 'would keep']
     : ['got', 'dropped', 'kept'];
-  await repairShards(anyShardOf(options), { ...options, via }, (shards) => {
+  const onResult = (shards: readonly Repaired[]) => {
     if (options.json) return print(JSON.stringify({ shards }));
     for (const { name, emptySlots, droppedSlots, keptSlots } of shards) {
       for (const [what, slots] of [
@@ -132,12 +139,17 @@ async function repair(options: JsonOptions & RepairOrder): Promise<void> {
         if (slots.length > 0) print(`${name} ${what}: ${slotsText(slots)}`);
       }
     }
+    if (shards.some(({ hasOldUsers }) => hasOldUsers)) print(oldUsersText);
     print(
       `Shards that were asked: ${shards
         .map(({ name }) => name)
         .sort()
         .join(', ')}`,
     );
+  };
+  let unchanged = 'Nothing was changed';
+  await repairShards(anyShardOf(options), { ...options, via }, onResult, () => {
+    unchanged = 'Restored shards have got the present users. Nothing else was changed';
   });
-  if (!options.json) print(options.dryRun ? 'Nothing was changed' : 'All shards serve their slots');
+  if (!options.json) print(options.dryRun ? unchanged : 'All shards serve their slots');
 }

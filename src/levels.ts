@@ -86,6 +86,7 @@ export const levels: readonly Level[] = [
       'search fields of the type GEO, with INDEXEMPTY or INDEXMISSING, or with other vectors ' +
       'than FLOAT32; ' +
       'repairs of shards by a census, and their epochs; contested slots; ' +
+      'shards that share their users; ' +
       'moves that evict, and use counts of moved keys; ' +
       'the memory of the smallest voter is a capacity; ' +
       'gaps in the log database after a power failure, which the journal fills',

@@ -416,6 +416,8 @@ export interface Group extends Operations, Applied, Leadership {
 
 /** The names of the shared settings that hold users begin with this. */
 export const userPrefix = 'user:';
+/** The shared setting that lists the users who are locked out, as JSON. Only shards have it. */
+export const blockedUsersSetting = 'blocked-users';
 
 /** Receives the names of the settings that changed, or null if the whole state was replaced. */
 export type SettingsWatcher = (changed: ReadonlySet<string> | null) => void;

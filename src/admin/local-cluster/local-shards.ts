@@ -27,6 +27,7 @@ export const localShardsMax = 10;
 
 export interface ShardsOptions extends StartOptions {
   readonly shards?: number;
+  readonly shared?: boolean;
 }
 
 /** Returns the directory of each shard that was not deleted, or null if DIR has no shards. */
@@ -48,6 +49,7 @@ export async function prepareShards(
   const root = path.resolve(options.dir);
   const before = readShardsFile(root);
   const count = options.shards ?? before?.names.length;
+  if (count === undefined && options.shared) throw new CommandError('--shared needs --shards', 2);
   if (count === undefined) return null;
   if (readClusterFile(root) !== null || count !== (before?.names.length ?? count)) {
     throw new CommandError(
@@ -98,14 +100,21 @@ function shareCertificates(dir: string): void {
 
 /** Joins the running clusters and divides the slots, unless an earlier start has done that. */
 export async function formShards(
-  dir: string,
+  { dir, shared }: Pick<ShardsOptions, 'dir' | 'shared'>,
   [first, ...others]: readonly LocalCluster[],
   say: (line: string) => void,
 ): Promise<void> {
   const { names, isFormed } = readShardsFile(dir)!;
-  if (isFormed) return;
   const { nodes } = first!;
-  await enableShards(nodes, names[0]!);
+  if (isFormed && shared && !(await shardStatus(nodes)).sharesUsers) {
+    throw new CommandError(
+      "these shards were created without --shared: start them without it, and run 'tgcache-node " +
+        `shard share --from ${names[0]}'`,
+      2,
+    );
+  }
+  if (isFormed) return;
+  await enableShards(nodes, names[0]!, shared);
   for (const [at, other] of others.entries()) {
     await addShard(
       nodes,

@@ -15,14 +15,28 @@ import {
   statusWhen,
   troubleOf,
 } from './shards.js';
+import { sharingOrder } from './sharing.js';
 
 export const shardName = (nth: number) => `s${nth}`;
 
 /** Returns the name of the shard, which is by default the `shard-name` of the node. */
-export async function enableShards(nodes: NodeFinder, wanted?: string): Promise<string> {
+export async function enableShards(
+  nodes: NodeFinder,
+  wanted?: string,
+  isShared = false,
+): Promise<string> {
   const name = wanted ?? ((await nameIn(shardOrder(nodes, 'NAME'))).name || shardName(1));
-  await shardOrder(nodes, 'ENABLE', name).catch(async (error) => {
-    if (!isShardAlready(error) || askedShard(await shardStatus(nodes)).name !== name) throw error;
+  const enabled = isShared
+    ? sharingOrder(nodes, 'ENABLE', name, 'SHARED')
+    : shardOrder(nodes, 'ENABLE', name);
+  await enabled.catch(async (error) => {
+    const status = isShardAlready(error) ? await shardStatus(nodes) : null;
+    if (status === null || askedShard(status).name !== name) throw error;
+    if (!isShared || status.orderingShard) return;
+    if (status.shards.length > 1) {
+      throw new CommandError(`${error.message}: use 'tgcache-node shard share --from ${name}'`);
+    }
+    await sharingOrder(nodes, 'SHARE');
   });
   return name;
 }
@@ -48,7 +62,9 @@ export async function addShard(nodes: NodeFinder, servers: string, name?: string
     const late = shards.find(
       ({ id, report }) => ![id, ...(report?.knows ?? [])].includes(shard.id),
     );
-    return late ? `${shard.name} was added, but the shard ${late.name} does not know it yet` : null;
+    if (late) return `${shard.name} was added, but the shard ${late.name} does not know it yet`;
+    const awaitsUsers = shards.some(({ id, report }) => id === shard.id && report?.awaitsUsers);
+    return awaitsUsers ? `${shard.name} was added, but has not got the shared users yet` : null;
   });
   return shard.name;
 }

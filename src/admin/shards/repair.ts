@@ -5,7 +5,7 @@ import { type SlotRanges, subtract, unite } from '../../statemachine/api/slots.j
 import type { NodeFinder } from '../client/nodes.js';
 import { CommandError } from '../command-error.js';
 import { type FoundShards, findShards, type Returning } from './find-shards.js';
-import { isShardAlready, outsiderOrder } from './outsiders.js';
+import { isLoginRefused, isShardAlready, outsiderOrder } from './outsiders.js';
 import {
   askedShard,
   isUnknownOrder,
@@ -18,6 +18,7 @@ import {
   shardStatus,
   statusWhen,
 } from './shards.js';
+import { sendUsers } from './sharing.js';
 
 export interface RepairOrder {
   /** The names of shards that will never run again. */
@@ -37,6 +38,8 @@ export interface Repaired {
   droppedSlots: SlotRanges;
   /** The slots whose restored keys it keeps, because their newer owner has lost them. */
   keptSlots: SlotRanges;
+  /** Set if the shards share their users, and only backups still have them. */
+  readonly hasOldUsers?: true;
 }
 
 /** The bits of a fencing token below its epoch (client/locks/locks.ts). */
@@ -47,13 +50,16 @@ export async function repairShards(
   nodes: NodeFinder,
   { lost, via, token, dryRun }: RepairOrder,
   onResult: (shards: readonly Repaired[]) => void,
+  onUsersSent: () => void = () => {},
 ): Promise<void> {
   const options = [...lost.flatMap((name) => ['LOST', name]), ...epochOption(token)];
-  const found = await findShards(
-    nodes,
-    via.flatMap((list) => list.split(',')),
-    lost,
-  );
+  const named = via.flatMap((list) => list.split(','));
+  const found = await findShards(nodes, named, lost).catch(async (error: Error) => {
+    // A restored shard at a new address has the passwords of its backup.
+    if (!isLoginRefused(error) || !(await sendUsers(nodes, named))) throw error;
+    onUsersSent();
+    return findShards(nodes, named, lost);
+  });
   const plan = await checkedPlan(nodes, found, options);
   if (dryRun) {
     if (plan === null) throw new CommandError('the shards do not know --dry-run: upgrade them');
@@ -67,8 +73,16 @@ export async function repairShards(
   // The heir has the lowest id. If it goes first, no other shard sends clients to a lost one.
   const shards = all.filter(takesPart).sort((one, other) => (one.id < other.id ? -1 : 1));
   const words = [...options, ...viaOptions(nodes, all)];
+  const users = plan?.some(({ hasOldUsers }) => hasOldUsers) ? { hasOldUsers: true as const } : {};
   const results = shards.map(
-    ({ id, name }): Repaired => ({ id, name, emptySlots: [], droppedSlots: [], keptSlots: [] }),
+    ({ id, name }): Repaired => ({
+      id,
+      name,
+      emptySlots: [],
+      droppedSlots: [],
+      keptSlots: [],
+      ...users,
+    }),
   );
   const round = async () => {
     let waiting: string | null = null;

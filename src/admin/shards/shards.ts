@@ -43,6 +43,7 @@ export interface ShardRow {
     readonly isEvicting?: boolean;
     readonly contestedSlots?: SlotRanges;
     readonly unnamedNodes?: readonly string[];
+    readonly awaitsUsers?: boolean;
     readonly knows: readonly string[];
     readonly moves: readonly MoveRow[];
   } | null;
@@ -51,8 +52,10 @@ export interface ShardRow {
 
 export interface ShardsReport {
   readonly self: string;
-  /** Older releases leave this out. */
+  /** Older releases leave these out. */
   readonly sharesUsers?: boolean;
+  readonly orderingShard?: string | null;
+  readonly blockedUsers?: readonly string[];
   readonly shards: readonly ShardRow[];
   readonly unservedSlots: SlotRanges;
   readonly contestedSlots?: SlotRanges;

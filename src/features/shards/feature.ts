@@ -15,7 +15,7 @@ import { OwnFacts } from './own-facts.js';
 import { MessageRelay } from './peers/message-relay.js';
 import { NewsExchange } from './peers/news-exchange.js';
 import { PeerCommands } from './peers/peer-commands.js';
-import { PeerConnections } from './peers/peer-connections.js';
+import { type PeerConnection, PeerConnections } from './peers/peer-connections.js';
 import type { Answers } from './peers/questions.js';
 import { Repairs } from './repairing.js';
 import { Router } from './router.js';
@@ -24,6 +24,7 @@ import type { ShardsStatus } from './shapes/shards.js';
 import { shardCommand } from './shard-command.js';
 import { ShardLog } from './shard-log.js';
 import { ShardName } from './shard-name.js';
+import { createSharing } from './sharing/sharing-parts.js';
 import { movesRequest, nameRequest, ownReport, statusOfAll } from './status.js';
 
 export interface ShardParts extends Extension {
@@ -45,12 +46,14 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
   const log = new ShardLog(server);
   const clusterSecret = config.settings.get('cluster-secret');
   const peers = new PeerConnections({ ...server, log, machine, clusterSecret });
-  const news = new NewsExchange({ ...server, log, peers });
+  const syncUsers = (other: PeerConnection): Promise<unknown> => sharing.exchange.sync(other);
+  const news = new NewsExchange({ ...server, log, peers, syncUsers });
   const facts = new OwnFacts(server, news);
+  const sharing = createSharing(server, { log, peers, facts });
   const mover = new Mover({ ...server, log, peers, logger });
   const shardName = new ShardName(server, log);
-  const repairs = new Repairs({ ...server, log, peers, facts, shardName });
-  const parts = { ...server, log, peers, facts, mover, shardName, repairs };
+  const repairs = new Repairs({ ...server, ...sharing, log, peers, facts, shardName });
+  const parts = { ...server, ...sharing, log, peers, facts, mover, shardName, repairs };
   const messages = new MessageRelay(log, peers);
   const describing = new LeaderTask(parts, {
     name: 'describing this shard',
@@ -73,9 +76,10 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
       return facts.newsFrom(log.known());
     },
     report: () => ownReport(parts),
-    target: () => factsAsTarget(server),
+    target: () => sharing.ifCurrent(() => factsAsTarget(server)),
     spaceAfterEviction: () => spaceAfterEviction(server),
-    setup: () => setupOf(parts),
+    setup: (details) => sharing.ifShareable(details, () => setupOf(parts)),
+    ...sharing.answers,
   };
   return {
     ...{ log, mover, news, messages, shardName },

@@ -3,7 +3,6 @@ import { z } from 'zod';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
 import { changeRefusal } from '../../group/refusals.js';
 import { Args } from '../../resp/args.js';
-import { passwordIsShared } from '../../server/acl/acl.js';
 import type { Server } from '../../server/server.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { isName, jsonIn, jsonText } from '../../statemachine/api/links.js';
@@ -23,8 +22,10 @@ import type { WriteSpec } from '../../statemachine/api/specs.js';
 import type { OwnFacts } from './own-facts.js';
 import type { PeerConnections } from './peers/peer-connections.js';
 import type { Questions } from './peers/questions.js';
-import { ShardError, type ShardLog } from './shard-log.js';
+import { expected, ShardError, type ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
+import { copiedSettings, type SharedStore } from './sharing/shared-store.js';
+import type { SharingExchange } from './sharing/sharing-exchange.js';
 import { unsupportedSetting } from './unsupported.js';
 
 export interface JoiningParts
@@ -33,18 +34,9 @@ export interface JoiningParts
   readonly peers: PeerConnections;
   readonly facts: OwnFacts;
   readonly shardName: ShardName;
+  readonly store: SharedStore;
+  readonly exchange: SharingExchange;
 }
-
-/** The shared settings that a new shard copies besides the users. Its limits stay its own. */
-const copiedSettings = [
-  'databases',
-  'default-ttl',
-  'keep-prefixes',
-  'max-ttl',
-  'maxmemory-policy',
-  'notify-keyspace-events',
-  passwordIsShared,
-];
 
 const address = z.object({ host: z.string().min(1), port: z.number().int().min(0).max(65_535) });
 const invitationShape = z.object({
@@ -62,7 +54,16 @@ export async function enable(
   const key = parts.chance.bytes(32).toString('hex');
   const epoch = parts.group.state.shards.formerEpoch;
   const owners: Beginning['owners'] = [[0, HASH_SLOTS - 1, epoch, id]];
-  return begin(parts, { id, key, shards: [shard], owners, isShared: isShared || undefined });
+  if (isShared) await parts.store.raiseLevel();
+  await begin(parts, { id, key, shards: [shard], owners, isShared: isShared || undefined });
+  if (isShared) await parts.store.found().catch(unfinished);
+  return Answer.ok;
+}
+
+/** The cluster has become a shard, so no error may say that nothing has happened. */
+function unfinished(cause: unknown): never {
+  const { reason } = expected(cause);
+  throw new ShardError(`UNCERTAIN this is a shard, but may not share its users yet: ${reason}`);
 }
 
 /** Returns what another cluster needs to join. It contains the key of the shards. */
@@ -77,7 +78,7 @@ export async function invite({ log, facts }: JoiningParts, isForRepair = false):
 
 export async function join(parts: JoiningParts, name: string, text: string): Promise<string> {
   const shard = await newShard(parts, name, false);
-  const { key, news, setup } = await askInviter(parts, text);
+  const { key, news, setup, inviter } = await askInviter(parts, text);
   const { shards, owners, isRestored, isShared } = news;
   if (isRestored) throw new ShardError(restoredError);
   if (shards.some((known) => known.name === name && !known.isRemoved)) {
@@ -86,8 +87,12 @@ export async function join(parts: JoiningParts, name: string, text: string): Pro
         "take its place with 'tgcache-node shard repair'",
     );
   }
+  if (isShared) await parts.store.raiseLevel();
   await adopt(parts, setup);
-  return begin(parts, { id: shard.id, key, owners, shards: [...shards, shard], isShared });
+  await begin(parts, { id: shard.id, key, owners, shards: [...shards, shard], isShared });
+  const { peers, exchange } = parts;
+  if (isShared) await peers.using(inviter, (other) => exchange.sync(other)).catch(unfinished);
+  return Answer.ok;
 }
 
 /** Makes an unassigned cluster a restored copy of the shard with this id. A repair follows. */
@@ -121,13 +126,14 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
   const { key } = data;
   const [news, setup] = await peers.using(
     data,
-    async (other) => [await other.ask('news', null), await other.ask('setup', null)] as const,
+    async (other) =>
+      [await other.ask('news', null), await other.ask('setup', { canShare: true })] as const,
     key,
   );
   if (setup.requirepass !== null && setup.requirepass !== facts.requirepass) {
     throw new ShardError('ERR the new cluster must be started with the requirepass of the shards');
   }
-  return { key, news, setup };
+  return { key, news, setup, inviter: data };
 }
 
 export function setupOf({
@@ -174,7 +180,9 @@ async function checkBeginning({ log, group, live }: JoiningParts, mayHaveKeys: b
   if (error !== null) throw new ShardError(error);
 }
 
-function begin({ log, chance }: JoiningParts, beginning: Beginning): Promise<string> {
+async function begin(parts: JoiningParts, beginning: Beginning): Promise<string> {
+  const { log, chance, store } = parts;
+  await store.forget();
   const isLevel7 = beginning.held === undefined && beginning.isShared === undefined;
   const random = isLevel7 ? [] : [chance.bytes(4).toString('hex')];
   return log.write(shardBeginSpec, jsonText(beginning), ...random);

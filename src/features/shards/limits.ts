@@ -14,6 +14,12 @@ export const shardLimits = {
   shardRetryMs: 100,
   /** A shard that has not answered for this time counts as not serving its slots. */
   silentShardMs: 5000,
+  /** Maximum time that a change of shared users waits for a shard that does not answer. */
+  sharingWaitMs: 3000,
+  /** Maximum number of attempts to log shared users while other nodes do the same. */
+  sharingTriesMax: 20,
+  /** Maximum number of users that are blocked at once. */
+  blockedUsersMax: 100,
   /** A restored shard runs for this time before its repair, so that the others can call it. */
   restoredListenMs: 3000,
   /** Maximum time in which another shard reads the names of all its keys. */

@@ -31,7 +31,7 @@ export class OwnFacts {
   /** Whether `requirepass` decides who can log in as the default user. */
   get usesRequirepass(): boolean {
     const { acl } = this.parts;
-    return acl.defaultUser.enabled && !acl.sharesDefaultPassword;
+    return acl.defaultUser.isOn && !acl.sharesDefaultPassword;
   }
 
   /** Returns the name of each user with a digest of its rules and of the passwords at this node. */

@@ -13,6 +13,7 @@ import {
   type ShardNews,
   type ShardState,
   type SlotRanges,
+  sharesUsers,
   slotsOf,
   stepEndings,
   subtract,
@@ -22,9 +23,13 @@ import { type CensusParts, type CensusRequest, CensusTaker } from './census-take
 import { shardLimits } from './limits.js';
 import { expected, ShardError } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
+import type { SharingExchange } from './sharing/sharing-exchange.js';
+import type { SharingOrders } from './sharing/sharing-orders.js';
 
 interface RepairParts extends CensusParts, Pick<Server, 'group' | 'clock'> {
   readonly shardName: ShardName;
+  readonly orders: SharingOrders;
+  readonly exchange: SharingExchange;
 }
 
 export interface RepairResult {
@@ -41,6 +46,8 @@ export interface PlannedRepair extends Omit<RepairResult, 'waitsFor'> {
   readonly name: string;
   /** The slots that had left this shard, and return with its restored keys. */
   readonly keptSlots: SlotRanges;
+  /** Set if the shards share their users, and only backups still have them. */
+  readonly hasOldUsers?: true;
 }
 
 function changesOf(before: ShardNews, slots: SlotRanges) {
@@ -67,7 +74,9 @@ export class Repairs {
 
   /** Makes all checks of a repair, and returns what it would do in each shard. */
   async plan(request: CensusRequest): Promise<{ readonly shards: readonly PlannedRepair[] }> {
-    const census = await this.checkedCensus(new CensusTaker(this.parts, request));
+    const taker = new CensusTaker(this.parts, request);
+    const census = await this.checkedCensus(taker);
+    const hasOldUsers = await this.parts.orders.checkRepair(census, taker.places);
     const [owners, last] = [verdicts(census).map(({ run }) => run), lastOwners(census)];
     const shards = census.all.map((news): PlannedRepair => {
       const { id, name } = ownShard(news);
@@ -78,19 +87,21 @@ export class Repairs {
         name,
         ...changesOf(news, slots),
         keptSlots: subtract(restored, slotsOf(last, id)),
+        ...(hasOldUsers && { hasOldUsers }),
       };
     });
     return { shards };
   }
 
   async run(request: CensusRequest): Promise<RepairResult> {
-    const { log, peers } = this.parts;
+    const { log, peers, orders, exchange } = this.parts;
     const taker = new CensusTaker(this.parts, request);
     const first = await this.checkedCensus(taker);
     let changes: ReturnType<typeof changesOf>;
     try {
       // Shards whose addresses have changed at the same time cannot tell each other.
       for (const news of first.all.slice(1)) await log.learn(news);
+      await orders.repair(first, taker.places);
       changes = await this.reclaim(await taker.confirmed(await this.endSteps(taker, first)));
     } catch (error) {
       if (expected(error).code !== 'TRYAGAIN') throw error;
@@ -99,7 +110,10 @@ export class Repairs {
     // The repair is over only when it would outlast another loss of any shard.
     for (const place of taker.places.values()) {
       const told = await peers
-        .using(place, async (other) => log.learn(await other.ask('news', newsOf(log.known()))))
+        .using(place, async (other) => {
+          await log.learn(await other.ask('news', newsOf(log.known())));
+          if (sharesUsers(log.state)) await exchange.sync(other);
+        })
         .catch(expected);
       if (told instanceof ShardError) return { ...changes, waitsFor: told.reason };
     }

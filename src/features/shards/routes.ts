@@ -17,13 +17,15 @@ const noShards: ShardsStatus = {
   contestedSlots: [],
   differentUsers: [],
   sharesUsers: false,
+  orderingShard: null,
+  blockedUsers: [],
 };
 
 async function giveShards({ response, parts, caller, server }: Exchange<Parts>): Promise<void> {
   const status = parts.log.state === null ? noShards : await parts.status();
   const users = server.table.named('acl|users')!;
   const seesUsers = caller.client.user.check(users, commandOf('acl', 'users')) === null;
-  sendJson(response, 200, seesUsers ? status : { ...status, differentUsers: [] });
+  sendJson(response, 200, seesUsers ? status : { ...status, differentUsers: [], blockedUsers: [] });
 }
 
 export const shardRoutes: readonly Route<Parts>[] = [
@@ -34,7 +36,7 @@ export const shardRoutes: readonly Route<Parts>[] = [
     gives: { shape: 'ShardsStatus' },
     about:
       'All shards with their slots, sizes and moves; none unless this cluster is a shard. Users ' +
-      'that differ are named only to those who may run `ACL USERS`.',
+      'that differ or are blocked are named only to those who may run `ACL USERS`.',
     access: 'user',
     rights: ['info'],
     parameters: [],

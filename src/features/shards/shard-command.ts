@@ -2,21 +2,27 @@
 import { type HostPort, readHostPort } from '../../net/host-port.js';
 import { type LocalSpec, local } from '../../server/local-spec.js';
 import type { Server } from '../../server/server.js';
+import { Answer, rules } from '../../statemachine/api/shards.js';
 import type { CensusRequest } from './census-taker.js';
 import { enable, invite, type JoiningParts, join, rejoin } from './joining.js';
 import { measureSlots } from './moves/slot-sizes.js';
 import type { Repairs } from './repairing.js';
 import { replyLater } from './replies.js';
 import { ShardError } from './shard-log.js';
+import { type FirstSharingParts, share } from './sharing/first-sharing.js';
+import type { SharingOrders } from './sharing/sharing-orders.js';
 import { type StatusParts, statusOfAll } from './status.js';
 
 type CommandParts = JoiningParts &
   StatusParts &
-  Pick<Server, 'clock'> & { readonly repairs: Repairs };
+  FirstSharingParts &
+  Pick<Server, 'clock'> & { readonly repairs: Repairs; readonly orders: SharingOrders };
 
 const syntaxError = 'ERR syntax error. Try TGCACHE HELP.';
 const needsAllRights =
   'NOPERM shards trust each other completely, so this needs the rights +@all, ~* and &*';
+/** The subcommands that give permissions or take them away. */
+const aboutUsers = ['invite', 'join', 'rejoin', 'share', 'appoint', 'block', 'unblock', 'sync'];
 
 export function shardCommand(parts: CommandParts): LocalSpec {
   return local(
@@ -32,14 +38,14 @@ export function shardCommand(parts: CommandParts): LocalSpec {
       syntax:
         '<STATUS | SIZES | NAME | ENABLE name [SHARED] | DISABLE | INVITE [REPAIR] | ' +
         'JOIN name invitation | REJOIN id invitation [DRYRUN] | LEAVE | ' +
+        'SHARE [DRYRUN] | APPOINT | BLOCK username | UNBLOCK username | SYNC address | ' +
         'REPAIR [LOST name] [VIA address] [EPOCH epoch] | ' +
         'PLAN [LOST name] [VIA address] [EMPTY id] [OLDER id]>',
     },
     (client, args, reply) => {
       const what = args.text(2).toLowerCase();
-      const grantsAll = what === 'invite' || what === 'join' || what === 'rejoin';
-      if (grantsAll && !client.user.allowsAll) return reply.error(needsAllRights);
-      return replyLater(client, () => run(parts, what, args.texts(3)));
+      if (aboutUsers.includes(what) && !client.user.allowsAll) return reply.error(needsAllRights);
+      return replyLater(client, () => run(parts, what, args.texts(3), client.user.name));
     },
   );
 }
@@ -48,8 +54,9 @@ async function run(
   parts: CommandParts,
   what: string,
   words: readonly string[],
+  asking: string,
 ): Promise<string | object> {
-  const { log, repairs, shardName, live, group } = parts;
+  const { log, repairs, orders, shardName, live, group } = parts;
   const endsWith = (option: string, count: number) =>
     words.length === count && words.at(-1)!.toLowerCase() === option;
   if (what === 'repair') return repairs.run(requestIn(words, false));
@@ -62,6 +69,12 @@ async function run(
     return enable(parts, words[0]!, words.length === 2);
   }
   if (what === 'join' && words.length === 2) return join(parts, words[0]!, words[1]!);
+  if (what === 'share' && endsWith('dryrun', 1)) return share(parts, true);
+  if (what === 'block' && words.length === 1) return orders.block(words[0]!, asking);
+  if (what === 'unblock' && words.length === 1) return orders.unblock(words[0]!);
+  if (what === 'sync' && words.length === 1) {
+    return orders.syncWith(addressIn(words[0]!)).then(() => Answer.ok);
+  }
   switch (words.length === 0 ? what : null) {
     case 'status':
       return statusOfAll(parts);
@@ -77,7 +90,12 @@ async function run(
     case 'invite':
       return invite(parts);
     case 'leave':
-      return log.current().then(() => log.apply('leave', undefined));
+      if (rules.leave(await log.current())[1] === Answer.ok) await orders.beforeLeaving();
+      return log.apply('leave', undefined);
+    case 'share':
+      return share(parts, false);
+    case 'appoint':
+      return orders.appoint();
     case 'disable':
       return shardName.disable();
     default:

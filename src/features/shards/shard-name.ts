@@ -2,6 +2,7 @@
  * The setting `shard-name` tells a node that it belongs to a shard, also if its disk does not. Its
  * cluster is then unassigned: it cannot know its slots, so it serves none and hands out no map.
  */
+import { blockedUsersSetting } from '../../group/group.js';
 import { changeRefusal, refusalText } from '../../group/refusals.js';
 import { Args } from '../../resp/args.js';
 import type { Client } from '../../server/clients/client.js';
@@ -68,6 +69,11 @@ export class ShardName implements ShardRouter {
     await log.catchUp();
     const error = this.isUnassigned ? null : disableError(log.known());
     if (error !== null) throw new ShardError(error);
+    if (sharedSettings.clusterSetting(blockedUsersSetting) !== null) {
+      throw new ShardError(
+        "ERR users are blocked, which only shards can do: run 'tgcache-node shard unblock' first",
+      );
+    }
     const outcome = await sharedSettings.changeSettings([[disabledIn, report.clusterId!]]);
     if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
     return log.state === null ? 'OK' : log.write(shardEndSpec);

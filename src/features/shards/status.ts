@@ -6,12 +6,14 @@ import type { NodeRequests } from '../../server/other-nodes.js';
 import type { Server } from '../../server/server.js';
 import {
   allSlots,
+  blockedUsers,
   intersect,
   otherShards,
   ownShard,
   ownSlots,
   type Shard,
   type SlotRanges,
+  shardOf,
   sharesUsers,
   slotsOf,
   subtract,
@@ -32,6 +34,7 @@ import type {
 } from './shapes/shards.js';
 import { expected, ShardError, type ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
+import type { SharedStore } from './sharing/shared-store.js';
 
 export interface StatusParts extends Pick<Server, 'group' | 'sharedSettings' | 'extensions'> {
   readonly shardName: ShardName;
@@ -40,6 +43,7 @@ export interface StatusParts extends Pick<Server, 'group' | 'sharedSettings' | '
   readonly peers: PeerConnections;
   readonly facts: OwnFacts;
   readonly mover: Mover;
+  readonly store: SharedStore;
 }
 
 /** The request with which a follower asks its leader for the progress of moves. */
@@ -74,6 +78,7 @@ export async function ownReport(parts: StatusParts): Promise<Questions['report']
       .filter(([, name]) => typeof name === 'string' && name !== ownShard(state).name)
       .map(([id]) => id),
     knows: [...new Set([...otherShards(state).map(({ id }) => id), ...awaited])],
+    awaitsUsers: parts.store.isShared && parts.store.sharing.isJoining,
     moves: ofLeader ?? mover.statuses(state),
   };
   return { report, users: facts.users() };
@@ -135,6 +140,8 @@ async function askAll(parts: StatusParts) {
   return {
     self: state.id,
     sharesUsers: sharesUsers(state),
+    orderingShard: shardOf(state, parts.store.sharing.orderer)?.name ?? null,
+    blockedUsers: blockedUsers(parts.store.sharing),
     shards: shards.sort((one, other) =>
       one.name.localeCompare(other.name, 'en', { numeric: true }),
     ),

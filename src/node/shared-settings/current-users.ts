@@ -6,7 +6,7 @@
  * leader from refusing commands of a level that is already logged.
  */
 import { createHash } from 'node:crypto';
-import { userPrefix } from '../../group/group.js';
+import { blockedUsersSetting, userPrefix } from '../../group/group.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { LogIndex } from '../../raft/types.js';
 import { isSettings } from '../../statemachine/api/entries.js';
@@ -61,9 +61,12 @@ export class CurrentUsers {
       this.sum = 0;
       this.earlierMark = null;
     }
-    const names = changed ?? machine.clusterSettings(userPrefix).map(([name]) => name);
+    const names = changed ?? [
+      ...machine.clusterSettings(userPrefix).map(([name]) => name),
+      blockedUsersSetting,
+    ];
     for (const name of names) {
-      if (!name.startsWith(userPrefix)) continue;
+      if (!name.startsWith(userPrefix) && name !== blockedUsersSetting) continue;
       const rules = machine.clusterSetting(name);
       const hash = rules === null ? 0 : hashOf([name, rules]);
       this.sum = (this.sum - (this.hashes.get(name) ?? 0) + hash) >>> 0;

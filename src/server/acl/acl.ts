@@ -7,13 +7,18 @@
  * nodes. From then on, only the log determines the passwords of that user.
  */
 
-import type { Group, SettingPairs, SharedSettings } from '../../group/group.js';
+import {
+  blockedUsersSetting,
+  type Group,
+  type SettingPairs,
+  type SharedSettings,
+} from '../../group/group.js';
 import type { Chance, Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { forEachQueued, specByOpcode } from '../../statemachine/api/commands.js';
 import { fullName } from '../../statemachine/api/specs.js';
 import { serverLimits } from '../limits.js';
-import { AclChanges, type AclOutcome } from './acl-changes.js';
+import { AclChanges, type AclOutcome, type ChangeRoute } from './acl-changes.js';
 import type { AclClient } from './acl-client.js';
 import { AclCommands, type ListedCommand } from './acl-commands.js';
 import { faultText } from './acl-fault.js';
@@ -23,6 +28,7 @@ import { denialText, execDenialText, mayWhileLoading } from './denials.js';
 import type { Login } from './login.js';
 import { Logouts } from './logouts.js';
 import { hashPassword } from './passwords.js';
+import { digestOfRules, lastRulesSetting } from './repeated-rules.js';
 import type { Sender } from './script-rights.js';
 import type { CheckedSpec, Denial } from './selector.js';
 import { Tokens } from './tokens.js';
@@ -73,6 +79,7 @@ const defaultRules = 'on\tnopass\t~*\t&*\t+@all';
 const defaultSetting = settingOf('default');
 /** The shared setting that exists if the log contains the passwords of the default user. */
 export const passwordIsShared = 'default-password';
+const sharedPassword = [passwordIsShared, 'yes'] as const;
 
 export class Acl {
   readonly log: AclLog;
@@ -82,6 +89,9 @@ export class Acl {
   readonly logouts: Logouts;
   readonly openLogin: Login;
   readonly confirmations: Confirmations;
+  /** Set by the feature that can take changes to other shards. */
+  route: ChangeRoute | null = null;
+  private blocked: readonly string[] = [];
   private readonly users = new Map<string, User>();
   /** The text from which each user was parsed, by the name of its setting. */
   private readonly known = new Map<string, string>();
@@ -138,6 +148,11 @@ export class Acl {
   /** If false, the default user's password at each node is the `requirepass` of that node. */
   get sharesDefaultPassword(): boolean {
     return this.parts.sharedSettings.clusterSetting(passwordIsShared) !== null;
+  }
+
+  /** Whether CONFIG SET requirepass changes the default user, and not only this node. */
+  get logsRequirepass(): boolean {
+    return this.sharesDefaultPassword || this.route?.reachesOtherShards === true;
   }
 
   /** Whether `requirepass` has no effect, because other passwords were set for all nodes. */
@@ -404,7 +419,7 @@ export class Acl {
     return this.changes.run(() => {
       const error = client.denied(spec, args);
       return error === null ? make() : { error };
-    });
+    }, this.route);
   }
 
   /** Implements ACL SETUSER. */
@@ -416,6 +431,9 @@ export class Acl {
   ): Promise<AclOutcome> {
     return this.change(client, args, () => {
       const known = this.users.get(name);
+      const last = this.parts.sharedSettings.clusterSetting(lastRulesSetting(name));
+      const isShared = this.route?.reachesOtherShards === true;
+      if (isShared && known && last === digestOfRules(rules, storedRules(known))) return [];
       const sharesPassword = name === 'default' && rules.some(isAboutPasswords);
       const user = this.beforeChange(name, known, sharesPassword);
       for (const rule of rules) {
@@ -423,8 +441,13 @@ export class Acl {
         if (fault === null) continue;
         return { error: `ERR Error in ACL SETUSER modifier '${rule}': ${faultText(fault)}` };
       }
-      const isShared = [passwordIsShared, 'yes'] as const;
-      return [[settingOf(name), storedRules(user)], ...(sharesPassword ? [isShared] : [])];
+      const stored = storedRules(user);
+      const digest = isShared ? digestOfRules(rules, stored) : '';
+      return [
+        [settingOf(name), stored],
+        ...(sharesPassword ? [sharedPassword] : []),
+        ...(digest === (last ?? '') ? [] : [[lastRulesSetting(name), digest] as const]),
+      ];
     });
   }
 
@@ -444,7 +467,7 @@ export class Acl {
     const user = this.copyOf(this.defaultUser);
     user.change('resetpass');
     user.change(password === '' ? 'nopass' : `>${password}`);
-    return [[settingOf(user.name), storedRules(user)]];
+    return [[settingOf(user.name), storedRules(user)], sharedPassword];
   }
 
   /** Implements ACL DELUSER. `onCount` receives the number of users that existed. */
@@ -457,7 +480,10 @@ export class Acl {
     return this.change(client, args, () => {
       const present = [...new Set(names)].filter((name) => this.users.has(name));
       onCount(present.length);
-      const users = present.map((name) => [settingOf(name), ''] as const);
+      const users = present
+        .flatMap((name) => [settingOf(name), lastRulesSetting(name)])
+        .filter((setting) => this.parts.sharedSettings.clusterSetting(setting) !== null)
+        .map((setting) => [setting, ''] as const);
       return [...users, ...this.tokens.revokeOf(present)];
     });
   }
@@ -481,6 +507,7 @@ export class Acl {
       if ((this.known.get(name) ?? null) === rules) continue;
       changed.add(rules === null ? this.remove(name) : this.replace(name, rules));
     }
+    if (all || changed.size > 0 || settings.has(blockedUsersSetting)) this.followBlocks(changed);
     for (const user of all ? this.users.values() : changed) {
       user.unrestricted = !this.loading && user.allowsAll;
     }
@@ -490,6 +517,20 @@ export class Acl {
       this.letInCertified();
     }
     this.endLoggedOut();
+  }
+
+  /** Adds the users whose block begins or ends to `changed`. */
+  private followBlocks(changed: Set<User>): void {
+    const before = this.blocked;
+    this.blocked = JSON.parse(
+      this.parts.sharedSettings.clusterSetting(blockedUsersSetting) ?? '[]',
+    );
+    for (const name of [...before, ...this.blocked]) {
+      const user = this.users.get(name);
+      if (user === undefined || user.isBlocked === this.blocked.includes(name)) continue;
+      user.isBlocked = !user.isBlocked;
+      changed.add(user);
+    }
   }
 
   /** Returns a login with all rights for the nodes of other shards. No command lists its user. */
@@ -524,13 +565,13 @@ export class Acl {
   }
 
   /**
-   * Closes clients whose user was deleted or may no longer use its channels (Redis:
+   * Closes clients whose user was deleted or blocked, or may no longer use its channels (Redis:
    * ACLFreeUserAndKillClients, ACLKillPubsubClientsIfNeeded).
    */
   private closeAffected(changed: ReadonlySet<User>): void {
     for (const client of [...this.parts.clients.values()]) {
       const { user } = client.session;
-      const isGone = changed.has(user) && user.deleted;
+      const isGone = changed.has(user) && (user.deleted || user.isBlocked);
       if (!isGone && client.subscriptions.areAllowed(changed)) continue;
       // A client that changes its own user still receives the reply, but no more messages.
       if (client.stall === 'busy' && (isGone || client.lastSpec?.container === 'acl')) {

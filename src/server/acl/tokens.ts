@@ -8,7 +8,7 @@ import type { Chance } from '../../ports.js';
 import { serverLimits } from '../limits.js';
 import { hashPassword, isOneOf } from './passwords.js';
 
-const prefix = 'token:';
+export const tokenPrefix = 'token:';
 const separator = '\t';
 
 export interface Token {
@@ -27,8 +27,8 @@ export class Tokens {
   /** All tokens, oldest first. */
   get all(): readonly Token[] {
     return this.settings
-      .clusterSettings(prefix)
-      .map(([name, text]) => read(name.slice(prefix.length), text))
+      .clusterSettings(tokenPrefix)
+      .map(([name, text]) => read(name.slice(tokenPrefix.length), text))
       .sort((a, b) => a.createdMs - b.createdMs);
   }
 
@@ -46,12 +46,12 @@ export class Tokens {
     const id = this.chance.bytes(6).toString('hex');
     const token = `${id}_${this.chance.bytes(24).toString('base64url')}`;
     const text = [user, hashPassword(token), nowMs].join(separator);
-    return { pairs: [[prefix + id, text]], token };
+    return { pairs: [[tokenPrefix + id, text]], token };
   }
 
   /** Returns the settings to change to revoke the token; empty if there is no such token. */
   revoke(id: string): SettingPairs {
-    const name = prefix + id;
+    const name = tokenPrefix + id;
     return this.settings.clusterSetting(name) === null ? [] : [[name, '']];
   }
 
@@ -61,7 +61,7 @@ export class Tokens {
    */
   revokeOf(users: readonly string[]): SettingPairs {
     const gone = this.all.filter(({ user }) => users.includes(user));
-    return gone.map(({ id }) => [prefix + id, '']);
+    return gone.map(({ id }) => [tokenPrefix + id, '']);
   }
 
   /**
@@ -69,7 +69,7 @@ export class Tokens {
    * if the token is unknown or was revoked.
    */
   find(token: string): { readonly user: string; readonly isKnown: () => boolean } | null {
-    const name = prefix + token.split('_', 1)[0]!;
+    const name = tokenPrefix + token.split('_', 1)[0]!;
     const text = this.settings.clusterSetting(name);
     if (text === null) return null;
     const [user, hash] = text.split(separator) as [string, string];

@@ -16,7 +16,10 @@ export interface Passwords {
 }
 
 export class User implements Passwords {
-  enabled = false;
+  /** What the rules `on` and `off` have set. */
+  isOn = false;
+  /** True while an operator has locked the user out of all shards. The registry sets it. */
+  isBlocked = false;
   /** True if any password is accepted. */
   noPassword = false;
   sanitizePayload = true;
@@ -42,6 +45,11 @@ export class User implements Passwords {
     this.selectors = [new Selector(commands)];
   }
 
+  /** Whether the user can log in at all. */
+  get enabled(): boolean {
+    return this.isOn && !this.isBlocked;
+  }
+
   get root(): Selector {
     return this.selectors[0]!;
   }
@@ -54,7 +62,7 @@ export class User implements Passwords {
    * Copies the state of another user into this one, so that clients of this user continue with it.
    */
   become(other: User): void {
-    this.enabled = other.enabled;
+    this.isOn = other.isOn;
     this.noPassword = other.noPassword;
     this.sanitizePayload = other.sanitizePayload;
     this.passwords = other.passwords;
@@ -84,13 +92,13 @@ export class User implements Passwords {
     [
       'on',
       () => {
-        this.enabled = true;
+        this.isOn = true;
       },
     ],
     [
       'off',
       () => {
-        this.enabled = false;
+        this.isOn = false;
       },
     ],
     ['nopass', () => this.setNoPassword(true)],
@@ -216,7 +224,7 @@ export class User implements Passwords {
 
   get flags(): string[] {
     return [
-      this.enabled ? 'on' : 'off',
+      this.isOn ? 'on' : 'off',
       ...(this.noPassword ? ['nopass'] : []),
       this.sanitizePayload ? 'sanitize-payload' : 'skip-sanitize-payload',
     ];

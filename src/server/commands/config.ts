@@ -18,6 +18,7 @@ import { raiseLevelSpec } from '../../statemachine/api/commands.js';
 import { noKeys } from '../../statemachine/api/specs.js';
 import { keepSpec } from '../../statemachine/api/waiting.js';
 import type { Acl } from '../acl/acl.js';
+import { isUncertain } from '../acl/acl-changes.js';
 import type { Client } from '../clients/client.js';
 import { clusterEnabled, type LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
@@ -183,7 +184,7 @@ function set(parts: ConfigCommandParts, client: Client, args: Args, reply: Reply
 
 /** Returns whether the setting is stored in the log and has one value for all nodes. */
 function isShared({ acl, settings }: ConfigCommandParts, name: string): boolean {
-  if (name === 'requirepass') return acl.sharesDefaultPassword;
+  if (name === 'requirepass') return acl.logsRequirepass;
   return name === keyEventsSetting || settings.isClusterWide(name);
 }
 
@@ -250,7 +251,7 @@ async function share(
       return name === keyEventsSetting ? sharedKeyEvents(value) : [[name, value]];
     }),
   );
-  if (outcome !== null && outcome !== 'unknown') revert(parts, changes);
+  if (outcome !== null && !isUncertain(outcome)) revert(parts, changes);
   // The change may have failed, or one of another client may have followed it.
   if (values.has(keyEventsSetting)) adoptKeyEvents(parts);
   if (outcome === null) succeed(parts, changes, client.reply);

@@ -52,6 +52,29 @@ export {
 } from '../parts/shards/shard-state.js';
 export { allSlots, mapRefusalOf, slotTable } from '../parts/shards/shards.js';
 export {
+  activeOrderer,
+  appointed,
+  blocked,
+  blockedUsers,
+  changedSince,
+  hasChange,
+  isCurrent,
+  isMember,
+  isNewerStamp,
+  isSameEpoch,
+  markOf,
+  merged,
+  noSharing,
+  ordered,
+  ordererAfter,
+  type Sharing,
+  type Stamp,
+  type Standing,
+  sharingLevel,
+  unblocked,
+  unconfirmed,
+} from '../parts/shards/sharing.js';
+export {
   countSlots,
   hasSlot,
   intersect,

@@ -5,6 +5,7 @@ import {
   otherShards,
   type ShardState,
   shardOf,
+  sharesUsers,
   silentShards,
 } from '../../../statemachine/api/shards.js';
 import { LeaderTask, type TaskParts } from '../leader-task.js';
@@ -14,6 +15,8 @@ import type { PeerConnection, PeerConnections } from './peer-connections.js';
 interface ExchangeParts extends TaskParts {
   readonly clock: Clock;
   readonly peers: PeerConnections;
+  /** Brings both shards to the same users. */
+  readonly syncUsers: (other: PeerConnection) => Promise<unknown>;
 }
 
 interface Contact {
@@ -72,6 +75,7 @@ export class NewsExchange {
     });
     if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
     await log.learn(news);
+    if (sharesUsers(sent) || sharesUsers(news)) await this.parts.syncUsers(connection);
     const { owners, shards } = log.known();
     const hasNews = owners !== sent.owners || shards !== sent.shards;
     if (!hasNews) await log.nextChange(shardLimits.newsIntervalMs);

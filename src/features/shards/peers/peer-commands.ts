@@ -110,7 +110,7 @@ export class PeerCommands {
     const details = args.text(4);
     return replyLater(client, async () => {
       await log.current();
-      return answers[name as keyof Answers](JSON.parse(details));
+      return answers[name as keyof Answers](JSON.parse(details) as never);
     });
   }
 }

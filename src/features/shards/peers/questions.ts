@@ -1,6 +1,6 @@
 /** What shards send each other. It is JSON, which two releases must both understand. */
 import type { SettingPairs } from '../../../group/group.js';
-import type { ShardNews } from '../../../statemachine/api/shards.js';
+import type { ShardNews, Stamp, Standing } from '../../../statemachine/api/shards.js';
 import type { ShardReport } from '../shapes/shards.js';
 
 /** Null means no limit. */
@@ -21,7 +21,44 @@ export interface TargetFacts extends Space {
   readonly settings: SettingPairs;
 }
 
-export interface Questions {
+/** The settings that have changed since a stamp, or without one all that are shared. */
+export interface Update {
+  readonly since: Stamp | null;
+  readonly settings: SettingPairs;
+}
+
+export interface SharingMessage {
+  readonly standing: Standing;
+  /** True if the states of restored shards count. */
+  readonly isRepair: boolean;
+  /** Null unless the sender knows that the receiver has an older state. */
+  readonly update: Update | null;
+}
+
+/** The questions about shared users are known from level 8 on. */
+interface SharingQuestions {
+  readonly sharing: { details: SharingMessage | null; answer: SharingMessage };
+  /** Asks the ordering shard for a change. The stamp is null if `basis` is not its state. */
+  readonly order: {
+    details: { basis: Stamp; pairs: SettingPairs };
+    answer: { stamp: Stamp | null } | { error: string };
+  };
+  /** Has the ordering shard pass its role to the shard with this id. */
+  readonly appoint: { details: string; answer: Stamp };
+  /** What sharing would replace. `requirepass` is a digest. */
+  readonly unshared: {
+    details: null;
+    answer: {
+      standing: Standing;
+      settings: SettingPairs;
+      requirepass: string;
+      olderNodes: readonly string[];
+    };
+  };
+  readonly raiseLevel: { details: null; answer: { level: number } };
+}
+
+export interface Questions extends SharingQuestions {
   /** Sends the own news, unless it is null, and gets that of the other shard. */
   readonly news: { details: ShardNews | null; answer: ShardNews };
   /** `users` has a digest for each name. */
@@ -31,7 +68,8 @@ export interface Questions {
   readonly spaceAfterEviction: { details: null; answer: Space };
   /** What a new shard copies: shared settings with the users, and the sources of functions. */
   readonly setup: {
-    details: null;
+    /** Older releases send null. */
+    details: { canShare: true } | null;
     answer: {
       settings: SettingPairs;
       libraries: readonly string[];

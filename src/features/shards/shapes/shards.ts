@@ -51,6 +51,8 @@ export interface ShardReport {
   readonly contestedSlots?: SlotList;
   /** The ids of its running nodes whose `shard-name` is not the name of the shard. */
   readonly unnamedNodes?: readonly string[];
+  /** True if it has not got the shared users yet. It takes no slots until then. */
+  readonly awaitsUsers?: boolean;
   /** The ids of the other shards that it knows, and of a removed one whose answer it awaits. */
   readonly knows: readonly string[];
   /** The moves from this shard, from the oldest on. */
@@ -87,6 +89,10 @@ export interface ShardsStatus {
   readonly self: string;
   /** True if a change of users, tokens or settings at any node reaches all shards. */
   readonly sharesUsers: boolean;
+  /** The name of the shard that orders these changes, or null. */
+  readonly orderingShard: string | null;
+  /** The users that `shard block` has locked out. */
+  readonly blockedUsers: readonly string[];
   /** In the order of their names. */
   readonly shards: readonly ShardStatus[];
   /** The slots of shards that do not answer, have no leader, or need a repair. */

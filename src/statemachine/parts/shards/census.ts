@@ -47,7 +47,7 @@ export function missingShards(all: readonly ShardNews[]): readonly Shard[] {
     .filter(({ id, isRemoved }) => !isRemoved || all.some(({ giving }) => giving?.to === id));
 }
 
-function membersIn({ all }: Census): readonly ShardNews[] {
+export function membersIn({ all }: Census): readonly ShardNews[] {
   const known = knownShards(all);
   return all.filter((news) => known.some(({ id, isRemoved }) => id === news.id && !isRemoved));
 }

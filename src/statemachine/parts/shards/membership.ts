@@ -121,6 +121,11 @@ export function learn(state: ShardState, { news }: Told, facts: RuleFacts): Ruli
   return [isLevel7 ? next : withContested(next, news, facts), Answer.ok];
 }
 
+/** Records that this shard has the users of all shards from now on. */
+export function share(state: ShardState): Ruling {
+  return [{ ...state, isShared: true }, Answer.ok];
+}
+
 /** Removes this shard. It refuses all steps from now on, and still answers for earlier ones. */
 export function leave(state: ShardState): Ruling {
   if (state.isRestored) return [state, restoredError];

@@ -1,7 +1,7 @@
 /** All rules that the log can apply to the state of a shard. The log contains their names. */
 import { abandon, begin, close, give, plan, stop } from './giving.js';
 import { giveUp, inherit, repair } from './level-7-repair.js';
-import { describe, learn, leave, meet } from './membership.js';
+import { describe, learn, leave, meet, share } from './membership.js';
 import { reclaim } from './repair.js';
 import type { RuleFacts, Ruling, ShardState } from './shard-state.js';
 import { expect, ready, settle, take } from './taking.js';
@@ -10,7 +10,7 @@ export const rules = {
   ...{ plan, begin, give, abandon, close, stop },
   ...{ expect, ready, take, settle },
   ...{ describe, learn, leave },
-  ...{ meet, reclaim },
+  ...{ meet, reclaim, share },
   ...{ repair, giveUp, inherit },
 } satisfies Record<string, (state: ShardState, details: never, facts: RuleFacts) => Ruling>;
 

@@ -169,7 +169,9 @@ export const shardEndSpec = command(476, 'shard-end', ofShard(end));
 export const shardRuleSpec: WriteSpec = {
   ...command(477, 'shard-rule', ofShard(applyRule)),
   levelOf: (args) =>
-    args.count > 1 && ['meet', 'reclaim'].includes(args.text(1)) ? reclaimLevel : shardsLevel,
+    args.count > 1 && ['meet', 'reclaim', 'share'].includes(args.text(1))
+      ? reclaimLevel
+      : shardsLevel,
 };
 export const shardStoreSpec = command(478, 'shard-store', ofShard(storeBatch), 'denyoom');
 export const shardSweepSpec = command(479, 'shard-sweep', ofShard(sweep));

@@ -1,0 +1,47 @@
+/** Defines the commands `tgcache-node shard ...` for users that all shards share. */
+import type { Command } from 'commander';
+import {
+  appointShard,
+  changeBlock,
+  type Missing,
+  shareUsers,
+} from '../src/admin/shards/sharing.js';
+import { anyShardOf, type JsonOptions } from './connection-options.js';
+import { print, say } from './terminal.js';
+
+export function addSharingCommands(verb: (name: string, text: string) => Command): void {
+  verb('share', 'give all shards the users, tokens and settings of one, and keep them equal')
+    .requiredOption('--from <NAME>', 'required: the shard whose users replace those of the others')
+    .option('--dry-run', 'only show what would change')
+    .action(async (options: JsonOptions & { from: string; dryRun?: true }) => {
+      const { from, dryRun, json } = options;
+      const plan = await shareUsers(anyShardOf(options), from, json ? say : print, dryRun);
+      if (json) print(JSON.stringify({ ok: true, ...plan }));
+      else if (plan.wasShared) print('The shards share their users already');
+      else print(dryRun ? 'Nothing was changed' : `All shards share the users of ${from}`);
+    });
+  verb('appoint', 'let a shard order the changes of shared users')
+    .argument('<NAME>', 'name of the shard')
+    .action(async (name: string, options: JsonOptions) => {
+      const missing = await appointShard(anyShardOf(options), name);
+      report(options, missing, `The shard ${name} orders the changes of users`);
+    });
+  for (const [order, text, result] of [
+    ['BLOCK', 'lock a shared user out, also while the ordering shard is down', 'is blocked'],
+    ['UNBLOCK', 'lift the block of a user', 'is not blocked'],
+  ] as const) {
+    verb(order.toLowerCase(), text)
+      .argument('<USER>', 'name of the user')
+      .action(async (user: string, options: JsonOptions) => {
+        const missing = await changeBlock(anyShardOf(options), order, user);
+        const where = missing.length > 0 ? 'the shards that answer' : 'all shards';
+        report(options, missing, `The user ${user} ${result}; this holds in ${where}`);
+      });
+  }
+}
+
+function report({ json }: JsonOptions, missing: Missing, text: string): void {
+  if (json) return print(JSON.stringify({ ok: true, missing }));
+  print(text);
+  for (const { name, reason } of missing) print(`The shard ${name} will follow: ${reason}`);
+}

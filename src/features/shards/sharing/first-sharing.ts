@@ -1,0 +1,128 @@
+/** `TGCACHE SHARD SHARE`: the users, tokens and settings of this shard become those of all. */
+import { type SettingPairs, userPrefix } from '../../../group/group.js';
+import { passwordIsShared } from '../../../server/acl/acl.js';
+import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
+import { tokenPrefix } from '../../../server/acl/tokens.js';
+import { userNameOf } from '../../../server/acl/user-settings.js';
+import { keyEventsSetting, sharedKeyEvents } from '../../../server/commands/key-events-setting.js';
+import type { Server } from '../../../server/server.js';
+import { otherShards, type Shard, sharingLevel } from '../../../statemachine/api/shards.js';
+import { shardLimits } from '../limits.js';
+import type { OwnFacts } from '../own-facts.js';
+import type { Questions } from '../peers/questions.js';
+import { expected, ShardError } from '../shard-log.js';
+import { changesBetween } from './shared-store.js';
+import { checkMember, type ExchangeParts, type SharingExchange } from './sharing-exchange.js';
+
+export interface FirstSharingParts extends ExchangeParts, Pick<Server, 'settings' | 'group'> {
+  readonly facts: OwnFacts;
+  readonly exchange: SharingExchange;
+}
+
+/** The reply. Each shard has the things that it gets, that are replaced and that it loses. */
+export interface SharingPlan {
+  readonly wasShared: boolean;
+  readonly shards: readonly {
+    readonly name: string;
+    readonly added: readonly string[];
+    readonly replaced: readonly string[];
+    readonly removed: readonly string[];
+  }[];
+}
+
+type Unshared = Questions['unshared']['answer'];
+
+export function unsharedOf({ store, facts, group }: FirstSharingParts): Unshared {
+  const olderNodes = group
+    .nodes()
+    .flatMap(({ id, level }) => (level !== null && level < sharingLevel ? [id] : []));
+  const { standing, settings } = store;
+  return { standing, settings, olderNodes, requirepass: facts.requirepass };
+}
+
+export async function share(parts: FirstSharingParts, isDryRun: boolean): Promise<SharingPlan> {
+  const { log, store, peers, exchange } = parts;
+  const shards = otherShards(await log.current());
+  checkMember(store.standing);
+  const others = await Promise.all(shards.map((shard) => askUnshared(parts, shard)));
+  const wasShared = [store, ...others.map(({ standing }) => standing)].some(
+    ({ sharing }) => sharing.epoch > 0,
+  );
+  const plan = wasShared ? [] : others.map((other, at) => planFor(parts, shards[at]!, other));
+  checkLevel('this shard', unsharedOf(parts));
+  if (isDryRun) return { wasShared, shards: plan };
+  if (!wasShared) {
+    await store.raiseLevel();
+    for (const shard of shards) {
+      await peers.using(shard, (other) => other.ask('raiseLevel', null, shardLimits.shardWriteMs));
+    }
+    await store.found(ownKeyEvents(parts, others));
+  }
+  const { missing } = await exchange.confirm(({ epoch }) => epoch > 0);
+  if (missing.length === 0) return { wasShared, shards: plan };
+  throw new ShardError(`UNCERTAIN sharing has begun, but ${missing[0]!.reason}; it will follow`);
+}
+
+async function askUnshared({ peers }: FirstSharingParts, shard: Shard): Promise<Unshared> {
+  const answer = await peers.using(shard, (other) =>
+    other.ask('unshared', null, shardLimits.shardWriteMs).catch(explainOlder(shard.name)),
+  );
+  checkLevel(`the shard ${shard.name}`, answer);
+  if (!answer.standing.news.isRestored) return answer;
+  throw new ShardError(`ERR the shard ${shard.name} needs 'tgcache-node shard repair' first`);
+}
+
+const levelError = (where: string, what: string) =>
+  new ShardError(`ERR shared users need level ${sharingLevel}, but ${where} ${what}: upgrade it`);
+
+function checkLevel(where: string, { olderNodes }: Unshared): void {
+  if (olderNodes.length === 0) return;
+  throw levelError(where, `has an older version on ${olderNodes.join(', ')}`);
+}
+
+/** Returns the handler for the error of a shard that may not know the questions about sharing. */
+export function explainOlder(name: string): (error: unknown) => never {
+  return (error) => {
+    if (!expected(error).message.endsWith('does not know the request')) throw error;
+    throw levelError(`the shard ${name}`, 'runs an older version');
+  };
+}
+
+function planFor({ store, facts }: FirstSharingParts, { name }: Shard, other: Unshared) {
+  if (facts.usesRequirepass && other.requirepass !== facts.requirepass) {
+    throw new ShardError(
+      `ERR the shard ${name} has another requirepass: make them equal, or first give the default ` +
+        'user its password here with ACL SETUSER',
+    );
+  }
+  const had = new Set(other.settings.flatMap(([setting, value]) => (value ? [setting] : [])));
+  const changes = changesBetween(other.settings, store.settings).filter(
+    ([setting]) => !setting.startsWith(lastRulesPrefix),
+  );
+  const labels = (kind: string) =>
+    changes
+      .filter(([setting, value]) => kindOf(setting, had.has(setting), value !== '') === kind)
+      .map(([setting]) => labelOf(setting))
+      .sort();
+  return { name, added: labels('added'), replaced: labels('replaced'), removed: labels('removed') };
+}
+
+/** Settings and the default user have a value also if the log has none. */
+function kindOf(setting: string, isBefore: boolean, isAfter: boolean): string {
+  const alwaysExists = !setting.includes(':') || setting === `${userPrefix}default`;
+  return alwaysExists || isBefore === isAfter ? 'replaced' : isAfter ? 'added' : 'removed';
+}
+
+function labelOf(setting: string): string {
+  if (setting.startsWith(userPrefix)) return `the user ${userNameOf(setting)}`;
+  if (setting.startsWith(tokenPrefix)) return `the token ${setting.slice(tokenPrefix.length)}`;
+  return setting === passwordIsShared ? 'the password of default' : `the setting ${setting}`;
+}
+
+/** Nodes keep these events if the log drops the setting, so it needs the value of this node. */
+function ownKeyEvents(parts: FirstSharingParts, others: readonly Unshared[]): SettingPairs {
+  const isStored = ({ settings }: Pick<Unshared, 'settings'>) =>
+    settings.some(([name, value]) => name === keyEventsSetting && value !== '');
+  if (isStored(parts.store) || !others.some(isStored)) return [];
+  return sharedKeyEvents(parts.settings.redisValue(keyEventsSetting) ?? '');
+}

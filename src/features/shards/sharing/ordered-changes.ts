@@ -1,0 +1,172 @@
+/** Takes a change of a client through the ordering shard to all others. */
+import type { SettingPairs } from '../../../group/group.js';
+import type { AclOutcome, ChangeRoute } from '../../../server/acl/acl-changes.js';
+import type { Server } from '../../../server/server.js';
+import {
+  hasChange,
+  isSameEpoch,
+  ordered,
+  restoredError,
+  type Stamp,
+  shardOf,
+  silentShards,
+} from '../../../statemachine/api/shards.js';
+import { shardLimits } from '../limits.js';
+import type { PeerConnection } from '../peers/peer-connections.js';
+import type { Questions } from '../peers/questions.js';
+import { expected, ShardError } from '../shard-log.js';
+import { changesBetween, isSharedByShards, sharingSetting } from './shared-store.js';
+import { checkMember, type ExchangeParts, type SharingExchange } from './sharing-exchange.js';
+
+interface ChangeParts extends ExchangeParts, Pick<Server, 'sharedSettings'> {
+  readonly exchange: SharingExchange;
+}
+
+type Order = Questions['order'];
+
+const stampOf = ({ epoch, founder, version }: Stamp): Stamp => ({ epoch, founder, version });
+
+export class OrderedChanges implements ChangeRoute {
+  constructor(private readonly parts: ChangeParts) {}
+
+  get reachesOtherShards(): boolean {
+    return this.parts.store.isShared;
+  }
+
+  /** A change without pairs has found nothing to delete, which must hold in all shards too. */
+  async store(pairs: SettingPairs): Promise<AclOutcome> {
+    const { store, sharedSettings } = this.parts;
+    const shared = pairs.filter(([name]) => isSharedByShards(name));
+    if (!store.isShared || (shared.length === 0 && pairs.length > 0)) {
+      if (pairs.length === 0) return null;
+      // The stamp makes the change fail if sharing begins before it is logged.
+      const guard = shared.length > 0 ? store.pairsOf([sharingSetting]) : [];
+      return sharedSettings.changeSettings([...pairs, ...guard], true);
+    }
+    try {
+      const stamp = await this.submit({ basis: stampOf(store.sharing), pairs: shared });
+      if (stamp === null) return 'outdated';
+      const own = pairs.filter(([name]) => !isSharedByShards(name));
+      const outcome = own.length > 0 ? await sharedSettings.changeSettings(own) : null;
+      await this.confirm(stamp);
+      if (outcome === null) return null;
+      const names = own.map(([name]) => name).join(', ');
+      return { error: `UNCERTAIN the shared settings were changed, but perhaps not ${names}` };
+    } catch (error) {
+      return { error: expected(error).message };
+    }
+  }
+
+  /** Does the part of the ordering shard. A refusal is an answer, because it is certain. */
+  async order({ basis, pairs }: Order['details']): Promise<Order['answer']> {
+    const { store } = this.parts;
+    let isOutdated = false;
+    try {
+      const stamp = await store.write((own) => {
+        const changes = changesBetween(store.pairsOf(pairs.map(([name]) => name)), pairs);
+        const names = changes.map(([name]) => name);
+        const next = ordered(own, basis, names);
+        isOutdated = next === null;
+        return next === null ? [own.sharing] : [next, changes];
+      });
+      return { stamp: isOutdated ? null : stampOf(stamp) };
+    } catch (error) {
+      return { error: expected(error).message };
+    }
+  }
+
+  /** Returns the stamp of the change, or null if it must be computed again from a newer state. */
+  private async submit(order: Order['details']): Promise<Stamp | null> {
+    const { store, exchange } = this.parts;
+    const { news, sharing } = store.standing;
+    checkMember({ news, sharing });
+    if (sharing.epoch === 0) {
+      throw new ShardError(
+        "TRYAGAIN this shard has not got the shared users yet; if 'tgcache-node shard share' was " +
+          'interrupted, repeat it',
+      );
+    }
+    if (sharing.orderer === news.id) return stampIn(await this.order(order));
+    const other = await this.reachOrderer(order.basis);
+    if (other === null) return null;
+    try {
+      const answer = await other.ask('order', order, shardLimits.shardWriteMs).catch((cause) => {
+        throw new ShardError(
+          `UNCERTAIN the ordering shard ${this.ordererName} has not answered ` +
+            `(${expected(cause).reason}); the change may or may not take effect in all shards`,
+        );
+      });
+      const stamp = stampIn(answer);
+      // If this fails, the next attempt or the confirmation finds that this shard is behind.
+      await exchange.sync(other).catch(expected);
+      return stamp;
+    } finally {
+      other.close();
+    }
+  }
+
+  /** Returns a connection to the ordering shard, or null if there is a newer state than `basis`. */
+  private async reachOrderer(basis: Stamp): Promise<PeerConnection | null> {
+    const { store, exchange, peers, log, clock } = this.parts;
+    const untilMs = clock.monotonicMs() + shardLimits.sharingWaitMs;
+    for (; hasChange(basis, store.sharing); await log.nextChange(shardLimits.shardRetryMs)) {
+      const shard = shardOf(log.known(), store.sharing.orderer);
+      if (shard === null || shard.isRemoved) throw this.noOrderer('it was removed');
+      let other: PeerConnection | null = null;
+      try {
+        other = await peers.connect(shard);
+        if ((await exchange.sync(other)).news.isRestored) throw new ShardError(restoredError);
+        if (hasChange(basis, store.sharing)) return other;
+        other.close();
+        return null;
+      } catch (error) {
+        other?.close();
+        const { message, reason } = expected(error);
+        if (message === restoredError) throw this.noOrderer("it needs 'tgcache-node shard repair'");
+        const isSilent = silentShards(log.known()).includes(shard.id) || log.isStopped;
+        if (isSilent || clock.monotonicMs() >= untilMs) throw this.noOrderer(reason);
+      }
+    }
+    return null;
+  }
+
+  private get ordererName(): string {
+    const { log, store } = this.parts;
+    return shardOf(log.known(), store.sharing.orderer)?.name ?? store.sharing.orderer;
+  }
+
+  private noOrderer(reason: string): ShardError {
+    return new ShardError(
+      `CLUSTERDOWN nothing was changed, because the shard ${this.ordererName} orders the changes of ` +
+        `users and settings, and ${reason}. 'tgcache-node shard block' locks a user out without ` +
+        "it, and 'shard appoint' passes its role on",
+    );
+  }
+
+  /** Throws unless all shards have the change. */
+  private async confirm(stamp: Stamp): Promise<void> {
+    const { store, exchange } = this.parts;
+    const { missing } = hasChange(store.sharing, stamp)
+      ? await exchange.confirm((sharing) => hasChange(sharing, stamp))
+      : { missing: null };
+    if (missing?.length === 0) return;
+    if (!isSameEpoch(store.sharing, stamp)) {
+      throw new ShardError(
+        'UNCERTAIN the ordering role was passed on meanwhile; the change may or may not take ' +
+          'effect in all shards',
+      );
+    }
+    const which = missing?.map(({ name }) => `the shard ${name}`).join(' and ') ?? 'this shard';
+    const reasons = missing?.map(({ reason }) => reason).join('; ') ?? 'its update has failed';
+    throw new ShardError(
+      `UNCERTAIN the change is stored, but not confirmed by ${which}; it will follow there, ` +
+        `unless the ordering shard ${this.ordererName} is replaced before another one has it ` +
+        `(${reasons})`,
+    );
+  }
+}
+
+function stampIn(answer: Order['answer']): Stamp | null {
+  if ('error' in answer) throw new ShardError(answer.error);
+  return answer.stamp;
+}

@@ -1,0 +1,183 @@
+/**
+ * Keeps what this shard shares with the others in its shared settings. Each write also replaces the
+ * setting with the stamp, and is logged only if that is still the one from which it was computed.
+ */
+import { blockedUsersSetting, type SettingPairs, userPrefix } from '../../../group/group.js';
+import { changeRefusal } from '../../../group/refusals.js';
+import { Args } from '../../../resp/args.js';
+import { passwordIsShared } from '../../../server/acl/acl.js';
+import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
+import { tokenPrefix } from '../../../server/acl/tokens.js';
+import type { Server } from '../../../server/server.js';
+import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
+import { jsonText } from '../../../statemachine/api/links.js';
+import {
+  appointed,
+  blockedUsers,
+  changedSince,
+  hasChange,
+  isNewerStamp,
+  merged,
+  noSharing,
+  type Sharing,
+  type Stamp,
+  type Standing,
+  sharesUsers,
+  sharingLevel,
+} from '../../../statemachine/api/shards.js';
+import { shardLimits } from '../limits.js';
+import type { OwnFacts } from '../own-facts.js';
+import type { SharingMessage, Update } from '../peers/questions.js';
+import { expected, ShardError, type ShardLog } from '../shard-log.js';
+
+/** The shared settings that a new shard copies besides the users. Its limits stay its own. */
+export const copiedSettings = [
+  'databases',
+  'default-ttl',
+  'keep-prefixes',
+  'max-ttl',
+  'maxmemory-policy',
+  'notify-keyspace-events',
+  passwordIsShared,
+];
+const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix];
+/** The shared setting that has the Sharing as JSON. */
+export const sharingSetting = 'sharing';
+
+export function isSharedByShards(name: string): boolean {
+  return copiedSettings.includes(name) || sharedPrefixes.some((each) => name.startsWith(each));
+}
+
+/** Returns the pairs that turn one set of settings into another. */
+export function changesBetween(from: SettingPairs, to: SettingPairs): SettingPairs {
+  const before = new Map(from);
+  const after = new Map([...from.map(([name]) => [name, ''] as const), ...to]);
+  return [...after].filter(([name, value]) => value !== (before.get(name) ?? ''));
+}
+
+interface StoreParts extends Pick<Server, 'group' | 'sharedSettings'> {
+  readonly log: ShardLog;
+  readonly facts: OwnFacts;
+}
+
+type Written = readonly [sharing: Sharing, settings?: SettingPairs];
+
+export class SharedStore {
+  constructor(private readonly parts: StoreParts) {}
+
+  get isShared(): boolean {
+    return sharesUsers(this.parts.log.state);
+  }
+
+  get sharing(): Sharing {
+    const text = this.isShared ? this.parts.sharedSettings.clusterSetting(sharingSetting) : null;
+    return text === null ? noSharing : JSON.parse(text);
+  }
+
+  get standing(): Standing {
+    const { facts, log } = this.parts;
+    return { news: facts.newsFrom(log.known()), sharing: this.sharing };
+  }
+
+  get settings(): SettingPairs {
+    const { sharedSettings } = this.parts;
+    const users = sharedPrefixes.flatMap((prefix) => sharedSettings.clusterSettings(prefix));
+    return [...this.pairsOf(copiedSettings), ...users];
+  }
+
+  pairsOf(names: readonly string[]): SettingPairs {
+    return names.map((name) => [name, this.parts.sharedSettings.clusterSetting(name) ?? '']);
+  }
+
+  /** Returns the message for a shard, with the settings that it lacks if it would take them. */
+  messageFor(other: Standing | null, isRepair: boolean): SharingMessage {
+    const { standing } = this;
+    if (other === null || !isNewerStamp(merged(other, standing, isRepair), other.sharing)) {
+      return { standing, isRepair, update: null };
+    }
+    const { epoch, founder, version } = other.sharing;
+    const names = changedSince(standing.sharing, other.sharing);
+    const update: Update =
+      names === null
+        ? { since: null, settings: this.settings }
+        : { since: { epoch, founder, version }, settings: this.pairsOf(names) };
+    return { standing, isRepair, update };
+  }
+
+  /** Logs what is new in the message. A newer state is left out unless its settings are there. */
+  async take({ standing: told, isRepair, update }: SharingMessage): Promise<void> {
+    await this.parts.log.learn(told.news);
+    if (this.sharing.epoch === 0) {
+      if (merged(this.standing, told, isRepair).epoch === 0) return;
+      await this.start();
+    }
+    await this.write((own) => {
+      const sharing = merged(own, told, isRepair);
+      if (!isNewerStamp(sharing, own.sharing)) return [sharing];
+      if (update?.since === null) return [sharing, changesBetween(this.settings, update.settings)];
+      const fits = update !== null && hasChange(own.sharing, update.since);
+      return fits ? [sharing, update.settings] : [own.sharing];
+    });
+  }
+
+  /** Makes the settings of this shard the first shared state, unless it has one. */
+  async found(settings: SettingPairs = []): Promise<void> {
+    await this.start();
+    await this.write((own) =>
+      own.sharing.epoch > 0 ? [own.sharing] : [appointed(own, own.news.id, this.unixMs), settings],
+    );
+  }
+
+  /** Afterwards no change that was meant for this shard alone is logged any more. */
+  private async start(): Promise<void> {
+    if (!this.isShared) await this.parts.log.apply('share', undefined);
+    await this.write(({ sharing }) => [sharing]);
+  }
+
+  get unixMs(): number {
+    const { group } = this.parts;
+    return Math.floor(group.clockMs + group.keyspace().wallAheadMs);
+  }
+
+  /** Logs what `make` returns for the present state. It may be called several times. */
+  async write(make: (own: Standing) => Written): Promise<Stamp> {
+    const { log, sharedSettings, group } = this.parts;
+    for (let tries = 0; tries < shardLimits.sharingTriesMax; tries++) {
+      if (!sharesUsers(log.known())) throw new ShardError(notSharedError);
+      const [sharing, settings = []] = make(this.standing);
+      const text = jsonText(sharing);
+      if (text === sharedSettings.clusterSetting(sharingSetting)) return sharing;
+      const users = blockedUsers(sharing);
+      const blocked = [blockedUsersSetting, users.length > 0 ? jsonText(users) : ''] as const;
+      const pairs = [...settings, blocked, [sharingSetting, text] as const];
+      const outcome = await sharedSettings.changeSettings(pairs, true);
+      if (outcome === null) return sharing;
+      if (outcome !== 'outdated') throw new ShardError(changeRefusal(outcome, group, new Args()));
+      await log.catchUp();
+    }
+    throw new ShardError('TRYAGAIN too many changes of users are being made at once');
+  }
+
+  /** Removes the stamp of a cluster that has been a shard before. */
+  async forget(): Promise<void> {
+    const { sharedSettings, group } = this.parts;
+    if (sharedSettings.clusterSetting(sharingSetting) === null) return;
+    const outcome = await sharedSettings.changeSettings([[sharingSetting, '']], true);
+    if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
+  }
+
+  /** Throws unless all members of this cluster can share. They cannot be downgraded afterwards. */
+  async raiseLevel(): Promise<void> {
+    const { group, log } = this.parts;
+    if (group.level >= sharingLevel) return;
+    await log.write(raiseLevelSpec, 'raise-level').catch((cause: unknown) => {
+      const { code, reason } = expected(cause);
+      if (code !== 'ERR') throw cause;
+      const older = reason.slice(reason.indexOf(':') + 2);
+      throw new ShardError(`ERR shared users need level ${sharingLevel}, but ${older}`, { cause });
+    });
+  }
+}
+
+export const notSharedError =
+  "ERR these shards do not share their users: see 'tgcache-node shard share'";

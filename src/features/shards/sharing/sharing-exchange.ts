@@ -1,0 +1,135 @@
+/** Brings two shards to the newer of their shared states, and has all shards confirm one. */
+import type { Clock } from '../../../ports.js';
+import {
+  activeOrderer,
+  appointed,
+  isSameEpoch,
+  ownShard,
+  restoredError,
+  type Shard,
+  type Sharing,
+  type Stamp,
+  type Standing,
+  shardOf,
+  silentShards,
+  unconfirmed,
+} from '../../../statemachine/api/shards.js';
+import { shardLimits } from '../limits.js';
+import type { Destination, PeerConnection, PeerConnections } from '../peers/peer-connections.js';
+import type { SharingMessage } from '../peers/questions.js';
+import { expected, ShardError, type ShardLog } from '../shard-log.js';
+import type { SharedStore } from './shared-store.js';
+
+export interface ExchangeParts {
+  readonly log: ShardLog;
+  readonly peers: PeerConnections;
+  readonly clock: Clock;
+  readonly store: SharedStore;
+}
+
+export interface Missing {
+  readonly id: string;
+  readonly name: string;
+  readonly reason: string;
+}
+
+export interface Confirmations {
+  readonly answers: readonly Standing[];
+  readonly missing: readonly Missing[];
+}
+
+/** Throws if this shard takes no part in changes. */
+export function checkMember({ news }: Standing): void {
+  if (news.isRestored) throw new ShardError(restoredError);
+  if (ownShard(news).isRemoved) throw new ShardError('ERR this shard was removed: ask another');
+}
+
+export class SharingExchange {
+  constructor(private readonly parts: ExchangeParts) {}
+
+  /** Without a message, it only reports what this shard has. */
+  async answer(told: SharingMessage | null): Promise<SharingMessage> {
+    const { store } = this.parts;
+    if (told !== null) await store.take(told);
+    return store.messageFor(told?.standing ?? null, told?.isRepair ?? false);
+  }
+
+  /** Returns what the other shard has afterwards. The first round finds out what it lacks. */
+  async sync(other: PeerConnection, isRepair = false): Promise<Standing> {
+    const { store } = this.parts;
+    const send = async (message: SharingMessage) => {
+      const answer = await other.ask('sharing', message, shardLimits.shardWriteMs);
+      await store.take(answer);
+      return answer.standing;
+    };
+    const first = await send(store.messageFor(null, isRepair));
+    const next = store.messageFor(first, isRepair);
+    return next.update === null ? first : send(next);
+  }
+
+  /** Syncs with each shard until it confirms, but waits only for as long as an election takes. */
+  async confirm(confirms: (sharing: Sharing) => boolean): Promise<Confirmations> {
+    const { store, peers, log, clock } = this.parts;
+    const untilMs = clock.monotonicMs() + shardLimits.sharingWaitMs;
+    const first = store.standing;
+    const answers = new Map<string, Standing>();
+    const reasons = new Map<string, string>();
+    const ask = async (shard: Shard) => {
+      const answer = await peers.using(shard, (other) => this.sync(other)).catch(expected);
+      if (answer instanceof ShardError) return void reasons.set(shard.id, answer.reason);
+      answers.set(shard.id, answer);
+      const why = answer.news.isRestored
+        ? "needs 'tgcache-node shard repair'"
+        : 'has another state';
+      reasons.set(shard.id, `the shard ${shard.name} ${why}`);
+    };
+    for (reasons.set(first.news.id, 'this shard has another state'); ; ) {
+      const shards = unconfirmed([first, store.standing, ...answers.values()], confirms);
+      const unasked = shards.filter(({ id }) => !reasons.has(id));
+      const silent = [first.news.id, ...silentShards(log.known())];
+      const awaited = shards.filter(({ id }) => !silent.includes(id));
+      const mayWait =
+        clock.monotonicMs() < untilMs &&
+        !log.isStopped &&
+        isSameEpoch(store.sharing, first.sharing);
+      if (unasked.length > 0) await Promise.all(unasked.map(ask));
+      else if (awaited.length > 0 && mayWait) {
+        await log.nextChange(shardLimits.shardRetryMs);
+        await Promise.all(awaited.map(ask));
+      } else {
+        const missing = shards.map(({ id, name }) => ({ id, name, reason: reasons.get(id)! }));
+        return { answers: [...answers.values()], missing };
+      }
+    }
+  }
+
+  /**
+   * Begins a new epoch, after this shard has synced with those that gave the `answers`. The ordering
+   * shard does that if it can, because it may be ordering a change right now.
+   */
+  async passRole(
+    to: string,
+    answers: readonly Standing[],
+    places: ReadonlyMap<string, Destination> = new Map(),
+  ): Promise<void> {
+    const { store, peers, log } = this.parts;
+    const active = activeOrderer(store.sharing, answers);
+    if (active === null) await store.write((own) => [appointed(own, to, store.unixMs)]);
+    else {
+      await peers.using(places.get(active) ?? shardOf(log.known(), active)!, async (other) => {
+        await other.ask('appoint', to, shardLimits.shardWriteMs);
+        await this.sync(other);
+      });
+    }
+  }
+
+  /** Does the part of the ordering shard in `passRole`. */
+  appoint(to: string): Promise<Stamp> {
+    const { store } = this.parts;
+    return store.write((own) => {
+      checkMember(own);
+      if (own.sharing.orderer === own.news.id) return [appointed(own, to, store.unixMs)];
+      throw new ShardError('TRYAGAIN the ordering role has been passed on meanwhile');
+    });
+  }
+}

@@ -1,0 +1,161 @@
+/** What operators do with shared users: they block one, pass the ordering role on, and repair. */
+import type { HostPort } from '../../../net/host-port.js';
+import type { Server } from '../../../server/server.js';
+import {
+  blocked,
+  blockedUsers,
+  type Census,
+  hasChange,
+  isCurrent,
+  isMember,
+  markOf,
+  ordererAfter,
+  otherShards,
+  type Sharing,
+  type Standing,
+  sharesUsers,
+  unblocked,
+} from '../../../statemachine/api/shards.js';
+import { shardLimits } from '../limits.js';
+import type { OwnFacts } from '../own-facts.js';
+import type { Destination } from '../peers/peer-connections.js';
+import { ShardError } from '../shard-log.js';
+import { explainOlder } from './first-sharing.js';
+import { notSharedError } from './shared-store.js';
+import {
+  checkMember,
+  type ExchangeParts,
+  type Missing,
+  type SharingExchange,
+} from './sharing-exchange.js';
+
+interface OrderParts extends ExchangeParts, Pick<Server, 'acl'> {
+  readonly facts: OwnFacts;
+  readonly exchange: SharingExchange;
+}
+
+/** The shards that have not confirmed an order. It reaches them when they answer again. */
+export interface OrderResult {
+  readonly missing: readonly Missing[];
+}
+
+type Places = ReadonlyMap<string, Destination>;
+
+export class SharingOrders {
+  constructor(private readonly parts: OrderParts) {}
+
+  private async current(): Promise<Standing> {
+    const { log, store } = this.parts;
+    if (!sharesUsers(await log.current())) throw new ShardError(notSharedError);
+    return store.standing;
+  }
+
+  async block(user: string, asking: string): Promise<OrderResult> {
+    const { store, acl } = this.parts;
+    checkMember(await this.current());
+    if (acl.find(user) === null) throw new ShardError('ERR there is no user with this name');
+    if (user === asking) throw new ShardError('ERR a user cannot block itself: log in as another');
+    const { blockedUsersMax } = shardLimits;
+    await store.write(({ sharing }) => {
+      const others = blockedUsers(sharing).filter((name) => name !== user);
+      if (others.length < blockedUsersMax) return [blocked(sharing, user, store.unixMs)];
+      throw new ShardError(`ERR ${blockedUsersMax} users are blocked already: unblock some first`);
+    });
+    return this.confirmMark(user, true);
+  }
+
+  /** A restored or removed shard lifts only its own block, so that it can be disabled. */
+  async unblock(user: string): Promise<OrderResult> {
+    const { store, acl, exchange } = this.parts;
+    const takesPart = isMember((await this.current()).news);
+    // The block may not have arrived here yet.
+    if (takesPart && !blockedUsers(store.sharing).includes(user))
+      await exchange.confirm(() => true);
+    if (acl.find(user) === null && markOf(store.sharing, user) === 0) {
+      throw new ShardError('ERR there is no user with this name');
+    }
+    await store.write(({ sharing }) => [unblocked(sharing, user)]);
+    return takesPart ? this.confirmMark(user, false) : { missing: [] };
+  }
+
+  private async confirmMark(user: string, isBlocked: boolean): Promise<OrderResult> {
+    const { store, exchange } = this.parts;
+    const holds = (sharing: Sharing) => blockedUsers(sharing).includes(user) === isBlocked;
+    const { missing } = await exchange.confirm(holds);
+    if (holds(store.sharing)) return { missing };
+    throw new ShardError(`TRYAGAIN the user was ${isBlocked ? 'unblocked' : 'blocked'} meanwhile`);
+  }
+
+  /** Makes this the ordering shard. All others must answer, so that their changes are not lost. */
+  async appoint(): Promise<OrderResult> {
+    const { store, exchange } = this.parts;
+    checkMember(await this.current());
+    const { answers, missing } = await exchange.confirm(() => true);
+    const own = store.standing;
+    if (own.sharing.orderer === own.news.id) return { missing };
+    const needed = missing.find(({ id }) => id !== own.sharing.orderer);
+    if (needed !== undefined) {
+      throw new ShardError(`ERR all but the ordering shard must answer, but ${needed.reason}`);
+    }
+    if (!isCurrent(own)) {
+      throw new ShardError('ERR this shard has not got the shared users yet: appoint another');
+    }
+    await exchange.passRole(own.news.id, answers);
+    const { sharing } = store;
+    if (sharing.orderer !== own.news.id) throw new ShardError('TRYAGAIN the role is not here yet');
+    return { missing: (await exchange.confirm((each) => hasChange(each, sharing))).missing };
+  }
+
+  /** Makes sure that a shard that stays has the ordering role, and all that this one has. */
+  async beforeLeaving(): Promise<void> {
+    const { store, exchange } = this.parts;
+    if (!isCurrent(store.standing) || otherShards(store.standing.news).length === 0) return;
+    let { answers, missing } = await exchange.confirm(() => true);
+    const heir = answers.find(isCurrent);
+    if (heir !== undefined && store.sharing.orderer === store.standing.news.id) {
+      await exchange.appoint(heir.news.id);
+      const { sharing } = store;
+      ({ answers, missing } = await exchange.confirm((each) => hasChange(each, sharing)));
+    }
+    const { sharing } = store;
+    const orderer = answers.find(({ news }) => news.id === sharing.orderer);
+    if (orderer !== undefined && isCurrent(orderer) && hasChange(orderer.sharing, sharing)) return;
+    const why = missing[0]?.reason ?? "none has yet; see 'tgcache-node shard appoint'";
+    throw new ShardError(`TRYAGAIN another shard must order the changes of users, but ${why}`);
+  }
+
+  /** Throws if a shard of the repair cannot share. Returns true if only backups have the users. */
+  async checkRepair({ all }: Census, places: Places): Promise<boolean> {
+    const { store, peers } = this.parts;
+    if (!all.some(sharesUsers)) return false;
+    const asked = [...places.values()].map((place) =>
+      peers.using(place, (other) => other.ask('sharing', null).catch(explainOlder(place.name))),
+    );
+    const others = (await Promise.all(asked)).map(({ standing }) => standing);
+    return ![store.standing, ...others].some(isCurrent);
+  }
+
+  /** Takes the newest surviving state, and ends the epochs of which a lost log may know more. */
+  async repair(census: Census, places: Places): Promise<void> {
+    const { store, exchange, peers } = this.parts;
+    const { all, lost } = census;
+    const isLast = lost.length > 0 && all.every(({ isRestored }) => !isRestored);
+    if (!all.some(sharesUsers) || !(store.standing.news.isRestored || isLast)) return;
+    const answers = [];
+    for (const place of places.values()) {
+      answers.push(await peers.using(place, (other) => exchange.sync(other, true)));
+    }
+    if (store.sharing.epoch === 0) await store.found();
+    await exchange.passRole(ordererAfter(census, store.sharing), answers, places);
+  }
+
+  /** Syncs with a restored shard at a new address, so that the present logins work there. */
+  async syncWith(address: HostPort): Promise<void> {
+    const { exchange, peers, facts } = this.parts;
+    await this.current();
+    const hasTls = facts.present().nodes[0]!.tls !== null;
+    const nodes = (hasTls ? [address, null] : [null]).map((tls) => ({ ...address, tls }));
+    const place = { id: null, name: 'that was named', nodes };
+    await peers.using(place, (other) => exchange.sync(other, true));
+  }
+}

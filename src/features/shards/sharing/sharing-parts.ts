@@ -1,0 +1,48 @@
+/** Puts the parts of sharing together, and answers the questions of other shards about it. */
+import type { Server } from '../../../server/server.js';
+import { sharingLevel } from '../../../statemachine/api/shards.js';
+import type { OwnFacts } from '../own-facts.js';
+import type { PeerConnections } from '../peers/peer-connections.js';
+import type { Answers, Questions } from '../peers/questions.js';
+import { ShardError, type ShardLog } from '../shard-log.js';
+import { unsharedOf } from './first-sharing.js';
+import { OrderedChanges } from './ordered-changes.js';
+import { SharedStore } from './shared-store.js';
+import { SharingExchange } from './sharing-exchange.js';
+import { SharingOrders } from './sharing-orders.js';
+
+interface Given {
+  readonly log: ShardLog;
+  readonly peers: PeerConnections;
+  readonly facts: OwnFacts;
+}
+
+export function createSharing(server: Server, given: Given) {
+  const store = new SharedStore({ ...server, ...given });
+  const exchange = new SharingExchange({ ...server, ...given, store });
+  const parts = { ...server, ...given, store, exchange };
+  const changes = new OrderedChanges(parts);
+  server.acl.route = changes;
+  const answers = {
+    sharing: (message) => exchange.answer(message),
+    order: (order) => changes.order(order),
+    appoint: (to) => exchange.appoint(to),
+    unshared: () => unsharedOf(parts),
+    raiseLevel: () => store.raiseLevel().then(() => ({ level: server.group.level })),
+  } satisfies Partial<Answers>;
+  return {
+    ...{ store, exchange, answers, orders: new SharingOrders(parts) },
+    /** A shard takes no slots while it may accept logins that were revoked. */
+    ifCurrent<Answer>(answer: () => Answer): Answer {
+      if (!store.isShared || !store.sharing.isJoining) return answer();
+      throw new ShardError('TRYAGAIN the target has not got the shared users yet');
+    },
+    /** An older release would join without ever following the users. */
+    ifShareable<Answer>(details: Questions['setup']['details'], answer: () => Answer): Answer {
+      if (!store.isShared || details?.canShare) return answer();
+      throw new ShardError(
+        `ERR the shards share their users, which needs level ${sharingLevel}: upgrade the new cluster`,
+      );
+    },
+  };
+}
