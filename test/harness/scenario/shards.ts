@@ -31,12 +31,13 @@ async function order(node: ScenarioNode, ...words: (string | number)[]): Promise
 /** Starts the shards a, b and so on. The first has all slots, unless `isSpread` divides them. */
 export async function startShards(
   count: number,
-  options: ClusterOptions & { readonly isSpread?: boolean } = {},
+  options: ClusterOptions & { readonly isSpread?: boolean; readonly isShared?: boolean } = {},
 ): Promise<[Cluster, Cluster, Cluster, Cluster]> {
   const clusters: Cluster[] = [];
+  const shared = options.isShared ? ['SHARED'] : [];
   for (let nth = 0; nth < count; nth++) {
     const cluster = await startCluster({ ...options, seed: (options.seed ?? 1) * 10 + nth });
-    if (nth === 0) await order(cluster.leader, 'TGCACHE', 'SHARD', 'ENABLE', 'a');
+    if (nth === 0) await order(cluster.leader, 'TGCACHE', 'SHARD', 'ENABLE', 'a', ...shared);
     else await addShard(clusters[0]!, cluster, String.fromCharCode(97 + nth));
     clusters.push(cluster);
   }

@@ -14,6 +14,7 @@ const simulator = simulatorFor({
   shards: hasOption('--shards'),
   leases: hasOption('--leases'),
   full: hasOption('--full'),
+  shared: hasOption('--shared'),
 });
 
 async function run(seeds: readonly number[]): Promise<Batch> {

@@ -27,6 +27,7 @@ const { values } = parseArgs({
     outages: { type: 'boolean', default: false },
     shards: { type: 'boolean', default: false },
     full: { type: 'boolean', default: false },
+    shared: { type: 'boolean', default: false },
     leases: { type: 'boolean', default: false },
   },
 });

@@ -4,7 +4,7 @@ import { simulateLinks } from './linked/linked-simulation.js';
 import { outageProfileOf, simulateOutages } from './outages.js';
 import { budgetProfileOf, type Profile, profileOf, searchProfileOf } from './profile.js';
 import { queueProfileOf, simulateQueues } from './queues/queue-simulation.js';
-import { shardsProfileOf } from './shards/shards-profile.js';
+import { shardsProfileOf, sharingProfileOf } from './shards/shards-profile.js';
 import { simulateShards } from './shards/shards-simulation.js';
 import { simulate } from './simulation.js';
 
@@ -72,6 +72,12 @@ const fullShards: Simulator = {
   run: (seed, without) => simulateShards(seed, without, shardsProfileOf(seed, undefined, true)),
 };
 
+export const sharingShards: Simulator = {
+  option: ' --shards --shared',
+  profileOf: sharingProfileOf,
+  run: (seed, without) => simulateShards(seed, without, sharingProfileOf(seed)),
+};
+
 const shardsWithLeases: Simulator = {
   option: ' --shards --leases',
   profileOf: (seed) => shardsProfileOf(seed, ['lease-all']),
@@ -127,6 +133,7 @@ export function simulatorFor({
   budgets = false,
   shards = false,
   full = false,
+  shared = false,
   searches = false,
   leases = false,
 }): Simulator {
@@ -137,6 +144,8 @@ export function simulatorFor({
     );
   if (searches) return searching(leases);
   if (full && (!shards || leases)) throw new Error('--full needs --shards, without --leases');
+  if (shared && (!shards || leases || full)) throw new Error('--shared needs --shards alone');
+  if (shared) return sharingShards;
   if (full) return fullShards;
   if (shards) return leases ? shardsWithLeases : movingShards;
   if (budgets) return leases ? budgetsWithLeases : tinyBudgets;

@@ -5,7 +5,7 @@
  * that repeats it. With --links it runs linked clusters, with --queues workers that wait for jobs,
  * with --outages restarts of all nodes, with --budgets clients that wait for memory, and with
  * --shards slots that move. --leases sets `lease-all`, and --full gives all seeds of --shards full
- * caches and restores.
+ * caches and restores. With --shared, the shards share their users.
  */
 import { parseArgs } from 'node:util';
 import { runCampaign } from './campaign.js';
@@ -33,6 +33,7 @@ async function main(): Promise<void> {
       outages: { type: 'boolean', default: false },
       shards: { type: 'boolean', default: false },
       full: { type: 'boolean', default: false },
+      shared: { type: 'boolean', default: false },
       leases: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },
     },

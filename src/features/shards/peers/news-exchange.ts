@@ -24,6 +24,8 @@ interface Contact {
   connection: PeerConnection | null;
   /** Monotonic time at which the shard last served, or at which this node began to ask. */
   servedAtMs: number;
+  /** Monotonic time before which shared users are not compared again. */
+  syncAtMs: number;
 }
 
 export class NewsExchange {
@@ -57,7 +59,12 @@ export class NewsExchange {
     const servedAtMs = silentShards(known).includes(id)
       ? Number.NEGATIVE_INFINITY
       : this.parts.clock.monotonicMs();
-    const contact: Contact = { task, connection: null, servedAtMs };
+    const contact: Contact = {
+      task,
+      connection: null,
+      servedAtMs,
+      syncAtMs: Number.NEGATIVE_INFINITY,
+    };
     this.contacts.set(id, contact);
     task.check();
   }
@@ -75,7 +82,11 @@ export class NewsExchange {
     });
     if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
     await log.learn(news);
-    if (sharesUsers(sent) || sharesUsers(news)) await this.parts.syncUsers(connection);
+    // The node of a client passes its change on. This only catches up with what that has missed.
+    if ((sharesUsers(sent) || sharesUsers(news)) && clock.monotonicMs() >= contact.syncAtMs) {
+      await this.parts.syncUsers(connection);
+      contact.syncAtMs = clock.monotonicMs() + shardLimits.newsIntervalMs / 2;
+    }
     const { owners, shards } = log.known();
     const hasNews = owners !== sent.owners || shards !== sent.shards;
     if (!hasNews) await log.nextChange(shardLimits.newsIntervalMs);

@@ -21,7 +21,8 @@ export class ShardsOperator {
     const client = new QueueClient(this.world.wires, this.random);
     const order = ({ nodes }: SimShard, ...words: string[]) =>
       client.insist(() => nodes, ['TGCACHE', 'SHARD', ...words], /is a shard already/);
-    await order(first!, 'ENABLE', first!.name);
+    const { sharesUsers, seed } = this.world.profile;
+    await order(first!, 'ENABLE', first!.name, ...(sharesUsers && seed % 4 < 2 ? ['SHARED'] : []));
     const invitation = String(await order(first!, 'INVITE'));
     for (const shard of others) await order(shard, 'JOIN', shard.name, invitation);
   }

@@ -55,6 +55,7 @@ export function shardsProfileOf(seed: number, reads = consistencies, isFull = se
   }));
   return {
     ...{ seed, shards, isEvicting, isFull, wildWalls, faultsMs },
+    sharesUsers: false,
     hasLeasesEverywhere: settings['read-consistency'] === 'lease-all',
     snapshotBytes: pick(10_000, 40_000, 1_000_000),
     /** The maximum delay between two shards. */
@@ -69,6 +70,7 @@ export function shardsProfileOf(seed: number, reads = consistencies, isFull = se
       shardWriteMs: pick(400, 1000),
       shardRetryMs: 20,
       restoredListenMs: 50,
+      sharingWaitMs: 150,
       shardScanMs: 1000,
       heldCommandMsMax: pick(100, shardLimits.heldCommandMsMax),
       stepSlotsMax: pick(1, 2, shardLimits.stepSlotsMax),
@@ -98,4 +100,9 @@ export function shardsProfileOf(seed: number, reads = consistencies, isFull = se
       }),
     ),
   };
+}
+
+/** The shards share their users, and three of five seeds end with a disaster. */
+export function sharingProfileOf(seed: number): ShardsProfile {
+  return { ...shardsProfileOf(seed, undefined, seed % 5 < 3), sharesUsers: true };
 }

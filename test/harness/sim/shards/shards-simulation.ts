@@ -25,6 +25,7 @@ import { Registers } from './registers.js';
 import { RoutedClient, type World } from './routed-client.js';
 import { ShardsOperator } from './shards-operator.js';
 import { type ShardsFault, type ShardsProfile, shardsProfileOf } from './shards-profile.js';
+import { SharedUsers } from './shared-users.js';
 import { SimShard } from './sim-shard.js';
 import { Twin } from './twins.js';
 
@@ -59,6 +60,7 @@ class ShardsSimulation implements World {
   /** The last owner of each slot, and the epoch of its fencing tokens. */
   private readonly tokens = new Map<number, { epoch: number; shard: SimShard }>();
   private clients = 0;
+  private readonly users: SharedUsers | null;
 
   constructor(readonly profile: ShardsProfile) {
     const { seed, delayMs, isEvicting, hasLeasesEverywhere } = profile;
@@ -66,9 +68,23 @@ class ShardsSimulation implements World {
     this.wires = new Wires(this.scheduler, (from, to) =>
       from === 'clients' || to === 'clients' ? 0.2 : (delayMs * (1 + random(100))) / 100,
     );
-    this.shards = profile.shards.map(
-      (_, number) => new SimShard(number, profile, this.wires, (...all) => this.changed(...all)),
-    );
+    const newShard = (number: number, own: ShardsProfile) =>
+      new SimShard(
+        number,
+        own,
+        this.wires,
+        (...all) => this.changed(...all),
+        (shard) => this.users?.check(shard),
+      );
+    this.shards = profile.shards.map((_, number) => newShard(number, profile));
+    const [{ settings, ...first }] = profile.shards as [ShardsProfile['shards'][number]];
+    const guest = { ...first, size: 1 as const, settings: { ...settings, 'shard-name': '' } };
+    this.users = profile.sharesUsers
+      ? new SharedUsers(
+          this,
+          newShard(profile.shards.length, { ...profile, shards: [...profile.shards, guest] }),
+        )
+      : null;
     this.operator = new ShardsOperator(this, stream(seed, 62));
     if (isEvicting && hasLeasesEverywhere) this.history.evictedMsMax = agreedLimits.leaseMs;
   }
@@ -82,18 +98,20 @@ class ShardsSimulation implements World {
   }
 
   async run(faults: readonly ShardsFault[]) {
-    const { scheduler, shards, operator, profile, history } = this;
+    const { scheduler, shards, operator, profile, history, users } = this;
     for (const { nodes } of shards) for (const node of nodes) node.start();
     await this.reach('leaders', () => shards.every(({ agrees }) => agrees));
     await this.reach('shards', this.begin([operator.join()]));
+    if (users !== null) {
+      await this.reach('news', () => this.knowEachOther);
+      await this.reach('shared users', this.begin([users.prepare()]));
+    }
     const [cache, disaster] = profile.isFull
       ? [new FullCache(this), new Disaster(this, stream(profile.seed, 63))]
       : [];
     if (cache !== undefined) {
       await this.reach('full caches', this.begin([cache.fill()]));
-      await this.reach('news', () =>
-        shards.every(({ agrees, state }) => agrees && state!.shards.length === shards.length),
-      );
+      await this.reach('news', () => this.knowEachOther);
       disaster!.planBackups();
     }
     const workloads = [
@@ -104,6 +122,7 @@ class ShardsSimulation implements World {
     const hasEnded = this.begin([
       ...workloads.map((workload) => workload.run()),
       ...shards.map((shard) => operator.moveFrom(shard)),
+      ...(users === null ? [] : [users.run(), users.visit()]),
     ]);
     operator.plan(faults);
     await scheduler.run(scheduler.now + profile.faultsMs);
@@ -112,6 +131,7 @@ class ShardsSimulation implements World {
     await this.reach('answer to the last commands', hasEnded);
     await this.reach('end of all moves', () => this.isSettled);
     await this.reach('last reads', this.begin(workloads.map((workload) => workload.finish())));
+    await this.checkUsers();
     await this.reach('agreement', () => shards.every(({ agrees }) => agrees) && this.isSettled);
     for (const shard of shards) this.checkEnd(shard);
     history.check();
@@ -127,13 +147,16 @@ class ShardsSimulation implements World {
     this.operator.dropAimedFaults();
     const hasEnded = await this.moveFor(20 + (this.profile.seed % 199));
     const before = this.shards;
-    this.shards = await disaster.strike();
+    const next = await disaster.strike();
+    this.users?.replaced(next);
+    this.shards = next;
     for (const shard of this.shards) if (!before.includes(shard)) shard.heal();
     await this.reach('new leaders', () => hasEnded() && this.shards.every(({ agrees }) => agrees));
     await this.reach('repair', this.begin([disaster.repair()]));
     await this.reach('last orders', await this.moveFor(100));
     await this.reach('rest after the repair', () => this.isSettled);
     await this.reach('reads after the repair', this.begin([disaster.check()]));
+    await this.checkUsers();
     await this.reach(
       'agreement',
       () => this.shards.every(({ agrees }) => agrees) && this.isSettled,
@@ -144,7 +167,10 @@ class ShardsSimulation implements World {
   /** Orders moves for some time. Returns a function that tells whether all orders are answered. */
   private async moveFor(ms: number): Promise<() => boolean> {
     this.isEnding = false;
-    const hasEnded = this.begin(this.shards.map((shard) => this.operator.moveFrom(shard)));
+    const hasEnded = this.begin([
+      ...this.shards.map((shard) => this.operator.moveFrom(shard)),
+      ...(this.users === null ? [] : [this.users.run()]),
+    ]);
     await this.scheduler.run(this.scheduler.now + ms);
     this.isEnding = true;
     return hasEnded;
@@ -167,6 +193,18 @@ class ShardsSimulation implements World {
     if (await this.scheduler.run(this.scheduler.now + progressMs, isReached)) return;
     const details = this.shards.map((shard) => shard.describe()).join('\n');
     throw new SimFailure('liveness', `no ${what} within ${progressMs} ms`, details);
+  }
+
+  private async checkUsers(): Promise<void> {
+    const { users } = this;
+    if (users === null) return;
+    await this.reach('equal users', () => users.areEqual);
+    await this.reach('last change of users', this.begin([users.finish()]));
+  }
+
+  private get knowEachOther(): boolean {
+    const { shards } = this;
+    return shards.every(({ agrees, state }) => agrees && state?.shards.length === shards.length);
   }
 
   /** True if nothing is left of any move, and all shards name the same owners. */

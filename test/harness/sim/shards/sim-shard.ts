@@ -1,5 +1,6 @@
 /** One shard: its nodes, the network between them, and the newest state of its log. */
 import type { ShardState } from '../../../../src/statemachine/api/shards.js';
+import type { StateMachine } from '../../../../src/statemachine/state-machine.js';
 import { Nemesis } from '../faults.js';
 import { Invariants } from '../invariants.js';
 import { Links } from '../links.js';
@@ -21,6 +22,8 @@ export class SimShard {
   readonly nemesis: Nemesis;
   /** The state after the last entry that any node has applied. */
   state: ShardState | null = null;
+  machine: StateMachine | null = null;
+  private settingsVersion = 0;
   /** Number of keys that were evicted until then. */
   evicted = 0;
   /** Number of times that a node has begun with a snapshot that has hidden keys. */
@@ -37,6 +40,7 @@ export class SimShard {
     private readonly profile: ShardsProfile,
     private readonly wires: Wires,
     private readonly onChange: (shard: SimShard, before: ShardState | null) => void,
+    private readonly onSettings: (shard: SimShard) => void,
   ) {
     const { scheduler } = wires;
     const { seed, shards, snapshotBytes, loss } = profile;
@@ -97,7 +101,10 @@ export class SimShard {
     this.evicted = machine.keyspace.evicted;
     const before = this.state;
     this.state = machine.shards.state;
+    const isNew = machine !== this.machine || machine.settingsVersion !== this.settingsVersion;
+    [this.machine, this.settingsVersion] = [machine, machine.settingsVersion];
     if (this.state !== before) this.onChange(this, before);
+    if (isNew) this.onSettings(this);
   }
 
   heal(): void {
@@ -111,10 +118,16 @@ export class SimShard {
 
   /** Ends all nodes for good. Returns an empty cluster of one node, which does not run yet. */
   replace(): SimShard {
-    const { number, profile, wires, onChange } = this;
+    const { number, profile, wires, onChange, onSettings } = this;
     for (const node of this.supervised.splice(0)) node.crash(false);
     const shards = profile.shards.map((shard) => ({ ...shard, size: 1 as const }));
-    return new SimShard(number, { ...profile, shards, seed: profile.seed + 1 }, wires, onChange);
+    return new SimShard(
+      number,
+      { ...profile, shards, seed: profile.seed + 1 },
+      wires,
+      onChange,
+      onSettings,
+    );
   }
 
   /** True if all members have applied the whole log. */
