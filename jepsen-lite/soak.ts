@@ -68,6 +68,11 @@ async function soak(options: Options): Promise<0 | 1 | 2> {
       file: 'test/harness/sim/soak.js',
       flags: { ...simulator, workers: 1, [name]: true },
     })),
+    {
+      name: 'shared users',
+      file: 'test/harness/sim/soak.js',
+      flags: { ...simulator, workers: 1, shards: true, shared: true },
+    },
     { name: 'scripts', file: 'test/harness/conformance/generated-soak.js', flags: seeds },
     {
       name: 'streams',

@@ -282,4 +282,4 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: The shards have different users
-              action: Make the same change in all shards. The command shard status names the users.
+              action: The command shard status names the users, and shard share keeps them equal.

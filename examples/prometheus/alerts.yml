@@ -99,7 +99,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The shards have different users
-          action: Make the same change in all shards. The command shard status names the users.
+          action: The command shard status names the users, and shard share keeps them equal.
       - alert: TgcacheDiskFull
         expr: tgcache_disk_free_bytes / tgcache_disk_total_bytes < 0.15
         for: 5m

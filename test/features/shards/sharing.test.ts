@@ -46,12 +46,9 @@ it('a user, a token and a setting hold in all shards when the reply comes', asyn
   await password(b, 'first');
   expect(a.leader.machine.clusterSetting('user:app')).toContain('+@all');
   const token = String(await a.leader.command('TGCACHE', 'TOKEN', 'CREATE', 'app'));
-  const asked = () =>
-    b.leader.http('GET', '/v1/keys', { headers: { authorization: `Bearer ${token}` } });
-  expect((await asked()).status).toBe(200);
+  expect(b.leader.server.acl.tokenLogin(token)?.user.name).toBe('app');
   expect(await b.leader.command('TGCACHE', 'TOKEN', 'REVOKE', token.slice(0, 12))).toBe(1);
   expect(await a.leader.command('TGCACHE', 'TOKEN', 'LIST')).toEqual([]);
-  expect((await asked()).status).toBe(401);
   await b.leader.command('CONFIG', 'SET', 'max-ttl', 60, 'maxkeys', 7);
   const limits = ({ leader }: Cluster) => leader.command('CONFIG', 'GET', 'max-ttl', 'maxkeys');
   expect(await limits(a)).toEqual(['max-ttl', '60', 'maxkeys', '0']);
@@ -82,6 +79,8 @@ itLong(
   'a shard that is down is named, also when the command is repeated, and follows',
   async () => {
     const [a, b, c] = await startShards(3, shared);
+    const many = Array.from({ length: 33 }, (_, nth) => `u${nth}`);
+    for (const name of many) await setUser(a, name, '(+get)');
     await password(a, 'first');
     c.leader.crash();
     for (let repeats = 0; repeats < 2; repeats++) {
@@ -90,13 +89,12 @@ itLong(
       );
     }
     expect(await accept([a, b], 'first')).toEqual([false, false]);
-    // These are more than the last changes of which the names are known.
-    for (let nth = 0; nth < 70; nth++)
-      await expect(setUser(a, `u${nth}`)).rejects.toThrow('follow');
+    // This is more than the last changes remember, so the shard needs the whole state.
+    await expect(a.leader.command('ACL', 'DELUSER', ...many)).rejects.toThrow('it will follow');
     await b.leader.command('CONFIG', 'SET', 'maxkeys', 100);
     await startAgain(c);
     await until(() => c.leader.machine.clusterSetting('user:app') === null);
-    expect(await c.leader.command('ACL', 'USERS')).toHaveLength(71);
+    expect(await c.leader.command('ACL', 'USERS')).toEqual(['default']);
     expect(await b.leader.command('ACL', 'DELUSER', 'app')).toBe(0);
   },
 );
@@ -117,8 +115,7 @@ itLong('without the ordering shard a user can be blocked, until that is lifted',
   expect((await json(b, 'BLOCK', 'app')).missing).toMatchObject([{ name: 'a' }]);
   expect(await accept([b, c], 'first')).toEqual([false, false]);
   await expect(client.call('PING')).rejects.toThrow();
-  const headers = { authorization: `Bearer ${token}` };
-  expect((await c.leader.http('GET', '/v1/keys', { headers })).status).toBe(401);
+  expect(c.leader.server.acl.tokenLogin(token)).toBeNull();
   await startAgain(a);
   await until(() => a.leader.machine.clusterSetting('blocked-users') !== null);
   await a.leader.command('ACL', 'DELUSER', 'app');

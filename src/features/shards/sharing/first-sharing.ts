@@ -56,7 +56,11 @@ export async function share(parts: FirstSharingParts, isDryRun: boolean): Promis
     for (const shard of shards) {
       await peers.using(shard, (other) => other.ask('raiseLevel', null, shardLimits.shardWriteMs));
     }
-    await store.found(ownKeyEvents(parts, others));
+    await store.found(ownKeyEvents(parts, others)).catch((cause: unknown) => {
+      throw new ShardError(
+        `UNCERTAIN sharing may have begun, so repeat this: ${expected(cause).reason}`,
+      );
+    });
   }
   const { missing } = await exchange.confirm(({ epoch }) => epoch > 0);
   if (missing.length === 0) return { wasShared, shards: plan };

@@ -8,7 +8,7 @@ import { TtlClocks } from '../ttl-clocks.js';
 import { leaseAims } from './leases.js';
 import { queueAims } from './queue-scripts.js';
 import { deafLeader, frozenLeader, laggingSuccessor, longOldLog, slowFollower } from './scripts.js';
-import { brokenHandOvers } from './shards.js';
+import { brokenHandOvers, quietSharing } from './shards.js';
 
 /** Runs a seed. Throws the error that a check has found. */
 export type Aim = (seed: number) => Promise<unknown>;
@@ -113,6 +113,7 @@ export const aims = {
     return simulateOutages(seed, undefined, { cluster, faults: late });
   },
   shards: brokenHandOvers,
+  'shared users': quietSharing,
   links: (seed) => simulateLinks(seed),
 } satisfies Record<string, Aim>;
 

@@ -96,6 +96,7 @@ export const aimAt: Readonly<Record<BugName, AimName>> = {
   'a source takes slots back without asking': 'shards',
   'changes during a copy are not sent': 'shards',
   'removed items stay in the copy of a tree': 'shards',
+  'OK does not wait for other shards': 'shared users',
   'elements are not kept until their clients have them': 'lost workers',
   'elements of lost nodes do not return': 'lost workers',
   'a reset returns a job that was read': 'workers that reset',

@@ -1,6 +1,7 @@
-/** Bugs of moves between shards, which runs of shards find. */
+/** Bugs of moves between shards and of their shared users, which runs of shards find. */
 import { Mover } from '../../../../src/features/shards/moves/mover.js';
 import { SlotCopy } from '../../../../src/features/shards/moves/slot-copy.js';
+import { OrderedChanges } from '../../../../src/features/shards/sharing/ordered-changes.js';
 import { MovedKeys } from '../../../../src/statemachine/parts/shards/moved-keys.js';
 import { type ShardsFault, shardsProfileOf } from '../shards/shards-profile.js';
 import { simulateShards } from '../shards/shards-simulation.js';
@@ -22,7 +23,22 @@ export function brokenHandOvers(seed: number): Promise<unknown> {
   });
 }
 
+/** Two shards of one node share their users. */
+export function quietSharing(seed: number): Promise<unknown> {
+  const usual = shardsProfileOf(seed, undefined, false);
+  const shards = usual.shards.slice(0, 2).map((shard) => ({ ...shard, size: 1 as const }));
+  return simulateShards(seed, undefined, {
+    ...usual,
+    shards,
+    faults: [],
+    delayMs: 3,
+    thinkMs: 200,
+    sharesUsers: true,
+  });
+}
+
 export const shardBugs = {
+  'OK does not wait for other shards': replace(OrderedChanges, 'confirm', () => async () => {}),
   'a source takes slots back without asking': replace(Mover, 'wasTaken', () => async () => false),
   'changes during a copy are not sent': replace(SlotCopy, 'changed', () => () => {}),
   'removed items stay in the copy of a tree': replace(

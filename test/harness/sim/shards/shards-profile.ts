@@ -104,5 +104,8 @@ export function shardsProfileOf(seed: number, reads = consistencies, isFull = se
 
 /** The shards share their users, and three of five seeds end with a disaster. */
 export function sharingProfileOf(seed: number): ShardsProfile {
-  return { ...shardsProfileOf(seed, undefined, seed % 5 < 3), sharesUsers: true };
+  const usual = shardsProfileOf(seed, undefined, seed % 5 < 3);
+  // A change of users takes many round trips, and the other clients only keep the moves busy.
+  const delayMs = usual.delayMs > 3 ? 1 : usual.delayMs;
+  return { ...usual, delayMs, thinkMs: 6 * usual.thinkMs, sharesUsers: true };
 }

@@ -103,7 +103,7 @@ export class SharedUsers {
   private async change(user: string): Promise<void> {
     const { world, random } = this;
     const client = this.newClient();
-    for (; !world.isEnding; await client.sleep(random(150))) {
+    for (; !world.isEnding; await client.sleep(random(80))) {
       await this.changeOnce(client, user, random(8));
     }
   }
