@@ -78,9 +78,16 @@ itLong('a tool can send one change to all nodes at once, and no other change is 
 itLong(
   'a shard that is down is named, also when the command is repeated, and follows',
   async () => {
-    const [a, b, c] = await startShards(3, shared);
+    const [a] = await startShards(1, shared);
     const many = Array.from({ length: 33 }, (_, nth) => `u${nth}`);
     for (const name of many) await setUser(a, name, '(+get)');
+    const [b, c] = [
+      await startCluster({ ...one, seed: 2 }),
+      await startCluster({ ...one, seed: 3 }),
+    ];
+    await addShard(a, b, 'b');
+    await addShard(a, c, 'c');
+    await agreed([a, b, c]);
     await password(a, 'first');
     c.leader.crash();
     for (let repeats = 0; repeats < 2; repeats++) {

@@ -206,7 +206,8 @@ it('gives up a shard only if it is lost', async () => {
 });
 
 it('starts shards with TLS, resumes them without it, and deletes all their files', async () => {
-  await start(...two(), '--tls');
+  await start(...two(), '--tls', '--shared');
+  expect(await status()).toMatchObject({ sharesUsers: true, orderingShard: 's1' });
   expect(await ranges()).toEqual(['0-8191', '8192-16383']);
   await shard('repair');
   await run('cluster', 'stop');

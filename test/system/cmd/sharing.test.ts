@@ -23,7 +23,7 @@ const backup = (name: string) => path.join(home, `${name}.backup`);
 
 async function at(port: number, ...command: string[]): Promise<string> {
   const address = { host: '127.0.0.1', port };
-  return String(await ask({ address, commands: [command], timeoutMs: 30_000 }));
+  return String(await ask({ address, password: '', commands: [command], timeoutMs: 30_000 }));
 }
 
 async function shard(...words: string[]): Promise<string> {
@@ -80,10 +80,7 @@ it('says that the restore of all shards brings old users back', async () => {
   expect(await at(ports[0], 'AUTH', 'app', 'old')).toBe('OK');
 });
 
-it('starts shards that share, and repairs one whose backup has an old password', async () => {
-  await run('cluster', 'stop', '--wipe');
-  await start(...two(), '--shared');
-  await call('backup', 'create', backup('new'), '--dir', path.join(dir, 's2'));
+it('repairs a shard at a new address whose backup lacks the login', async () => {
   expect(await at(ports[1], 'ACL', 'SETUSER', 'admin', 'on', '>new', '+@all', '~*', '&*')).toBe(
     'OK',
   );
@@ -95,7 +92,7 @@ it('starts shards that share, and repairs one whose backup has an old password',
     await call('cluster', 'stop', '--dir', elsewhere);
     await call(
       'restore',
-      backup('new'),
+      backup('s2'),
       '--id',
       'n1',
       '--data-dir',

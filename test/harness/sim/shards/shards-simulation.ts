@@ -116,7 +116,8 @@ class ShardsSimulation implements World {
     }
     const workloads = [
       new Registers(this),
-      ...[new Twin(this, 'one'), cache ?? new Twin(this, 'two')],
+      ...(users === null ? [new Twin(this, 'one'), cache ?? new Twin(this, 'two')] : []),
+      ...(users !== null && cache !== undefined ? [cache] : []),
       new MovingQueue(this, profile.seed % 3 > 0),
     ];
     const hasEnded = this.begin([

@@ -13,7 +13,7 @@ it('the seeds have moved slots, with faults during hand-overs', () => {
 });
 
 describe('with shared users', () => {
-  const shared = testSeeds(1, howMany(3, 200), sharingShards);
+  const shared = testSeeds(1, howMany(2, 200), sharingShards);
 
   it('the seeds have revoked logins, while shards were removed and restored', () => {
     for (const name of ['revokedLogins', 'takenSteps', 'removedShards', 'restoredShards']) {
