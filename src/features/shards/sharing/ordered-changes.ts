@@ -137,9 +137,9 @@ export class OrderedChanges implements ChangeRoute {
 
   private noOrderer(reason: string): ShardError {
     return new ShardError(
-      `CLUSTERDOWN nothing was changed, because the shard ${this.ordererName} orders the changes of ` +
-        `users and settings, and ${reason}. 'tgcache-node shard block' locks a user out without ` +
-        "it, and 'shard appoint' passes its role on",
+      `CLUSTERDOWN nothing was changed, because the shard ${this.ordererName} orders the ` +
+        `changes of users and settings, and ${reason}. 'tgcache-node shard block' locks a user ` +
+        "out without it, and 'shard appoint' passes its role on",
     );
   }
 

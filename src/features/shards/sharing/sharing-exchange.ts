@@ -104,8 +104,8 @@ export class SharingExchange {
   }
 
   /**
-   * Begins a new epoch, after this shard has synced with those that gave the `answers`. The ordering
-   * shard does that if it can, because it may be ordering a change right now.
+   * Begins a new epoch, after this shard has synced with those that gave the `answers`. The
+   * ordering shard does that if it can, because it may be ordering a change right now.
    */
   async passRole(
     to: string,

@@ -41,7 +41,7 @@ export function createSharing(server: Server, given: Given) {
     ifShareable<Answer>(details: Questions['setup']['details'], answer: () => Answer): Answer {
       if (!store.isShared || details?.canShare) return answer();
       throw new ShardError(
-        `ERR the shards share their users, which needs level ${sharingLevel}: upgrade the new cluster`,
+        `ERR these shards share their users, which needs level ${sharingLevel}: upgrade this node`,
       );
     },
   };

@@ -1,5 +1,5 @@
 /**
- * The rules by which shards share their users, tokens and settings (features/shards/README.md).
+ * The rules by which shards share their users, tokens and settings (features/shards/).
  * The types are JSON that shards store and send each other, so their fields keep their names.
  */
 import { type Census, heirIn, knownShards, membersIn, wasReplaced } from './census.js';
@@ -110,7 +110,7 @@ export function merged({ news, sharing }: Standing, told: Standing, isRepair: bo
   };
 }
 
-/** Returns the shards that must still confirm. An answer may name shards that others do not know. */
+/** Returns the shards that must still confirm. An answer may name further ones. */
 export function unconfirmed(
   answers: readonly Standing[],
   confirms: (sharing: Sharing) => boolean,

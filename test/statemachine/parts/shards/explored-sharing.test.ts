@@ -1,4 +1,4 @@
-/** An acknowledged change is in every shard, all end with the same users, and each rule is needed. */
+/** An acknowledged change is in every shard, all end equal, and each rule is needed. */
 import { expect, it } from 'vitest';
 import { withShard } from '../../../../src/statemachine/parts/shards/membership.js';
 import type { ShardState } from '../../../../src/statemachine/parts/shards/shard-state.js';
