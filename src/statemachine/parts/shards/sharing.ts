@@ -101,16 +101,23 @@ export function appointed({ news, sharing }: Standing, orderer: string, unixMs: 
  */
 export function merged({ news, sharing }: Standing, told: Standing, isRepair: boolean): Sharing {
   if (!isMember(told.news) && !(isRepair && told.news.isRestored)) return sharing;
-  const isKnown = isCurrent(told) && shardOf(told.news, news.id)?.isRemoved === false;
+  const listed = shardOf(told.news, news.id);
+  const isListed = listed?.isRemoved === false && listed.repairs >= ownShard(news).repairs;
+  const isKnown = isCurrent(told) && isListed && !news.isRestored;
+  // A repair can bring back a shard that others know as removed.
+  const returns = news.isRestored && isCurrent(told) && listed?.isRemoved !== false;
   return {
     ...(isNewerStamp(told.sharing, sharing) ? told.sharing : sharing),
     blocks: newestBlocks([...sharing.blocks, ...told.sharing.blocks]),
-    // A repair can bring back a shard that the others know as removed.
-    isJoining: !isKnown && (sharing.isJoining || (news.isRestored && isCurrent(told))),
+    isJoining: (sharing.isJoining || returns) && !isKnown,
   };
 }
 
-/** Returns the shards that must still confirm. An answer may name further ones. */
+/**
+ * Returns the shards that must still confirm. An answer may name further ones. A removal counts
+ * only if the first answer has it, before the others were asked: a shard that leaves later may
+ * have begun an epoch without the change, and have passed it to one that has confirmed.
+ */
 export function unconfirmed(
   answers: readonly Standing[],
   confirms: (sharing: Sharing) => boolean,
@@ -119,7 +126,8 @@ export function unconfirmed(
   const confirmed = answers
     .filter(({ news, sharing }) => !news.isRestored && !wasReplaced(news, all) && confirms(sharing))
     .map(({ news }) => news.id);
-  return knownShards(all).filter(({ id, isRemoved }) => !isRemoved && !confirmed.includes(id));
+  const hasLeft = ({ id, isRemoved }: Shard) => isRemoved && shardOf(all[0]!, id)?.isRemoved;
+  return knownShards(all).filter((shard) => !hasLeft(shard) && !confirmed.includes(shard.id));
 }
 
 /** Returns the id of the ordering shard if it can begin the next epoch, which loses no change. */

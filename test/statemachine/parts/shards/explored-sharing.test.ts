@@ -99,6 +99,15 @@ it.each<readonly [what: string, fault: RegExp, bounds: SharingBounds, mistake: M
       { ...two, leaves: 1, restores: 1 },
       { merged: (...all) => ({ ...real.merged(...all), isJoining: false }) },
     ],
+    [
+      'a removal counts although the first answer lacks it',
+      missing,
+      { ...two, shards: 3, appoints: 1, leaves: 1 },
+      {
+        unconfirmed: (answers, confirms) =>
+          real.unconfirmed(answers, confirms).filter(({ isRemoved }) => !isRemoved),
+      },
+    ],
     ['a repair keeps the restored users', missing, { ...two, restores: 1 }, { repairPulls: false }],
     [
       'a repair keeps the epoch',

@@ -163,7 +163,8 @@ class SharingModel {
     const isNext = open.answers.length > 0 || open.at === id;
     if (!isNext || log.isRestored || !this.rules.hasChange(log.sharing, open.stamp)) return;
     const answers = [...open.answers, { ...log, sharing: realRules.noSharing, changes: [] }];
-    answers.sort((one, other) => (one.id < other.id ? -1 : 1));
+    const rank = (answer: Log) => (answer.id === open.at ? '' : answer.id);
+    answers.sort((one, other) => (rank(one) < rank(other) ? -1 : 1));
     if (this.rules.unconfirmed(answers.map(standingOf), () => true).length > 0) {
       yield [`${id} confirms`, { ...state, open: { ...open, answers } }];
     } else {
