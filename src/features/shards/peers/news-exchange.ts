@@ -5,6 +5,7 @@ import {
   otherShards,
   type ShardState,
   shardOf,
+  sharesUsers,
   silentShards,
 } from '../../../statemachine/api/shards.js';
 import { LeaderTask, type TaskParts } from '../leader-task.js';
@@ -14,6 +15,8 @@ import type { PeerConnection, PeerConnections } from './peer-connections.js';
 interface ExchangeParts extends TaskParts {
   readonly clock: Clock;
   readonly peers: PeerConnections;
+  /** Brings both shards to the same users. */
+  readonly syncUsers: (other: PeerConnection) => Promise<unknown>;
 }
 
 interface Contact {
@@ -21,6 +24,8 @@ interface Contact {
   connection: PeerConnection | null;
   /** Monotonic time at which the shard last served, or at which this node began to ask. */
   servedAtMs: number;
+  /** Monotonic time before which shared users are not compared again. */
+  syncAtMs: number;
 }
 
 export class NewsExchange {
@@ -54,7 +59,12 @@ export class NewsExchange {
     const servedAtMs = silentShards(known).includes(id)
       ? Number.NEGATIVE_INFINITY
       : this.parts.clock.monotonicMs();
-    const contact: Contact = { task, connection: null, servedAtMs };
+    const contact: Contact = {
+      task,
+      connection: null,
+      servedAtMs,
+      syncAtMs: Number.NEGATIVE_INFINITY,
+    };
     this.contacts.set(id, contact);
     task.check();
   }
@@ -72,6 +82,11 @@ export class NewsExchange {
     });
     if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
     await log.learn(news);
+    // The node of a client passes its change on. This only catches up with what that has missed.
+    if ((sharesUsers(sent) || sharesUsers(news)) && clock.monotonicMs() >= contact.syncAtMs) {
+      await this.parts.syncUsers(connection);
+      contact.syncAtMs = clock.monotonicMs() + shardLimits.newsIntervalMs / 2;
+    }
     const { owners, shards } = log.known();
     const hasNews = owners !== sent.owners || shards !== sent.shards;
     if (!hasNews) await log.nextChange(shardLimits.newsIntervalMs);

@@ -2,7 +2,7 @@
  * The commands with which shards write to the log. Clients cannot send them (features/shards/).
  *
  * - SHARD-BEGIN has a Beginning as JSON, and makes the cluster a shard. SHARD-END undoes that.
- *   If the Beginning has `held`, a random hexadecimal number follows it.
+ *   If the Beginning has `held` or `isShared`, a random hexadecimal number follows it.
  * - SHARD-RULE has the name of a rule, and its details as JSON. After those of `take` follow the
  *   indexes of the slots as JSON, and their names that clients have waited for.
  * - SHARD-STORE has an InStep as JSON, and a batch of keys (moved-keys.ts).
@@ -169,7 +169,9 @@ export const shardEndSpec = command(476, 'shard-end', ofShard(end));
 export const shardRuleSpec: WriteSpec = {
   ...command(477, 'shard-rule', ofShard(applyRule)),
   levelOf: (args) =>
-    args.count > 1 && ['meet', 'reclaim'].includes(args.text(1)) ? reclaimLevel : shardsLevel,
+    args.count > 1 && ['meet', 'reclaim', 'share'].includes(args.text(1))
+      ? reclaimLevel
+      : shardsLevel,
 };
 export const shardStoreSpec = command(478, 'shard-store', ofShard(storeBatch), 'denyoom');
 export const shardSweepSpec = command(479, 'shard-sweep', ofShard(sweep));
