@@ -16,6 +16,7 @@ import { type RepairOrder, repairShards } from '../src/admin/shards/repair.js';
 import { missingNames, problemsIn, shardOrder, shardStatus } from '../src/admin/shards/shards.js';
 import { parseSlots, slotsText } from '../src/admin/shards/slot-lists.js';
 import { anyShardOf, type JsonOptions, nodesOf, withNodesAndJson } from './connection-options.js';
+import { addCheckCommand } from './shard-check.js';
 import { shardsTable } from './shards-table.js';
 import { print, say } from './terminal.js';
 
@@ -33,6 +34,7 @@ export function addShardCommands(program: Command): void {
     'status',
     'show all shards; exit code 1 if one is down, two claim a slot, or users differ',
   ).action(status);
+  addCheckCommand(verb('check', 'watch a cluster, and list what would stop working with shards'));
   verb('enable', 'make a cluster the first shard, which has all slots')
     .argument('[NAME]', 'a name for the shard (default: its shard-name, or s1)')
     .action(async (wanted: string | undefined, options: JsonOptions) => {

@@ -26,6 +26,7 @@ import {
   slotsOf,
 } from '../statemachine/api/shards.js';
 import type { LiveSettings } from './live-settings.js';
+import { MapReaders } from './map-readers.js';
 
 export interface Shard {
   readonly master: ClusterNode;
@@ -40,6 +41,7 @@ export interface Shard {
 }
 
 export class ClusterMap {
+  readonly readers = new MapReaders();
   /** The id of the current or last leader; null if none was known since this node started. */
   private lastLeader: string | null = null;
 

@@ -84,6 +84,8 @@ export interface Extension {
   usedBytes?(): number;
   /** Returns the parts of that size that move to another shard with a hash slot. */
   slotBytes?(): readonly { slot: number; bytes: number; isComplete: boolean }[];
+  /** Returns the names of its indexes whose keys may be in several hash slots. */
+  indexesAcrossSlots?(): readonly string[];
   /** Called when a client is closed. */
   forget?(client: Client): void;
   /** Called before clients can connect. */

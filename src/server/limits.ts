@@ -3,6 +3,8 @@ import { assert } from '../errors.js';
 import { KiB, MiB } from '../limits.js';
 
 export const serverLimits = {
+  /** Maximum number of programs of which a node remembers that they have read the slot map. */
+  mapReadersMax: 2000,
   /** Maximum number and size of one client's unanswered commands. Above it, its input is paused. */
   connectionPendingMax: 4096,
   connectionPendingBytesMax: 16 * MiB,

@@ -4,7 +4,7 @@ import type { Extension } from '../../server/extension.js';
 import { slotOfIndex } from '../../statemachine/api/entries.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
-import { specOf } from './commands/call.js';
+import { isInOneSlot, specOf } from './commands/call.js';
 import { ftCreate, ftDropIndex } from './commands/definitions.js';
 import { ftAggregate } from './commands/ft-aggregate.js';
 import { ftCursor } from './commands/ft-cursor.js';
@@ -59,6 +59,10 @@ function create({ server, logger }: FeatureHost): Search {
         bytes: index.meter.bytes,
         isComplete: !index.isWalking,
       })),
+    indexesAcrossSlots: () =>
+      indexes.all
+        .filter(({ name, index }) => !isInOneSlot(name, index.definition))
+        .map(({ name }) => name),
     checks: [() => indexes.check(), warnOfSlowVectors],
     start: () => indexes.followDefinitions(),
     stop: () => indexes.stop(),

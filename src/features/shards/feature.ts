@@ -5,6 +5,7 @@ import type { Server } from '../../server/server.js';
 import { shardSweepSpec } from '../../statemachine/api/shards.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
+import { Checks, checkRequest } from './check/checks.js';
 import { setupOf } from './joining.js';
 import { LeaderTask } from './leader-task.js';
 import { shardMetrics } from './metrics.js';
@@ -51,6 +52,7 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
   const shardName = new ShardName(server, log);
   const repairs = new Repairs({ ...server, log, peers, facts, shardName });
   const parts = { ...server, log, peers, facts, mover, shardName, repairs };
+  const checks = new Checks(server);
   const messages = new MessageRelay(log, peers);
   const describing = new LeaderTask(parts, {
     name: 'describing this shard',
@@ -80,13 +82,18 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
   return {
     ...{ log, mover, news, messages, shardName },
     status: () => statusOfAll(parts),
-    subcommands: [shardCommand(parts), ...new PeerCommands({ ...parts, answers }).specs],
+    subcommands: [
+      shardCommand(parts),
+      checks.spec,
+      ...new PeerCommands({ ...parts, answers }).specs,
+    ],
     clusterSubcommands: moveCommands(parts),
     answers: {
       [movesRequest]: () => log.state && mover.statuses(log.state),
+      [checkRequest]: (details) => checks.answer(details),
       [nameRequest]: () => server.live.shardName,
     },
-    checks: [check],
+    checks: [check, () => checks.endAbandoned()],
     stop() {
       log.stop();
       peers.stop();

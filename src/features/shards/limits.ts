@@ -48,4 +48,10 @@ export const shardLimits = {
   clockDifferenceMsMax: 1000,
   /** Maximum size of the published messages that wait for one shard. Further ones are dropped. */
   relayedBytesMax: 8 * MiB,
+  /** A check ends at a node if it is not renewed for this time. */
+  checkLeaseMs: 30_000,
+  /** Maximum number of checks at once, and of the findings and programs of each at one node. */
+  checksMax: 4,
+  checkFindingsMax: 500,
+  checkProgramsMax: 2000,
 } as const;

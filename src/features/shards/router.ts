@@ -19,14 +19,14 @@ import {
   slotTable,
   unite,
 } from '../../statemachine/api/shards.js';
-import { oneKey } from '../../statemachine/api/specs.js';
+import { oneKey, type SpecBase } from '../../statemachine/api/specs.js';
 import { shardLimits } from './limits.js';
 import { unsupported } from './unsupported.js';
 
 const heldTooLong =
   'CLUSTERDOWN Hash slot not served: it is being moved, and one of the two shards does not answer';
 
-export function slotOfCommand(spec: ClientCommand, args: Args): number {
+export function slotOfCommand(spec: SpecBase & { readonly kind?: string }, args: Args): number {
   // The name of an index has the slot of its keys.
   if (spec.name === 'ft.cursor') return slotOfKeys({ keys: oneKey }, args.from(1));
   if (spec.group === 'search' && args.count > 1) return slotOfKeys({ keys: oneKey }, args);

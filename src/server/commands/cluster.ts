@@ -79,6 +79,7 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
     local(name, 2, { ...shared, summary }, (_client, _args, reply) => run(reply));
   const map = (name: string, summary: string, write: typeof shards) =>
     local(name, 2, { ...shared, summary }, (client, _args, reply) => {
+      parts.clusterMap.readers.add(client);
       write(parts, seenBy(client, parts.group), reply);
     });
   const replicasOf = (name: string) =>
@@ -101,6 +102,7 @@ function subcommands(parts: ClusterCommandParts): LocalSpec[] {
       2,
       { ...shared, summary: 'Returns the nodes as text.' },
       (client, _args, reply) => {
+        parts.clusterMap.readers.addUnlessTool(client);
         nodes(parts, seenBy(client, parts.group), reply);
       },
     ),

@@ -3,19 +3,30 @@
  * and the commands of scripts that it runs.
  */
 
+import type { Origin } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { Push } from '../../resp/push.js';
 import { Escapes } from '../../statemachine/api/bytes.js';
 import { isExec } from '../../statemachine/api/commands.js';
+import type { ScriptCall } from '../../statemachine/api/scripts.js';
 import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import { maySeeArguments } from '../acl/visible-arguments.js';
 import type { Client } from '../clients/client.js';
 import { monitorArguments, withoutArguments } from '../metrics/redacted-arguments.js';
 
+/** Sees what MONITOR shows, and administrative commands too. It must not keep the arguments. */
+export interface CommandObserver {
+  /** At EXEC, the session still has the queued commands. */
+  accepted(client: Client, spec: SpecBase, args: Args): void;
+  /** Called at the node of the client. `origin` is null if the script runs as a read. */
+  inScript(origin: Origin | null, script: ScriptCall, spec: SpecBase, args: Args): void;
+}
+
 export class Monitors {
-  /** True if a client has sent MONITOR. */
+  /** True if a client has sent MONITOR, or there is an observer. */
   any = false;
+  observer: CommandObserver | null = null;
   private readonly watching = new Set<Client>();
 
   constructor(private readonly clock: Clock) {}
@@ -29,13 +40,24 @@ export class Monitors {
   forget(client: Client): void {
     client.session.monitors = false;
     this.watching.delete(client);
-    this.any = this.watching.size > 0;
+    this.observe(this.observer);
+  }
+
+  /** Null removes the observer. */
+  observe(observer: CommandObserver | null): void {
+    this.observer = observer;
+    this.any = this.watching.size > 0 || observer !== null;
   }
 
   notify(from: Client, spec: SpecBase, args: Args): void {
+    this.observer?.accepted(from, spec, args);
+    if (this.watching.size > 0) this.showSent(from, spec, args);
+  }
+
+  private showSent(from: Client, spec: SpecBase, args: Args): void {
     const source = `${from.database} ${from.address}`;
     if (isExec(spec)) {
-      for (const queued of from.session.queued ?? []) this.notify(from, queued.spec, queued.args);
+      for (const queued of from.session.queued ?? []) this.showSent(from, queued.spec, queued.args);
       return this.send(source, ['exec'], [...this.watching]);
     }
     this.show(source, spec, args);
@@ -43,7 +65,7 @@ export class Monitors {
 
   /** Shows a command that a script runs. */
   notifyOfScript(database: number, spec: SpecBase, args: Args): void {
-    this.show(`${database} lua`, spec, args);
+    if (this.watching.size > 0) this.show(`${database} lua`, spec, args);
   }
 
   /**

@@ -7,7 +7,12 @@
 import type { Group } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
-import type { Rights, ScriptHost, ScriptMessage } from '../../statemachine/api/scripts.js';
+import type {
+  Rights,
+  ScriptCall,
+  ScriptHost,
+  ScriptMessage,
+} from '../../statemachine/api/scripts.js';
 import type { SpecBase } from '../../statemachine/api/specs.js';
 import type { Acl } from '../acl/acl.js';
 import { rightsOf, senderIn } from '../acl/script-rights.js';
@@ -47,10 +52,13 @@ export class ServerScriptHost implements ScriptHost {
     return this.server.monitors.any;
   }
 
-  called(name: string, args: Args, database: number, isApplied: boolean): void {
-    if (isApplied && !this.server.group.isLeader) return;
-    const spec = this.server.table.named(name);
-    if (spec !== null) this.server.monitors.notifyOfScript(database, spec, args);
+  called(name: string, args: Args, database: number, isApplied: boolean, by: ScriptCall): void {
+    const { group, monitors, table } = this.server;
+    const spec = table.named(name);
+    if (spec === null) return;
+    const origin = isApplied ? group.hooks.applyingOrigin : null;
+    if (!isApplied || origin !== null) monitors.observer?.inScript(origin, by, spec, args);
+    if (!isApplied || group.isLeader) monitors.notifyOfScript(database, spec, args);
   }
 
   /** The client that sent the script may cache the keys that the script read. */

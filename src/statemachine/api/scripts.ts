@@ -1,4 +1,4 @@
 /** For code that gives scripts their rights and takes their messages. */
-export type { Rights, ScriptHost, ScriptMessage } from '../scripts/host.js';
+export type { Rights, ScriptCall, ScriptHost, ScriptMessage } from '../scripts/host.js';
 export { noPush, noSuchSample, replySamples } from '../scripts/reply-samples.js';
 export { Scripts } from '../scripts/scripts.js';

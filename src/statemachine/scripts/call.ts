@@ -14,11 +14,11 @@ import {
 import { indexesLevel, whyLacking } from '../specs/lacking-types.js';
 import { newerLevel } from '../specs/newer-options.js';
 import { slotRefusalInScript } from '../specs/slot-guard.js';
-import type { Rights, ScriptHost, ScriptMessage } from './host.js';
+import type { Rights, ScriptCall, ScriptHost, ScriptMessage } from './host.js';
 import { noPush, noSuchSample, replySamples } from './reply-samples.js';
 import type { ScriptArgs } from './script-args.js';
 
-export interface ScriptRun {
+export interface ScriptRun extends ScriptCall {
   readonly context: ReadContext;
   /** The same context if the script may write, otherwise null. */
   readonly writes: ApplyContext | null;
@@ -137,8 +137,8 @@ function simpleOf(name: string, words: readonly string[], level: number): Simple
 /**
  * Reports a command to MONITOR. Call it before the command runs, which may change its arguments.
  */
-function show({ host, context }: ScriptRun, name: string, args: Args): void {
-  host.called(name, args, context.database, context.isApplied);
+function show(run: ScriptRun, name: string, args: Args): void {
+  run.host.called(name, args, run.context.database, run.context.isApplied, run);
 }
 
 /**

@@ -23,6 +23,12 @@ export interface ScriptMessage {
   readonly payload: string;
 }
 
+/** The running script: its SHA-1 or the name of its function, and the keys that it was given. */
+export interface ScriptCall {
+  readonly name: string;
+  readonly keys: readonly string[];
+}
+
 export interface ScriptHost {
   /**
    * Returns the permissions from the additional last argument of users with restricted permissions.
@@ -30,12 +36,12 @@ export interface ScriptHost {
    * that of the cluster.
    */
   rightsOf(stored: string, isApplied: boolean, level: number): Rights;
-  /** True if a client uses MONITOR, so that called() must be called. */
+  /** True if commands are observed, as by MONITOR, so that called() must be called. */
   readonly isWatched: boolean;
   /**
    * Reports a command that a script sends. `name` and `isApplied` are as in Rights and rightsOf().
    */
-  called(name: string, args: Args, database: number, isApplied: boolean): void;
+  called(name: string, args: Args, database: number, isApplied: boolean, by: ScriptCall): void;
   /** Reports that a command of a script has read keys. */
   read(spec: SpecBase, args: Args): void;
   /** Reports the error of a command, unless it is also the reply of the script. */

@@ -199,7 +199,7 @@ export class Scripts implements KnownScripts {
     writes: ApplyContext | null,
     reply: ReplySink,
   ): void {
-    const running = this.prepare(context, writes, flags);
+    const running = this.prepare(sha, given, context, writes, flags);
     if (typeof running === 'string') return reply.error(running);
     engine.setArguments(given);
     this.isRunning = true;
@@ -218,7 +218,7 @@ export class Scripts implements KnownScripts {
   ): void {
     const found = this.functions.find(name);
     if (found === null) return reply.error('ERR Function not found');
-    const running = this.prepare(context, writes, found.flags);
+    const running = this.prepare(name, given, context, writes, found.flags);
     if (typeof running === 'string') return reply.error(running);
     this.isRunning = true;
     this.functions.run(found, given, running, reply);
@@ -227,6 +227,8 @@ export class Scripts implements KnownScripts {
 
   /** Returns an error text if the flags of the script do not allow this call. */
   private prepare(
+    name: string,
+    { keys }: Given,
     context: ReadContext,
     writes: ApplyContext | null,
     flags: readonly ScriptFlag[] | null,
@@ -243,7 +245,7 @@ export class Scripts implements KnownScripts {
     const { rights, host, args } = this;
     const allowed = onlyReads ? null : writes;
     const effects = { hasWritten: false, messages: [] };
-    return { context, writes: allowed, rights, host, args, allowsFull, effects };
+    return { name, keys, context, writes: allowed, rights, host, args, allowsFull, effects };
   }
 }
 

@@ -72,11 +72,9 @@ export class Call {
   checkShard(definition?: Definition): void {
     const { shard } = this.parts.group.keyspace().slots;
     if (shard === null) return;
-    const slot = slotOfIndex(this.name);
-    const refusal = refusalOfSlot(shard, slot);
+    const refusal = refusalOfSlot(shard, slotOfIndex(this.name));
     if (refusal !== null) throw new SearchError(refusal);
-    const isInSlot = (prefix: string) => slotOfPrefix(prefix) === slot;
-    if (definition === undefined || definition.prefixes.every(isInSlot)) return;
+    if (definition === undefined || isInOneSlot(this.name, definition)) return;
     throw new SearchError(
       'ERR with shards, the prefixes of an index need one hash tag, which is its name or part of ' +
         'it, as in FT.CREATE docs PREFIX 1 {docs}:',
@@ -174,4 +172,9 @@ async function answer(command: SearchCommand, call: Call, barrier: ReadBarrier):
     if (!(error instanceof SearchError)) throw error;
     call.client.reply.error(error.message);
   }
+}
+
+/** Returns whether all keys of an index have the hash slot of its name, as shards require. */
+export function isInOneSlot(name: string, { prefixes }: Definition): boolean {
+  return prefixes.every((prefix) => slotOfPrefix(prefix) === slotOfIndex(name));
 }

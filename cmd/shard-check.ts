@@ -1,0 +1,67 @@
+/** Defines `tgcache-node shard check`, and prints its findings. */
+import type { Command } from 'commander';
+import { CommandError } from '../src/admin/command-error.js';
+import { checkForShards } from '../src/admin/shards/check.js';
+import { type CheckReport, type Finding, isRemark } from '../src/admin/shards/check-report.js';
+import { type JsonOptions, nodesOf } from './connection-options.js';
+import { wholeNumber } from './option-values.js';
+import { print, terminal } from './terminal.js';
+
+const titles: Readonly<Record<string, string>> = {
+  command: 'Commands on keys of several slots. Give the keys one hash tag, or split the command',
+  transaction: 'Transactions on keys of several slots. Give the keys one hash tag',
+  script: 'Scripts that use keys outside the slot of their KEYS. Pass all keys, with one hash tag',
+  refused: 'Commands that shards refuse',
+  client: 'Clients that have not asked for the slot map. Switch them to cluster mode',
+  user: 'Users that may not ask for the slot map. Add +cluster|slots +cluster|shards +cluster|nodes',
+  index: 'Search indexes whose name and prefixes lack a common hash tag. Create them again',
+  link: 'Linked keys. Shards cannot have links',
+  setting: 'Nodes with a setting that shards refuse',
+  'one-shard': 'These keep working, but cover one shard, unless the client sends them to all',
+};
+
+export function addCheckCommand(command: Command): void {
+  command
+    .option('--seconds <N>', 'how long to watch', wholeNumber(1, 7 * 86_400), 60)
+    .action(async (options: JsonOptions & { seconds: number }) => {
+      const report = await checkForShards(nodesOf(options), options.seconds, terminal());
+      print(options.json ? JSON.stringify(report, null, 2) : reportText(report));
+      const count = report.findings.filter((finding) => !isRemark(finding)).length;
+      const problems = [
+        count > 0 && `${count} of the findings would stop working with shards`,
+        report.isCut && 'there are more findings or clients than a node keeps, so some are missing',
+        report.missedNodes.length > 0 &&
+          `these nodes were not watched all the time: ${report.missedNodes.join(', ')}`,
+      ].filter((problem) => problem !== false);
+      if (problems.length > 0) throw new CommandError(problems.join('\n  '));
+      if (!options.json) print('None of them would stop working with shards');
+    });
+}
+
+function reportText(report: CheckReport & { readonly seconds: number }): string {
+  const kinds = new Set([...Object.keys(titles), ...report.findings.map(({ kind }) => kind)]);
+  const sections = [...kinds].map((kind) => [
+    titles[kind] ?? kind,
+    ...report.findings.filter((finding) => finding.kind === kind).map(findingText),
+  ]);
+  sections.push(['Clients that count as being in cluster mode', ...report.clusterClients]);
+  const texts = sections
+    .filter((lines) => lines.length > 1)
+    .map(([title, ...lines]) => `${title}:\n${lines.map((line) => `  ${shown(line)}\n`).join('')}`);
+  return [...texts, `Watched ${report.commands} commands in ${report.seconds} s`].join('\n');
+}
+
+function findingText({ kind, what, client, count, example }: Finding): string {
+  const isCounted = client !== '' || kind === 'script';
+  const head = [isCounted && `${count} x`, what || (kind === 'client' && 'a command')];
+  const text = [...head, client && `from ${client}`].filter(Boolean).join(' ');
+  return example === '' ? text : `${text}: ${example}`;
+}
+
+/** Nodes send one character for each byte. Clients choose them, so none may steer the terminal. */
+function shown(text: string): string {
+  const escaped = (char: string) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
+  return Buffer.from(text, 'latin1')
+    .toString()
+    .replace(/\p{Cc}/gu, escaped);
+}

@@ -1,0 +1,53 @@
+/** Watches a running cluster for what would stop working with shards. */
+import { randomBytes } from 'node:crypto';
+import type { NodeFinder } from '../client/nodes.js';
+import { CommandError } from '../command-error.js';
+import type { Operator } from '../operator.js';
+import { type CheckReport, CheckTally } from './check-report.js';
+import { order } from './shards.js';
+
+/** Interval at which the check is renewed. A node that dies loses what it has seen since. */
+const renewMs = 2000;
+
+/** Ctrl-C ends the check early, and the result then covers the time until then. */
+export async function checkForShards(
+  nodes: NodeFinder,
+  seconds: number,
+  { say, onInterrupt }: Operator,
+): Promise<CheckReport & { readonly seconds: number }> {
+  const id = randomBytes(8).toString('hex');
+  const tally = new CheckTally();
+  const renew = async (...words: string[]) =>
+    tally.add(JSON.parse(await order(nodes, 'TGCACHE', 'SHARD-CHECK', id, ...words)));
+  await renew().catch((error: Error) => {
+    if (!error.message.startsWith('unknown subcommand')) throw error;
+    throw new CommandError(
+      'this node runs a version without this check: upgrade the cluster first',
+    );
+  });
+  say(`Watching the cluster for ${seconds} s. Ctrl-C ends that early`);
+  const begunMs = performance.now();
+  let untilMs = begunMs + seconds * 1000;
+  let wake = () => {};
+  const release = onInterrupt(() => {
+    untilMs = 0;
+    wake();
+  });
+  try {
+    while (performance.now() < untilMs) {
+      await new Promise<void>((resolve) => {
+        const timer = setTimeout(resolve, Math.min(renewMs, untilMs - performance.now()));
+        wake = () => {
+          clearTimeout(timer);
+          resolve();
+        };
+      });
+      if (performance.now() < untilMs) await renew();
+    }
+  } finally {
+    release();
+  }
+  const watchedMs = performance.now() - begunMs;
+  await renew('END');
+  return { seconds: Math.floor(watchedMs / 1000), ...tally.report() };
+}

@@ -1,0 +1,116 @@
+/**
+ * TGCACHE SHARD-CHECK, which finds out what would stop working with shards. Each call begins or
+ * renews a check at all members, and returns what they have seen. A node observes its commands only
+ * while it has a check, which ends by itself if the caller is gone.
+ */
+import { z } from 'zod';
+import { seesEverything } from '../../../server/acl/visible-arguments.js';
+import { type LocalSpec, local } from '../../../server/local-spec.js';
+import type { CommandObserver } from '../../../server/pushes/monitors.js';
+import type { Server } from '../../../server/server.js';
+import { isName } from '../../../statemachine/api/links.js';
+import { shardLimits } from '../limits.js';
+import { replyLater } from '../replies.js';
+import { ShardError } from '../shard-log.js';
+import type { NodeFindings } from './findings.js';
+import { findingsOfCluster, findingsOfNode } from './setup.js';
+import { Traffic } from './traffic.js';
+
+export const checkRequest = 'shard-check';
+
+const requestShape = z.object({ id: z.string(), isLast: z.boolean() });
+
+interface Check {
+  readonly run: string;
+  readonly traffic: Traffic;
+  untilMs: number;
+}
+
+export class Checks {
+  private readonly running = new Map<string, Check>();
+
+  readonly spec: LocalSpec = local(
+    'shard-check',
+    -3,
+    {
+      group: 'cluster',
+      since: '7.2.4',
+      acl: ['admin', 'slow', 'dangerous'],
+      flags: ['admin', 'noscript', 'no_multi'],
+      summary: 'Watches all nodes for what would stop working with shards.',
+      syntax: 'id [END]',
+    },
+    (client, args, reply) => {
+      const [id, isLast] = [args.text(2), args.count === 4 && args.is(3, 'END')];
+      if (!isName(id) || (args.count > 3 && !isLast)) {
+        return reply.error('ERR syntax error. Try TGCACHE HELP.');
+      }
+      if (!seesEverything(client.user)) {
+        return reply.error(
+          'NOPERM a check shows the names of any keys, so it needs the right %R~*',
+        );
+      }
+      return replyLater(client, () => this.askAll(id, isLast));
+    },
+  );
+
+  private readonly observer: CommandObserver = {
+    accepted: (...seen) => {
+      for (const { traffic } of this.running.values()) traffic.accepted(...seen);
+    },
+    inScript: (...seen) => {
+      for (const { traffic } of this.running.values()) traffic.inScript(...seen);
+    },
+  };
+
+  constructor(private readonly server: Server) {}
+
+  /** In the result, a member that has not answered is null. */
+  private async askAll(id: string, isLast: boolean): Promise<object> {
+    const { group, requests } = this.server;
+    if (!this.hasSpaceFor(id)) {
+      throw new ShardError(`ERR ${shardLimits.checksMax} checks are running: wait for one to end`);
+    }
+    const answers = await requests.askAll(checkRequest, { id, isLast });
+    const nodes = group.nodes().map((node) => [node.id, answers.get(node.id) ?? null]);
+    return { nodes: Object.fromEntries(nodes), findings: findingsOfCluster(this.server) };
+  }
+
+  private hasSpaceFor(id: string): boolean {
+    return this.running.has(id) || this.running.size < shardLimits.checksMax;
+  }
+
+  answer(details: unknown): NodeFindings | null {
+    const { clock, chance, monitors, clusterMap } = this.server;
+    const { data } = requestShape.safeParse(details);
+    if (data === undefined || !this.hasSpaceFor(data.id)) return null;
+    const check = this.running.get(data.id) ?? {
+      run: chance.bytes(8).toString('hex'),
+      traffic: new Traffic(),
+      untilMs: 0,
+    };
+    check.untilMs = clock.monotonicMs() + shardLimits.checkLeaseMs;
+    this.running.set(data.id, check);
+    monitors.observe(this.observer);
+    if (data.isLast) this.end(data.id);
+    const { commands, findings, programs, isCut } = check.traffic;
+    return {
+      ...{ run: check.run, commands, isCut },
+      findings: [...findings.values(), ...findingsOfNode(this.server)],
+      programs: [...programs],
+      mapReaders: [...clusterMap.readers.programs],
+    };
+  }
+
+  /** Call it periodically. */
+  endAbandoned(): void {
+    for (const [id, { untilMs }] of this.running) {
+      if (untilMs < this.server.clock.monotonicMs()) this.end(id);
+    }
+  }
+
+  private end(id: string): void {
+    this.running.delete(id);
+    if (this.running.size === 0) this.server.monitors.observe(null);
+  }
+}

@@ -1,0 +1,153 @@
+/** Judges the commands of this node's clients by the rules of shards, and counts what would fail. */
+import type { Origin } from '../../../group/group.js';
+import type { Args } from '../../../resp/args.js';
+import { Client } from '../../../server/clients/client.js';
+import { programOf } from '../../../server/map-readers.js';
+import type { CommandObserver } from '../../../server/pushes/monitors.js';
+import { isExec } from '../../../statemachine/api/commands.js';
+import type { ScriptCall } from '../../../statemachine/api/scripts.js';
+import {
+  commonSlot,
+  HASH_SLOTS,
+  NO_SLOT,
+  slotOf,
+  slotOfKeys,
+  slotRefusal,
+} from '../../../statemachine/api/shards.js';
+import { fullName, keyPositions, type SpecBase } from '../../../statemachine/api/specs.js';
+import { shardLimits } from '../limits.js';
+import { slotOfCommand } from '../router.js';
+import { unsupported } from '../unsupported.js';
+import type { Finding, FindingKind } from './findings.js';
+
+/** A shard that serves all slots refuses exactly what no shard can run. */
+const wholeShard = {
+  slots: {
+    shard: {
+      uses: new Uint8Array(HASH_SLOTS),
+      hasForeignKeys: false,
+      isMoving: false,
+      refusalFor: () => '',
+    },
+  },
+} as unknown as Parameters<typeof slotRefusal>[0];
+
+const forAllKeys: ReadonlySet<string> = new Set(
+  'scan keys dbsize randomkey flushall flushdb'.split(' '),
+);
+/** An example has at most this number of keys or commands, and this much of each key. */
+const examplePartsMax = 4;
+const keyBytesMax = 80;
+
+const nameOf = (spec: SpecBase) => fullName(spec).replace('|', ' ').toUpperCase();
+const isAcrossSlots = (slot: number) => slot < 0 && slot !== NO_SLOT;
+
+function listed(parts: readonly string[], separator: string): string {
+  const more = parts.length > examplePartsMax ? ['...'] : [];
+  return [...parts.slice(0, examplePartsMax), ...more].join(separator);
+}
+
+function exampleOf(spec: SpecBase, args: Args): string {
+  const positions = keyPositions(spec, args).slice(0, examplePartsMax + 1);
+  const keys = positions.map((at) => args.text(at, keyBytesMax));
+  return `${nameOf(spec)} ${listed(keys, ' ')}`.trim();
+}
+
+interface Used {
+  readonly slot: number;
+  readonly example: () => string;
+}
+
+export class Traffic implements CommandObserver {
+  commands = 0;
+  isCut = false;
+  readonly findings = new Map<string, Finding>();
+  readonly programs = new Map<string, number>();
+  /** The slot of the keys that each client watches. */
+  private readonly watches = new WeakMap<Client, Used>();
+
+  accepted(client: Client, spec: SpecBase, args: Args): void {
+    // The console visits all shards by itself.
+    if (client.isOfConsole || spec.name === 'shard-check') return;
+    this.commands++;
+    if (isExec(spec)) this.transaction(client);
+    else this.command(client, spec, args);
+    if (spec.name === 'watch') this.watch(client, spec, args);
+    else if (isExec(spec) || ['unwatch', 'discard', 'reset'].includes(spec.name)) {
+      this.watches.delete(client);
+    }
+  }
+
+  inScript(origin: Origin | null, script: ScriptCall, spec: SpecBase, args: Args): void {
+    const slot = slotOfKeys(spec, args);
+    const hasSlot = (key: string) => slotOf(Buffer.from(key, 'latin1'), 0, key.length) === slot;
+    const isFine =
+      slot === NO_SLOT ? slotRefusal(wholeShard, spec, args) === null : script.keys.some(hasSlot);
+    const client = origin instanceof Client ? origin : null;
+    if (isFine || client?.isOfConsole === true) return;
+    this.note('script', script.name.slice(0, keyBytesMax), client, () => {
+      const keys = script.keys
+        .slice(0, examplePartsMax + 1)
+        .map((key) => key.slice(0, keyBytesMax));
+      return `${exampleOf(spec, args)}, with ${keys.length > 0 ? `KEYS ${listed(keys, ' ')}` : 'no KEYS'}`;
+    });
+  }
+
+  /** Returns the slot of the command. */
+  private command(client: Client, spec: SpecBase, args: Args): number {
+    const slot = slotOfCommand(spec, args);
+    const example = () => exampleOf(spec, args);
+    if (slot !== NO_SLOT) this.countProgram(client);
+    const refusal = unsupported(spec, args) ?? slotRefusal(wholeShard, spec, args);
+    if (isAcrossSlots(slot)) this.note('command', nameOf(spec), client, example);
+    else if (refusal !== null) {
+      this.note('refused', nameOf(spec), client, () => refusal.replace(/^ERR /, ''));
+    } else if (spec.container === undefined && forAllKeys.has(spec.name)) {
+      this.note('one-shard', nameOf(spec), client, () => '');
+    }
+    return slot;
+  }
+
+  private watch(client: Client, spec: SpecBase, args: Args): void {
+    const before = this.watches.get(client);
+    const slot = commonSlot(before?.slot ?? NO_SLOT, slotOfKeys(spec, args));
+    if (slot === before?.slot) return;
+    const text = [before?.example() ?? [], exampleOf(spec, args)].flat().join('; ');
+    this.watches.set(client, { slot, example: () => text });
+  }
+
+  private transaction(client: Client): void {
+    const queued = (client.session.queued ?? []).map(({ spec, args }) => ({
+      slot: this.command(client, spec, args),
+      example: () => exampleOf(spec, args),
+    }));
+    const all = [this.watches.get(client) ?? [], queued].flat();
+    // The first command of each slot shows the cause.
+    const bySlot = new Map<number, Used>();
+    for (const used of all) if (!bySlot.has(used.slot)) bySlot.set(used.slot, used);
+    bySlot.delete(NO_SLOT);
+    if (!isAcrossSlots([...bySlot.keys()].reduce(commonSlot, NO_SLOT))) return;
+    const causes = [...bySlot.values()].slice(0, examplePartsMax + 1).map((used) => used.example());
+    const names = [...new Set(causes.map((text) => text.split(' ', 1)[0]!))];
+    this.note('transaction', listed(names, ', '), client, () => listed(causes, '; '));
+  }
+
+  private countProgram(client: Client): void {
+    // Nodes forward HTTP requests, and the clients of tgcache itself find the shards.
+    if (client.goesToLeader) return;
+    const program = programOf(client);
+    const count = this.programs.get(program) ?? 0;
+    if (count === 0 && this.programs.size >= shardLimits.checkProgramsMax) this.isCut = true;
+    else this.programs.set(program, count + 1);
+  }
+
+  private note(kind: FindingKind, what: string, from: Client | null, example: () => string): void {
+    const http = from?.session.endsWithLogin === true ? ' over HTTP' : '';
+    const client = from === null ? '' : programOf(from) + http;
+    const id = `${kind}\n${what}\n${client}`;
+    const known = this.findings.get(id);
+    if (known !== undefined) known.count++;
+    else if (this.findings.size >= shardLimits.checkFindingsMax) this.isCut = true;
+    else this.findings.set(id, { kind, what, client, count: 1, example: example() });
+  }
+}
