@@ -21,6 +21,8 @@ import { noKeys } from '../../statemachine/api/specs.js';
 import { ask } from './ask.js';
 import type { Caller } from './caller.js';
 import { allowedOrigin } from './cors.js';
+import { senderOf } from './forwarding/forwarded-socket.js';
+import { loginOfSender } from './forwarding/logins.js';
 import { errorOfReply, HttpError } from './http-error.js';
 import { cookiesIn, type LoginParts, loginOfCookies } from './login-cookie.js';
 import { memberOriginOf } from './member-origins.js';
@@ -70,6 +72,12 @@ export class Access {
   async check(request: IncomingMessage, caller: Caller, needs: LoginNeeds): Promise<void> {
     const [, scheme, given = ''] = /^(\S+) +(.*)$/.exec(request.headers.authorization ?? '') ?? [];
     const { acl, live } = this.server;
+    const sender = senderOf(request);
+    if (sender !== null) {
+      // The node that has received the request has checked its address and its origin.
+      if (await this.letsIn(caller, needs, () => loginOfSender(this.server, sender))) return;
+      throw unknown('its user, password or token is not valid there');
+    }
     this.checkAddress(request);
     // The connection may have served a request of another user before.
     acl.letInNobody(caller.client);

@@ -1,4 +1,5 @@
 /** Runs commands for a request and turns their error replies into HTTP errors. */
+import type { Args } from '../../resp/args.js';
 import type { Reply } from '../../resp/reply.js';
 import { commandOf, type Word } from '../../resp/words.js';
 import type { Server } from '../../server/server.js';
@@ -8,6 +9,15 @@ import { errorOfReply } from './http-error.js';
 /** Runs one command. Throws HttpError if it is refused or fails. */
 export async function ask(caller: Caller, ...words: readonly Word[]): Promise<Reply> {
   return throwIfError(await caller.ask(commandOf(...words)));
+}
+
+/** Returns the replies of the commands, or the first error that has prevented the transaction. */
+export async function runTransaction(caller: Caller, commands: readonly Args[]): Promise<Reply> {
+  const begun = await caller.ask(commandOf('MULTI'));
+  if (begun instanceof Error) return begun;
+  const queued = commands.map((command) => caller.ask(command));
+  const done = await caller.ask(commandOf('EXEC'));
+  return (await Promise.all(queued)).find((reply) => reply instanceof Error) ?? done;
 }
 
 /** Throws HttpError if the reply is an error. */

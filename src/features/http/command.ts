@@ -44,7 +44,19 @@ function inTime<T>(
 
 /** Reads request bodies when the budget of all clients has memory for them. */
 export class Bodies {
+  private readonly kept = new WeakMap<IncomingMessage, Uint8Array | null>();
+
   constructor(private readonly clock: Pick<Clock, 'after'>) {}
+
+  /** Keeps the body of a request that may have to be sent to another shard after it was read. */
+  keep(request: IncomingMessage): void {
+    this.kept.set(request, null);
+  }
+
+  /** Returns null unless the body was kept, and is read. */
+  readBefore(request: IncomingMessage): Uint8Array | null {
+    return this.kept.get(request) ?? null;
+  }
 
   /**
    * Yields the parts of a body as they arrive. `needed` returns the memory that the body will take
@@ -113,6 +125,7 @@ export class Bodies {
       end += piece.length;
     }
     args.push(start, end);
+    if (this.kept.has(sender.request)) this.kept.set(sender.request, bytes.subarray(start, end));
     putAll(args, bytes, end + gapBytes, last);
     return args;
   }

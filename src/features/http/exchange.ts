@@ -5,6 +5,7 @@ import type { Server } from '../../server/server.js';
 import type { Access } from './access.js';
 import type { Caller } from './caller.js';
 import type { Bodies } from './command.js';
+import type { OtherShards } from './forwarding/other-shards.js';
 import { HttpError } from './http-error.js';
 import type { Query } from './percent.js';
 
@@ -24,6 +25,10 @@ export interface Exchange<Parts = unknown> {
   /** The values of the path parameters, which the path of the route names in braces. */
   readonly named: Readonly<Record<string, Buffer>>;
   readonly query: Query;
+  /** Null unless what belongs to another shard is forwarded to it. */
+  readonly shards: OtherShards | null;
+  /** True if the client has chosen this shard, so that commands without keys go to no other. */
+  readonly namesShard: boolean;
 }
 
 /** Returns the exchange as another feature sees it. A copy would create the caller at once. */

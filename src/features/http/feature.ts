@@ -5,17 +5,44 @@ import { RefusalLog } from '../../net/tls/refusal-log.js';
 import type { TlsPort } from '../../net/tls/server-tls.js';
 import type { Extension } from '../../server/extension.js';
 import type { Feature, FeatureHost } from '../feature.js';
+import type { ForwardedSocket } from './forwarding/forwarded-socket.js';
+import type { HttpFeature } from './http-feature.js';
 import { HttpListener } from './http-listener.js';
 import { handleMemberRequest } from './member-requests.js';
 import { routesOf } from './routes.js';
 
-export const http: Feature = {
-  create: (host) => ({
-    listeners: listenersOf(host),
-    // A node without HTTP answers too, because the request may have come to another one.
-    answers: { 'member-order': (details) => handleMemberRequest(host.server, details) },
-  }),
+export interface HttpParts extends Extension {
+  serveForwarded(socket: ForwardedSocket): void;
+}
+
+export const http: Feature<HttpParts> = {
+  create(host) {
+    const listeners = listenersOf(host);
+    let [listener] = listeners;
+    return {
+      listeners,
+      // A node without HTTP answers these too, because the request may have come to another one.
+      answers: { 'member-order': (details) => handleMemberRequest(host.server, details) },
+      serveForwarded(socket) {
+        listener ??= new HttpListener(host.server, { ...commonOptions(host), ...nowhere });
+        listener.serveForwarded(socket);
+      },
+    };
+  },
 };
+
+/** The address of a listener that is never opened. */
+const nowhere = { host: '', port: 0, names: [] };
+
+function commonOptions({ features, use, machine, logger }: FeatureHost) {
+  const sharding = (features as readonly HttpFeature[]).find((each) => each.otherShards);
+  return {
+    network: machine.network,
+    routes: routesOf(features, use),
+    otherShards: () => sharding?.otherShards?.(use(sharding)) ?? null,
+    onError: (what: string, error: unknown) => logger.warn({ error: String(error) }, what),
+  };
+}
 
 const tlsPort: TlsPort = {
   name: 'HTTP port',
@@ -24,8 +51,8 @@ const tlsPort: TlsPort = {
 };
 
 /** Returns one listener, or none if the node does not serve HTTP. */
-function listenersOf(host: FeatureHost): NonNullable<Extension['listeners']> {
-  const { server, config, logger, machine, features, use } = host;
+function listenersOf(host: FeatureHost): readonly HttpListener[] {
+  const { server, config, logger, machine } = host;
   const { httpListen, httpIsAsked, httpAdvertise, settings } = config;
   if (httpListen === null) return [];
   const { clientAdvertise, clientTlsAdvertise, peerAdvertise } = config;
@@ -43,13 +70,11 @@ function listenersOf(host: FeatureHost): NonNullable<Extension['listeners']> {
     );
   const listener = new HttpListener(server, {
     ...httpListen,
-    network: machine.network,
-    routes: routesOf(features, use),
+    ...commonOptions(host),
     names: advertised.flatMap((address) => (address === null ? [] : [address.host.toLowerCase()])),
     ...(httpIsAsked ? {} : { onTaken }),
     tls: settings.get('http-tls') === 'yes' ? machine.tlsFor(tlsPort) : null,
     refusals: new RefusalLog(logger, tlsPort.name),
-    onError: (what, error) => logger.warn({ error: String(error) }, what),
   });
   return [listener];
 }

@@ -24,12 +24,16 @@ import { Bodies } from './command.js';
 import { Connection } from './connection.js';
 import { allowedOrigin, allowReading, answerPreflight } from './cors.js';
 import { type Exchange, sendJson } from './exchange.js';
+import { forwardedCommandsPath, forwardedCommandsRoute } from './forwarding/commands-route.js';
+import { type ForwardedSocket, senderOf } from './forwarding/forwarded-socket.js';
+import type { OtherShards } from './forwarding/other-shards.js';
+import { atChosenShard, atOwner } from './forwarding/requests.js';
 import { busy, HttpError } from './http-error.js';
 import { httpLimits } from './limits.js';
 import { isConsoleRequest, memberOriginOf } from './member-origins.js';
 import { Query } from './percent.js';
 import { checkRequest } from './request-checks.js';
-import type { Method, Route } from './route.js';
+import { type Method, type Route, takesShard } from './route.js';
 import { type Match, Router } from './router.js';
 import { prepareMetrics } from './routes/metrics.js';
 
@@ -40,6 +44,8 @@ export interface HttpListenerOptions {
   /** If absent, the network of the machine is used. */
   readonly network?: Network;
   readonly routes: readonly Route[];
+  /** Returns null unless requests are forwarded to other shards. */
+  readonly otherShards: () => OtherShards | null;
   readonly host: string;
   /** The port to listen on. 0 means any free port, which HttpListener.port then returns. */
   readonly port: number;
@@ -175,6 +181,11 @@ export class HttpListener implements ClientListener {
     return this.listener.close();
   }
 
+  /** Serves the request of another shard. This works without open() too. */
+  serveForwarded(socket: ForwardedSocket): void {
+    this.connected(socket as unknown as Socket);
+  }
+
   private connected(socket: Socket): null {
     this.connections.set(socket, new Connection(this.server, socket));
     socket.once('close', () => {
@@ -242,13 +253,22 @@ export class HttpListener implements ClientListener {
     if (origin !== null) allowReading(response, origin, member !== null);
     if (origin !== null && request.method === 'OPTIONS') return answerPreflight(request, response);
     const [path, query = ''] = splitOnce(request.url, '?');
-    const { route, named } = this.choose(path, request.method ?? 'GET');
+    const sender = senderOf(request);
+    const { route, named } =
+      sender !== null && path === forwardedCommandsPath
+        ? { route: forwardedCommandsRoute, named: {} }
+        : this.choose(path, request.method ?? 'GET');
+    const given = Query.of(query);
+    const shard = takesShard(route) ? given.text('shard') : null;
     const { server, bodies, access } = this;
     const own = route.hasOwnClient === true ? connection.newCaller() : null;
     let known = own;
     const exchange: Exchange = {
       parts: null,
-      ...{ server, request, response, bodies, access, named, query: Query.of(query) },
+      ...{ server, request, response, bodies, access, named },
+      query: shard === null ? given : given.without('shard'),
+      shards: sender?.isRouted === true ? null : this.options.otherShards(),
+      namesShard: shard !== null || sender !== null,
       get caller() {
         // One request uses one client to the end. Another client could have the permissions of
         // another user.
@@ -258,22 +278,31 @@ export class HttpListener implements ClientListener {
     };
     try {
       if (route.access === 'user') {
-        exchange.caller.isOfConsole = member !== null || isConsoleRequest(request);
+        exchange.caller.isOfConsole =
+          sender?.isOfConsole ?? (member !== null || isConsoleRequest(request));
         await this.access.check(request, exchange.caller, route);
         // What the console reads to show it is not a use of the keys.
         exchange.caller.client.session.noTouch = exchange.caller.isOfConsole;
         this.known.add(request);
       } else if (route.method !== 'GET') refuseForeignPage(request, member);
-      if (request.method === 'PUT' && request.headers['content-range'] !== undefined) {
-        throw new HttpError(400, 'Content-Range: a value can only be set as a whole');
-      }
-      await checkRequest(exchange, route);
-      if (this.asksFirst.delete(request)) response.writeContinue();
-      await route.handle(exchange);
+      await this.handle(exchange, route, shard);
     } finally {
       known?.memory.release();
       own?.client.close();
     }
+  }
+
+  /** `shard` is the shard that the request names. */
+  private async handle(exchange: Exchange, route: Route, shard: string | null): Promise<void> {
+    const { request, response, named, shards } = exchange;
+    if (request.method === 'PUT' && request.headers['content-range'] !== undefined) {
+      throw new HttpError(400, 'Content-Range: a value can only be set as a whole');
+    }
+    await checkRequest(exchange, route);
+    if (this.asksFirst.delete(request)) response.writeContinue();
+    if (shard !== null && (await atChosenShard(exchange, shard))) return;
+    if (shards === null || named.key === undefined) return route.handle(exchange);
+    return atOwner(exchange, shards, named.key, () => route.handle(exchange));
   }
 
   private choose(path: string, method: string): Match {

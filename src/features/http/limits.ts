@@ -22,4 +22,8 @@ export const httpLimits = {
   httpIdleMsMax: 65_000,
   /** Maximum size of a reply of /v1/command. */
   commandReplyBytesMax: 2 * MiB,
+  /** Maximum size of one piece of the answer to a request that another shard has forwarded. */
+  forwardedPieceBytes: 256 * KiB,
+  /** Maximum number of shards that a request tries while they answer MOVED. */
+  forwardTriesMax: 20,
 } as const;

@@ -47,6 +47,10 @@ export class Query {
     );
   }
 
+  without(name: string): Query {
+    return new Query(this.pairs.filter(([known]) => known !== name));
+  }
+
   has(name: string): boolean {
     return this.pairs.some(([known]) => known === name);
   }

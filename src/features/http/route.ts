@@ -81,6 +81,20 @@ export interface Route<Parts = unknown> {
   handle(exchange: Exchange<Parts>): Promise<void> | void;
 }
 
+export const shardParameter: Parameter = {
+  name: 'shard',
+  type: 'string',
+  about:
+    'The name of the shard that answers, if shards share their users. The default is that of ' +
+    'the node. Commands with keys always go to their owner.',
+};
+
+/** Returns whether the route covers one shard, which the parameter `shard` can choose. */
+export function takesShard({ path, access }: Route): boolean {
+  if (access !== 'user' || path.includes('{key}') || path === '/v1/import') return false;
+  return path.startsWith('/v1/') || ['/', '/pipeline', '/multi-exec'].includes(path);
+}
+
 /** Returns the names in braces in the path. */
 export function namesInPath({ path }: Route): readonly string[] {
   return [...path.matchAll(/\{([^}.]+)[^}]*\}/g)].map(([, name]) => name!);

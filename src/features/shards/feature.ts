@@ -6,6 +6,7 @@ import { shardSweepSpec } from '../../statemachine/api/shards.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
 import { Checks, checkRequest } from './check/checks.js';
+import { createForwarding, type Forwarding } from './forwarding/forwarding.js';
 import { setupOf } from './joining.js';
 import { LeaderTask } from './leader-task.js';
 import { shardMetrics } from './metrics.js';
@@ -33,16 +34,19 @@ export interface ShardParts extends Extension {
   readonly news: NewsExchange;
   readonly messages: MessageRelay;
   readonly shardName: ShardName;
+  readonly forwarding: Forwarding;
   status(): Promise<ShardsStatus>;
 }
 
 export const shards: HttpFeature<ShardParts> = {
   create,
   routes: shardRoutes,
+  otherShards: ({ forwarding }) => forwarding.otherShards(),
   metrics: ({ server, parts }) => shardMetrics(server, parts),
 };
 
-function create({ server, machine, config, logger }: FeatureHost): ShardParts {
+function create(host: FeatureHost): ShardParts {
+  const { server, machine, config, logger } = host;
   const log = new ShardLog(server);
   const clusterSecret = config.settings.get('cluster-secret');
   const peers = new PeerConnections({ ...server, log, machine, clusterSecret });
@@ -52,6 +56,7 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
   const shardName = new ShardName(server, log);
   const repairs = new Repairs({ ...server, log, peers, facts, shardName });
   const parts = { ...server, log, peers, facts, mover, shardName, repairs };
+  const forwarding = createForwarding(host, log);
   const checks = new Checks(server);
   const messages = new MessageRelay(log, peers);
   const describing = new LeaderTask(parts, {
@@ -80,12 +85,12 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
     setup: () => setupOf(parts),
   };
   return {
-    ...{ log, mover, news, messages, shardName },
+    ...{ log, mover, news, messages, shardName, forwarding },
     status: () => statusOfAll(parts),
     subcommands: [
       shardCommand(parts),
       checks.spec,
-      ...new PeerCommands({ ...parts, answers }).specs,
+      ...new PeerCommands({ ...parts, ...forwarding, answers }).specs,
     ],
     clusterSubcommands: moveCommands(parts),
     answers: {
@@ -93,10 +98,12 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
       [checkRequest]: (details) => checks.answer(details),
       [nameRequest]: () => server.live.shardName,
     },
-    checks: [check, () => checks.endAbandoned()],
+    checks: [check, () => checks.endAbandoned(), forwarding.check],
+    forget: forwarding.forget,
     stop() {
       log.stop();
       peers.stop();
+      forwarding.stop();
     },
   };
 }

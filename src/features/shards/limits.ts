@@ -48,6 +48,13 @@ export const shardLimits = {
   clockDifferenceMsMax: 1000,
   /** Maximum size of the published messages that wait for one shard. Further ones are dropped. */
   relayedBytesMax: 8 * MiB,
+  /** Maximum number of HTTP requests that a node has forwarded at once. Each has a connection. */
+  forwardedRequestsMax: 1000,
+  /** Maximum number of these connections that are kept for later requests, and for how long. */
+  idleForwardingConnectionsMax: 128,
+  idleForwardingMsMax: 10_000,
+  /** A node that runs a forwarded request replies at this interval. Below `shardWriteMs`. */
+  forwardedPulseMs: 1000,
   /** A check ends at a node if it is not renewed for this time. */
   checkLeaseMs: 30_000,
   /** Maximum number of checks at once, and of the findings and programs of each at one node. */

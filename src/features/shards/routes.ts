@@ -1,7 +1,10 @@
 /** Shows the shards over HTTP. */
 import { commandOf } from '../../resp/words.js';
+import { ownShard } from '../../statemachine/api/shards.js';
 import { type Exchange, sendJson } from '../http/exchange.js';
 import type { Route } from '../http/route.js';
+import { forwardsHttp, namesOfShards } from './forwarding/forwarder.js';
+import type { ShardNames } from './shapes/names.js';
 import type { ShardsStatus } from './shapes/shards.js';
 import type { ShardLog } from './shard-log.js';
 
@@ -26,7 +29,28 @@ async function giveShards({ response, parts, caller, server }: Exchange<Parts>):
   sendJson(response, 200, seesUsers ? status : { ...status, differentUsers: [] });
 }
 
+function giveNames({ response, parts: { log } }: Exchange<Parts>): void {
+  const { state } = log;
+  const names: ShardNames = {
+    own: state && ownShard(state).name,
+    all: state === null ? [] : namesOfShards(state),
+    reachesAll: forwardsHttp(state),
+  };
+  sendJson(response, 200, names);
+}
+
 export const shardRoutes: readonly Route<Parts>[] = [
+  {
+    method: 'GET',
+    path: '/v1/shard-names',
+    operation: 'listShardNames',
+    gives: { shape: 'ShardNames' },
+    about: 'The names of the shards, for the parameter `shard`. It asks no other shard.',
+    access: 'user',
+    parameters: [],
+    answers: { 200: 'The names.' },
+    handle: giveNames,
+  },
   {
     method: 'GET',
     path: '/v1/shards',

@@ -64,6 +64,12 @@ export class Tokens {
     return gone.map(({ id }) => [prefix + id, '']);
   }
 
+  /** Returns null if there is no token with this id. */
+  userOf(id: string): string | null {
+    const text = this.settings.clusterSetting(prefix + id);
+    return text === null ? null : read(id, text).user;
+  }
+
   /**
    * Returns the name of the user, and a function that tells whether the token is still valid. Null
    * if the token is unknown or was revoked.

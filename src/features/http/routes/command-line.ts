@@ -5,6 +5,7 @@ import type { Reply } from '../../../resp/reply.js';
 import type { Word } from '../../../resp/words.js';
 import { throwIfError } from '../ask.js';
 import { type Exchange, sendText } from '../exchange.js';
+import { RoutedCommands } from '../forwarding/commands.js';
 import { HttpError } from '../http-error.js';
 import { httpLimits } from '../limits.js';
 import type { Route } from '../route.js';
@@ -61,13 +62,14 @@ async function wholeJson({ server }: Exchange, reply: Reply): Promise<string> {
 }
 
 async function runCommand(exchange: Exchange): Promise<void> {
-  const { caller, response, server } = exchange;
+  const { response, server } = exchange;
   const command = commandFrom(await bodyOf(exchange), wordOf);
   await select(exchange);
   const begunMs = server.clock.monotonicMs();
-  const reply = throwIfError(await caller.ask(command));
+  const routed = new RoutedCommands(exchange);
+  const reply = throwIfError(await routed.one(command));
   const ms = Math.round((server.clock.monotonicMs() - begunMs) * 100) / 100;
-  const { replyBytes: bytes, saidStatus } = caller;
+  const { replyBytes: bytes, saidStatus } = routed;
   const figures = `"bytes":${bytes},"ms":${ms}`;
   const isShort = bytes <= httpLimits.commandReplyBytesMax;
   const json = saidStatus

@@ -8,11 +8,13 @@ import type { Reply } from '../../../resp/reply.js';
 import { commandOf, commandOfAll, type Word } from '../../../resp/words.js';
 import { throwIfError } from '../ask.js';
 import { type Exchange, sendText } from '../exchange.js';
-import { busy, HttpError } from '../http-error.js';
+import { RoutedCommands } from '../forwarding/commands.js';
+import { HttpError } from '../http-error.js';
 import { httpLimits } from '../limits.js';
 import { decodePart } from '../percent.js';
 import { base64JsonOf, jsonOf } from '../reply-json.js';
 import type { Body, Method, Route, Schema } from '../route.js';
+import { syncWith } from '../sync-token.js';
 
 /**
  * Commands that change the state of a connection or wait for messages. They are refused, because a
@@ -106,23 +108,9 @@ function sendWithToken(exchange: Exchange, json: string): void {
   sendText(response, 200, 'application/json', json, { 'upstash-sync-token': token });
 }
 
-/** Makes the effects visible that the client has already seen at other nodes. */
-async function syncWith({ caller, request, server }: Exchange): Promise<void> {
-  const token = Number(request.headers['upstash-sync-token'] ?? 0);
-  const { client } = caller;
-  if (!Number.isSafeInteger(token) || token <= client.seenIndex) return;
-  const newest = () => server.report.raftNumbers().commitIndex;
-  // The commit index of this node may be older than that of the client.
-  if (token > newest() && !(await server.group.catchUp())) {
-    throw busy('no leader has confirmed that this node has what upstash-sync-token names');
-  }
-  // A token from another cluster, or an invented one, must not make the client wait forever.
-  client.seenIndex = Math.max(client.seenIndex, Math.min(token, newest()));
-}
-
 async function runOne(exchange: Exchange, command: Args): Promise<void> {
   await syncWith(exchange);
-  const reply = throwIfError(await exchange.caller.ask(command));
+  const reply = throwIfError(await new RoutedCommands(exchange).one(command));
   sendWithToken(exchange, `{"result":${encoderFor(exchange)(reply)}}`);
 }
 
@@ -170,18 +158,14 @@ function eachAnswer(exchange: Exchange, replies: readonly Reply[]): string {
 async function runPipeline(exchange: Exchange): Promise<void> {
   const commands = await commandsOf(exchange);
   await syncWith(exchange);
-  const replies = await Promise.all(commands.map((command) => exchange.caller.ask(command)));
+  const replies = await new RoutedCommands(exchange).pipeline(commands);
   sendWithToken(exchange, eachAnswer(exchange, replies));
 }
 
 async function runTransaction(exchange: Exchange): Promise<void> {
-  const { caller } = exchange;
   const commands = await commandsOf(exchange);
   await syncWith(exchange);
-  throwIfError(await caller.ask(commandOf('MULTI')));
-  const queued = commands.map((command) => caller.ask(command));
-  const done = await caller.ask(commandOf('EXEC'));
-  for (const reply of await Promise.all(queued)) throwIfError(reply);
+  const done = await new RoutedCommands(exchange).transaction(commands);
   const replies = throwIfError(done) as readonly Reply[];
   sendWithToken(exchange, eachAnswer(exchange, replies));
 }

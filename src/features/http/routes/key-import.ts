@@ -8,6 +8,7 @@ import { importFile } from '../../../move/files/import-file.js';
 import { KeySender } from '../../../move/files/key-sender.js';
 import { commandOf } from '../../../resp/words.js';
 import { type Exchange, sendJson } from '../exchange.js';
+import { RoutedCommands } from '../forwarding/commands.js';
 import { HttpError } from '../http-error.js';
 import type { Route } from '../route.js';
 import type { Imported } from '../shapes/imported.js';
@@ -32,7 +33,8 @@ async function importKeys(exchange: Exchange): Promise<void> {
   const onGrow = (bytes: number) => {
     held += bytes;
   };
-  const sender = new KeySender((command) => caller.ask(commandOf(...command)), {
+  const routed = new RoutedCommands(exchange);
+  const sender = new KeySender((command) => routed.ask(commandOf(...command)), {
     keepsKnown: !query.flag('replace'),
     keysAtOnce,
   });

@@ -7,6 +7,8 @@ import {
   queryParametersOf,
   type Route,
   type Schema,
+  shardParameter,
+  takesShard,
 } from '../route.js';
 import { readWebFile } from './web-files.js';
 
@@ -100,6 +102,7 @@ function operationOf(route: Route) {
     parameters: [
       ...namesInPath(route).map((name) => ({ name, in: 'path', required: true, schema: text })),
       ...(queryParametersOf(route) ?? []).map(described('query')),
+      ...(takesShard(route) ? [described('query')(shardParameter)] : []),
       ...headers.map(described('header')),
     ],
     ...(body === undefined ? {} : { requestBody: bodyOf(body) }),

@@ -18,6 +18,7 @@ interface PeerCommandParts
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly answers: Answers;
+  readonly receiver: Pick<LocalSpec, 'run'>;
 }
 
 const described = {
@@ -53,7 +54,7 @@ export class PeerCommands {
         anytime: true,
         delegates: true,
         summary: 'Takes news, keys and published messages from another shard.',
-        syntax: '<ASK | RULE | STORE | PUBLISH> argument argument [argument ...]',
+        syntax: '<ASK | RULE | STORE | PUBLISH | HTTP> argument argument [argument ...]',
       },
       (client, args, reply) => this.run(client, args, reply),
     ),
@@ -89,6 +90,7 @@ export class PeerCommands {
   private run(client: Client, args: Args, reply: ReplySink): Outcome {
     const { dispatcher, pubsub, answers, log, group } = this.parts;
     if (client.session.login !== this.login) return reply.error(onlyShards);
+    if (args.is(2, 'HTTP')) return this.parts.receiver.run(client, args, reply);
     const name = args.text(3);
     if (args.is(2, 'PUBLISH')) {
       for (let at = 3; at + 1 < args.count; at += 2) {

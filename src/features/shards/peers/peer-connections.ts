@@ -24,7 +24,7 @@ export interface Destination {
 }
 
 interface PeerParts {
-  readonly log: ShardLog;
+  readonly log: Pick<ShardLog, 'known' | 'isStopped'>;
   readonly clock: Clock;
   readonly chance: Chance;
   readonly machine: Machine;
@@ -58,9 +58,14 @@ export class PeerConnection {
 
   /** Copies the words before it returns. */
   async write(words: readonly Word[]): Promise<string> {
+    return String(await this.call(words));
+  }
+
+  /** Like write(), for a reply that is no text. */
+  call(words: readonly Word[]): Promise<Buffer> {
     const mebibytes = words.reduce((sum, { length }) => sum + length, 0) / 2 ** 20;
     const ms = shardLimits.shardWriteMs + Math.ceil(mebibytes * shardLimits.shardWriteMsPerMiB);
-    return String(await this.send(['SHARD-PEER', ...words], ms));
+    return this.send(['SHARD-PEER', ...words], ms);
   }
 
   async send(words: readonly Word[], ms: number): Promise<Buffer> {

@@ -1,0 +1,83 @@
+/**
+ * Stands for the connection of a request that another shard has forwarded. The HTTP listener serves
+ * it like any other, so all routes, limits and permissions apply.
+ */
+import { Duplex } from 'node:stream';
+import { httpLimits } from '../limits.js';
+import type { Sender } from './other-shards.js';
+
+export class ForwardedSocket extends Duplex {
+  readonly remoteAddress: string;
+  readonly remotePort: number;
+  /** Called when there is more to take, and when the socket is closed. */
+  onChange: () => void = () => {};
+  /** True when the whole answer is written. A socket that closes before that has cut it off. */
+  isComplete = false;
+  private written: Buffer[] = [];
+  private writtenBytes = 0;
+  private resumeWriting: (() => void) | null = null;
+
+  constructor(
+    readonly sender: Sender,
+    request: readonly Uint8Array[],
+  ) {
+    super();
+    this.remoteAddress = sender.address;
+    this.remotePort = sender.port;
+    for (const piece of request) this.push(piece);
+    this.once('close', () => this.onChange());
+  }
+
+  get hasNews(): boolean {
+    return this.writtenBytes > 0 || this.destroyed;
+  }
+
+  get isDrained(): boolean {
+    return this.writtenBytes === 0;
+  }
+
+  /** Returns the next bytes of the answer. */
+  takeAnswer(): readonly Buffer[] {
+    const taken: Buffer[] = [];
+    for (let space: number = httpLimits.forwardedPieceBytes; space > 0 && !this.isDrained; ) {
+      const first = this.written.shift()!;
+      if (first.length > space) this.written.unshift(first.subarray(space));
+      taken.push(first.subarray(0, space));
+      this.writtenBytes -= taken.at(-1)!.length;
+      space -= first.length;
+    }
+    const { resumeWriting } = this;
+    if (resumeWriting !== null && this.isDrained) {
+      this.resumeWriting = null;
+      resumeWriting();
+    }
+    return taken;
+  }
+
+  destroySoon(): void {
+    if (this.writableFinished) this.destroy();
+    else this.end().once('finish', () => this.destroy());
+  }
+
+  override _read(): void {}
+
+  override _write(bytes: Buffer, _encoding: string, done: () => void): void {
+    this.writtenBytes += bytes.length;
+    const isFull = this.writtenBytes >= httpLimits.forwardedPieceBytes;
+    // The writer may use its buffer again after `done`.
+    if (bytes.length > 0) this.written.push(isFull ? bytes : Buffer.from(bytes));
+    if (isFull) this.resumeWriting = done;
+    else done();
+    this.onChange();
+  }
+
+  override _final(done: () => void): void {
+    this.isComplete = true;
+    done();
+  }
+}
+
+/** Returns null unless another shard has forwarded the request. */
+export function senderOf({ socket }: { readonly socket: object }): Sender | null {
+  return socket instanceof ForwardedSocket ? socket.sender : null;
+}

@@ -1,0 +1,39 @@
+/** Carries the login of a request to another shard, without its password, token or cookie. */
+import type { IncomingMessage } from 'node:http';
+import type { Login } from '../../../server/acl/login.js';
+import { hashPassword } from '../../../server/acl/passwords.js';
+import { cookiesIn, type LoginParts, loginOfCookies } from '../login-cookie.js';
+import type { Sender } from './other-shards.js';
+
+/** Returns what the request has shown for this login. The order is that of access.ts. */
+export function proofOf(
+  server: LoginParts,
+  request: IncomingMessage,
+  { user, isOpen }: Login,
+): Sender['proof'] {
+  const { acl } = server;
+  if (isOpen) return { kind: 'open' };
+  const [, scheme, given = ''] = /^(\S+) +(.*)$/.exec(request.headers.authorization ?? '') ?? [];
+  if (scheme?.toLowerCase() === 'basic') {
+    const text = Buffer.from(given, 'base64').toString('latin1');
+    return { kind: 'password', hashes: [hashPassword(text.slice(text.indexOf(':') + 1))] };
+  }
+  if (acl.tokenLogin(given)?.user === user) return { kind: 'token', id: given.split('_', 1)[0]! };
+  const hasCookie = loginOfCookies(server, cookiesIn(server, request, false))?.user === user;
+  if (!hasCookie) return { kind: 'certificate' };
+  return { kind: 'password', hashes: [...acl.passwordsOf(user).passwords] };
+}
+
+/** Returns null unless the users of this shard accept the login. */
+export function loginOfSender({ acl }: LoginParts, { user: name, proof }: Sender): Login | null {
+  const user = acl.find(name);
+  if (user === null) return null;
+  const isShown = () => {
+    if (proof.kind === 'token') return acl.tokens.userOf(proof.id) === name;
+    if (proof.kind !== 'password') return proof.kind === 'certificate' || acl.defaultIsOpen;
+    const { noPassword, passwords } = acl.passwordsOf(user);
+    return noPassword || proof.hashes.some((hash) => passwords.includes(hash));
+  };
+  const holds = () => user.enabled && !user.deleted && isShown();
+  return holds() ? { user, isOpen: false, holds } : null;
+}

@@ -1,0 +1,59 @@
+/** What HTTP needs to pass requests to other shards. The feature `shards` provides it. */
+import { z } from 'zod';
+import type { Args } from '../../../resp/args.js';
+import type { AnySpec } from '../../../server/command-table.js';
+
+/**
+ * Who has sent a forwarded request, and what that user has shown. The receiver checks it against
+ * its own users. It is JSON, which two releases must both understand.
+ */
+export const senderShape = z.object({
+  user: z.string(),
+  proof: z.discriminatedUnion('kind', [
+    z.object({ kind: z.enum(['open', 'certificate']) }),
+    z.object({ kind: z.literal('token'), id: z.string() }),
+    /** The hash of the password, or for a cookie those of all passwords for which it is valid. */
+    z.object({ kind: z.literal('password'), hashes: z.array(z.string()) }),
+  ]),
+  isOfConsole: z.boolean(),
+  address: z.string(),
+  port: z.number(),
+  /** True if the request goes there because of its keys. It is then not passed on again. */
+  isRouted: z.boolean(),
+});
+
+export type Sender = z.infer<typeof senderShape>;
+
+export interface ForwardedRequest {
+  readonly sender: Sender;
+  /** A whole request in HTTP/1.0, whose answer ends with its connection. */
+  readonly bytes: readonly Uint8Array[];
+  /** Asked periodically. False ends the request. */
+  isWanted(): boolean;
+}
+
+/** The other shard has not answered to the end. The message names it, and has no code. */
+export class NoAnswer extends Error {
+  constructor(
+    message: string,
+    /** False if the request has certainly not begun there. */
+    readonly mayHaveRun: boolean,
+  ) {
+    super(message);
+  }
+}
+
+/** Shards are given by their names. */
+export interface OtherShards {
+  readonly own: string;
+  /** All shards, including the own one. */
+  readonly names: readonly string[];
+  /** Returns a negative number if the command has no slot, or several. */
+  slotOf(spec: AnySpec, args: Args): number;
+  /** Returns the last known owner. */
+  ownerOf(slot: number): string;
+  /** Returns the shard to which an error MOVED points, if it is known. */
+  targetOf(moved: string): string | null;
+  /** Yields the bytes of the answer. Throws NoAnswer. */
+  send(shard: string, request: ForwardedRequest): AsyncGenerator<Buffer>;
+}

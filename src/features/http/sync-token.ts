@@ -1,0 +1,23 @@
+/** The header `upstash-sync-token`, with which a client sees at any node what it has seen before. */
+import type { Exchange } from './exchange.js';
+import { senderOf } from './forwarding/forwarded-socket.js';
+import { busy } from './http-error.js';
+
+/** Makes the effects visible that the client has already seen at other nodes. */
+export async function syncWith({ caller, request, server, shards }: Exchange): Promise<void> {
+  let token = Number(request.headers['upstash-sync-token'] ?? 0);
+  const { client } = caller;
+  if (token > 0 && (shards !== null || senderOf(request) !== null)) {
+    // The token may be a position in the log of any shard. Only local reads can lag behind it.
+    if (server.settings.redisValue('read-consistency') !== 'local') return;
+    token = Number.MAX_SAFE_INTEGER;
+  }
+  if (!Number.isSafeInteger(token) || token <= client.seenIndex) return;
+  const newest = () => server.report.raftNumbers().commitIndex;
+  // The commit index of this node may be older than that of the client.
+  if (token > newest() && !(await server.group.catchUp())) {
+    throw busy('no leader has confirmed that this node has what upstash-sync-token names');
+  }
+  // A token from another cluster, or an invented one, must not make the client wait forever.
+  client.seenIndex = Math.max(client.seenIndex, Math.min(token, newest()));
+}

@@ -1,0 +1,187 @@
+/**
+ * Carries HTTP requests to other shards, over the connections between shards. So it needs no access
+ * to their HTTP ports. A connection carries one request at a time, and is then kept for the next.
+ */
+import type { Args } from '../../../resp/args.js';
+import type { Word } from '../../../resp/words.js';
+import type { AnySpec } from '../../../server/command-table.js';
+import type { Server } from '../../../server/server.js';
+import { jsonText } from '../../../statemachine/api/links.js';
+import {
+  ownShard,
+  runOf,
+  type Shard,
+  type ShardState,
+  shardOf,
+  sharesUsers,
+} from '../../../statemachine/api/shards.js';
+import {
+  type ForwardedRequest,
+  NoAnswer,
+  type OtherShards,
+} from '../../http/forwarding/other-shards.js';
+import { shardLimits } from '../limits.js';
+import type { PeerConnection, PeerConnections } from '../peers/peer-connections.js';
+import { slotOfCommand } from '../router.js';
+import { expected, type ShardLog } from '../shard-log.js';
+import { Piece } from './receiver.js';
+
+/** A restored or a removed shard does not know whether its users and owners are current. */
+export function forwardsHttp(state: ShardState | null): boolean {
+  return state !== null && sharesUsers(state) && !state.isRestored && !ownShard(state).isRemoved;
+}
+
+export function namesOfShards({ shards }: ShardState): readonly string[] {
+  const names = shards.filter(({ isRemoved }) => !isRemoved).map(({ name }) => name);
+  return names.sort((one, other) => one.localeCompare(other, 'en', { numeric: true }));
+}
+
+interface Idle {
+  readonly shard: string;
+  readonly connection: PeerConnection;
+  readonly sinceMs: number;
+}
+
+/** An answer with this status comes from a node that may have lost its leader. */
+const unavailable = Buffer.from('HTTP/1.1 503');
+
+export class Forwarder implements OtherShards {
+  private idle: Idle[] = [];
+  private readonly busy = new Map<PeerConnection, ForwardedRequest>();
+  private requests = 0;
+  private lastState: ShardState | null = null;
+  private stoppedAtMs: number | null = null;
+
+  constructor(
+    private readonly clock: Server['clock'],
+    private readonly log: ShardLog,
+    private readonly peers: PeerConnections,
+  ) {}
+
+  /** Call it at the beginning of each request, while the cluster is a shard. */
+  current(): OtherShards {
+    this.lastState = this.log.known();
+    return this;
+  }
+
+  /** A request may still run when the last shard becomes an ordinary cluster. */
+  private get state(): ShardState {
+    return this.log.state ?? this.lastState!;
+  }
+
+  get own(): string {
+    return ownShard(this.state).name;
+  }
+
+  get names(): readonly string[] {
+    return namesOfShards(this.state);
+  }
+
+  slotOf(spec: AnySpec, args: Args): number {
+    return slotOfCommand(spec, args);
+  }
+
+  ownerOf(slot: number): string {
+    const { state } = this;
+    return (shardOf(state, runOf(state.owners, slot)[3]) ?? ownShard(state)).name;
+  }
+
+  targetOf(moved: string): string | null {
+    const isNamed = (at: { host: string; port: number } | null) =>
+      at !== null && moved.endsWith(` ${at.host}:${at.port}`);
+    const has = ({ nodes }: Shard) => nodes.some((node) => isNamed(node) || isNamed(node.tls));
+    return this.members().find(has)?.name ?? null;
+  }
+
+  private members(): readonly Shard[] {
+    return this.state.shards.filter(({ isRemoved }) => !isRemoved);
+  }
+
+  async *send(name: string, request: ForwardedRequest): AsyncGenerator<Buffer> {
+    if (this.requests >= shardLimits.forwardedRequestsMax) {
+      throw new NoAnswer('too many requests of this node wait for other shards', false);
+    }
+    this.requests++;
+    try {
+      const shard = this.members().find((each) => each.name === name);
+      if (shard === undefined) throw new NoAnswer(`the shard ${name} was removed`, false);
+      yield* this.exchange(shard, await this.connect(shard), request);
+    } finally {
+      this.requests--;
+    }
+  }
+
+  private async connect(shard: Shard): Promise<PeerConnection> {
+    const at = this.idle
+      .map((each) => !each.connection.isClosed && each.shard)
+      .lastIndexOf(shard.id);
+    if (at >= 0) return this.idle.splice(at, 1)[0]!.connection;
+    return this.peers.connect(shard).catch((error) => {
+      throw new NoAnswer(expected(error).reason, false);
+    });
+  }
+
+  private async *exchange(shard: Shard, connection: PeerConnection, request: ForwardedRequest) {
+    const pieces = request.bytes.flatMap(piecesOf);
+    let words: Word[] = ['HTTP', 'SEND', jsonText(request.sender), ...pieces];
+    let [isFirst, isHealthy, isWhole] = [true, true, false];
+    this.busy.set(connection, request);
+    try {
+      while (!isWhole) {
+        const reply = await connection.call(words).catch((error) => {
+          // The other connections to this shard probably lead to the same node.
+          this.closeIdle((idle) => idle.shard === shard.id);
+          const isRefused = isFirst && !connection.isClosed;
+          const text = `the shard ${shard.name} ${isRefused ? 'refuses' : 'has not answered'}`;
+          throw new NoAnswer(`${text} (${expected(error).reason})`, !isRefused);
+        });
+        const bytes = reply.subarray(1);
+        if (reply[0] === Piece.cut) throw new NoAnswer(`the shard ${shard.name} broke off`, true);
+        isHealthy &&= !isFirst || !seemsCutOff(bytes);
+        [isFirst, isWhole, words] = [false, reply[0] === Piece.last, ['HTTP', 'READ', '']];
+        if (bytes.length > 0) yield bytes;
+      }
+    } finally {
+      this.busy.delete(connection);
+      const isKept = isWhole && isHealthy && this.stoppedAtMs === null;
+      if (isKept && this.idle.length < shardLimits.idleForwardingConnectionsMax) {
+        this.idle.push({ shard: shard.id, connection, sinceMs: this.clock.monotonicMs() });
+      } else connection.close();
+    }
+  }
+
+  private closeIdle(isUnwanted: (idle: Idle) => boolean): void {
+    for (const { connection } of this.idle.filter(isUnwanted)) connection.close();
+    this.idle = this.idle.filter(({ connection }) => !connection.isClosed);
+  }
+
+  /** Call it periodically. */
+  check(): void {
+    if (this.idle.length + this.busy.size === 0) return;
+    const nowMs = this.clock.monotonicMs();
+    this.closeIdle(({ sinceMs }) => nowMs - sinceMs > shardLimits.idleForwardingMsMax);
+    const isLate = nowMs - (this.stoppedAtMs ?? nowMs) > shardLimits.shardWriteMs;
+    for (const [connection, request] of this.busy) {
+      if (isLate || !request.isWanted()) connection.close();
+    }
+  }
+
+  /** The node still answers requests for a moment, so those are forwarded too. */
+  stop(): void {
+    this.stoppedAtMs = this.clock.monotonicMs();
+    this.closeIdle(() => true);
+  }
+}
+
+/** Returns whether the beginning of an answer says that its node cannot serve. */
+function seemsCutOff(bytes: Buffer): boolean {
+  const head = bytes.subarray(0, 512);
+  return head.includes(unavailable) || head.includes('\r\n-CLUSTERDOWN ');
+}
+
+/** Each piece is an argument, and so within the lowest `proto-max-bulk-len`. */
+function piecesOf(bytes: Uint8Array): Uint8Array[] {
+  const size = shardLimits.moveBatchBytes;
+  const count = Math.ceil(bytes.length / size);
+  return Array.from({ length: count }, (_, nth) => bytes.subarray(nth * size, (nth + 1) * size));
+}

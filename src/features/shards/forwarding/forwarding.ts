@@ -1,0 +1,29 @@
+/** Puts together both ends of the forwarding of HTTP requests between shards. */
+import type { Client } from '../../../server/clients/client.js';
+import type { FeatureHost } from '../../feature.js';
+import { http } from '../../http/feature.js';
+import { PeerConnections } from '../peers/peer-connections.js';
+import type { ShardLog } from '../shard-log.js';
+import { Forwarder, forwardsHttp } from './forwarder.js';
+import { Receiver } from './receiver.js';
+
+export type Forwarding = ReturnType<typeof createForwarding>;
+
+export function createForwarding({ server, machine, config, use }: FeatureHost, log: ShardLog) {
+  // These connections outlive the others when the node stops.
+  const peers = new PeerConnections({
+    ...server,
+    machine,
+    log: { known: () => log.known(), isStopped: false },
+    clusterSecret: config.settings.get('cluster-secret'),
+  });
+  const forwarder = new Forwarder(server.clock, log, peers);
+  const receiver = new Receiver(server.clock, log, (socket) => use(http).serveForwarded(socket));
+  return {
+    receiver,
+    otherShards: () => (forwardsHttp(log.state) ? forwarder.current() : null),
+    check: () => forwarder.check(),
+    forget: (client: Client) => receiver.forget(client),
+    stop: () => forwarder.stop(),
+  };
+}

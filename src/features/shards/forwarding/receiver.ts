@@ -1,0 +1,75 @@
+/**
+ * TGCACHE SHARD-PEER HTTP, the other end of forwarder.ts. SEND has a whole request, and READ asks
+ * for more of its answer. Each reply has a piece of the answer. It comes within a second, and may
+ * be empty, so that the sender can tell a slow request from a dead node.
+ */
+import type { Args } from '../../../resp/args.js';
+import type { ReplySink } from '../../../resp/reply-sink.js';
+import { whileWaiting } from '../../../server/clients/blocked.js';
+import type { Client } from '../../../server/clients/client.js';
+import type { Outcome } from '../../../server/local-spec.js';
+import type { Server } from '../../../server/server.js';
+import { jsonIn } from '../../../statemachine/api/links.js';
+import { restoredError, sharesUsers } from '../../../statemachine/api/shards.js';
+import { ForwardedSocket } from '../../http/forwarding/forwarded-socket.js';
+import { senderShape } from '../../http/forwarding/other-shards.js';
+import { shardLimits } from '../limits.js';
+import type { ShardLog } from '../shard-log.js';
+
+/** The first byte of a reply. */
+export const Piece = { more: 0, last: 1, cut: 2 } as const;
+
+export class Receiver {
+  private readonly sockets = new Map<Client, ForwardedSocket>();
+
+  constructor(
+    private readonly clock: Server['clock'],
+    private readonly log: ShardLog,
+    private readonly serve: (socket: ForwardedSocket) => void,
+  ) {}
+
+  /** An error reply to SEND means that the request has not begun. */
+  run(client: Client, args: Args, reply: ReplySink): Outcome {
+    if (client.pending > 0) return 'drain';
+    if (args.is(3, 'SEND')) {
+      const { state } = this.log;
+      if (!sharesUsers(state)) return reply.error('ERR it does not share its users');
+      if (state!.isRestored) return reply.error(restoredError);
+      const { data } = senderShape.safeParse(jsonIn(args.text(4)));
+      if (data === undefined) return reply.error('ERR its version does not know this login');
+      const request = Array.from({ length: args.count - 5 }, (_, at) =>
+        Buffer.from(args.view(at + 5)),
+      );
+      this.forget(client);
+      this.sockets.set(client, new ForwardedSocket(data, request));
+      this.serve(this.sockets.get(client)!);
+    }
+    const socket = this.sockets.get(client);
+    if (socket === undefined) return reply.error('ERR no request is running');
+    return this.replyWithPiece(client, socket);
+  }
+
+  private replyWithPiece(client: Client, socket: ForwardedSocket): Promise<void> {
+    const { clock } = this;
+    return whileWaiting(client, { clock, ms: shardLimits.forwardedPulseMs }, async (wait) => {
+      socket.onChange = () => wait.end();
+      if (!socket.hasNews) await new Promise<void>((resolve) => wait.onEnd(resolve));
+      // The sender has given up, so a blocking command must take nothing more.
+      if (client.isGone) socket.destroy();
+      // A short answer ends in this iteration, and then needs no further round trip.
+      await new Promise<void>((resolve) => clock.nextIteration(resolve));
+      const isOver = socket.destroyed;
+      const pieces = socket.takeAnswer();
+      const end = socket.isComplete ? Piece.last : Piece.cut;
+      const kind = isOver && socket.isDrained ? end : Piece.more;
+      if (kind !== Piece.more) this.forget(client);
+      const bytes = Buffer.concat([Buffer.of(kind), ...pieces]);
+      client.reply.bulk(bytes, 0, bytes.length);
+    });
+  }
+
+  forget(client: Client): void {
+    this.sockets.get(client)?.destroy();
+    this.sockets.delete(client);
+  }
+}
