@@ -3,6 +3,7 @@
  * node does not respond. A read is retried at other nodes. A change is sent only once, because its
  * outcome may be unknown.
  */
+import { chosenShard, pathAt } from './chosen-shard.js';
 import { afterActiveMs } from './timeout.js';
 import { upload } from './upload.js';
 
@@ -59,6 +60,8 @@ export function setTokenNeeded(isOpen: boolean): void {
 
 export interface RequestOptions extends RequestInit {
   readonly msMax?: number;
+  /** The shard that answers. Null is that of the node, and the default is the chosen one. */
+  readonly shard?: string | null;
   /** If true, the time limit covers only the start of the response, not its body. */
   readonly isStream?: boolean;
   /** Called with the number of bytes of the body that were sent so far. */
@@ -78,7 +81,13 @@ function checkPath(path: string): void {
 async function send(
   to: string,
   path: string,
-  { msMax = readMsMax, isStream = false, onSent, ...given }: RequestOptions,
+  {
+    msMax = readMsMax,
+    isStream = false,
+    onSent,
+    shard = chosenShard.value,
+    ...given
+  }: RequestOptions,
 ): Promise<Response> {
   const headers = new Headers(given.headers);
   if (tokenNeeded) headers.set('authorization', 'Bearer any');
@@ -90,9 +99,10 @@ async function send(
   const signal = AbortSignal.any([late.signal, ...(given.signal ? [given.signal] : [])]);
   const credentials = to === ownSite ? 'same-origin' : 'include';
   const request = { ...given, headers, credentials, signal } as const;
+  const url = to + pathAt(path, shard);
   const response = await (onSent === undefined
-    ? fetch(to + path, request)
-    : upload(to + path, request, onSent));
+    ? fetch(url, request)
+    : upload(url, request, onSent));
   if (isStream) endLimit();
   return response;
 }
@@ -175,7 +185,7 @@ interface Answer {
 async function askAny(sites: readonly string[], path: string, done: AbortSignal): Promise<Answer> {
   const [to, ...rest] = sites;
   if (to === undefined || done.aborted) throw new Error('No node responds.');
-  const own = send(to, path, { signal: done, msMax: soonMsMax }).then((response) => {
+  const own = send(to, path, { signal: done, msMax: soonMsMax, shard: null }).then((response) => {
     if (isLoginUnknown(to, response)) throw new Error('The login is not valid at that node.');
     return { to, response };
   });
@@ -189,7 +199,7 @@ async function askAny(sites: readonly string[], path: string, done: AbortSignal)
 
 /**
  * Like readJson(), but switches to another node sooner. For data that must stay current when a node
- * dies or hangs.
+ * dies or hangs. It asks the shard of the node.
  */
 export async function readSoon<T>(path: string): Promise<T> {
   const done = new AbortController();

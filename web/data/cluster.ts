@@ -48,7 +48,7 @@ let isRefreshingNodes = false;
 async function refreshNodes(): Promise<void> {
   if (isRefreshingNodes) return;
   isRefreshingNodes = true;
-  const nodes = await readJson<ClusterNodes>('v1/cluster/nodes').catch(() => null);
+  const nodes = await readJson<ClusterNodes>('v1/cluster/nodes', { shard: null }).catch(() => null);
   isRefreshingNodes = false;
   if (cluster.value.leaderlessSince !== null) cluster.set({ ...cluster.value, nodes });
 }

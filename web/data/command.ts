@@ -1,10 +1,13 @@
-/** Runs single commands with /v1/command. Arguments and replies preserve every byte. */
+/**
+ * Runs single commands on keys with /v1/command, at the shard that has the keys. Arguments and
+ * replies preserve every byte.
+ */
 import type {
   CommandAnswer,
   CommandReply,
   CommandWord,
 } from '../../src/features/http/shapes/command.js';
-import { changeJson, type Outcome, readJson, readOnlyRefusal } from './api.js';
+import { change, type Outcome, readJson, readOnlyRefusal } from './api.js';
 import { keyOfBytes, keyText, shortened, shown, textOf } from './bytes.js';
 
 export function wordOf(bytes: Uint8Array): CommandWord {
@@ -41,11 +44,12 @@ export async function readReply(
   signal: AbortSignal,
 ): Promise<CommandReply | undefined> {
   const body = JSON.stringify(words);
-  const options = { method: 'POST', body, signal };
+  const options = { method: 'POST', body, signal, shard: null };
   return (await readJson<CommandAnswer>(`v1/command?db=${db}`, options)).reply;
 }
 
 /** Sends a command that may change something once, unless read-only mode is on. */
 export async function sendWrite(db: number, words: readonly CommandWord[]): Promise<Outcome> {
-  return readOnlyRefusal() ?? changeJson('POST', `v1/command?db=${db}`, words);
+  const options = { body: JSON.stringify(words), shard: null };
+  return readOnlyRefusal() ?? change('POST', `v1/command?db=${db}`, options);
 }

@@ -45,7 +45,8 @@ const betweenMs = 300;
 export async function announceNewLeader(term: number): Promise<void> {
   for (let at = 0; at < tries; at++) {
     await new Promise<void>((resolve) => setTimeout(resolve, betweenMs));
-    const { terms } = await readJson<Leaders>('v1/cluster/leaders').catch(() => ({ terms: [] }));
+    const asked = readJson<Leaders>('v1/cluster/leaders', { shard: null });
+    const { terms } = await asked.catch(() => ({ terms: [] }));
     const row = terms.find((each) => each.term === term);
     if (row === undefined) continue;
     const text = `${leaderChangeReason(row.why)} ${leaderChangeImpact(row)}`.trim();

@@ -1,5 +1,6 @@
 /** Notifications at the edge of the page, above all about how a write ended. */
 import type { Outcome } from './api.js';
+import { chosenShard } from './chosen-shard.js';
 import { Store } from './store.js';
 
 export interface NoteAction {
@@ -58,15 +59,24 @@ export interface OutcomeTexts {
   readonly check?: () => void;
 }
 
+/** The user may choose another shard before the click, which has other nodes with the same names. */
+function inSameShard(run: () => void): () => void {
+  const shard = chosenShard.value;
+  return () => {
+    if (shard !== null) chosenShard.set(shard);
+    run();
+  };
+}
+
 /** Shows how a change ended. */
 export function reportOutcome(outcome: Outcome, texts: OutcomeTexts): void {
   const { about, done = '', actions = [], retry, check } = texts;
   if (outcome.kind === 'done') return showNote('done', `Done: ${about}`, done, actions);
   if (outcome.kind === 'not-done') {
-    const offered = retry === undefined ? [] : [{ text: 'Retry', run: retry }];
+    const offered = retry === undefined ? [] : [{ text: 'Retry', run: inSameShard(retry) }];
     return showNote('not-done', `Failed: ${about}`, outcome.why, offered);
   }
   const text = `${outcome.why} The change may still take effect, at most once.`;
-  const offered = check === undefined ? [] : [{ text: 'Check now', run: check }];
+  const offered = check === undefined ? [] : [{ text: 'Check now', run: inSameShard(check) }];
   showNote('not-known', unknownTitle(about), text, offered);
 }

@@ -20,7 +20,11 @@ export interface Polled<T> {
 type State<T> = Omit<Polled<T>, 'refresh'>;
 
 /** `path` is the same as for readJson(). With null, nothing is requested. */
-export function usePolled<T>(path: string | null, everyMs: number): Polled<T> {
+export function usePolled<T>(
+  path: string | null,
+  everyMs: number,
+  read: (path: string, options: { signal: AbortSignal }) => Promise<T> = readJson,
+): Polled<T> {
   const first: State<T> = { value: null, path: null, asOf: 0, refusal: null, isLive: true };
   const [state, setState] = useState(first);
   const wake = useRef(() => {});
@@ -30,7 +34,7 @@ export function usePolled<T>(path: string | null, everyMs: number): Polled<T> {
     const { signal } = left;
     const load = async () => {
       try {
-        const value = await readJson<T>(path, { signal });
+        const value = await read(path, { signal });
         setState({ value, path, asOf: Date.now(), refusal: null, isLive: true });
       } catch (error) {
         if (signal.aborted) return;

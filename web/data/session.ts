@@ -9,6 +9,7 @@ import {
   setReadOnly,
   setTokenNeeded,
 } from './api.js';
+import { loadShardNames } from './shards.js';
 import { Store, useStore } from './store.js';
 
 export type Session =
@@ -41,6 +42,8 @@ export async function loadSession(): Promise<void> {
   try {
     const me = await readJson<Me>('v1/me');
     setTokenNeeded(!me.hasPassword);
+    // No page may take one shard for all keys.
+    await loadShardNames();
     session.set({ kind: 'in', me });
   } catch (error) {
     if (error instanceof ResponseError) return session.set({ kind: 'out', before: null });

@@ -7,6 +7,8 @@ import type { IndexList } from '../../src/features/search/shapes/indexes.js';
 import type { ShardsStatus } from '../../src/features/shards/shapes/shards.js';
 import { usePolled } from './poll.js';
 import { useRights } from './session.js';
+import { shardNames } from './shards.js';
+import { useStore } from './store.js';
 
 const everyMs = 30_000;
 
@@ -18,6 +20,8 @@ export function useEmptyPages(): readonly string[] {
   const near = usePolled<NearCaches>(may('client|list') ? 'v1/near-caches' : null, everyMs).value;
   const queues = usePolled<QueuePage>(may('type') ? 'v1/queues?count=1' : null, everyMs).value;
   const search = usePolled<IndexList>(may('ft.info') ? 'v1/indexes' : null, everyMs).value;
+  // Another shard may have something to show.
+  if (useStore(shardNames).reachesAll) return [];
   const hasIndexes = search !== null && search.indexes.length > 0;
   const hasQueues = queues !== null && queues.total > 0;
   const hasLimit = eviction !== null && eviction.maxmemory + eviction.maxkeys > 0;

@@ -2,12 +2,11 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Leaders, LeaderTerm } from '../../src/features/inspection/shapes/leaders.js';
 import type { MetricHistoryResponse } from '../../src/features/inspection/shapes/metric-history.js';
-import { cluster } from '../data/cluster.js';
 import { clockMinutes } from '../data/format.js';
 import { leaderChangeReason } from '../data/leaders.js';
 import { usePolled } from '../data/poll.js';
 import { linkTo } from '../data/route.js';
-import { useStore } from '../data/store.js';
+import { useVisitedCluster } from '../data/visited-cluster.js';
 import { Empty } from '../parts/empty.js';
 import { PageSummary } from '../parts/page-summary.js';
 import { Segments } from '../parts/segments.js';
@@ -70,7 +69,7 @@ function More({
 }
 
 function NodePick({ node, onPick }: { node: string; onPick: (node: string) => void }) {
-  const { view } = useStore(cluster);
+  const view = useVisitedCluster();
   return (
     <select
       class="input node-pick"

@@ -1,9 +1,9 @@
 /** The page Keys: folders, the list of keys, and the value of the open key. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Folders as FoldersShape } from '../../src/features/http/shapes/keys.js';
 import { cluster } from '../data/cluster.js';
 import { clock, plural, size } from '../data/format.js';
 import { goTo } from '../data/route.js';
+import { scopeText } from '../data/shards.js';
 import { useShortcuts } from '../data/shortcuts.js';
 import { useStore } from '../data/store.js';
 import { Icon } from '../parts/icon.js';
@@ -12,7 +12,7 @@ import { Databases } from './keys/databases.js';
 import { draftOf, drafts } from './keys/drafts.js';
 import { Editor } from './keys/editor.js';
 import { FirstSteps } from './keys/first-steps.js';
-import { Folders } from './keys/folders.js';
+import { Folders, type FoundFolders } from './keys/folders.js';
 import { type KeyList, useKeyList } from './keys/key-list.js';
 import { ListPane } from './keys/list-pane.js';
 import { NewKey } from './keys/new-key.js';
@@ -52,7 +52,7 @@ function usePageScroll(isOpen: boolean): void {
   useLayoutEffect(() => scrollTo(0, isOpen ? 0 : listTop.current), [isOpen]);
 }
 
-function Total({ folders, asOf }: { folders: FoldersShape; asOf: number }) {
+function Total({ folders, asOf }: { folders: FoundFolders; asOf: number }) {
   const { leaderlessSince } = useStore(cluster);
   const { moreKeys, ownKeys, moreBytes = 0, ownBytes = 0 } = folders;
   const keys = folders.folders.reduce((sum, folder) => sum + folder.keys, moreKeys + ownKeys);
@@ -60,6 +60,7 @@ function Total({ folders, asOf }: { folders: FoldersShape; asOf: number }) {
   return (
     <div class="pane-foot">
       {plural(keys, 'key')}, {size(bytes)}
+      {scopeText(folders.missing)}
       {leaderlessSince !== null && `, as of ${clock(asOf)}`}
     </div>
   );
@@ -68,16 +69,16 @@ function Total({ folders, asOf }: { folders: FoldersShape; asOf: number }) {
 export function Keys() {
   const place = useKeysPlace();
   const list = useKeyList(place);
-  const { asOf, looked, round } = useStore(list);
+  const { asOf, looked, round, missing } = useStore(list);
   useStore(drafts);
   const [isNew, setNew] = useState(false);
   const [showsTree, showTree] = useState(false);
-  const [folders, setFolders] = useState<FoldersShape | null>(null);
+  const [folders, setFolders] = useState<FoundFolders | null>(null);
   useRowKeys(place, list);
   usePageScroll(place.key !== null);
   const at = place.key === null ? null : { db: place.db, key: place.key };
   const draft = at === null ? undefined : draftOf(at);
-  const isEmpty = at === null && asOf > 0 && looked === 0;
+  const isEmpty = at === null && asOf > 0 && looked === 0 && missing.length === 0;
   const back = linkToKeys({ ...place, key: null });
   if (draft?.conflict) return <Conflict draft={draft} conflict={draft.conflict} />;
   // While no key is open, the list has the space for long names.

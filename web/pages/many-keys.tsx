@@ -4,13 +4,13 @@
  * link to it.
  */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Jobs } from '../../src/features/inspection/shapes/jobs.js';
 import { ResponseError } from '../data/api.js';
 import { useNow } from '../data/clock.js';
 import { about, clock, count, plural } from '../data/format.js';
 import { usePolled } from '../data/poll.js';
 import { goTo, linkTo, usePlace } from '../data/route.js';
 import { useRights } from '../data/session.js';
+import { scopeText, shardsText, sumOf } from '../data/shards.js';
 import { PageSummary } from '../parts/page-summary.js';
 import {
   type Action,
@@ -19,6 +19,7 @@ import {
   offeredActions,
   patternText,
 } from './many-keys/actions.js';
+import { type AllJobs, jobsLike, readJobs } from './many-keys/all-jobs.js';
 import { type Chosen, type Counted, countKeys } from './many-keys/counted.js';
 import { Form } from './many-keys/form.js';
 import { JobList } from './many-keys/job-list.js';
@@ -61,7 +62,7 @@ function useCount() {
 
 interface SummaryProps extends Count {
   /** Null before the first response. */
-  readonly jobs: Jobs['jobs'] | null;
+  readonly jobs: AllJobs['jobs'] | null;
   readonly action: Action | null;
 }
 
@@ -83,13 +84,14 @@ function Summary({ action, counted, isCounting, jobs }: SummaryProps) {
     const words = (
       <>
         Counted {about(now - counted.at)} ago for <code>{match}</code>
-        {type !== '' && `, only the type ${type},`} in database {db}.
+        {type !== '' && `, only the type ${type},`} in database {db}
+        {scopeText(counted.missing)}.
         {action !== 'export' && ' Keys that are set later are not changed.'}
       </>
     );
     const isNone = counted.keys === 0;
     const title = isNone
-      ? 'No keys match.'
+      ? `No keys match${scopeText(counted.missing)}.`
       : `${plural(counted.keys, 'key')} counted. Nothing is changed yet.`;
     return <PageSummary title={title} more={words} />;
   }
@@ -103,14 +105,18 @@ function Summary({ action, counted, isCounting, jobs }: SummaryProps) {
       />
     );
   }
-  const title = `${count(job.done)} of ${plural(job.keys, 'key')} ${actions[job.action].done}.`;
+  const all = jobsLike(job, jobs);
+  const [done, keys] = [sumOf(all, (each) => each.done), sumOf(all, (each) => each.keys)];
+  const title = `${count(done)} of ${plural(keys, 'key')} ${actions[job.action].done}.`;
+  const shards = all.flatMap(({ shard }) => shard ?? []).sort();
+  const why = all.find((each) => each.why !== null)?.why ?? null;
   const which = hasEnded(job)
     ? `The last job, at ${clock(job.startedAt)}, processed`
     : 'A job processes';
   const more = (
     <>
-      {which} <code>{patternText(job)}</code> in database {job.db}.
-      {job.why !== null && ` It failed: ${job.why}`}
+      {which} <code>{patternText(job)}</code> in database {job.db}
+      {shards.length > 0 && ` of ${shardsText(shards)}`}.{why !== null && ` It failed: ${why}`}
     </>
   );
   return <PageSummary title={title} more={more} />;
@@ -127,10 +133,9 @@ export function ManyKeys() {
   const [pollMs, setPollMs] = useState(idleMs);
   // Users without permission for a job get no list of them.
   const mayRunJobs = offered.some((each) => each !== 'export' && each !== 'import');
-  const { value, refresh } = usePolled<Jobs>(mayRunJobs ? 'v1/jobs' : null, pollMs);
+  const { value, refresh } = usePolled(mayRunJobs ? 'v1/jobs' : null, pollMs, readJobs);
   const { run, forget, ...state } = useCount();
-  const { jobs, silent } = value ?? { jobs: [], silent: [] };
-  const isBusy = jobs.some((job) => !hasEnded(job));
+  const isBusy = value?.jobs.some((job) => !hasEnded(job)) === true;
   useEffect(() => setPollMs(isBusy ? busyMs : idleMs), [isBusy]);
   const address = String(words);
   useEffect(() => {
@@ -162,7 +167,7 @@ export function ManyKeys() {
             refresh();
           }}
         />
-        {value !== null && <JobList jobs={jobs} silent={silent} onChange={refresh} />}
+        {value !== null && <JobList {...value} onChange={refresh} />}
       </div>
     </div>
   );

@@ -1,5 +1,6 @@
 /** The console as a whole: the frame around each page, or the login. */
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import { chosenShard } from '../data/chosen-shard.js';
 import { cluster } from '../data/cluster.js';
 import { goTo, usePlace } from '../data/route.js';
 import { session } from '../data/session.js';
@@ -11,6 +12,7 @@ import { Login } from './login.js';
 import { SideNavigation, TabBar, useOfferedPages } from './navigation.js';
 import { Notes } from './notes.js';
 import { pages } from './pages.js';
+import { ShardBar, showsOneShard } from './shard-bar.js';
 import { ShortcutList } from './shortcut-list.js';
 import { TopLine } from './top-line.js';
 
@@ -32,6 +34,7 @@ function useTab(title: string): void {
 function Frame() {
   const offered = useOfferedPages();
   const { page } = usePlace();
+  const shard = useStore(chosenShard);
   const [listed, setListed] = useState(false);
   const current = pages.find(({ name }) => name === page) ?? offered[0];
   const shortcuts = useMemo(
@@ -58,8 +61,9 @@ function Frame() {
       <SideNavigation current={current} />
       <main id="main" tabIndex={-1}>
         <LeaderLost />
+        <ShardBar page={current.name} />
         {offered.includes(current) ? (
-          <View key={current.name} />
+          <View key={`${current.name} ${showsOneShard(current.name) ? shard : shard !== null}`} />
         ) : (
           <Empty
             icon="lock"

@@ -5,6 +5,7 @@
 import { useNow } from '../data/clock.js';
 import { cluster } from '../data/cluster.js';
 import { about, clock, joined } from '../data/format.js';
+import { shardNames } from '../data/shards.js';
 import { useStore } from '../data/store.js';
 import { whyNoLeader } from '../pages/nodes/health.js';
 import { Icon } from '../parts/icon.js';
@@ -15,6 +16,7 @@ const shownAfterMs = 1000;
 export function LeaderLost() {
   const state = useStore(cluster);
   const now = useNow();
+  const { own } = useStore(shardNames);
   const { view, leaderlessSince, silentSince, asOf, nodes } = state;
   if (silentSince !== null && now - silentSince >= shownAfterMs) {
     const ids = view?.members.map(({ id }) => id) ?? ['the nodes'];
@@ -37,7 +39,7 @@ export function LeaderLost() {
     <div class="lost-bar" role="alert">
       <Icon name="warn" />
       <div>
-        <h2>No leader. Writes wait, nothing is lost.</h2>
+        <h2>No leader{own !== null && ` in the shard ${own}`}. Writes wait, nothing is lost.</h2>
         <p>
           {nodes === null
             ? 'The nodes elect a new one, which takes a second or two.'

@@ -11,6 +11,7 @@ import {
 } from '../data/cluster.js';
 import { about, joined } from '../data/format.js';
 import { changeUser, logOut, readOnlyMode, session, setReadOnlyMode } from '../data/session.js';
+import { shardNames } from '../data/shards.js';
 import { useStore } from '../data/store.js';
 import { switchTheme } from '../data/theme.js';
 import { Icon } from '../parts/icon.js';
@@ -132,6 +133,7 @@ function UserMenu() {
 
 export function TopLine() {
   const now = useStore(cluster);
+  const { own } = useStore(shardNames);
   const isLost = now.leaderlessSince !== null || now.silentSince !== null;
   return (
     <header class="top">
@@ -146,6 +148,7 @@ export function TopLine() {
         // The link has no text before the first response, and without permission.
         aria-label={now.view === null && !isLost ? 'Nodes' : undefined}
       >
+        {own !== null && <span class="strip-text only-wide">Shard {own}</span>}
         {now.view !== null && (
           <Peers
             view={now.view}

@@ -5,7 +5,9 @@
 import type { CommandAnswer } from '../../../src/features/http/shapes/command.js';
 import { readJson } from '../../data/api.js';
 import { type KeyId, keyOfBytes } from '../../data/bytes.js';
+import { chosenShard } from '../../data/chosen-shard.js';
 import { count, plural } from '../../data/format.js';
+import { shardNames } from '../../data/shards.js';
 import type { Docs } from './docs.js';
 
 const startsWith = (names: string) => new RegExp(`^(${names})(?= |$)`);
@@ -85,7 +87,13 @@ function deletion(keys: number | null, where: string): Question {
   const figure =
     keys === null ? 'all keys' : keys === 1 ? 'the only key' : `all ${count(keys)} keys`;
   const action = keys === null ? 'Delete all keys' : `Delete ${plural(keys, 'key')}`;
-  return { text: `This deletes ${figure} of ${where}.`, more: 'This cannot be undone.', action };
+  const { own } = shardNames.value;
+  const scope = own === null ? '' : ` in the shard ${chosenShard.value ?? own}`;
+  return {
+    text: `This deletes ${figure} of ${where}${scope}.`,
+    more: 'This cannot be undone.',
+    action,
+  };
 }
 
 /** Returns the keys that the command deletes by their names. */

@@ -2,8 +2,20 @@
 import { useEffect, useState } from 'preact/hooks';
 import { readJson } from '../../data/api.js';
 import { useRights } from '../../data/session.js';
+import { shardsToVisit } from '../../data/shards.js';
 
 const databases = Array.from({ length: 16 }, (_, database) => database);
+
+/** Returns the section Keyspace of INFO, of all shards. Rejects unless all of them answer. */
+async function readKeyspaces(signal: AbortSignal): Promise<string> {
+  const asked = (await shardsToVisit(signal)).map(async (shard) => {
+    if (shard === null)
+      return (await readJson<{ result: string }>('info/keyspace', { signal })).result;
+    const options = { method: 'POST', body: '["INFO","keyspace"]', signal, shard };
+    return (await readJson<{ reply: string }>('v1/command', options)).reply;
+  });
+  return (await Promise.all(asked)).join('\n');
+}
 
 /**
  * Returns the databases that contain keys. Null if they are unknown, or if the user has no
@@ -16,8 +28,8 @@ function useDatabasesWithKeys(round: number): ReadonlySet<number> | null {
   useEffect(() => {
     if (!mayAsk || round === 0) return;
     const ended = new AbortController();
-    readJson<{ result: string }>('info/keyspace', { signal: ended.signal }).then(
-      ({ result }) => {
+    readKeyspaces(ended.signal).then(
+      (result) => {
         const found = [...result.matchAll(/^db(\d+):/gm)].map(([, database]) => Number(database));
         setWithKeys(new Set(found));
       },

@@ -5,23 +5,28 @@
 import type { RefObject } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Folder, Folders as FoldersShape } from '../../../src/features/http/shapes/keys.js';
-import { readJson } from '../../data/api.js';
 import type { KeyId } from '../../data/bytes.js';
 import { count, plural, size } from '../../data/format.js';
+import { type MissingShard, readAll } from '../../data/shards.js';
 import { DistinctNames, useFittingChars } from '../../parts/distinct-names.js';
 import { Icon } from '../../parts/icon.js';
 import { KeyName } from '../../parts/key-name.js';
+import { mergeFolders } from './merge-folders.js';
 import { patternOfFolder } from './pattern.js';
 import { type KeysPlace, linkToKeys } from './place.js';
 
 const retryMs = 2000;
 
+export interface FoundFolders extends FoldersShape {
+  readonly missing: readonly MissingShard[];
+}
+
 /**
  * Returns null before the first response. Retries until there is one, and requests the folders
  * again when `round` changes.
  */
-function useFolders(db: number, prefix: KeyId, round: number): FoldersShape | null {
-  const [folders, setFolders] = useState<FoldersShape | null>(null);
+function useFolders(db: number, prefix: KeyId, round: number): FoundFolders | null {
+  const [folders, setFolders] = useState<FoundFolders | null>(null);
   useEffect(() => {
     // The list of keys is requested first.
     if (round === 0) return;
@@ -31,8 +36,9 @@ function useFolders(db: number, prefix: KeyId, round: number): FoldersShape | nu
     const load = async () => {
       try {
         const path = `v1/folders?db=${db}&prefix=${prefix}`;
-        const answer = await readJson<FoldersShape>(path, { signal });
-        if (!signal.aborted) setFolders(answer);
+        const { answers, missing } = await readAll<FoldersShape>(path, { signal });
+        if (signal.aborted) return;
+        setFolders({ ...mergeFolders(answers.map(({ value }) => value)), missing });
       } catch {
         if (!signal.aborted) timer = setTimeout(() => void load(), retryMs);
       }
@@ -60,7 +66,7 @@ interface LevelProps {
   readonly round: number;
   readonly open: ReadonlySet<KeyId>;
   readonly onToggle: (folder: KeyId) => void;
-  readonly onLoad?: (folders: FoldersShape) => void;
+  readonly onLoad?: (folders: FoundFolders) => void;
 }
 
 /** Number of folders that are shown when a folder is opened, until the user requests the others. */
@@ -185,7 +191,7 @@ export interface FoldersProps {
   readonly place: KeysPlace;
   /** Number of the last request for the keys. 0 before the first response. */
   readonly round: number;
-  readonly onLoad: (folders: FoldersShape) => void;
+  readonly onLoad: (folders: FoundFolders) => void;
 }
 
 const heads = [

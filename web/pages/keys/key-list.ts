@@ -1,11 +1,13 @@
 /** The keys that match a search. They are loaded page by page while the user scrolls. */
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import type { KeyRow, OrderedKeyPage } from '../../../src/features/http/shapes/keys.js';
+import type { KeyRow } from '../../../src/features/http/shapes/keys.js';
 import type { KeyFacts } from '../../../src/features/inspection/shapes/key-facts.js';
 import { ResponseError, readJson } from '../../data/api.js';
 import { cluster } from '../../data/cluster.js';
+import type { MissingShard } from '../../data/shards.js';
 import { Store, useStore } from '../../data/store.js';
 import { type OwnChange, ownChange } from './key-changes.js';
+import { MergedPages } from './merged-pages.js';
 import { patternOf } from './pattern.js';
 import type { KeysPlace } from './place.js';
 import type { KeyAt } from './value.js';
@@ -26,6 +28,8 @@ export interface Found {
   /** Number of keys that match, and number of keys that were searched. */
   readonly found: number;
   readonly looked: number;
+  /** The shards whose keys are not in the rows and numbers, or only in part. */
+  readonly missing: readonly MissingShard[];
   readonly tookMs: number;
   /** Time of the response in Unix ms. 0 before the first one. */
   readonly asOf: number;
@@ -55,6 +59,7 @@ const nothing: Found = {
   answers: null,
   found: 0,
   looked: 0,
+  missing: [],
   tookMs: 0,
   asOf: 0,
   round: 0,
@@ -80,7 +85,7 @@ export const isSameQuestion = (one: Question, other: Question) =>
 
 export class KeyList extends Store<Found> {
   private question: Question = { db: 0, match: '', type: '', order: 'key' };
-  private cursor: string | null = null;
+  private pages = new MergedPages(this.path, this.question.order);
   private asking = new AbortController();
   private asksMore = false;
   private round = 1;
@@ -103,7 +108,7 @@ export class KeyList extends Store<Found> {
     if (question.db !== this.question.db) this.set(nothing);
     else if (!isSameQuestion(question, this.question)) this.set({ ...this.value, trouble: null });
     this.question = question;
-    this.cursor = null;
+    this.pages = new MergedPages(this.path, question.order);
     this.stop();
     this.set({ ...this.value, isBusy: true });
     void this.load(firstRows);
@@ -111,7 +116,7 @@ export class KeyList extends Store<Found> {
 
   /** Continues after an error, from the page that could not be loaded. */
   retry(): void {
-    if (this.cursor === null) return this.ask(this.question);
+    if (!this.pages.isBegun) return this.ask(this.question);
     this.set({ ...this.value, trouble: null });
     this.more();
   }
@@ -162,18 +167,16 @@ export class KeyList extends Store<Found> {
     if (db !== 0) words.set('db', String(db));
     if (pattern !== null) words.set('match', pattern);
     if (type !== '') words.set('type', type);
-    if (this.cursor !== null) words.set('cursor', this.cursor);
     return `v1/keys?${words}`;
   }
 
   private async load(count: number): Promise<void> {
     const { signal } = this.asking;
     const begun = performance.now();
-    const isFirst = this.cursor === null;
+    const isFirst = !this.pages.isBegun;
     try {
-      const page = await readJson<OrderedKeyPage>(`${this.path}&count=${count}`, { signal });
+      const page = await this.pages.next(count, signal);
       if (signal.aborted) return;
-      this.cursor = page.cursor;
       this.asksMore = false;
       const before = isFirst ? [] : this.value.rows;
       const rows = [...before, ...page.keys.map(rowOf)];
@@ -182,10 +185,11 @@ export class KeyList extends Store<Found> {
         answers: this.question,
         found: page.found,
         looked: page.looked,
+        missing: page.missing,
         tookMs: isFirst ? performance.now() - begun : this.value.tookMs,
         asOf: isFirst ? Date.now() : this.value.asOf,
         round: this.round,
-        hasMore: page.cursor !== null && rows.length < rowsMax,
+        hasMore: page.hasMore && rows.length < rowsMax,
         isBusy: false,
         trouble: null,
         failures: 0,
@@ -210,7 +214,7 @@ const emptyMs = 2000;
 /** Loads the keys for a place of the console, and retries while there is no response. */
 export function useKeyList({ db, match, type, order }: Question): KeyList {
   const list = useMemo(() => new KeyList(), []);
-  const { trouble, failures, isRefused, asOf, looked } = useStore(list);
+  const { trouble, failures, isRefused, asOf, looked, missing, isBusy } = useStore(list);
   const { leaderlessSince } = useStore(cluster);
   useEffect(() => list.ask({ db, match, type, order }), [list, db, match, type, order]);
   useEffect(() => () => list.stop(), [list]);
@@ -226,10 +230,15 @@ export function useKeyList({ db, match, type, order }: Question): KeyList {
     wasLost.current = leaderlessSince !== null;
   }, [list, leaderlessSince !== null]);
   useEffect(() => {
-    if (asOf === 0 || looked > 0) return;
+    if (asOf === 0 || looked > 0 || missing.length > 0) return;
     const timer = setInterval(() => !document.hidden && list.reload(), emptyMs);
     return () => clearInterval(timer);
-  }, [list, asOf === 0, looked]);
+  }, [list, asOf === 0, looked, missing.length > 0]);
+  useEffect(() => {
+    if (missing.length === 0 || isBusy) return;
+    const timer = setTimeout(() => list.refreshShort(), emptyMs);
+    return () => clearTimeout(timer);
+  }, [list, missing, isBusy]);
   useEffect(
     () => ownChange.watch(() => ownChange.value !== null && list.note(ownChange.value)),
     [list],

@@ -5,10 +5,12 @@ import { cluster } from '../../data/cluster.js';
 import { count, plural } from '../../data/format.js';
 import { goTo, linkTo } from '../../data/route.js';
 import { useRights, useValueTypes } from '../../data/session.js';
+import { scopeText, shardNames } from '../../data/shards.js';
 import { useStore } from '../../data/store.js';
 import { Empty } from '../../parts/empty.js';
 import { HistoryLink } from '../../parts/history-link.js';
 import { Icon } from '../../parts/icon.js';
+import { MissingShards } from '../../parts/missing-shards.js';
 import { DeleteKeys, SetTtl } from './dialogs.js';
 import { drafts } from './drafts.js';
 import { isSameQuestion, type KeyList, rowsMax } from './key-list.js';
@@ -172,7 +174,7 @@ function linkToAll({ db, match, type }: KeysPlace): string {
 }
 
 function Foot({ place, list, old }: { place: KeysPlace; list: KeyList; old: OldRows | null }) {
-  const { rows, found, looked, tookMs } = useStore(list);
+  const { rows, found, looked, tookMs, missing } = useStore(list);
   const others = useStore(drafts).filter(({ db, key }) => db !== place.db || key !== place.key);
   const [draft] = others;
   return (
@@ -182,7 +184,8 @@ function Foot({ place, list, old }: { place: KeysPlace; list: KeyList; old: OldR
         {rows.length >= rowsMax && `, the first ${count(rowsMax)} are listed`}
         {old === null && (
           <span class="only-wide">
-            . Searched {plural(looked, 'key')} in {(tookMs / 1000).toFixed(1)} s.
+            . Searched {plural(looked, 'key')}
+            {scopeText(missing)} in {(tookMs / 1000).toFixed(1)} s.
           </span>
         )}
       </span>
@@ -256,7 +259,7 @@ interface NothingProps extends Omit<HeadProps, 'onShowTree'> {
  */
 function Nothing({ place, list, old, onNew }: NothingProps) {
   const { mayChange } = useRights();
-  const { rows, answers, looked, isRefused } = useStore(list);
+  const { rows, answers, looked, isRefused, missing } = useStore(list);
   if (rows.length > 0) return null;
   if (isRefused) return <Empty icon="lock" title="Keys cannot be listed" more={old?.why} />;
   if (old !== null) {
@@ -265,12 +268,18 @@ function Nothing({ place, list, old, onNew }: NothingProps) {
   }
   if (answers === null || !isSameQuestion(answers, place)) return <Placeholder />;
   const history = place.match !== '' && <HistoryLink db={place.db} id={keyOfSearch(place.match)} />;
-  if (looked > 0) {
+  const { own, all, reachesAll } = shardNames.value;
+  const isPart = missing.length > 0 || (!reachesAll && all.some((name) => name !== own));
+  if (looked > 0 || isPart) {
+    const title =
+      place.match === ''
+        ? `No keys${place.type && ' of this type'}`
+        : `No keys match ${place.match}`;
     return (
       <Empty
         icon="keys"
-        title={place.match === '' ? 'No keys of this type' : `No keys match ${place.match}`}
-        more={`All ${plural(looked, 'key')} of database ${place.db} were searched.`}
+        title={isPart ? title + scopeText(missing) : title}
+        more={`All ${plural(looked, 'key')} of database ${place.db}${scopeText(missing)} were searched.`}
       >
         {history}
       </Empty>
@@ -329,7 +338,7 @@ function Placeholder() {
 
 export function ListPane(props: HeadProps) {
   const { place, list } = props;
-  const { rows, looked, found } = useStore(list);
+  const { rows, looked, found, missing } = useStore(list);
   const { mayChange } = useRights();
   const old = useOldRows(place, list);
   const body = useRef<HTMLDivElement>(null);
@@ -342,6 +351,7 @@ export function ListPane(props: HeadProps) {
   return (
     <section class="pane list" aria-label="Keys">
       <Head {...props} />
+      <MissingShards what="keys" missing={missing} />
       {old !== null && rows.length > 0 && <OldRowsNote list={list} old={old} />}
       <div class={old === null ? 'pane-body' : 'pane-body old'} ref={body}>
         {rows.length > 0 ? (

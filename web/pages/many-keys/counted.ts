@@ -1,8 +1,8 @@
 /** Counts the keys for a bulk action. */
 import type { KeyCount } from '../../../src/features/inspection/shapes/jobs.js';
 import type { NearCaches } from '../../../src/features/inspection/shapes/near-caches.js';
-import { readJson } from '../../data/api.js';
 import { keyText } from '../../data/bytes.js';
+import { type MissingShard, readAll, sumOf } from '../../data/shards.js';
 
 /** The selection of keys, as in the address of the page. */
 export interface Chosen {
@@ -13,7 +13,10 @@ export interface Chosen {
   readonly type: string;
 }
 
-export interface Counted extends KeyCount {
+export interface Counted extends Omit<KeyCount, 'until'> {
+  /** The count of each shard. The shard is null if the node only answers for its own cluster. */
+  readonly parts: readonly (KeyCount & { readonly shard: string | null })[];
+  readonly missing: readonly MissingShard[];
   readonly chosen: Chosen;
   /** Time of the count in Unix ms. */
   readonly at: number;
@@ -28,8 +31,18 @@ const countMsMax = 60_000;
 
 export async function countKeys(chosen: Chosen, signal: AbortSignal): Promise<Counted> {
   const path = `v1/key-count?${queryOf(chosen)}`;
-  const found = await readJson<KeyCount>(path, { msMax: countMsMax, signal });
-  return { ...found, chosen, at: Date.now() };
+  const { answers, missing } = await readAll<KeyCount>(path, { msMax: countMsMax, signal });
+  const parts = answers.map(({ shard, value }) => ({ ...value, shard }));
+  const sum = (field: 'keys' | 'bytes' | 'soonGone' | 'notExportable' | 'usedMost') =>
+    sumOf(parts, (part) => part[field] ?? 0);
+  const samplesMax = Math.max(...parts.map(({ samples }) => samples.length));
+  const ofEach = Math.ceil(samplesMax / Math.max(1, parts.filter(({ keys }) => keys > 0).length));
+  return {
+    ...{ keys: sum('keys'), bytes: sum('bytes'), soonGone: sum('soonGone') },
+    ...{ notExportable: sum('notExportable'), usedMost: sum('usedMost') },
+    samples: [...new Set(parts.flatMap(({ samples }) => samples.slice(0, ofEach)))],
+    ...{ parts, missing, chosen, at: Date.now() },
+  };
 }
 
 /**
@@ -39,8 +52,15 @@ export async function countKeys(chosen: Chosen, signal: AbortSignal): Promise<Co
 export async function holdersOf({ match }: Chosen): Promise<readonly string[]> {
   const [, folder] = /^([^*?[\\:]+):/.exec(match) ?? [];
   if (folder === undefined) return [];
-  const { applications } = await readJson<NearCaches>('v1/near-caches');
-  return applications
-    .filter(({ folders }) => folders.some((each) => keyText(each.folder).startsWith(`${folder}:`)))
-    .map(({ name, address }) => name || (address ?? 'unnamed'));
+  const { answers } = await readAll<NearCaches>('v1/near-caches');
+  // An application is connected to each shard.
+  const applications = answers.map(({ value }) => value.applications);
+  const holders = applications.map((some) =>
+    some
+      .filter(({ folders }) =>
+        folders.some((each) => keyText(each.folder).startsWith(`${folder}:`)),
+      )
+      .map(({ name, address }) => name || (address ?? 'unnamed')),
+  );
+  return holders.length === 1 ? holders[0]! : [...new Set(holders.flat())];
 }

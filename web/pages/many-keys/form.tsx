@@ -1,18 +1,21 @@
 /** The form for a bulk action: the keys, the action, their number, and the confirmation. */
 import { useEffect, useState } from 'preact/hooks';
 import type { JobAction } from '../../../src/features/inspection/shapes/jobs.js';
-import { changeJson } from '../../data/api.js';
 import { keyOfText } from '../../data/bytes.js';
+import { pathAt } from '../../data/chosen-shard.js';
 import { cluster } from '../../data/cluster.js';
 import { count, msOfText, plural, size } from '../../data/format.js';
 import { reportOutcome } from '../../data/notes.js';
 import { useRights } from '../../data/session.js';
+import { scopeText } from '../../data/shards.js';
 import { useStore } from '../../data/store.js';
 import { DistinctNames } from '../../parts/distinct-names.js';
 import { Icon } from '../../parts/icon.js';
 import { KeyName } from '../../parts/key-name.js';
+import { MissingShards } from '../../parts/missing-shards.js';
 import { Databases } from '../keys/databases.js';
 import { type Action, actions, offeredActions } from './actions.js';
+import { beginJobs } from './all-jobs.js';
 import { type Chosen, type Counted, holdersOf, queryOf } from './counted.js';
 import { ImportFile } from './import-file.js';
 
@@ -105,7 +108,7 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
   const [typed, setTyped] = useState('');
   const [ttlText, setTtlText] = useState('');
   const [isBusy, setBusy] = useState(false);
-  const { keys, until, chosen } = counted;
+  const { keys, chosen } = counted;
   const { verb, icon } = actions[action];
   const ttlMs = action === 'expire' ? msOfText(ttlText) : null;
   const isSure = typed.replace(/[\s,.]/g, '') === String(keys);
@@ -118,16 +121,19 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
     if (isBusy || missing.length > 0) return;
     setBusy(true);
     const { db, match, type } = chosen;
-    const outcome = await changeJson('POST', 'v1/jobs', {
-      ...{ action, match: keyOfText(match), db: Number(db), until },
+    const begun = await beginJobs(counted, {
+      ...{ action, match: keyOfText(match), db: Number(db) },
       ...(type === '' ? {} : { type }),
       ...(ttlMs === null ? {} : { ttlMs }),
     });
     setBusy(false);
-    // The list of jobs shows the new job.
-    if (outcome.kind === 'done') return onBegun();
-    const about = `${verb.toLowerCase()} ${plural(keys, 'key')}`;
-    reportOutcome(outcome, { about, check: onBegun });
+    for (const { shard, keys, outcome } of begun) {
+      const where = shard === null ? '' : ` in the shard ${shard}`;
+      const about = `${verb.toLowerCase()} ${plural(keys, 'key')}${where}`;
+      if (outcome.kind !== 'done') reportOutcome(outcome, { about, check: onBegun });
+    }
+    // The list of jobs shows the new jobs.
+    if (begun.some(({ outcome }) => outcome.kind === 'done')) onBegun();
   };
   return (
     <form
@@ -138,8 +144,8 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
       }}
     >
       <p>
-        {verb} {plural(keys, 'key')} of database {chosen.db} that match{' '}
-        <code class="name">{chosen.match}</code>:
+        {verb} {plural(keys, 'key')} of database {chosen.db}
+        {scopeText(counted.missing)} that match <code class="name">{chosen.match}</code>:
       </p>
       {action === 'expire' && (
         <div class="field">
@@ -194,11 +200,22 @@ export interface FormProps {
 /** What can be done with the keys that were counted. */
 function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Counted }) {
   const canExport = offeredActions(useRights()).includes('export');
-  const { keys, notExportable, chosen, until } = counted;
+  const { keys, notExportable, chosen, at } = counted;
   if (keys === 0) return null;
   if (action === null) return <p class="hint">Choose an action for these keys.</p>;
   const exported = notExportable > 0 ? { type: 'string' } : {};
-  const exportPath = `v1/export?${queryOf({ ...chosen, ...exported })}`;
+  const path = `v1/export?${queryOf({ ...chosen, ...exported })}`;
+  // Each shard has a file of its own.
+  const files = counted.parts
+    .filter((part) => counted.parts.length === 1 || part.keys > part.notExportable)
+    .map(({ shard, keys }) => ({
+      link: {
+        href: pathAt(path, shard),
+        download: `keys${shard === null ? '' : `-${shard}`}.ndjson`,
+      },
+      where: shard === null ? '' : ` of the shard ${shard}`,
+      keys,
+    }));
   return (
     <>
       {notExportable > 0 && ['export', 'delete'].includes(action) && (
@@ -209,22 +226,31 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
         </p>
       )}
       {action !== 'export' && action !== 'import' && (
-        <Confirm key={until} counted={counted} action={action} onBegun={onBegun} />
+        <Confirm key={at} counted={counted} action={action} onBegun={onBegun} />
       )}
-      {action === 'export' && keys > notExportable && (
-        <p>
-          <a class="btn first" href={exportPath} download="keys.ndjson">
-            <Icon name="down" />
-            Export {notExportable > 0 ? 'only the strings' : plural(keys, 'key')}
-          </a>
-        </p>
-      )}
+      {action === 'export' &&
+        keys > notExportable &&
+        files.map(({ link, where, keys }) => (
+          <p key={where}>
+            <a class="btn first" {...link}>
+              <Icon name="down" />
+              Export {notExportable > 0 ? 'only the strings' : plural(keys, 'key')}
+              {where}
+            </a>
+          </p>
+        ))}
       {action === 'delete' && canExport && (
         <p class="hint">
-          Deleted keys cannot be restored.{' '}
-          <a href={exportPath} download="keys.ndjson">
-            Export {notExportable > 0 ? 'the strings' : 'them'} first
-          </a>
+          Deleted keys cannot be restored.
+          {files.map(({ link, where }) => (
+            <span key={where}>
+              {' '}
+              <a {...link}>
+                Export {notExportable > 0 ? 'the strings' : where === '' ? 'them' : 'those'}
+                {where} first
+              </a>
+            </span>
+          ))}
         </p>
       )}
     </>
@@ -303,6 +329,7 @@ export function Form(props: FormProps) {
         )}
         {counted !== null && !isImport && (
           <>
+            <MissingShards what="keys" missing={counted.missing} />
             <Figures counted={counted} />
             <Offer {...props} counted={counted} />
           </>

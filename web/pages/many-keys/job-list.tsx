@@ -1,5 +1,5 @@
 /** The jobs of all nodes: the progress of running jobs, and the results of earlier ones. */
-import type { Job, Jobs } from '../../../src/features/inspection/shapes/jobs.js';
+import type { Job } from '../../../src/features/inspection/shapes/jobs.js';
 import { change } from '../../data/api.js';
 import { clock, count, span } from '../../data/format.js';
 import { reportOutcome } from '../../data/notes.js';
@@ -7,7 +7,12 @@ import { session, useRights } from '../../data/session.js';
 import { useStore } from '../../data/store.js';
 import { Bar } from '../../parts/bar.js';
 import { Icon } from '../../parts/icon.js';
+import { MissingShards } from '../../parts/missing-shards.js';
 import { didText, doingText, donePart, hasEnded, leftOf, patternText } from './actions.js';
+import type { AllJobs, ShardJob } from './all-jobs.js';
+
+const idOf = ({ shard, id }: ShardJob) => (shard === null ? id : `${shard}-${id}`);
+const whereOf = ({ shard }: ShardJob) => (shard === null ? '' : ` in the shard ${shard}`);
 
 function Results({ job }: { job: Job }) {
   const { already, done, notKnown, refused, spared } = job;
@@ -48,21 +53,23 @@ function paceOf(job: Job): string {
   return `${count(perSecond)} per second, ${span((leftOf(job) / perSecond) * 1000)} left`;
 }
 
-function RunningJob({ job, onChange }: { job: Job; onChange: () => void }) {
+function RunningJob({ job, onChange }: { job: ShardJob; onChange: () => void }) {
   const { mayChange } = useRights();
   const now = useStore(session);
   const isOwn = now.kind === 'in' && now.me.user === job.user;
   const handled = job.done + job.already;
   const share = handled / Math.max(1, job.keys);
   const stop = async () => {
-    const outcome = await change('POST', `v1/jobs/${encodeURIComponent(job.id)}/stop`);
+    const outcome = await change('POST', `v1/jobs/${encodeURIComponent(job.id)}/stop`, {
+      shard: job.shard,
+    });
     reportOutcome(outcome, { about: 'stop the job', done: 'Its changes so far are kept.' });
     onChange();
   };
   return (
-    <section class="panel" aria-labelledby={job.id}>
+    <section class="panel" aria-labelledby={idOf(job)}>
       <header>
-        <h2 id={job.id}>Running</h2>
+        <h2 id={idOf(job)}>Running{whereOf(job)}</h2>
         <p>
           started by {job.user} at {clock(job.startedAt).slice(0, 5)}, runs at {job.node}
         </p>
@@ -104,7 +111,7 @@ const endings: Readonly<Record<string, readonly [tone: string, icon: string, tex
   failed: ['bad', 'not-done', 'failed'],
 };
 
-function EndedJob({ job }: { job: Job }) {
+function EndedJob({ job }: { job: ShardJob }) {
   const [tone, icon, text] = endings[job.state]!;
   const left = leftOf(job);
   return (
@@ -115,6 +122,7 @@ function EndedJob({ job }: { job: Job }) {
       </span>
       <span>
         <code>{patternText(job)}</code> {job.done === 0 ? 'nothing done' : didText(job)}
+        {whereOf(job)}
         {job.state !== 'done' && left > 0 && `, ${count(left)} left`}
         {job.spared > 0 && `, ${count(job.spared)} changed later and skipped`}
         {job.notKnown > 0 && `, ${count(job.notKnown)} with unknown result`}
@@ -125,14 +133,15 @@ function EndedJob({ job }: { job: Job }) {
   );
 }
 
-export function JobList({ jobs, silent, onChange }: Jobs & { onChange: () => void }) {
+export function JobList({ jobs, silent, missing, onChange }: AllJobs & { onChange: () => void }) {
   const ended = jobs.filter(hasEnded);
   return (
     <div class="stack">
+      <MissingShards what="jobs" missing={missing} />
       {jobs
         .filter((job) => !hasEnded(job))
         .map((job) => (
-          <RunningJob key={job.id} job={job} onChange={onChange} />
+          <RunningJob key={idOf(job)} job={job} onChange={onChange} />
         ))}
       <section class="panel" aria-labelledby="before">
         <header>
@@ -146,7 +155,7 @@ export function JobList({ jobs, silent, onChange }: Jobs & { onChange: () => voi
         ) : (
           <ul class="lines">
             {ended.map((job) => (
-              <EndedJob key={job.id} job={job} />
+              <EndedJob key={idOf(job)} job={job} />
             ))}
           </ul>
         )}

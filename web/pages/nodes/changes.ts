@@ -3,6 +3,7 @@
  */
 import type { ClusterNodes } from '../../../src/features/inspection/shapes/nodes.js';
 import { type Outcome, readJson } from '../../data/api.js';
+import { chosenShard } from '../../data/chosen-shard.js';
 import { reportOutcome, showNote } from '../../data/notes.js';
 
 interface Change {
@@ -18,26 +19,33 @@ interface Change {
 const checksMax = 5;
 const betweenMs = 1000;
 
-async function hasTakenEffect(holds: Change['holds']): Promise<boolean> {
+async function hasTakenEffect(holds: Change['holds'], shard: string | null): Promise<boolean> {
   for (let at = 0; at < checksMax; at++) {
-    const cluster = await readJson<ClusterNodes>('v1/cluster/nodes').catch(() => null);
+    const cluster = await readJson<ClusterNodes>('v1/cluster/nodes', { shard }).catch(() => null);
     if (cluster !== null && holds(cluster)) return true;
     await new Promise<void>((resolve) => setTimeout(resolve, betweenMs));
   }
   return false;
 }
 
-async function settle(change: Change, outcome: Outcome): Promise<void> {
+async function settle(change: Change, outcome: Outcome, shard: string | null): Promise<void> {
   const { about, done, holds } = change;
-  if (outcome.kind === 'done' || (outcome.kind === 'not-known' && (await hasTakenEffect(holds)))) {
+  if (
+    outcome.kind === 'done' ||
+    (outcome.kind === 'not-known' && (await hasTakenEffect(holds, shard)))
+  ) {
     if (done !== null) showNote('done', `Done: ${about}`, done);
     return;
   }
-  const retry = () => void runChange(change);
-  reportOutcome(outcome, { about, retry, check: () => void settle(change, outcome) });
+  const retry = () => {
+    chosenShard.set(shard);
+    void runChange(change);
+  };
+  reportOutcome(outcome, { about, retry, check: () => void settle(change, outcome, shard) });
 }
 
 /** Sends a change, and shows its result. */
 export async function runChange(change: Change): Promise<void> {
-  await settle(change, await change.send());
+  const shard = chosenShard.value;
+  await settle(change, await change.send(), shard);
 }

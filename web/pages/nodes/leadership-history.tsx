@@ -1,13 +1,12 @@
 /** The last leaders, with the reason for each change. */
 import type { Leaders, LeaderTerm } from '../../../src/features/inspection/shapes/leaders.js';
-import { cluster } from '../../data/cluster.js';
 import { about, joined, moment } from '../../data/format.js';
 import { leaderChangeImpact, leaderChangeReason } from '../../data/leaders.js';
-import { useStore } from '../../data/store.js';
+import { useVisitedCluster } from '../../data/visited-cluster.js';
 
 /** `next` is the newer term. Null if there is none. */
 function Term({ row, next }: { row: LeaderTerm; next: LeaderTerm | null }) {
-  const { view } = useStore(cluster);
+  const view = useVisitedCluster(next === null);
   // The next leader has not recorded its term yet, or there is no leader.
   const isLost = view !== null && (view.leader !== row.leader || view.term > row.term);
   // Only the next leader records when this term ended. The time in between belongs to neither.

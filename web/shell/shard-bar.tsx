@@ -1,0 +1,69 @@
+/** A line above each page that says which shards it covers, and switches between them. */
+import { useEffect } from 'preact/hooks';
+import { chosenShard } from '../data/chosen-shard.js';
+import { usePolled } from '../data/poll.js';
+import { chooseShard, loadShardNames, shardNames, shardsText } from '../data/shards.js';
+import { useStore } from '../data/store.js';
+import { Icon } from '../parts/icon.js';
+import { MissingShards } from '../parts/missing-shards.js';
+
+const everyMs = 5000;
+
+/** The pages that visit all shards. */
+const forAll: readonly string[] = ['keys', 'many', 'shards'];
+
+export const showsOneShard = (page: string) => !forAll.includes(page);
+
+function Switch({ page, chosen }: { page: string; chosen: string }) {
+  const { all, own } = useStore(shardNames);
+  // Not every page shows why it gets no data.
+  const { refusal } = usePolled(chosen === own ? null : 'v1/cluster', everyMs);
+  const isDown = refusal !== null && !refusal.startsWith('NOPERM User');
+  return (
+    <>
+      <div class="shard-bar">
+        <Icon name="shards" />
+        <label for="shard">
+          {page === 'commands'
+            ? 'Commands without keys run in the shard'
+            : 'This page shows the shard'}
+        </label>
+        <select
+          class="input"
+          id="shard"
+          value={chosen}
+          onChange={({ currentTarget }) => chooseShard(currentTarget.value)}
+        >
+          {all.map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      </div>
+      <MissingShards what="data" missing={isDown ? [{ shard: chosen, why: refusal }] : []} />
+    </>
+  );
+}
+
+export function ShardBar({ page }: { page: string }) {
+  const { own, all } = useStore(shardNames);
+  const chosen = useStore(chosenShard);
+  useEffect(() => {
+    // The top line says so if no node responds.
+    const load = () => document.hidden || loadShardNames().catch(() => {});
+    const timer = setInterval(load, everyMs);
+    return () => clearInterval(timer);
+  }, []);
+  if (chosen !== null)
+    return showsOneShard(page) && <Switch key={chosen} page={page} chosen={chosen} />;
+  const others = all.filter((name) => name !== own);
+  if (others.length === 0 || page === 'shards') return null;
+  return (
+    <p class="shard-bar">
+      <Icon name="shards" />
+      <span>
+        <b>This console covers only the shard {own}.</b> For {shardsText(others)}, open the console
+        of a node there. It covers all if they share their users.
+      </span>
+    </p>
+  );
+}
