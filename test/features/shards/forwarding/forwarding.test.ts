@@ -117,9 +117,7 @@ describe('with shared users', () => {
 
   itLong('the owner checks the login and the permissions itself', async () => {
     const { a, b, c, front } = await startSharing();
-    for (const { leader } of [a, b, c]) {
-      await leader.command('ACL', 'SETUSER', 'app', 'on', '>secret', '~a', '~b', '+@all');
-    }
+    await a.leader.command('ACL', 'SETUSER', 'app', 'on', '>secret', '~a', '~b', '+@all');
     const status = async (key: string, sent: Sent) =>
       (await front.http('PUT', `/v1/keys/${key}`, { ...sent, body: '1' })).status;
     const login = await front.http('POST', '/v1/login', {
