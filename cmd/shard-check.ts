@@ -13,7 +13,7 @@ const titles: Readonly<Record<string, string>> = {
   script: 'Scripts that use keys outside the slot of their KEYS. Pass all keys, with one hash tag',
   refused: 'Commands that shards refuse',
   client: 'Clients that have not asked for the slot map. Switch them to cluster mode',
-  user: 'Users that may not ask for the slot map. Add +cluster|slots +cluster|shards +cluster|nodes',
+  user: 'Users that may not ask for the map. Add +cluster|slots +cluster|shards +cluster|nodes',
   index: 'Search indexes whose name and prefixes lack a common hash tag. Create them again',
   link: 'Linked keys. Shards cannot have links',
   setting: 'Nodes with a setting that shards refuse',

@@ -6,7 +6,7 @@ export const chosenShard = new Store<string | null>(null);
 
 /** These paths are about the login, all shards or one key, so they take no shard. */
 const withoutShard =
-  /^(?!v1\/)|^v1\/(login|logout|me|shards|shard-names|import)\b|^v1\/(keys|key-facts|key-history)\//;
+  /^(?!v1\/)|^v1\/((login|logout|me|shards|shard-names|import)\b|(keys|key-facts|key-history)\/)/;
 
 /** With null, the path stays as it is. */
 export function pathAt(path: string, shard: string | null): string {

@@ -8,6 +8,7 @@ import { readJson } from './api.js';
 import { about, plural } from './format.js';
 import { showNote } from './notes.js';
 import { goTo } from './route.js';
+import { chooseShard, shardNames } from './shards.js';
 
 export function leaderChangeReason(why: LeaderReason): string {
   switch (why.kind) {
@@ -50,8 +51,12 @@ export async function announceNewLeader(term: number): Promise<void> {
     const row = terms.find((each) => each.term === term);
     if (row === undefined) continue;
     const text = `${leaderChangeReason(row.why)} ${leaderChangeImpact(row)}`.trim();
+    const show = () => {
+      chooseShard(shardNames.value.own);
+      goTo('#nodes');
+    };
     return showNote('done', `${row.leader} is the new leader`, text, [
-      { text: 'Show nodes', run: () => goTo('#nodes') },
+      { text: 'Show nodes', run: show },
     ]);
   }
 }

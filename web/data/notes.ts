@@ -59,7 +59,7 @@ export interface OutcomeTexts {
   readonly check?: () => void;
 }
 
-/** The user may choose another shard before the click, which has other nodes with the same names. */
+/** Before the click the user may choose another shard, whose nodes have the same names. */
 function inSameShard(run: () => void): () => void {
   const shard = chosenShard.value;
   return () => {

@@ -10,7 +10,9 @@ const storageKey = 'shard';
 
 export const shardNames = new Store<ShardNames>(none);
 
-export function chooseShard(name: string): void {
+/** Does nothing unless the node reaches other shards. */
+export function chooseShard(name: string | null | undefined): void {
+  if (!name || !shardNames.value.reachesAll) return;
   sessionStorage.setItem(storageKey, name);
   chosenShard.set(name);
 }
@@ -64,7 +66,13 @@ export async function visit<T>(
 }
 
 export function missingShard(shard: string, error: unknown): MissingShard {
-  return { shard, why: error instanceof ResponseError ? error.message : 'There is no response.' };
+  const why = error instanceof ResponseError ? reasonIn(error.message) : 'There is no response.';
+  return { shard, why };
+}
+
+/** Returns an error of a read as a sentence. */
+export function reasonIn(error: string): string {
+  return error.replace(/^CLUSTERDOWN the (.*); nothing was done$/, 'The $1.');
 }
 
 /** Like readJson(), at each shard. */

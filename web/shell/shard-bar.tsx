@@ -2,7 +2,8 @@
 import { useEffect } from 'preact/hooks';
 import { chosenShard } from '../data/chosen-shard.js';
 import { usePolled } from '../data/poll.js';
-import { chooseShard, loadShardNames, shardNames, shardsText } from '../data/shards.js';
+import { usePlace } from '../data/route.js';
+import { chooseShard, loadShardNames, reasonIn, shardNames, shardsText } from '../data/shards.js';
 import { useStore } from '../data/store.js';
 import { Icon } from '../parts/icon.js';
 import { MissingShards } from '../parts/missing-shards.js';
@@ -39,7 +40,10 @@ function Switch({ page, chosen }: { page: string; chosen: string }) {
           ))}
         </select>
       </div>
-      <MissingShards what="data" missing={isDown ? [{ shard: chosen, why: refusal }] : []} />
+      <MissingShards
+        what="data"
+        missing={isDown ? [{ shard: chosen, why: reasonIn(refusal) }] : []}
+      />
     </>
   );
 }
@@ -47,6 +51,8 @@ function Switch({ page, chosen }: { page: string; chosen: string }) {
 export function ShardBar({ page }: { page: string }) {
   const { own, all } = useStore(shardNames);
   const chosen = useStore(chosenShard);
+  // The history of a key comes from its owner.
+  const isOfKey = usePlace().words.has('key') && page === 'changes';
   useEffect(() => {
     // The top line says so if no node responds.
     const load = () => document.hidden || loadShardNames().catch(() => {});
@@ -54,7 +60,7 @@ export function ShardBar({ page }: { page: string }) {
     return () => clearInterval(timer);
   }, []);
   if (chosen !== null)
-    return showsOneShard(page) && <Switch key={chosen} page={page} chosen={chosen} />;
+    return showsOneShard(page) && !isOfKey && <Switch key={chosen} page={page} chosen={chosen} />;
   const others = all.filter((name) => name !== own);
   if (others.length === 0 || page === 'shards') return null;
   return (

@@ -10,8 +10,9 @@ import {
   stateOf,
 } from '../data/cluster.js';
 import { about, joined } from '../data/format.js';
+import { linkTo } from '../data/route.js';
 import { changeUser, logOut, readOnlyMode, session, setReadOnlyMode } from '../data/session.js';
-import { shardNames } from '../data/shards.js';
+import { chooseShard, shardNames } from '../data/shards.js';
 import { useStore } from '../data/store.js';
 import { switchTheme } from '../data/theme.js';
 import { Icon } from '../parts/icon.js';
@@ -143,7 +144,8 @@ export function TopLine() {
       </a>
       <a
         class={isLost ? 'strip none' : 'strip'}
-        href="#nodes"
+        href={linkTo('nodes')}
+        onClick={() => chooseShard(own)}
         aria-live="polite"
         // The link has no text before the first response, and without permission.
         aria-label={now.view === null && !isLost ? 'Nodes' : undefined}

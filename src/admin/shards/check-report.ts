@@ -1,4 +1,4 @@
-/** Adds up the replies of TGCACHE SHARD-CHECK, each of which has all that a node has seen so far. */
+/** Adds up the replies of TGCACHE SHARD-CHECK, which have all that each node has seen so far. */
 
 export interface Finding {
   readonly kind: string;

@@ -1,4 +1,4 @@
-/** The header `upstash-sync-token`, with which a client sees at any node what it has seen before. */
+/** The header `upstash-sync-token`, with which a client sees its earlier writes at any node. */
 import type { Exchange } from './exchange.js';
 import { senderOf } from './forwarding/forwarded-socket.js';
 import { busy } from './http-error.js';

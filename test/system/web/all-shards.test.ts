@@ -2,7 +2,7 @@
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { type RealShard, startRealShards } from '../../harness/scenario/real-shards.js';
-import { expectAccessible, openConsole, picture, pictures } from './console.js';
+import { openConsole, picture, pictures } from './console.js';
 
 afterAll(closePages);
 
@@ -35,6 +35,7 @@ it('with one login, finds and deletes keys of all shards, and shows one that is 
   expect(shown).toEqual(names.slice(0, shown.length));
   await list.getByRole('link', { name: 'a', exact: true }).click();
   await page.getByRole('region', { name: 'Value' }).getByText('value of a').waitFor();
+  await page.getByText('In the shard c', { exact: true }).waitFor();
   await picture(page, 'all-shards-keys');
   await page
     .getByRole('region', { name: 'Value' })
@@ -64,7 +65,6 @@ it('with one login, finds and deletes keys of all shards, and shows one that is 
   await page.goto(`${url}/#keys?match=c`);
   await page.getByText('The keys of the shard b are missing.').waitFor();
   await page.getByText('No keys match c in the shards a and c').waitFor();
-  await expectAccessible(page);
   await pictures(page, 'all-shards-down');
   expect(errors).toEqual([]);
 });

@@ -271,6 +271,7 @@ function Nothing({ place, list, old, onNew }: NothingProps) {
   const { own, all, reachesAll } = shardNames.value;
   const isPart = missing.length > 0 || (!reachesAll && all.some((name) => name !== own));
   if (looked > 0 || isPart) {
+    const where = `database ${place.db}${scopeText(missing)}`;
     const title =
       place.match === ''
         ? `No keys${place.type && ' of this type'}`
@@ -279,7 +280,11 @@ function Nothing({ place, list, old, onNew }: NothingProps) {
       <Empty
         icon="keys"
         title={isPart ? title + scopeText(missing) : title}
-        more={`All ${plural(looked, 'key')} of database ${place.db}${scopeText(missing)} were searched.`}
+        more={
+          looked === 0
+            ? `Database ${place.db} is empty there.`
+            : `All ${plural(looked, 'key')} of ${where} were searched.`
+        }
       >
         {history}
       </Empty>

@@ -9,6 +9,7 @@ import { about, clock, count, plural, size } from '../../data/format.js';
 import { showNote } from '../../data/notes.js';
 import { linkTo } from '../../data/route.js';
 import { useRights } from '../../data/session.js';
+import { chooseShard } from '../../data/shards.js';
 import { useShortcuts } from '../../data/shortcuts.js';
 import { useStore } from '../../data/store.js';
 import { Empty } from '../../parts/empty.js';
@@ -295,8 +296,16 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
   const now = useNow();
   const { changed, holders, uses, waiting, kept } = facts;
   const told = uses === null || kept ? undefined : usageTexts[uses];
+  // These links lead to pages about one shard, which must be that of the key.
+  const toShard = { onClick: () => chooseShard(facts.shard) };
   return (
     <ul class="fact-list">
+      {facts.shard !== undefined && (
+        <li>
+          <Icon name="shards" />
+          <span>In the shard {facts.shard}</span>
+        </li>
+      )}
       <li>
         <Icon name="log" />
         {changed === null ? (
@@ -304,7 +313,7 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
         ) : (
           <span>
             Last changed {about(Math.max(0, changed.agoMs + now - factsAsOf))} ago, near{' '}
-            <a href={linkTo('log', { entry: String(changed.entry) })}>
+            <a {...toShard} href={linkTo('log', { entry: String(changed.entry) })}>
               entry {count(changed.entry)}
             </a>
           </span>
@@ -318,7 +327,11 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
               'Not in any near cache'
             ) : (
               <>
-                In <a href="#near">{plural(holders, 'near cache')}</a>, notified of changes
+                In{' '}
+                <a {...toShard} href="#near">
+                  {plural(holders, 'near cache')}
+                </a>
+                , notified of changes
               </>
             )}
           </span>
@@ -328,14 +341,19 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
         <li>
           <Icon name="clock" />
           <span>
-            Clients that wait for it: <a href="#clients">{count(waiting)}</a>
+            Clients that wait for it:{' '}
+            <a {...toShard} href="#clients">
+              {count(waiting)}
+            </a>
           </span>
         </li>
       )}
       {kept && (
         <li>
           <Icon name="leave" />
-          <a href="#eviction">{keptTexts[kept]}</a>
+          <a {...toShard} href="#eviction">
+            {keptTexts[kept]}
+          </a>
         </li>
       )}
       {told !== undefined && (
@@ -343,7 +361,10 @@ function Facts({ facts, factsAsOf }: { facts: KeyFacts; factsAsOf: number }) {
           <Icon name="leave" />
           <span>
             {told[0]}
-            <a href="#eviction">{told[1]}</a> when memory is short
+            <a {...toShard} href="#eviction">
+              {told[1]}
+            </a>{' '}
+            when memory is short
           </span>
         </li>
       )}

@@ -214,8 +214,10 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
         download: `keys${shard === null ? '' : `-${shard}`}.ndjson`,
       },
       where: shard === null ? '' : ` of the shard ${shard}`,
+      shard,
       keys,
     }));
+  const advice = `Export ${notExportable > 0 ? 'the strings' : 'them'} first`;
   return (
     <>
       {notExportable > 0 && ['export', 'delete'].includes(action) && (
@@ -241,16 +243,17 @@ function Offer({ action, counted, onBegun }: FormProps & { readonly counted: Cou
         ))}
       {action === 'delete' && canExport && (
         <p class="hint">
-          Deleted keys cannot be restored.
-          {files.map(({ link, where }) => (
-            <span key={where}>
-              {' '}
-              <a {...link}>
-                Export {notExportable > 0 ? 'the strings' : where === '' ? 'them' : 'those'}
-                {where} first
-              </a>
-            </span>
-          ))}
+          Deleted keys cannot be restored.{' '}
+          {files[0]?.shard === null ? (
+            <a {...files[0].link}>{advice}</a>
+          ) : (
+            files.map(({ link, shard }, at) => (
+              <span key={shard}>
+                {at === 0 ? `${advice}: ` : ', '}
+                <a {...link}>shard {shard}</a>
+              </span>
+            ))
+          )}
         </p>
       )}
     </>

@@ -1,6 +1,7 @@
 /** Describes a key apart from its value: when it was changed and how often it is read. */
 
 import { ABSENT, Kept } from '../../../statemachine/api/keys.js';
+import { ownShard } from '../../../statemachine/api/shards.js';
 import { collect } from '../../http/all-nodes.js';
 import { ask, askIfAllowed } from '../../http/ask.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
@@ -63,6 +64,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
     countAll(server, holdersOfKey, name),
     countAll(server, waitsForKey, { db: caller.client.database, key: name }),
   ]);
+  const { state } = server.group.state.shards;
   const facts: KeyFacts = {
     key: encodePart(key),
     ...rows.all[0]!.fields,
@@ -71,6 +73,7 @@ async function giveFacts(exchange: Exchange<Parts>): Promise<void> {
       entry: changed.entry,
     },
     ...{ uses, holders, waiting, kept },
+    ...(state === null ? {} : { shard: ownShard(state).name }),
   };
   sendJson(response, 200, facts);
 }

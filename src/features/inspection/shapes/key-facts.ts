@@ -19,4 +19,6 @@ export interface KeyFacts extends KeyRow {
    * stream with groups. Null if it may be evicted.
    */
   readonly kept: 'waited-for' | 'prefix' | 'groups' | null;
+  /** The name of the shard that has the key. Missing if the cluster is no shard. */
+  readonly shard?: string;
 }

@@ -68,6 +68,9 @@ export class Checks {
   /** In the result, a member that has not answered is null. */
   private async askAll(id: string, isLast: boolean): Promise<object> {
     const { group, requests } = this.server;
+    if (group.state.shards.state !== null && !this.running.has(id)) {
+      throw new ShardError('ERR this cluster is a shard already, and refuses what cannot work');
+    }
     if (!this.hasSpaceFor(id)) {
       throw new ShardError(`ERR ${shardLimits.checksMax} checks are running: wait for one to end`);
     }

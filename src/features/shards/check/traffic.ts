@@ -1,4 +1,4 @@
-/** Judges the commands of this node's clients by the rules of shards, and counts what would fail. */
+/** Judges the commands of this node by the rules of shards, and counts what would fail. */
 import type { Origin } from '../../../group/group.js';
 import type { Args } from '../../../resp/args.js';
 import { Client } from '../../../server/clients/client.js';
@@ -89,7 +89,8 @@ export class Traffic implements CommandObserver {
       const keys = script.keys
         .slice(0, examplePartsMax + 1)
         .map((key) => key.slice(0, keyBytesMax));
-      return `${exampleOf(spec, args)}, with ${keys.length > 0 ? `KEYS ${listed(keys, ' ')}` : 'no KEYS'}`;
+      const given = keys.length > 0 ? `KEYS ${listed(keys, ' ')}` : 'no KEYS';
+      return `${exampleOf(spec, args)}, with ${given}`;
     });
   }
 

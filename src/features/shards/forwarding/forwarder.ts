@@ -105,23 +105,34 @@ export class Forwarder implements OtherShards {
     try {
       const shard = this.members().find((each) => each.name === name);
       if (shard === undefined) throw new NoAnswer(`the shard ${name} was removed`, false);
-      yield* this.exchange(shard, await this.connect(shard), request);
+      const kept = this.takeIdle(shard);
+      if (kept !== null && (yield* this.exchange(shard, kept, request, true))) return;
+      const connection = await this.peers.connect(shard).catch((error) => {
+        throw new NoAnswer(expected(error).reason, false);
+      });
+      yield* this.exchange(shard, connection, request, false);
     } finally {
       this.requests--;
     }
   }
 
-  private async connect(shard: Shard): Promise<PeerConnection> {
+  private takeIdle({ id }: Shard): PeerConnection | null {
     const at = this.idle
-      .map((each) => !each.connection.isClosed && each.shard)
-      .lastIndexOf(shard.id);
-    if (at >= 0) return this.idle.splice(at, 1)[0]!.connection;
-    return this.peers.connect(shard).catch((error) => {
-      throw new NoAnswer(expected(error).reason, false);
-    });
+      .map(({ connection, shard }) => !connection.isClosed && shard)
+      .lastIndexOf(id);
+    return at < 0 ? null : this.idle.splice(at, 1)[0]!.connection;
   }
 
-  private async *exchange(shard: Shard, connection: PeerConnection, request: ForwardedRequest) {
+  /**
+   * With `mayRetry`, it yields nothing and returns false if the node has done nothing because it
+   * is stopping or cut off. Another node of the shard may then be asked.
+   */
+  private async *exchange(
+    shard: Shard,
+    connection: PeerConnection,
+    request: ForwardedRequest,
+    mayRetry: boolean,
+  ) {
     const pieces = request.bytes.flatMap(piecesOf);
     let words: Word[] = ['HTTP', 'SEND', jsonText(request.sender), ...pieces];
     let [isFirst, isHealthy, isWhole] = [true, true, false];
@@ -131,16 +142,22 @@ export class Forwarder implements OtherShards {
         const reply = await connection.call(words).catch((error) => {
           // The other connections to this shard probably lead to the same node.
           this.closeIdle((idle) => idle.shard === shard.id);
-          const isRefused = isFirst && !connection.isClosed;
+          const isRefused = words[1] === 'SEND' && !connection.isClosed;
           const text = `the shard ${shard.name} ${isRefused ? 'refuses' : 'has not answered'}`;
           throw new NoAnswer(`${text} (${expected(error).reason})`, !isRefused);
         });
         const bytes = reply.subarray(1);
         if (reply[0] === Piece.cut) throw new NoAnswer(`the shard ${shard.name} broke off`, true);
-        isHealthy &&= !isFirst || !seemsCutOff(bytes);
-        [isFirst, isWhole, words] = [false, reply[0] === Piece.last, ['HTTP', 'READ', '']];
+        if (isFirst && bytes.length > 0 && seemsCutOff(bytes)) {
+          isHealthy = false;
+          this.closeIdle((idle) => idle.shard === shard.id);
+          if (mayRetry && unavailable.equals(bytes.subarray(0, unavailable.length))) return false;
+        }
+        isFirst &&= bytes.length === 0;
+        [isWhole, words] = [reply[0] === Piece.last, ['HTTP', 'READ', '']];
         if (bytes.length > 0) yield bytes;
       }
+      return true;
     } finally {
       this.busy.delete(connection);
       const isKept = isWhole && isHealthy && this.stoppedAtMs === null;

@@ -79,22 +79,30 @@ it('lists what shards would refuse at any node, and nothing that they would run'
   expect(findings.map(({ example }) => example)).toContain('MGET a b');
 });
 
-itLong('reports settings, says when it has too many findings, and ends without its caller', async () => {
-  const node = await startNode({ 'cluster-enabled': 'no' });
-  const check = await beginCheck(node);
-  const client = await node.connect();
-  const many = Array.from({ length: shardLimits.checkFindingsMax + 1 }, (_, nth) => [
-    client.call('CLIENT', 'SETINFO', 'LIB-NAME', nth),
-    client.call('DBSIZE'),
-  ]);
-  await Promise.all(many.flat());
-  const { findings, isCut } = await check.renew();
-  expect(isCut).toBe(true);
-  expect(findings.find(({ kind }) => kind === 'setting')!.example).toContain('cluster-enabled no');
-  await pass(shardLimits.checkLeaseMs + 1000);
-  expect(node.server.monitors.any).toBe(false);
+itLong(
+  'reports settings, says when it has too many findings, and ends without its caller',
+  async () => {
+    const node = await startNode({ 'cluster-enabled': 'no' });
+    const check = await beginCheck(node);
+    const client = await node.connect();
+    const many = Array.from({ length: shardLimits.checkFindingsMax + 1 }, (_, nth) => [
+      client.call('CLIENT', 'SETINFO', 'LIB-NAME', nth),
+      client.call('DBSIZE'),
+    ]);
+    await Promise.all(many.flat());
+    const { findings, isCut } = await check.renew();
+    expect(isCut).toBe(true);
+    expect(findings.find(({ kind }) => kind === 'setting')!.example).toContain(
+      'cluster-enabled no',
+    );
+    await pass(shardLimits.checkLeaseMs + 1000);
+    expect(node.server.monitors.any).toBe(false);
 
-  await client.call('ACL', 'SETUSER', 'some', 'on', 'nopass', '~a*', '+@all');
-  await client.call('AUTH', 'some', 'any');
-  await expect(client.call('TGCACHE', 'SHARD-CHECK', 'two')).rejects.toThrow('NOPERM');
-});
+    await client.call('CONFIG', 'SET', 'cluster-enabled', 'yes');
+    await client.call('TGCACHE', 'SHARD', 'ENABLE', 'a');
+    await expect(client.call('TGCACHE', 'SHARD-CHECK', 'two')).rejects.toThrow('a shard already');
+    await client.call('ACL', 'SETUSER', 'some', 'on', 'nopass', '~a*', '+@all');
+    await client.call('AUTH', 'some', 'any');
+    await expect(client.call('TGCACHE', 'SHARD-CHECK', 'two')).rejects.toThrow('NOPERM');
+  },
+);

@@ -1,4 +1,7 @@
 /** HTTP requests for keys of other shards. The key b is in the shard a, c in b, and a in c. */
+import { once } from 'node:events';
+import { get, type IncomingMessage } from 'node:http';
+import { finished } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { shardLimits } from '../../../../src/features/shards/limits.js';
 import { itLong } from '../../../harness/quick.js';
@@ -235,6 +238,50 @@ describe('with shared users', () => {
       expect(await pipeline(front, 'SET a 3', 'GET a')).toEqual(['OK', '3']);
     },
   );
+
+  itLong('no request fails while the nodes of the owner restart one by one', async () => {
+    const { c, front } = await startSharing(3);
+    let [isRestarting, count] = [true, 0];
+    const writing = (async () => {
+      while (isRestarting) {
+        expect(await pipeline(front, 'INCR a')).toEqual([++count]);
+        await pass(20);
+      }
+    })();
+    const restarting = (async () => {
+      for (const node of c.nodes) {
+        await node.stop();
+        await node.start();
+        await c.ready();
+      }
+      isRestarting = false;
+    })();
+    await Promise.all([writing, restarting]);
+    expect(count).toBeGreaterThan(10);
+  });
+
+  itLong('events and exports of a chosen shard are streamed, until the login ends', async () => {
+    const { a, front } = await startSharing();
+    await a.leader.command('ACL', 'SETUSER', 'app', 'on', '>secret', '~*', '+@all');
+    const { headers } = basic('app:secret');
+    const target = { agent: front.newAgent(), port: front.httpPort, path: '/v1/changes?shard=c' };
+    const [events] = (await once(get({ ...target, headers }), 'response')) as [IncomingMessage];
+    let [text, isOver] = ['', false];
+    events.on('data', (piece) => {
+      text += piece;
+    });
+    finished(events, () => {
+      isOver = true;
+    });
+    await pass(20_000);
+    await pipeline(front, 'SET b 1', 'SET a 2');
+    await until(() => text.includes('"key":"a"'));
+    expect(text).not.toContain('"key":"b"');
+    const exported = await front.http('GET', '/v1/export?shard=c');
+    expect(JSON.parse(String(exported.body))).toMatchObject({ key: 'a', value: '2' });
+    await a.leader.command('ACL', 'DELUSER', 'app');
+    await until(() => isOver);
+  });
 });
 
 itLong('without shared users, a node answers for its own shard', async () => {
