@@ -34,7 +34,7 @@ export function addCheckCommand(command: Command): void {
           `these nodes were not watched all the time: ${report.missedNodes.join(', ')}`,
       ].filter((problem) => problem !== false);
       if (problems.length > 0) throw new CommandError(problems.join('\n  '));
-      if (!options.json) print('None of them would stop working with shards');
+      if (!options.json) print('Nothing was found that would stop working with shards');
     });
 }
 
@@ -48,12 +48,12 @@ function reportText(report: CheckReport & { readonly seconds: number }): string 
   const texts = sections
     .filter((lines) => lines.length > 1)
     .map(([title, ...lines]) => `${title}:\n${lines.map((line) => `  ${shown(line)}\n`).join('')}`);
-  return [...texts, `Watched ${report.commands} commands in ${report.seconds} s`].join('\n');
+  return [...texts, `Commands in ${report.seconds} s: ${report.commands}`].join('\n');
 }
 
 function findingText({ kind, what, client, count, example }: Finding): string {
   const isCounted = client !== '' || kind === 'script';
-  const head = [isCounted && `${count} x`, what || (kind === 'client' && 'a command')];
+  const head = [isCounted && `${count} x`, what || (kind === 'client' && 'a command on keys')];
   const text = [...head, client && `from ${client}`].filter(Boolean).join(' ');
   return example === '' ? text : `${text}: ${example}`;
 }
