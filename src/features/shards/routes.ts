@@ -1,7 +1,9 @@
 /** Shows the shards over HTTP. */
 import { commandOf } from '../../resp/words.js';
+import { subcommandsOf } from '../../server/command-table.js';
 import { ownShard } from '../../statemachine/api/shards.js';
 import { type Exchange, sendJson } from '../http/exchange.js';
+import { HttpError } from '../http/http-error.js';
 import type { Route } from '../http/route.js';
 import { forwardsHttp, namesOfShards } from './forwarding/forwarder.js';
 import type { ShardNames } from './shapes/names.js';
@@ -31,8 +33,13 @@ async function giveShards({ response, parts, caller, server }: Exchange<Parts>):
   sendJson(response, 200, seesUsers ? status : { ...status, differentUsers: [], blockedUsers: [] });
 }
 
-function giveNames({ response, parts: { log } }: Exchange<Parts>): void {
-  const { state } = log;
+function giveNames({ response, parts, caller, server }: Exchange<Parts>): void {
+  const specs = server.table.all.flatMap((spec) => [spec, ...subcommandsOf(spec)]);
+  const { user } = caller.client;
+  if (!specs.some((spec) => !spec.flags.includes('no_auth') && user.mayRun(spec))) {
+    throw new HttpError(403, 'NOPERM the user may run no command');
+  }
+  const { state } = parts.log;
   const names: ShardNames = {
     own: state && ownShard(state).name,
     all: state === null ? [] : namesOfShards(state),
@@ -50,7 +57,7 @@ export const shardRoutes: readonly Route<Parts>[] = [
     about: 'The names of the shards, for the parameter `shard`. It asks no other shard.',
     access: 'user',
     parameters: [],
-    answers: { 200: 'The names.' },
+    answers: { 200: 'The names.', 403: 'The user may run no command.' },
     handle: giveNames,
   },
   {
