@@ -106,3 +106,14 @@ itLong(
     await expect(client.call('TGCACHE', 'SHARD-CHECK', 'two')).rejects.toThrow('NOPERM');
   },
 );
+
+itLong('reports linked keys in both clusters', async () => {
+  const [home, copy] = [await startCluster({ nodes: 1 }), await startCluster({ nodes: 1 })];
+  const words = ['eu', `127.0.0.1:${home.leader.port}`, 'AS', 'us', 'PREFIX', 'eu:'];
+  await copy.leader.command('TGCACHE', 'LINK', 'ADD', ...words);
+  await pass(3000);
+  for (const { leader } of [home, copy]) {
+    const { findings } = await (await beginCheck(leader)).end();
+    expect(findings).toContainEqual(expect.objectContaining({ kind: 'link', what: 'eu:*' }));
+  }
+});
