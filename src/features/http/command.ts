@@ -44,7 +44,7 @@ function inTime<T>(
 
 /** Reads request bodies when the budget of all clients has memory for them. */
 export class Bodies {
-  private readonly kept = new WeakMap<IncomingMessage, Uint8Array | null>();
+  private readonly kept = new WeakMap<IncomingMessage, (() => Uint8Array) | null>();
 
   constructor(private readonly clock: Pick<Clock, 'after'>) {}
 
@@ -55,7 +55,7 @@ export class Bodies {
 
   /** Returns null unless the body was kept, and is read. */
   readBefore(request: IncomingMessage): Uint8Array | null {
-    return this.kept.get(request) ?? null;
+    return this.kept.get(request)?.() ?? null;
   }
 
   /**
@@ -125,7 +125,8 @@ export class Bodies {
       end += piece.length;
     }
     args.push(start, end);
-    if (this.kept.has(sender.request)) this.kept.set(sender.request, bytes.subarray(start, end));
+    // The log moves the arguments of a long command within their bytes, so no view is kept.
+    if (this.kept.has(sender.request)) this.kept.set(sender.request, () => args.view(first.length));
     putAll(args, bytes, end + gapBytes, last);
     return args;
   }

@@ -43,6 +43,8 @@ export async function askShard(
   const pieces = shards.send(shard, {
     sender: senderFor(exchange, isRouted),
     bytes: [Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), body],
+    // With the parameter `shard`, status 503 may be the error of a script that has written.
+    mayRepeat: isRouted || method === 'GET',
     isWanted() {
       client.markActive();
       // A change is awaited also after CLIENT KILL or a logout, so that its outcome is known.
@@ -97,7 +99,8 @@ export function failureText(error: unknown, isRead: boolean): string {
     : `CLUSTERDOWN ${error.message}; nothing was done`;
 }
 
-export const isMoved = (text: string) => text.startsWith('MOVED ');
+/** A script may return an error of its own that begins with MOVED, after it has written. */
+export const isMoved = (text: string, slot: number) => text.startsWith(`MOVED ${slot} `);
 export const movesTooOften = 'TRYAGAIN the shards do not agree yet on the owner; nothing was done';
 
 /** Returns the shard to try after this number of errors MOVED. */

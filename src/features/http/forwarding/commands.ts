@@ -4,7 +4,7 @@
  */
 import type { Args } from '../../../resp/args.js';
 import { type Reply, ReplyReader } from '../../../resp/reply.js';
-import { encodeCommands } from '../../../resp/words.js';
+import { commandOfAll, encodeCommands } from '../../../resp/words.js';
 import { resolve } from '../../../server/command-checks.js';
 import type { AnySpec } from '../../../server/command-table.js';
 import { fullName } from '../../../statemachine/api/specs.js';
@@ -24,6 +24,8 @@ const forAllShards: ReadonlySet<string> = new Set([
 /** A command, or the commands of a transaction. It has one reply. */
 interface Unit {
   readonly commands: readonly Args[];
+  /** The names of the commands. The log overwrites that of a long one (BatchWriter.take). */
+  readonly names: readonly string[];
   readonly isTransaction: boolean;
   readonly isRead: boolean;
   /** Negative if it has no slot, or several. */
@@ -76,7 +78,8 @@ export class RoutedCommands {
     if (units.some((unit) => unit.isForAll)) {
       return new Error('CROSSSLOT a transaction cannot contain a command that goes to all shards');
     }
-    const unit = { commands, isTransaction: true, isRead, slot, isForAll: false };
+    const names = units.flatMap((unit) => unit.names);
+    const unit = { commands, names, isTransaction: true, isRead, slot, isForAll: false };
     return (await (slot < 0 ? this.here([unit]) : this.atOwners(shards, [unit])))[0]!;
   }
 
@@ -107,6 +110,7 @@ export class RoutedCommands {
     const spec: AnySpec | null = typeof found === 'string' ? null : found;
     return {
       commands: [command],
+      names: [spec === null ? '' : command.text(0)],
       isTransaction: false,
       isRead: spec?.flags.includes('readonly') === true,
       slot: spec === null ? -1 : shards.slotOf(spec, command),
@@ -151,11 +155,14 @@ export class RoutedCommands {
         for (const [nth, { at }] of part.entries()) replies[at] = got[nth]!;
       });
       await Promise.all(asked);
-      const moved = open.filter(({ at }) => isError(replies[at]!) && isMoved(replies[at].message));
+      const moved = open.filter(
+        ({ at, unit }) => isError(replies[at]!) && isMoved(replies[at].message, unit.slot),
+      );
       const next = moved.map(async (each) => {
         const { message } = replies[each.at] as Error;
         replies[each.at] = new Error(movesTooOften);
-        return { ...each, shard: await nextOwner(this.exchange, shards, message, tries) };
+        const shard = await nextOwner(this.exchange, shards, message, tries);
+        return { at: each.at, unit: rebuilt(each.unit), shard };
       });
       open = await Promise.all(next);
       if (tries === httpLimits.forwardTriesMax) break;
@@ -210,6 +217,14 @@ export class RoutedCommands {
       if (caller.client.closed || caller.memory.reserveReplies(total, total, resolve)) resolve();
     });
   }
+}
+
+/** Returns the unit as it was before it ran at this shard. */
+function rebuilt(unit: Unit): Unit {
+  const commands = unit.commands.map((command, at) =>
+    commandOfAll([unit.names[at] || command.view(0), ...wordsOf(command).slice(1)]),
+  );
+  return { ...unit, commands };
 }
 
 function wordsOf(command: Args): Uint8Array[] {

@@ -28,6 +28,8 @@ export interface ForwardedRequest {
   readonly sender: Sender;
   /** A whole request in HTTP/1.0, whose answer ends with its connection. */
   readonly bytes: readonly Uint8Array[];
+  /** True if status 503 proves that nothing was done, so that another node may be asked. */
+  readonly mayRepeat: boolean;
   /** Asked periodically. False ends the request. */
   isWanted(): boolean;
 }

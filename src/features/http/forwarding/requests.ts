@@ -31,7 +31,7 @@ export async function atOwner(
       if (tries === 1 && shard === shards.own) return await here();
       return await pass(exchange, shards, shard, exchange.request.url!, true);
     } catch (error) {
-      if (!(error instanceof HttpError) || !isMoved(error.message)) throw error;
+      if (!(error instanceof HttpError) || !isMoved(error.message, slot)) throw error;
       shard = await nextOwner(exchange, shards, error.message, tries);
     }
   }

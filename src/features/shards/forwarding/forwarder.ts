@@ -106,7 +106,7 @@ export class Forwarder implements OtherShards {
       const shard = this.members().find((each) => each.name === name);
       if (shard === undefined) throw new NoAnswer(`the shard ${name} was removed`, false);
       const kept = this.takeIdle(shard);
-      if (kept !== null && (yield* this.exchange(shard, kept, request, true))) return;
+      if (kept !== null && (yield* this.exchange(shard, kept, request, request.mayRepeat))) return;
       const connection = await this.peers.connect(shard).catch((error) => {
         throw new NoAnswer(expected(error).reason, false);
       });

@@ -4,6 +4,7 @@ import { get, type IncomingMessage } from 'node:http';
 import { finished } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { shardLimits } from '../../../../src/features/shards/limits.js';
+import { limits } from '../../../../src/limits.js';
 import { itLong } from '../../../harness/quick.js';
 import type { Cluster } from '../../../harness/scenario/cluster.js';
 import type { Sent } from '../../../harness/scenario/http.js';
@@ -209,6 +210,41 @@ describe('with shared users', () => {
     await Promise.all([writing, putting, moving]);
     expect(rounds).toBeGreaterThan(5);
     expect(await b.leader.command('GET', 'a')).toBe(`${2 * rounds}`);
+  });
+
+  itLong('a long value that is logged behind a hand-over reaches the owner whole', async () => {
+    const { a, c, front } = await startSharing(3);
+    const value = Buffer.alloc(limits.takenBytesMin, 'abcdefg');
+    let isMoving = true;
+    const write = async (method: 'PUT' | 'POST', path: string, key: string) => {
+      while (isMoving) {
+        const { status, body } = await front.http(method, `${path}/${key}`, { body: value });
+        expect(status, String(body).slice(0, 99)).toBeLessThan(300);
+        expect((await front.http('GET', `/v1/keys/${key}`)).body.equals(value)).toBe(true);
+      }
+    };
+    const move = async () => {
+      await moveSlots(a, c, rangeOfKey('b'));
+      isMoving = false;
+    };
+    const writers = [1, 2, 3].flatMap((nth) => [
+      write('PUT', '/v1/keys', `%7Bb%7Dput${nth}`),
+      write('POST', '/set', `%7Bb%7Dset${nth}`),
+    ]);
+    await Promise.all([...writers, move()]);
+  });
+
+  itLong('a script runs once, whatever its error says', async () => {
+    const { front } = await startSharing();
+    const script = "redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])";
+    const cases = [
+      ['/', 'MOVED to the archive'],
+      ['/?shard=c', 'TRYAGAIN later'],
+    ] as const;
+    for (const [nth, [path, error]] of cases.entries()) {
+      const { json } = await post(front, path, ['EVAL', script, 1, 'a', error]);
+      expect.soft([json.error, await pipeline(front, 'GET a')]).toEqual([error, [`${nth + 1}`]]);
+    }
   });
 
   itLong(
