@@ -8,6 +8,7 @@ import { readJson } from './api.js';
 import { about, plural } from './format.js';
 import { showNote } from './notes.js';
 import { goTo } from './route.js';
+import { chooseShard, shardNames } from './shards.js';
 
 export function leaderChangeReason(why: LeaderReason): string {
   switch (why.kind) {
@@ -45,12 +46,17 @@ const betweenMs = 300;
 export async function announceNewLeader(term: number): Promise<void> {
   for (let at = 0; at < tries; at++) {
     await new Promise<void>((resolve) => setTimeout(resolve, betweenMs));
-    const { terms } = await readJson<Leaders>('v1/cluster/leaders').catch(() => ({ terms: [] }));
+    const asked = readJson<Leaders>('v1/cluster/leaders', { shard: null });
+    const { terms } = await asked.catch(() => ({ terms: [] }));
     const row = terms.find((each) => each.term === term);
     if (row === undefined) continue;
     const text = `${leaderChangeReason(row.why)} ${leaderChangeImpact(row)}`.trim();
+    const show = () => {
+      chooseShard(shardNames.value.own);
+      goTo('#nodes');
+    };
     return showNote('done', `${row.leader} is the new leader`, text, [
-      { text: 'Show nodes', run: () => goTo('#nodes') },
+      { text: 'Show nodes', run: show },
     ]);
   }
 }

@@ -10,7 +10,9 @@ import {
   stateOf,
 } from '../data/cluster.js';
 import { about, joined } from '../data/format.js';
+import { linkTo } from '../data/route.js';
 import { changeUser, logOut, readOnlyMode, session, setReadOnlyMode } from '../data/session.js';
+import { chooseShard, shardNames } from '../data/shards.js';
 import { useStore } from '../data/store.js';
 import { switchTheme } from '../data/theme.js';
 import { Icon } from '../parts/icon.js';
@@ -132,6 +134,7 @@ function UserMenu() {
 
 export function TopLine() {
   const now = useStore(cluster);
+  const { own } = useStore(shardNames);
   const isLost = now.leaderlessSince !== null || now.silentSince !== null;
   return (
     <header class="top">
@@ -141,11 +144,13 @@ export function TopLine() {
       </a>
       <a
         class={isLost ? 'strip none' : 'strip'}
-        href="#nodes"
+        href={linkTo('nodes')}
+        onClick={() => chooseShard(own)}
         aria-live="polite"
         // The link has no text before the first response, and without permission.
         aria-label={now.view === null && !isLost ? 'Nodes' : undefined}
       >
+        {own !== null && <span class="strip-text only-wide">Shard {own}</span>}
         {now.view !== null && (
           <Peers
             view={now.view}
