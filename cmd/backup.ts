@@ -8,14 +8,17 @@ import { takeBackup } from '../src/admin/backup/take-backup.js';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { sizeText } from '../src/admin/operator.js';
 import { readBackup } from '../src/admin/restore/restore.js';
-import { oneShardNote, shardNameAt } from '../src/admin/shards/one-shard.js';
+import { isFolder } from '../src/admin/shard-backup/backup-folder.js';
+import { shardNameAt } from '../src/admin/shards/one-shard.js';
 import { checkBackupTarget } from '../src/storage/backup-file.js';
 import { nodesOf } from './connection-options.js';
 import { checkOutput, inputOf, outputOf } from './data-files.js';
 import { describeState } from './describe-state.js';
+import { checkShardBackup } from './shard-backup.js';
 import { say, terminal } from './terminal.js';
 
 export async function check(file: string): Promise<void> {
+  if (isFolder(file)) return checkShardBackup(file);
   const input = inputOf(file);
   const { head, digest, machine } = await readBackup(
     input.name,
@@ -41,5 +44,6 @@ export async function backup(file: string, options: NodesOptions): Promise<void>
   else await checkBackupTarget(file);
   await takeBackup(nodesOf(options), outputOf(file), terminal());
   const shard = await shardNameAt(nodesOf(options));
-  if (shard !== null) say(oneShardNote(shard));
+  if (shard !== null)
+    say(`This is only the shard ${shard}. 'tgcache-node shard backup DIR' covers all of them`);
 }

@@ -90,6 +90,7 @@ function addStart(cluster: Command): void {
       'client port of the first node (default: 7001)',
       wholeNumber(1, 65535),
     )
+    .option('--restore <FOLDER>', "start the shards of a 'shard backup' in a new DIR")
     .option('--tls', 'use only TLS, with certificates that it creates in DIR/tls')
     .option('--no-tls', 'use plain text again')
     .option('--detach', 'return as soon as the cluster is ready', false)

@@ -22,16 +22,22 @@ import { StopSignals } from './stop-signals.js';
 import { print } from './terminal.js';
 
 export async function startCluster(
-  options: ShardsOptions & { readonly detach: boolean },
+  options: ShardsOptions & { readonly detach: boolean; readonly restore?: string },
 ): Promise<void> {
-  const shards = await prepareShards(options, print);
+  const { restore } = options;
+  // This code includes much of a node.
+  const restoring =
+    restore === undefined ? null : await import('../src/admin/local-cluster/restore-shards.js');
+  const shards = await (restoring?.restoreShards(restore!, options, print) ??
+    prepareShards(options, print));
   const clusters = shards ?? [await prepareCluster(options, print)];
   const interrupt = new StopSignals();
   // With --detach, a closed terminal ends only this process.
   if (!options.detach) interrupt.endWithTerminal();
   const beganMs = performance.now();
   const started = await startNodes(clusters, interrupt, async () => {
-    if (shards !== null) await formShards(options.dir, shards, print);
+    if (restoring !== null) await restoring.resumeShards(shards!);
+    else if (shards !== null) await formShards(options.dir, shards, print);
   });
   const tookMs = performance.now() - beganMs;
   const { cluster, nodes } = started[0]!;

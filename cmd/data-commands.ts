@@ -5,8 +5,9 @@
 
 import { type Command, Option } from 'commander';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
-import { withNodes } from './connection-options.js';
+import { type JsonOptions, withNodes, withNodesAndJson } from './connection-options.js';
 import type { OfflineOptions } from './offline-node.js';
+import type { RestoreOptions } from './restore.js';
 import { settingOption } from './settings-help.js';
 import { addVerbs, type Verb } from './verbs.js';
 
@@ -14,6 +15,11 @@ const backupNotes = `
 The backup contains all keys, the users with the hashes of their passwords, and the shared settings.
 The user needs the permission to run TGCACHE BACKUP and to read all keys.
 'tgcache-node restore' makes a new cluster from it.`;
+
+const shardBackupNotes = `
+Writes wait in all shards for a moment, and at most a second. The user needs the permissions for
+'tgcache-node backup', and to run TGCACHE SHARD-BACKUP. 'backup check', 'restore' and
+'cluster start --restore' take the folder.`;
 
 const restoreNotes = `
 The options can also stand in the environment or in the file, as for 'start'. The node is then a new
@@ -37,7 +43,7 @@ const backupVerbs: readonly Verb<NodesOptions>[] = [
   {
     name: 'check',
     about: 'read a backup, and show what is in it',
-    argument: ['FILE', 'a backup; - for standard input'],
+    argument: ['FILE', "a backup, or the folder of 'shard backup'; - for standard input"],
     options: [],
     run: async (file) => (await import('./backup.js')).check(file),
   },
@@ -51,11 +57,12 @@ export function addDataCommands(program: Command): void {
       file === undefined ? null : [check ? 'check' : 'create', file],
   });
   withNodeFiles(program.command('restore').description('make a new cluster from a backup'))
-    .argument('<FILE>', 'a backup; - for standard input')
+    .argument('<FILE>', "a backup, or the folder of 'shard backup'; - for standard input")
     .option('--id <ID>', 'id of the node')
+    .option('--shard <NAME>', 'which shard of such a folder (default: the shard-name of the node)')
     .option('--yes', 'delete the data in the directory without a question')
     .addHelpText('after', restoreNotes)
-    .action(async (file: string, options: OfflineOptions) => {
+    .action(async (file: string, options: RestoreOptions) => {
       const { restore } = await import('./restore.js');
       await restore(file, options);
     });
@@ -66,6 +73,16 @@ export function addDataCommands(program: Command): void {
     .action(async (options: OfflineOptions) => {
       const { recover } = await import('./recover.js');
       await recover(options);
+    });
+}
+
+export function addShardBackup(shard: Command): void {
+  withNodesAndJson(shard.command('backup').description('back up all shards at one moment'))
+    .argument('<FOLDER>', 'a new or empty folder for the backups and their manifest')
+    .addHelpText('after', shardBackupNotes)
+    .action(async (folder: string, options: JsonOptions) => {
+      const { backUpShards } = await import('./shard-backup.js');
+      await backUpShards(folder, options);
     });
 }
 

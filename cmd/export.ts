@@ -1,13 +1,14 @@
 /** Runs `tgcache-node export file` and `export serve`. */
 
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
-import { oneShardNote, shardNameAt } from '../src/admin/shards/one-shard.js';
+import { shardNameAt } from '../src/admin/shards/one-shard.js';
 import { exportLive } from '../src/move/export/live-export.js';
 import { lostKeysText, readRdb } from '../src/move/export/read-rdb.js';
+import { readShardsRdb } from '../src/move/export/shards-rdb.js';
 import type { TargetName } from '../src/move/rdb/targets.js';
 import { Verdict } from '../src/move/verdict/verdict.js';
 import { checkBackupTarget } from '../src/storage/backup-file.js';
-import { nodesOf } from './connection-options.js';
+import { anyShardOf, nodesOf } from './connection-options.js';
 import { checkOutput, outputOf } from './data-files.js';
 import { StopSignals } from './stop-signals.js';
 import { say, terminal } from './terminal.js';
@@ -16,6 +17,7 @@ export interface ExportOptions extends NodesOptions {
   readonly for?: TargetName;
   readonly listenPassword?: string;
   readonly backlog?: number;
+  readonly allShards?: true;
 }
 
 const marks = ['REDIS', 'VALKEY'].map((text) => Buffer.from(text));
@@ -24,14 +26,27 @@ export async function exportFile(file: string, options: ExportOptions): Promise<
   if (file === '-') checkOutput();
   else await checkBackupTarget(file, 'an RDB file', marks);
   const target = options.for ?? 'redis7.0';
+  if (options.allShards) return exportShards(file, options, target);
   const order = { nodes: nodesOf(options), operator: terminal(), target };
   const verdict = new Verdict(say);
   const { index, keys, indexes } = await readRdb(order, verdict, outputOf(file).write);
   for (const line of indexes) verdict.lose({ kind: 'other', name: line }, line);
   say(`Wrote ${keys} keys, as they were at log index ${index}, for ${target}`);
   const shard = await shardNameAt(nodesOf(options));
-  if (shard !== null) say(oneShardNote(shard));
+  if (shard !== null) say(`This is only the shard ${shard}. --all-shards writes all of them`);
   verdict.check(`${lostKeysText(verdict) || 'indexes were left out'}, as listed`, {
+    isListed: true,
+  });
+}
+
+async function exportShards(file: string, options: ExportOptions, target: TargetName) {
+  const order = { nodes: anyShardOf(options), operator: terminal(), target };
+  const { keys, names, atMs, verdict } = await readShardsRdb(order, outputOf(file));
+  const time = new Date(atMs).toISOString();
+  say(
+    `Wrote ${keys} keys of the shards ${names.join(', ')}, as they were at ${time}, for ${target}`,
+  );
+  verdict.check(`${lostKeysText(verdict) || 'indexes or functions were left out'}, as listed`, {
     isListed: true,
   });
 }

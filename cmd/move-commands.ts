@@ -71,6 +71,9 @@ const withSource = (command: Command) =>
 
 const withCluster = (command: Command) => withNodes(command.optionsGroup('The cluster:'));
 
+const withAllShards = (command: Command) =>
+  command.option('--all-shards', 'write the keys of all shards, as they are at one moment');
+
 const withFollowing = (command: Command) =>
   command
     .option('--state <FILE>', 'keeps the progress, to continue (default: in the current folder)')
@@ -134,7 +137,7 @@ const exportVerbs: readonly Verb<ExportOptions>[] = [
     name: 'file',
     about: 'write all keys to an RDB file',
     argument: ['FILE', 'the file to write; - for standard output'],
-    options: [withTarget('redis7.0'), withCluster],
+    options: [withTarget('redis7.0'), withAllShards, withCluster],
     notes: exportNotes,
     run: async (file, options) => (await import('./export.js')).exportFile(file, options),
   },

@@ -3,6 +3,7 @@
  * starts with it is a new cluster of one, and others can join.
  */
 
+import path from 'node:path';
 import { progress } from '../src/admin/backup/read-cluster.js';
 import { letOthersJoin } from '../src/admin/local-cluster/cluster-file.js';
 import { sizeText } from '../src/admin/operator.js';
@@ -13,6 +14,8 @@ import {
   nodeIn,
 } from '../src/admin/restore/data-directories.js';
 import { readBackup, restoreInto } from '../src/admin/restore/restore.js';
+import { isFolder, partFor } from '../src/admin/shard-backup/backup-folder.js';
+import { checkEntry, type Manifest, type ShardEntry } from '../src/admin/shard-backup/manifest.js';
 import { repairNote } from '../src/admin/shards/one-shard.js';
 import { formatHostPort } from '../src/net/host-port.js';
 import type { NodeConfig } from '../src/settings/node-config.js';
@@ -21,8 +24,14 @@ import { inputOf } from './data-files.js';
 import { type OfflineOptions, offlineConfig } from './offline-node.js';
 import { say } from './terminal.js';
 
-export async function restore(file: string, options: OfflineOptions): Promise<void> {
+export interface RestoreOptions extends OfflineOptions {
+  readonly shard?: string;
+}
+
+export async function restore(file: string, options: RestoreOptions): Promise<void> {
   const config = await offlineConfig(options, null);
+  const isSet = isFolder(file) || options.shard !== undefined;
+  const part = isSet ? await partFor(file, options.shard, config.settings.get('shard-name')) : null;
   const { dataDir } = config;
   if (await hasDataToLose(dataDir)) {
     const owner = await nodeIn(dataDir);
@@ -30,21 +39,33 @@ export async function restore(file: string, options: OfflineOptions): Promise<vo
     await confirm(`${dataDir} contains ${whose}. A restore deletes it.`, options.yes === true);
   }
   // Nothing is deleted before the whole backup was read and checked.
-  const input = inputOf(file);
+  const input = inputOf(part === null ? file : path.join(file, part.entry.file));
   const backup = await readBackup(input.name, input.open(), progress('read', say));
+  if (part !== null) checkEntry(part.entry, backup.head.index, backup.digest);
   const address = formatHostPort(config.peerAdvertise);
   const pausedLinks = await restoreInto(directoryToRestore(config), backup, address);
   const { index, takenAtMs, bytes } = backup.head;
   const time = new Date(takenAtMs).toISOString();
   say(`Restored the state at log index ${index} of ${time}, ${sizeText(bytes)}, to ${dataDir}`);
   say(nextSteps(config));
-  if (backup.machine.shards.state !== null) say(repairNote);
+  if (part !== null) say(afterAllNote(part.manifest, part.entry));
+  else if (backup.machine.shards.state !== null) say(repairNote);
   if (pausedLinks.length > 0) {
     say(
       `The links from ${pausedLinks.join(', ')} are paused. If this cluster replaces the old ` +
         `one, run \`${ownCommand()} link resume NAME\` for each, before applications write`,
     );
   }
+}
+
+function afterAllNote({ shards }: Manifest, { name }: ShardEntry): string {
+  const others = shards.filter((shard) => shard.name !== name).map((shard) => shard.name);
+  const via =
+    others.length === 0 ? '' : ` --via ${others.map((other) => `NODE-OF-${other}`).join(' ')}`;
+  return (
+    `This is the shard ${name}. It serves nothing until all lost shards run again, and you run:\n` +
+    `  ${ownCommand()} shard repair --connect NODE-OF-${name}${via}`
+  );
 }
 
 /** Returns how the new cluster begins and grows. The commands of `cluster` then work with it. */

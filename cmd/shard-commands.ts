@@ -16,6 +16,7 @@ import { type RepairOrder, repairShards } from '../src/admin/shards/repair.js';
 import { missingNames, problemsIn, shardOrder, shardStatus } from '../src/admin/shards/shards.js';
 import { parseSlots, slotsText } from '../src/admin/shards/slot-lists.js';
 import { anyShardOf, type JsonOptions, nodesOf, withNodesAndJson } from './connection-options.js';
+import { addShardBackup } from './data-commands.js';
 import { shardsTable } from './shards-table.js';
 import { print, say } from './terminal.js';
 
@@ -69,6 +70,7 @@ export function addShardCommands(program: Command): void {
       const moves = await removeShard(anyShardOf(options), name, say, options.evict);
       report(options, { moves }, `The shard ${name} was removed. Its nodes can be stopped`);
     });
+  addShardBackup(shard);
   verb('repair', 'let restored or emptied shards serve again, or give up a lost one')
     .option('--lost <NAME...>', 'a shard that will never run again; its keys are lost', [])
     .option('--via <HOST:PORT...>', 'a node of each further shard that has new addresses', [])

@@ -6,5 +6,6 @@ export { http } from './http/feature.js';
 export { inspection } from './inspection/feature.js';
 export { links } from './links/feature.js';
 export { search } from './search/feature.js';
+export { shardBackups } from './shard-backups/feature.js';
 export { shards } from './shards/feature.js';
 export { waiting } from './waiting/feature.js';

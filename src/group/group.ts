@@ -207,6 +207,19 @@ export interface OpenBackup {
   close(): void;
 }
 
+/** Keeps a node from beginning snapshots of its own, so that a backup can begin without a wait. */
+export interface BackupReservation {
+  /** False while a snapshot is being written. */
+  readonly isReady: boolean;
+  /**
+   * Resolves as soon as the state of the backup is fixed, with all that was applied before the
+   * call, or to null if the node is not ready. `opened` resolves as openBackup() does.
+   */
+  fix(): Promise<{ readonly opened: Promise<OpenBackup | null> } | null>;
+  /** Call it once. */
+  end(): void;
+}
+
 /** The progress of loading the data at start. */
 export interface LoadingInfo {
   /** Unix time in milliseconds. */
@@ -363,6 +376,8 @@ export interface WriteGate {
   holds(spec: SpecBase, args: Args): boolean;
   /** True if it may hold any command. Batches of followers, which are not read, are then held. */
   readonly mayHold: boolean;
+  /** True if it is released within a moment. Such batches then wait instead of being refused. */
+  readonly isBrief?: boolean;
 }
 
 export interface WriteHold {
@@ -512,6 +527,8 @@ export interface GroupReport {
    * snapshot could be written.
    */
   openBackup(): Promise<OpenBackup | null>;
+  /** Returns null if there is no state yet. */
+  reserveBackup(): BackupReservation | null;
   /** Returns the applied index and the digest of the state at that index. */
   digest(): Promise<{ readonly index: number; readonly digest: string }>;
   /**

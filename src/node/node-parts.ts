@@ -235,7 +235,8 @@ export class NodeParts {
       state,
       users,
       // A new leader will be ready soon. Its own clients wait too.
-      isHeld: () => group.isHeld || (group.isLeader && !group.hasAppliedSettings),
+      isHeld: () =>
+        group.isHeld || (group.isLeader && (!group.hasAppliedSettings || group.hooks.hasBriefGate)),
       refusal: () => group.batchRefusal,
     });
   }

@@ -1,6 +1,7 @@
 /** Reports of the Raft group and the applied state for operators, mostly through INFO. */
 
 import type {
+  BackupReservation,
   DatabaseInfo,
   GroupReport,
   KeyspaceInfo,
@@ -31,7 +32,7 @@ import type { UncertainCounts } from './operations/lost-operations.js';
 import type { ClusterLevel } from './shared-settings/cluster-level.js';
 import type { LastLeader } from './shared-settings/last-leader.js';
 import { digestOf, type StateDigest } from './snapshots/digest.js';
-import { openBackup } from './snapshots/open-backup.js';
+import { openBackup, reserveBackup } from './snapshots/open-backup.js';
 import { rebuilt } from './snapshots/recovery.js';
 import { noSnapshots, type Snapshotter } from './snapshots/snapshotter.js';
 
@@ -215,6 +216,14 @@ export class StateReport implements GroupReport {
     const { clusterId } = this;
     if (snapshotter === null || clusterId === null) return null;
     return openBackup(snapshotter, { self, clusterId, clock });
+  }
+
+  reserveBackup(): BackupReservation | null {
+    const { self, clock } = this.options;
+    const snapshotter = this.options.snapshotter();
+    const { clusterId } = this;
+    if (snapshotter === null || clusterId === null) return null;
+    return reserveBackup(snapshotter, { self, clusterId, clock });
   }
 
   digest(): Promise<StateDigest> {

@@ -12,7 +12,7 @@ import { followersFirst, rankedNodes } from '../client/status.js';
 import { CommandError } from '../command-error.js';
 
 /** A node answers each request within a second, unless it is very busy. */
-const answerMs = 30_000;
+export const answerMs = 30_000;
 
 /** The node was lost, or could not continue. Another one may be able to. */
 export class Interrupted extends CommandError {}
@@ -48,13 +48,18 @@ async function begin(address: HostPort, login: Login): Promise<BackupSource> {
   const session = await RespSession.open(address, login, answerMs).catch((error: Error) => {
     throw error instanceof ErrorReply ? error : new Error(`${name}: ${error.message}`);
   });
-  const ask = (word: string) => session.ask(['TGCACHE', 'BACKUP', word], answerMs);
   try {
-    await ask('START');
+    await session.ask(['TGCACHE', 'BACKUP', 'START'], answerMs);
   } catch (error) {
     session.close();
     throw error;
   }
+  return sourceOn(session, name);
+}
+
+/** Returns the backup that is begun on this connection. */
+export function sourceOn(session: RespSession, name: string): BackupSource {
+  const ask = (word: string) => session.ask(['TGCACHE', 'BACKUP', word], answerMs);
   return {
     address: name,
     pieces: piecesFrom(name, () => ask('NEXT')),

@@ -11,35 +11,34 @@ export function takeBackup(nodes: NodeFinder, output: Output, operator: Operator
 }
 
 async function copy(source: BackupSource, output: Output, { say }: Operator): Promise<void> {
-  const name = `the backup from ${source.address}`;
-  let written: BackupHead | null = null;
-  const report = progress('wrote', say);
-  const pieces = checked(name, source.pieces, (head, bytes) => {
-    written = head;
-    report(head, bytes);
-  });
-  await output.write(pieces);
-  const { index, bytes } = written!;
+  const { index, bytes } = (await writeChecked(source, output, say)).head;
   say(`Wrote the state at log index ${index}, ${sizeText(bytes)}, to ${output.name}`);
   await source.done().catch((error: Error) => {
     say(`The backup is complete, but the cluster could not record its time: ${error.message}`);
   });
 }
 
-/** Passes the pieces on, and checks them as a restore does. */
-async function* checked(
-  name: string,
-  pieces: AsyncIterable<Uint8Array>,
-  onProgress: (head: BackupHead, bytes: number) => void,
-): AsyncGenerator<Uint8Array, void, void> {
+/** Writes the pieces of a backup, and checks them as a restore does. */
+export async function writeChecked(
+  source: BackupSource,
+  output: Output,
+  say: Operator['say'],
+): Promise<{ readonly head: BackupHead; readonly digest: string }> {
   const passed: Uint8Array[] = [];
-  const reader = new BackupReader(name, remembered(pieces, passed));
-  const head = await reader.head();
-  for await (const _ of reader.chunks()) {
-    yield* passed.splice(0);
-    onProgress(head, reader.position);
+  const name = `the backup from ${source.address}`;
+  const reader = new BackupReader(name, remembered(source.pieces, passed));
+  const report = progress('wrote', say);
+  let head!: BackupHead;
+  async function* checked(): AsyncGenerator<Uint8Array, void, void> {
+    head = await reader.head();
+    for await (const _ of reader.chunks()) {
+      yield* passed.splice(0);
+      report(head, reader.position);
+    }
+    yield* passed;
   }
-  yield* passed;
+  await output.write(checked());
+  return { head, digest: reader.digest };
 }
 
 async function* remembered(

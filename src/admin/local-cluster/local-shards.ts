@@ -40,14 +40,18 @@ export function sayFor(dir: string, say: (line: string) => void): (text: string)
   return (text) => say(text.replace(/^(?=.)/gm, `${path.basename(dir)}: `));
 }
 
-/** Like prepareCluster(), for each shard. Returns null if there are to be no shards. */
+/**
+ * Like prepareCluster(), for each shard. Returns null if there are to be no shards. `given` has the
+ * names of shards that are restored.
+ */
 export async function prepareShards(
   options: ShardsOptions,
   say: (line: string) => void,
+  given?: readonly string[],
 ): Promise<LocalCluster[] | null> {
   const root = path.resolve(options.dir);
   const before = readShardsFile(root);
-  const count = options.shards ?? before?.names.length;
+  const count = given?.length ?? options.shards ?? before?.names.length;
   if (count === undefined) return null;
   if (readClusterFile(root) !== null || count !== (before?.names.length ?? count)) {
     throw new CommandError(
@@ -62,7 +66,9 @@ export async function prepareShards(
       2,
     );
   }
-  const names = Array.from({ length: count }, (_, at) => shardName(at + 1));
+  const numbered = Array.from({ length: count }, (_, at) => shardName(at + 1));
+  const names =
+    before?.names ?? (given !== undefined && areFolderNames(given) ? [...given] : numbered);
   const clusters: LocalCluster[] = [];
   for (const [at, name] of names.entries()) {
     const dir = path.join(root, name);
@@ -72,7 +78,7 @@ export async function prepareShards(
     const first = options.basePort ?? (isNew ? defaultBasePort : undefined);
     const basePort = first && first + at * portsPerShard;
     if (options.tls === true) shareCertificates(dir);
-    const set = isNew ? [...options.set, `shard-name=${name}`] : options.set;
+    const set = isNew ? [...options.set, `shard-name=${given?.[at] ?? name}`] : options.set;
     try {
       clusters.push(await prepareCluster({ ...options, dir, basePort, set }, sayFor(dir, say)));
     } catch (error) {
@@ -84,8 +90,13 @@ export async function prepareShards(
   if (clusters.length === 0) {
     throw new CommandError(`all shards in ${root} were deleted: run 'cluster stop --wipe' there`);
   }
-  if (before === null) writeShardsFile(root, { names, isFormed: false });
+  if (before === null) writeShardsFile(root, { names, isFormed: given !== undefined });
   return clusters;
+}
+
+function areFolderNames(names: readonly string[]): boolean {
+  const distinct = new Set(['tls', ...names.map((name) => name.toLowerCase())]);
+  return distinct.size > names.length && names.every((name) => /^\w[\w-]*$/.test(name));
 }
 
 /** Shards and their clients must trust one CA, so all use the certificates in DIR/tls. */

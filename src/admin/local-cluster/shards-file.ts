@@ -8,7 +8,7 @@ import { quoted } from '../own-command.js';
 
 const schema = z.object({
   /** They are also the names of the directories. */
-  names: z.array(z.string().regex(/^\w+$/)).min(1),
+  names: z.array(z.string().regex(/^\w[\w-]*$/)).min(1),
   /** Whether the clusters have become shards, and each has got its slots. */
   isFormed: z.boolean(),
 });

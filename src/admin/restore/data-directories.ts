@@ -37,7 +37,9 @@ export async function hasDataToLose(dir: string): Promise<boolean> {
   return (await unfinishedRebuild(dir))?.by !== 'restore';
 }
 
-export function directoryToRestore(config: NodeConfig): RestoredDirectory {
+export function directoryToRestore(
+  config: Pick<NodeConfig, 'id' | 'dataDir' | 'settings'>,
+): RestoredDirectory {
   const { id: nodeId, dataDir } = config;
   let layout = wantedLayout(config.settings);
   return {

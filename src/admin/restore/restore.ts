@@ -64,6 +64,11 @@ function pauseLinks(machine: StateMachine): readonly string[] {
   });
 }
 
+/** Gives a shard another key, so that it trusts only the shards that get the same one. */
+export function replaceShardKey({ machine: { shards } }: ReadBackup, key: string): void {
+  shards.use({ ...shards.state!, key });
+}
+
 /**
  * Replaces the contents of the directory. After a crash it has its old contents, or the new ones,
  * or a start refuses it until this was repeated. Returns the names of the links, which are

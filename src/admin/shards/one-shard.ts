@@ -12,10 +12,6 @@ export async function shardNameAt(nodes: NodeFinder): Promise<string | null> {
   return info instanceof Error ? null : (parseInfo(String(info)).get('shard_name') ?? null);
 }
 
-export function oneShardNote(name: string): string {
-  return `This is only the shard ${name}. Do the same for each one in 'tgcache-node shard status'`;
-}
-
 export const repairNote =
   "This is one shard, which serves nothing until you run 'tgcache-node shard repair' at it. To " +
   "use it as an ordinary cluster instead, run 'tgcache-node shard disable'";

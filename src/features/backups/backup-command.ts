@@ -21,10 +21,11 @@ export interface BackupCommandParts {
   readonly backups: Backups;
 }
 
-const needsAllKeys =
+export const needsAllKeys =
   'NOPERM a backup contains all data: the user needs the permission to read all keys (~*)';
-const full = 'ERR other clients read backups from this node: try again later, or use another node';
-const notBegun =
+export const tooManyBackups =
+  'ERR other clients read backups from this node: try again later, or use another node';
+export const notBegun =
   'ERR no backup was begun on this connection, or its client was silent for too long';
 
 export function backupCommand(parts: BackupCommandParts): LocalSpec {
@@ -56,7 +57,7 @@ function run(parts: BackupCommandParts, client: Client, args: Args): Outcome {
 
 /** The backup contains everything that was acknowledged before this command. */
 async function start({ group, backups }: BackupCommandParts, client: Client, args: Args) {
-  if (!backups.hasRoomFor(client)) return client.reply.error(full);
+  if (!backups.hasRoomFor(client)) return client.reply.error(tooManyBackups);
   if (!(await group.catchUp())) {
     return client.reply.error(refusalText('no-leader', group, { keys: noKeys }, args));
   }

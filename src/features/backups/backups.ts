@@ -33,10 +33,12 @@ export class Backups {
     return this.transfers.has(client) || this.transfers.size < backupLimits.backupsMax;
   }
 
-  /** Begins a backup of everything that is applied here. An earlier one of this client ends. */
-  begin(client: Client): void {
+  /**
+   * Begins a backup, by default of everything that is applied here. An earlier one of this client
+   * ends.
+   */
+  begin(client: Client, opened = this.parts.report.openBackup()): void {
     this.forget(client);
-    const opened = this.parts.report.openBackup();
     // The request for the first piece gets the error.
     opened.catch(() => {});
     const usedAtMs = this.parts.clock.monotonicMs();
@@ -57,6 +59,13 @@ export class Backups {
     transfer.next = null;
     transfer.isRead = piece === null;
     return piece;
+  }
+
+  /** Keeps the backup of a client that is busy with others. Returns false if it has none. */
+  keep(client: Client): boolean {
+    const transfer = this.transfers.get(client);
+    if (transfer !== undefined) transfer.usedAtMs = this.parts.clock.monotonicMs();
+    return transfer !== undefined;
   }
 
   /** Ends the backup of a client. Returns it if the client has read all of it, otherwise null. */

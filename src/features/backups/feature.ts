@@ -11,6 +11,7 @@ import { backupAgeMs, lastBackup } from './last-backup.js';
 
 export interface BackupParts extends Extension {
   readonly schedule: BackupSchedule;
+  readonly transfers: Backups;
 }
 
 export const backups: HttpFeature<BackupParts> = {
@@ -34,6 +35,7 @@ function create({ server, config, logger }: FeatureHost): BackupParts {
   });
   return {
     schedule,
+    transfers: backups,
     subcommands: [backupCommand({ group, sharedSettings, table, backups })],
     info: [
       { section: 'Persistence', after: 'module_fork_last_cow_size', fields: () => info(server) },

@@ -8,6 +8,7 @@ import type { NodeFinder } from '../../admin/client/nodes.js';
 import type { Operator } from '../../admin/operator.js';
 import { readBackup } from '../../admin/restore/restore.js';
 import { indexNameOf, indexPrefix } from '../../statemachine/api/entries.js';
+import type { StateMachine } from '../../statemachine/state-machine.js';
 import { writeRdb } from '../rdb/rdb-writer.js';
 import { shownKey, withDatabase } from '../rdb/shown-key.js';
 import type { TargetName } from '../rdb/targets.js';
@@ -71,13 +72,18 @@ export async function readRdb(
     await save(
       asStream(writeRdb(machine, target, onLeftOut, (...lost) => loseParts(verdict, ...lost))),
     );
-    const indexes = machine.clusterSettings(indexPrefix).map(([setting]) => {
-      const shown = shownKey(Buffer.from(indexNameOf(setting), 'latin1'));
-      return `the search index '${shown}' is left out: create it at the server with FT.CREATE`;
-    });
+    const indexes = indexLines(machine);
     result = { index: head.index, keys: machine.keyspace.size - leftOut, indexes };
   });
   return result;
+}
+
+/** Returns a line for each search index, which an RDB file cannot have. */
+export function indexLines(machine: StateMachine): string[] {
+  return machine.clusterSettings(indexPrefix).map(([setting]) => {
+    const shown = shownKey(Buffer.from(indexNameOf(setting), 'latin1'));
+    return `the search index '${shown}' is left out: create it at the server with FT.CREATE`;
+  });
 }
 
 async function* asStream(pieces: Iterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {

@@ -31,19 +31,58 @@ export function* writeRdb(
   onLeftOut: OnLeftOut,
   onReduced: OnReduced,
 ): Generator<Uint8Array, void, void> {
-  const checksum = new Crc64();
-  let parts: Uint8Array[] = [];
-  let length = 0;
-  for (const part of partsOf(machine, targetNamed(name)!, onLeftOut, onReduced)) {
-    checksum.add(part, 0, part.length);
-    parts.push(part);
-    length += part.length;
-    if (length < pieceBytes) continue;
-    yield Buffer.concat(parts);
-    parts = [];
-    length = 0;
+  const file = new RdbFile(name, onLeftOut, onReduced);
+  yield* file.libraries(machine.scripts.store.allLibraries.map(({ source }) => source));
+  yield* file.keysOf(machine);
+  yield* file.end();
+}
+
+/** A file that is put together from several states. Each method yields its next pieces. */
+export class RdbFile {
+  /** Number of keys that were written. */
+  keys = 0;
+  private readonly target: Target;
+  private readonly checksum = new Crc64();
+  private parts: Uint8Array[];
+  private length = 0;
+
+  constructor(
+    name: TargetName,
+    private readonly onLeftOut: OnLeftOut,
+    private readonly onReduced: OnReduced,
+  ) {
+    this.target = targetNamed(name)!;
+    const header = latin1Bytes(this.target.header);
+    this.checksum.add(header, 0, header.length);
+    this.parts = [header];
   }
-  yield Buffer.concat([...parts, checksum.sum()]);
+
+  libraries(sources: readonly string[]): Iterable<Uint8Array> {
+    return this.add(libraryParts(sources));
+  }
+
+  keysOf(machine: StateMachine): Iterable<Uint8Array> {
+    return this.add(
+      keyParts(machine, this.target, this.onLeftOut, this.onReduced, () => this.keys++),
+    );
+  }
+
+  *end(): Iterable<Uint8Array> {
+    yield* this.add([Uint8Array.of(Code.end)]);
+    yield Buffer.concat([...this.parts, this.checksum.sum()]);
+  }
+
+  private *add(parts: Iterable<Uint8Array>): Iterable<Uint8Array> {
+    for (const part of parts) {
+      this.checksum.add(part, 0, part.length);
+      this.parts.push(part);
+      this.length += part.length;
+      if (this.length < pieceBytes) continue;
+      yield Buffer.concat(this.parts);
+      this.parts = [];
+      this.length = 0;
+    }
+  }
 }
 
 /** Explains why a target cannot read this payload of DUMP. */
@@ -73,14 +112,13 @@ export function libraryParts(sources: readonly string[]): Uint8Array[] {
     .flatMap((code) => [Uint8Array.of(Code.library), dumpedLength(code.length), code]);
 }
 
-function* partsOf(
+function* keyParts(
   machine: StateMachine,
   target: Target,
   onLeftOut: OnLeftOut,
   onReduced: OnReduced,
+  onWritten: () => void,
 ): Generator<Uint8Array, void, void> {
-  yield latin1Bytes(target.header);
-  yield* libraryParts(machine.scripts.store.allLibraries.map(({ source }) => source));
   const { keyspace } = machine;
   for (let database = 0; database < DATABASES_MAX; database++) {
     if (keyspace.sizeOf(database) === 0) continue;
@@ -102,9 +140,9 @@ function* partsOf(
       }
       yield* [payload.subarray(0, 1), ...dumpedString(key)];
       yield payload.subarray(1, payload.length - footerBytes);
+      onWritten();
     }
   }
-  yield Uint8Array.of(Code.end);
 }
 
 function dumpOfSlot({ keyspace }: StateMachine, slot: number): Uint8Array {

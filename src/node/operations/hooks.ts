@@ -31,6 +31,10 @@ export class Hooks implements GroupHooks {
     private readonly signal: Pick<ChangeSignal, 'changed'>,
   ) {}
 
+  get hasBriefGate(): boolean {
+    return this.gates.length > 0 && this.gates.some(({ isBrief }) => isBrief === true);
+  }
+
   holdWrites(gate: WriteGate): WriteHold {
     this.gates = [...this.gates, gate];
     return {

@@ -4,12 +4,12 @@
  * pause, as after the chunks of a snapshot, which leaves most of the time to clients.
  */
 
-import type { OpenBackup } from '../../group/group.js';
+import type { BackupReservation, OpenBackup } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import { encodeBackup } from '../../storage/backup-format.js';
 import { version } from '../../version.js';
 import { nodeLimits } from '../limits.js';
-import type { Snapshotter } from './snapshotter.js';
+import type { OpenSnapshot, Snapshotter } from './snapshotter.js';
 
 export interface BackedUpNode {
   readonly self: string;
@@ -20,9 +20,29 @@ export interface BackedUpNode {
 /** Returns null if the snapshot could not be written. */
 export async function openBackup(
   snapshotter: Snapshotter,
-  { self: node, clusterId, clock }: BackedUpNode,
+  node: BackedUpNode,
 ): Promise<OpenBackup | null> {
-  const snapshot = await snapshotter.open();
+  return backupOf(await snapshotter.open(), node);
+}
+
+export function reserveBackup(snapshotter: Snapshotter, node: BackedUpNode): BackupReservation {
+  snapshotter.reservations++;
+  return {
+    get isReady() {
+      return !snapshotter.isSaving;
+    },
+    async fix() {
+      const fixed = await snapshotter.fix();
+      return fixed && { opened: fixed.opened.then((snapshot) => backupOf(snapshot, node)) };
+    },
+    end: () => void snapshotter.reservations--,
+  };
+}
+
+function backupOf(
+  snapshot: OpenSnapshot | null,
+  { self: node, clusterId, clock }: BackedUpNode,
+): OpenBackup | null {
   if (snapshot === null) return null;
   const { meta, bytes, chunks } = snapshot;
   const { lastIncludedIndex: index, lastIncludedTerm: term } = meta;

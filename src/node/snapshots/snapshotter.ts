@@ -86,6 +86,8 @@ export class Snapshotter {
   /** The part of it that is the keyspace, or all of it if the snapshot was not written here. */
   private lastKeyspaceBytes: number;
   private saving = false;
+  /** Number of backups that wait for their moment. No snapshot becomes due meanwhile. */
+  reservations = 0;
   /** Size of the chunks of the snapshot in progress so far. */
   private writtenBytes = 0;
   private view: SpooledView | null = null;
@@ -118,7 +120,7 @@ export class Snapshotter {
       place: () => this.place(),
       stateBytes,
       hasShrunk: () => this.hasShrunk,
-      begin: () => void this.start(),
+      begin: () => void (this.reservations === 0 && this.start()),
     });
   }
 
@@ -233,10 +235,7 @@ export class Snapshotter {
     const index = driver.core.lastApplied;
     while (!this.stopped) {
       const meta = await snapshotStore.latest();
-      if (meta !== null && meta.lastIncludedIndex >= index) {
-        const chunks = new HeldChunks(snapshotStore.read(meta));
-        return { meta, bytes: await snapshotStore.byteLength(meta), chunks };
-      }
+      if (meta !== null && meta.lastIncludedIndex >= index) return this.read(meta);
       const taken = this.takeNow();
       if (taken !== null && !(await taken)) return null;
       if (taken !== null) continue;
@@ -245,6 +244,39 @@ export class Snapshotter {
       await this.saved;
     }
     return null;
+  }
+
+  get isSaving(): boolean {
+    return this.saving;
+  }
+
+  /**
+   * Like open(), but the snapshot has nothing that is applied after this has resolved. Resolves to
+   * null if another snapshot is in progress.
+   */
+  async fix(): Promise<{ readonly opened: Promise<OpenSnapshot | null> } | null> {
+    const { driver, clock } = this.options;
+    const { snapshotIndex, lastApplied } = driver.core.status();
+    if (snapshotIndex >= lastApplied) return { opened: this.openAt(snapshotIndex) };
+    const taken = this.takeNow();
+    if (taken === null) return null;
+    // This runs directly after start() has opened the view.
+    const index = await new Promise<LogIndex>((resolve) =>
+      clock.endOfIteration(() => resolve(driver.snapshotMeta().lastIncludedIndex)),
+    );
+    return { opened: taken.then((isSaved) => (isSaved ? this.openAt(index) : null)) };
+  }
+
+  /** Returns null if another snapshot has replaced the one at this index. */
+  private async openAt(index: LogIndex): Promise<OpenSnapshot | null> {
+    const meta = await this.options.snapshotStore.latest();
+    return meta?.lastIncludedIndex === index ? this.read(meta) : null;
+  }
+
+  private async read(meta: SnapshotMeta): Promise<OpenSnapshot> {
+    const { snapshotStore } = this.options;
+    const chunks = new HeldChunks(snapshotStore.read(meta));
+    return { meta, bytes: await snapshotStore.byteLength(meta), chunks };
   }
 
   /** Resolves when the snapshot is written or has failed. */

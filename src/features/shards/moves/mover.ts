@@ -26,6 +26,8 @@ const nextMove = ({ moves }: ShardState) => moves.find(({ outcome }) => outcome 
 
 export class Mover {
   readonly task: LeaderTask;
+  /** While this is set, steps keep copying, but none begins its hand-over. */
+  isPaused = false;
   private driver: StepDriver | null = null;
 
   constructor(private readonly parts: MoverParts) {
@@ -35,6 +37,10 @@ export class Mover {
         !ownShard(state).isRemoved && (state.giving !== null || nextMove(state) !== undefined),
       run: () => this.advance(),
     });
+  }
+
+  get isHandingOver(): boolean {
+    return this.driver?.phase === 'handing-over' || this.parts.log.state?.giving?.isGiven === true;
   }
 
   /** Only the leader knows the progress within a step, and what it waits for. */
@@ -86,7 +92,7 @@ export class Mover {
     const answer = await log.apply('begin', { step, slotsMax: shardLimits.stepSlotsMax });
     const { giving } = log.known();
     if (answer !== Answer.ok || giving?.step !== step || giving.move !== move.name) return;
-    this.driver = new StepDriver(this.parts, target, giving, move.mayEvict === true);
+    this.driver = new StepDriver(this.parts, target, giving, move.mayEvict === true, this);
     try {
       await log.apply('close', { step, isTaken: true, bytes: await this.driver.run() });
     } finally {

@@ -55,6 +55,7 @@ export class StepDriver {
     private readonly target: PeerConnection,
     readonly giving: Giving,
     private readonly mayEvict: boolean,
+    private readonly handOvers: { readonly isPaused: boolean },
   ) {
     this.protection = parts.group.state.shards.facts.protection;
     this.isMoving = slotTable(giving.slots);
@@ -100,6 +101,12 @@ export class StepDriver {
     try {
       await this.catchUp(copy);
       await this.awaitUnreadJobs(copy);
+      while (this.handOvers.isPaused) {
+        await log.nextChange(shardLimits.shardRetryMs);
+        await this.catchUp(copy);
+        this.checkOpen();
+        await this.awaitUnreadJobs(copy);
+      }
       this.phase = 'handing-over';
       this.track(this.target.apply('ready', this.place));
       await this.awaitAnswers(0);

@@ -1,0 +1,51 @@
+/** Implements `tgcache-node shard backup`, and `backup check` for its folders. */
+import { rm, rmdir } from 'node:fs/promises';
+import path from 'node:path';
+import { sizeText } from '../src/admin/operator.js';
+import {
+  checkFiles,
+  prepareFolder,
+  readManifest,
+} from '../src/admin/shard-backup/backup-folder.js';
+import type { ShardEntry } from '../src/admin/shard-backup/manifest.js';
+import { takeShardBackup } from '../src/admin/shard-backup/take-shard-backup.js';
+import { eachSlot, slotsText } from '../src/admin/shards/slot-lists.js';
+import { anyShardOf, type JsonOptions } from './connection-options.js';
+import { outputOf } from './data-files.js';
+import { type Columns, layTable } from './table.js';
+import { print, say, terminal } from './terminal.js';
+
+const columns: Columns<ShardEntry> = [
+  ['shard', ({ name }) => name],
+  ['slots', ({ slots }) => String(eachSlot(slots).length)],
+  ['size', ({ bytes }) => sizeText(bytes)],
+  ['log index', ({ index }) => String(index)],
+  ['ranges', ({ slots }) => slotsText(slots, 4)],
+];
+
+export async function backUpShards(dir: string, options: JsonOptions): Promise<void> {
+  const isNew = await prepareFolder(dir);
+  const folder = {
+    output: (file: string) => outputOf(path.join(dir, file)),
+    remove: (file: string) => rm(path.join(dir, file), { force: true }),
+  };
+  const backup = await takeShardBackup(anyShardOf(options), folder, terminal()).catch(
+    async (error: unknown) => {
+      // It stays if something else has written into it.
+      if (isNew) await rmdir(dir).catch(() => {});
+      throw error;
+    },
+  );
+  const { takenAt, heldMs } = backup;
+  const text = `${dir} has all shards as they were at ${takenAt}. Writes waited at most ${heldMs} ms`;
+  print(options.json ? JSON.stringify({ ok: true, ...backup }) : text);
+}
+
+export async function checkShardBackup(dir: string): Promise<void> {
+  const manifest = await readManifest(dir);
+  await checkFiles(dir, manifest, say);
+  print(
+    `The backup is complete and undamaged. It has all shards as they were at ${manifest.takenAt}.`,
+  );
+  print(layTable(columns, manifest.shards, ['shard', 'ranges'], () => null));
+}

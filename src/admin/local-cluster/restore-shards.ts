@@ -1,0 +1,100 @@
+/** Implements `cluster start --restore`, which starts the shards of a backup on this machine. */
+import { randomBytes } from 'node:crypto';
+import { createReadStream, rmSync } from 'node:fs';
+import path from 'node:path';
+import { formatHostPort } from '../../net/host-port.js';
+import { isSettingName } from '../../settings/known-names.js';
+import { Settings } from '../../settings/settings.js';
+import { gatherSettings } from '../../settings/sources.js';
+import { progress } from '../backup/read-cluster.js';
+import { CommandError } from '../command-error.js';
+import { clusterCommand } from '../own-command.js';
+import { directoryToRestore, hasDataToLose } from '../restore/data-directories.js';
+import { readBackup, replaceShardKey, restoreInto } from '../restore/restore.js';
+import { readManifest } from '../shard-backup/backup-folder.js';
+import { checkEntry } from '../shard-backup/manifest.js';
+import { repairShards } from '../shards/repair.js';
+import { clusterFileIn, readClusterFile } from './cluster-file.js';
+import type { LocalCluster } from './local-cluster.js';
+import { localShardsMax, prepareShards, type ShardsOptions, wipeShards } from './local-shards.js';
+import { readShardsFile, shardsFileIn } from './shards-file.js';
+
+type Say = (line: string) => void;
+
+/** Creates a cluster for each shard, whose first node has its backup. The others will join it. */
+export async function restoreShards(
+  folder: string,
+  options: ShardsOptions,
+  say: Say,
+): Promise<LocalCluster[]> {
+  const { shards, takenAt } = await readManifest(folder);
+  const names = shards.map(({ name }) => name);
+  checkPlace(options, names);
+  const clusters = (await prepareShards(options, say, names))!;
+  // Without their descriptions, old data directories would otherwise be replaced or deleted.
+  await refuseOldData(options.dir, clusters);
+  // The shards of which these are copies may still run, and must not take them for their own.
+  const key = randomBytes(32).toString('hex');
+  try {
+    for (const [nth, entry] of shards.entries()) {
+      const cluster = clusters[nth]!;
+      cluster.update(() => ({ hasGrown: true }));
+      const file = path.join(folder, entry.file);
+      const backup = await readBackup(file, createReadStream(file), progress('read', cluster.say));
+      checkEntry(entry, backup.head.index, backup.digest);
+      replaceShardKey(backup, key);
+      const { id, dataDir, peer } = cluster.places[0]!;
+      const given = gatherSettings(cluster.file.set, cluster.file.config);
+      const settings = new Settings(given.filter(({ name }) => isSettingName(name)));
+      await restoreInto(
+        directoryToRestore({ id, dataDir, settings }),
+        backup,
+        formatHostPort(peer),
+      );
+    }
+  } catch (error) {
+    for (const cluster of clusters) cluster.wipe();
+    wipeShards(options.dir);
+    throw error;
+  }
+  say(`Restored the keys, users and settings of ${names.join(', ')} as they were at ${takenAt}`);
+  return clusters;
+}
+
+/** Throws CommandError unless the shards can be created without replacing anything. */
+function checkPlace({ dir, shards }: ShardsOptions, names: readonly string[]) {
+  if (readClusterFile(dir) !== null || readShardsFile(dir) !== null) {
+    throw new CommandError(
+      `${dir} contains a cluster: choose another --dir and --base-port, or delete it with ` +
+        `${clusterCommand(dir, 'stop', '--wipe')}`,
+      2,
+    );
+  }
+  if ((shards ?? names.length) !== names.length) {
+    throw new CommandError(`the backup has ${names.length} shards: leave --shards out`, 2);
+  }
+  if (names.length > localShardsMax) {
+    throw new CommandError(`the backup has more than ${localShardsMax} shards: use 'restore'`, 2);
+  }
+}
+
+async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Promise<void> {
+  for (const { dataDir } of clusters.flatMap(({ places }) => places)) {
+    if (!(await hasDataToLose(dataDir))) continue;
+    for (const file of [shardsFileIn(dir), ...clusters.map((each) => clusterFileIn(each.dir))])
+      rmSync(file);
+    throw new CommandError(
+      `${dataDir} contains data of a node: delete it, or choose another --dir`,
+      2,
+    );
+  }
+}
+
+/** Lets the restored shards serve, once their nodes run. */
+export async function resumeShards(clusters: readonly LocalCluster[]): Promise<void> {
+  const via = clusters.map(({ places }) => formatHostPort(places[0]!.client));
+  await repairShards(clusters[0]!.nodes, { lost: [], via }, () => {});
+  for (const cluster of clusters) {
+    for (const place of cluster.places.slice(1)) await cluster.becomeCaughtUp(place, true);
+  }
+}

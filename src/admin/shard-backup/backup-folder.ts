@@ -1,0 +1,73 @@
+/** The directory with a backup of all shards. */
+import { createReadStream, existsSync, statSync } from 'node:fs';
+import { mkdir, readdir, readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { BackupReader } from '../../storage/backup-format.js';
+import { progress } from '../backup/read-cluster.js';
+import { CommandError } from '../command-error.js';
+import type { Operator } from '../operator.js';
+import { checkEntry, type Manifest, manifestName, parseManifest } from './manifest.js';
+
+export function isFolder(name: string): boolean {
+  return name !== '-' && existsSync(name) && statSync(name).isDirectory();
+}
+
+/** Creates the directory, unless it exists and is empty. Returns whether it is new. */
+export async function prepareFolder(dir: string): Promise<boolean> {
+  if (!existsSync(dir)) {
+    await mkdir(dir, { mode: 0o700 }).catch((error: NodeJS.ErrnoException) => {
+      const why = error.code === 'ENOENT' ? 'the folder above it does not exist' : error.message;
+      throw new CommandError(`${dir} cannot be created: ${why}`, 2);
+    });
+    return true;
+  }
+  if (isFolder(dir) && (await readdir(dir)).length === 0) return false;
+  throw new CommandError(`${dir} exists and is no empty folder: choose another name`, 2);
+}
+
+/** Also checks that the files of `shard`, or of all shards, are there. */
+export async function readManifest(dir: string, shard?: string): Promise<Manifest> {
+  if (!isFolder(dir)) throw new CommandError(`${dir} is no folder of 'shard backup'`, 2);
+  const name = path.join(dir, manifestName);
+  if (!existsSync(name)) {
+    throw new CommandError(`${dir} is no complete backup of shards: it has no ${manifestName}`);
+  }
+  const manifest = parseManifest(name, await readFile(name, 'utf8'));
+  const missing = manifest.shards
+    .filter(({ name, file }) => (shard ?? name) === name && !existsSync(path.join(dir, file)))
+    .map(({ file }) => file);
+  if (missing.length === 0) return manifest;
+  throw new CommandError(`${dir} is not complete: it lacks ${missing.join(', ')}`);
+}
+
+/** Returns the backup for a node. `asked` is the option, and `own` its setting `shard-name`. */
+export async function partFor(dir: string, asked: string | undefined, own: string) {
+  const wanted = asked ?? own;
+  const manifest = await readManifest(dir, wanted);
+  if (own !== '' && wanted !== own) {
+    throw new CommandError(
+      `this node has shard-name ${own}, so it cannot be the shard ${wanted}`,
+      2,
+    );
+  }
+  const entry = manifest.shards.find(({ name }) => name === wanted);
+  if (entry !== undefined) return { manifest, entry };
+  const names = manifest.shards.map(({ name }) => name).join(', ');
+  const what = wanted === '' ? 'several shards' : `no shard called ${wanted}`;
+  throw new CommandError(
+    `${dir} has ${what}: choose one of ${names} with --shard or shard-name`,
+    2,
+  );
+}
+
+/** Checks each byte of all backups, without loading them. */
+export async function checkFiles(dir: string, manifest: Manifest, say: Operator['say']) {
+  for (const entry of manifest.shards) {
+    const file = path.join(dir, entry.file);
+    const reader = new BackupReader(file, createReadStream(file, { highWaterMark: 1024 * 1024 }));
+    const head = await reader.head();
+    const report = progress(`${entry.name}: checked`, say);
+    for await (const _ of reader.chunks()) report(head, reader.position);
+    checkEntry(entry, head.index, reader.digest);
+  }
+}

@@ -1,0 +1,152 @@
+/** Reads the states of all shards at one moment. features/shard-backups/ explains the steps. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { SlotRanges } from '../../statemachine/api/slots.js';
+import { type BackupSource, Interrupted } from '../backup/backup-source.js';
+import type { Login } from '../client/login.js';
+import type { NodeFinder } from '../client/nodes.js';
+import { CommandError } from '../command-error.js';
+import { type Operator, reportEveryMs } from '../operator.js';
+import { order, pollMs } from '../shards/shards.js';
+import { ownsEachSlotOnce } from './manifest.js';
+import { isUnknownStep, type ListedShard, olderRelease, ShardLink } from './shard-link.js';
+
+export interface FixedShard {
+  readonly id: string;
+  readonly name: string;
+  readonly slots: SlotRanges;
+  readonly source: BackupSource;
+}
+
+export interface Moment {
+  /** Unix time in ms. */
+  readonly atMs: number;
+  /** Upper bound of the time for which writes waited. */
+  readonly heldMs: number;
+  /** In the order of their names. */
+  readonly shards: readonly FixedShard[];
+}
+
+const triesMax = 5;
+/** From this attempt on the leaders produce the backups, because a follower may be too slow. */
+const leadersFromTry = 4;
+/** The pause before the next attempt grows by this time, so that elections can end. */
+const retryMs = 500;
+/** Maximum time in which all shards must have finished their snapshots. */
+const preparingMsMax = 15 * 60_000;
+/** Interval at which nodes are told that their backups are still needed. */
+const keepEveryMs = 30_000;
+
+/**
+ * Passes the states of all shards to `use`. Begins again if a hold is broken, and also if a node is
+ * lost during `use` and `canRepeat` is true.
+ */
+export async function readShards(
+  nodes: NodeFinder,
+  { onInterrupt, say }: Operator,
+  canRepeat: boolean,
+  use: (moment: Moment) => Promise<void>,
+): Promise<void> {
+  let isCancelled = false;
+  for (let tries = 1; ; tries++) {
+    const links = await openLinks(await listShards(nodes), nodes.find(), tries).catch(interruption);
+    const failure = links instanceof Interrupted ? links : await attempt(links);
+    if (failure === null) return;
+    if (tries === triesMax) throw new CommandError(`${failure.message}; nothing was written`);
+    say(`${failure.message}; trying again`);
+    // Chance separates two commands that have each paused some of the shards.
+    await sleep(tries * retryMs * (1 + Math.random()));
+  }
+
+  async function attempt(links: readonly ShardLink[]): Promise<Interrupted | null> {
+    const close = () => {
+      for (const link of links) link.close();
+    };
+    // An interrupted read fails, so that incomplete files are deleted.
+    const stopListening = onInterrupt(() => {
+      isCancelled = true;
+      close();
+    });
+    let keeping: NodeJS.Timeout | undefined;
+    try {
+      await prepare(links, say);
+      const moment = await fixMoment(links);
+      // The next read of that shard reports a failure.
+      const keep = () => void Promise.allSettled(links.map((link) => link.askProducer('KEEP')));
+      keeping = setInterval(keep, keepEveryMs);
+      await use(moment);
+      return null;
+    } catch (error) {
+      if (isCancelled) throw new CommandError('cancelled; nothing was written');
+      if (keeping !== undefined && !canRepeat) throw error;
+      return interruption(error);
+    } finally {
+      clearInterval(keeping);
+      stopListening();
+      close();
+    }
+  }
+}
+
+function interruption(error: unknown): Interrupted {
+  if (error instanceof Interrupted) return error;
+  throw error;
+}
+
+async function listShards(nodes: NodeFinder): Promise<ListedShard[]> {
+  const reply = await order(nodes, 'TGCACHE', 'SHARD-BACKUP', 'SHARDS').catch((error: Error) => {
+    throw isUnknownStep(error) ? new CommandError(`the node ${olderRelease}`) : error;
+  });
+  const shards: ListedShard[] = JSON.parse(reply);
+  return shards.sort((one, other) => one.name.localeCompare(other.name, 'en', { numeric: true }));
+}
+
+async function openLinks(shards: readonly ListedShard[], login: Login, tries: number) {
+  const results = await Promise.allSettled(
+    shards.map((shard) => ShardLink.open(shard, login, tries >= leadersFromTry)),
+  );
+  const links = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
+  const failed = results.find((result) => result.status === 'rejected');
+  if (failed === undefined) return links;
+  for (const link of links) link.close();
+  throw failed.reason;
+}
+
+/** Waits until each shard can begin a snapshot at once. */
+async function prepare(links: readonly ShardLink[], say: Operator['say']): Promise<void> {
+  const sinceMs = performance.now();
+  for (let reportedAtMs = sinceMs; ; await sleep(pollMs)) {
+    const answers = await Promise.all(links.map((link) => link.askProducer('PREPARE')));
+    const busy = links.filter((_, nth) => answers[nth] !== 'OK').map(({ shard }) => shard.name);
+    if (busy.length === 0) return;
+    const nowMs = performance.now();
+    if (nowMs - sinceMs > preparingMsMax) {
+      throw new CommandError(`the snapshots of ${busy.join(', ')} do not end: check their disks`);
+    }
+    if (nowMs - reportedAtMs < reportEveryMs) continue;
+    reportedAtMs = nowMs;
+    say(`  waiting for the end of a snapshot in ${busy.join(', ')}`);
+  }
+}
+
+async function fixMoment(links: readonly ShardLink[]): Promise<Moment> {
+  const atLeaders = (step: 'PAUSE' | 'HOLD' | 'RELEASE') =>
+    Promise.all(links.map((link) => link.askLeader(step)));
+  await atLeaders('PAUSE');
+  const fromMs = performance.now();
+  await atLeaders('HOLD');
+  const atMs = Date.now();
+  const replies = await Promise.all(links.map((link) => link.askProducer('FIX')));
+  await atLeaders('RELEASE');
+  const heldMs = performance.now() - fromMs;
+  const ids = links.map(({ shard }) => shard.id);
+  const shards = links.map(({ shard: { id, name }, source }, nth): FixedShard => {
+    const fixed: { id: string; slots: SlotRanges; knows: string[] } = JSON.parse(replies[nth]!);
+    if (fixed.id !== id) throw new Interrupted(`another shard runs at the address of ${name}`);
+    if (fixed.knows.every((other) => ids.includes(other))) {
+      return { id, name, slots: fixed.slots, source };
+    }
+    throw new Interrupted(`the shard ${name} knows a shard that is being added or removed`);
+  });
+  if (ownsEachSlotOnce(shards)) return { atMs, heldMs, shards };
+  throw new Interrupted("not each slot has exactly one owner: see 'tgcache-node shard status'");
+}

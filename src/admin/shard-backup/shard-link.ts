@@ -1,0 +1,90 @@
+/** The two connections to a shard with which its part of a backup of all shards is made. */
+import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
+import { ErrorReply } from '../../net/resp-client.js';
+import { answerMs, type BackupSource, Interrupted, sourceOn } from '../backup/backup-source.js';
+import type { Login } from '../client/login.js';
+import { errorForPeople, isTransient } from '../client/refusals.js';
+import { RespSession } from '../client/resp-session.js';
+import { followersFirst, leaderOf, refusalIn, statusOfMembers } from '../client/status.js';
+import { CommandError } from '../command-error.js';
+
+/** A shard as the reply to TGCACHE SHARD-BACKUP SHARDS lists it. */
+export interface ListedShard {
+  readonly id: string;
+  readonly name: string;
+  readonly nodes: readonly { readonly address: string; readonly tlsAddress: string | null }[];
+}
+
+export const olderRelease = 'runs a version that cannot back up all shards together: upgrade it';
+export const isUnknownStep = ({ message }: Error) => /unknown subcommand/i.test(message);
+
+/** A node answers within this time, unless it hangs. A pause may wait for a hand-over. */
+const stepMs = 8000;
+
+export class ShardLink {
+  /** Delivers the backup once its state is fixed. */
+  readonly source: BackupSource;
+
+  private constructor(
+    readonly shard: ListedShard,
+    private readonly leader: RespSession,
+    private readonly producer: RespSession,
+    address: HostPort,
+  ) {
+    this.source = sourceOn(producer, `the shard ${shard.name} at ${formatHostPort(address)}`);
+  }
+
+  /** A follower produces the backup, unless there is none or `prefersLeader` is set. */
+  static async open(shard: ListedShard, login: Login, prefersLeader: boolean): Promise<ShardLink> {
+    const given = shard.nodes.map(
+      ({ address, tlsAddress }) => readHostPort((login.tls ? tlsAddress : null) ?? address)!,
+    );
+    const nodes = await statusOfMembers(given, login);
+    const leader = leaderOf(nodes);
+    if (leader === null) {
+      const why = refusalIn(nodes) ?? 'no leader answers';
+      throw new Interrupted(`the shard ${shard.name}: ${why}`);
+    }
+    const follower = nodes.find((node) => followersFirst(node, leader) === 0);
+    const from = readHostPort(((prefersLeader ? null : follower) ?? leader).address)!;
+    const connect = (address: HostPort) =>
+      RespSession.open(address, login, stepMs).catch((error: Error) => {
+        throw failureAt(shard, error);
+      });
+    const toLeader = await connect(readHostPort(leader.address)!);
+    try {
+      return new ShardLink(shard, toLeader, await connect(from), from);
+    } catch (error) {
+      toLeader.close();
+      throw error;
+    }
+  }
+
+  askLeader(step: 'PAUSE' | 'HOLD' | 'RELEASE'): Promise<string> {
+    return this.ask(this.leader, step, stepMs);
+  }
+
+  askProducer(step: 'PREPARE' | 'FIX' | 'KEEP'): Promise<string> {
+    return this.ask(this.producer, step, step === 'KEEP' ? answerMs : stepMs);
+  }
+
+  /** Ends the pause, the hold and the backup in this shard. */
+  close(): void {
+    this.leader.close();
+    this.producer.close();
+  }
+
+  private ask(session: RespSession, step: string, timeoutMs: number): Promise<string> {
+    return session.ask(['TGCACHE', 'SHARD-BACKUP', step], timeoutMs).then(String, (error) => {
+      throw failureAt(this.shard, error);
+    });
+  }
+}
+
+/** Returns an Interrupted if another attempt may succeed. */
+function failureAt({ name }: ListedShard, error: Error): CommandError {
+  if (isUnknownStep(error)) return new CommandError(`the shard ${name} ${olderRelease}`);
+  const text = `the shard ${name}: ${errorForPeople(error.message)}`;
+  const isFinal = error instanceof ErrorReply && !isTransient(error);
+  return isFinal ? new CommandError(text) : new Interrupted(text);
+}

@@ -1,0 +1,75 @@
+/** Writes the backups of all shards at one moment, and their manifest. */
+import { writeChecked } from '../backup/take-backup.js';
+import type { NodeFinder } from '../client/nodes.js';
+import { type Operator, type Output, sizeText } from '../operator.js';
+import { type Manifest, manifestName, type ShardEntry } from './manifest.js';
+import { type FixedShard, type Moment, readShards } from './read-shards.js';
+
+/** The directory that gets the files. */
+export interface OutputFolder {
+  output(file: string): Output;
+  remove(file: string): Promise<void>;
+}
+
+export interface ShardBackup extends Manifest {
+  readonly heldMs: number;
+}
+
+/** If this fails, it leaves no file behind. */
+export async function takeShardBackup(
+  nodes: NodeFinder,
+  folder: OutputFolder,
+  operator: Operator,
+): Promise<ShardBackup> {
+  let result!: ShardBackup;
+  await readShards(nodes, operator, true, async (moment) => {
+    result = { ...(await writeAll(moment, folder, operator)), heldMs: Math.ceil(moment.heldMs) };
+    for (const { name, index, bytes, file } of result.shards) {
+      const { name: path } = folder.output(file);
+      operator.say(`Wrote the shard ${name} at log index ${index}, ${sizeText(bytes)}, to ${path}`);
+    }
+    const record = ({ name, source }: FixedShard) =>
+      source.done().catch(({ message }: Error) => {
+        operator.say(`The backup is complete, but ${name} could not record its time: ${message}`);
+      });
+    await Promise.all(moment.shards.map(record));
+  });
+  return result;
+}
+
+async function writeAll(
+  { atMs, shards }: Moment,
+  folder: OutputFolder,
+  { say }: Operator,
+): Promise<Manifest> {
+  const files = shards.map((shard) => fileOf(shard, shards));
+  const copies = shards.map(async ({ name, id, slots, source }, nth): Promise<ShardEntry> => {
+    const file = files[nth]!;
+    const { head, digest } = await writeChecked(source, folder.output(file), (line) =>
+      say(`${line} of the shard ${name}`),
+    );
+    return { name, id, file, slots, index: head.index, bytes: head.bytes, digest };
+  });
+  try {
+    const takenAt = new Date(atMs).toISOString();
+    const manifest: Manifest = { format: 1, takenAt, shards: await Promise.all(copies) };
+    await folder.output(manifestName).write(textOf(manifest));
+    return manifest;
+  } catch (error) {
+    for (const { source } of shards) source.close();
+    await Promise.allSettled(copies);
+    for (const file of [manifestName, ...files]) await folder.remove(file);
+    throw error;
+  }
+}
+
+/** Some file systems do not distinguish upper and lower case, as the names of shards do. */
+function fileOf({ name, id }: FixedShard, all: readonly FixedShard[]): string {
+  const alike = all.filter((other) => other.name.toLowerCase() === name.toLowerCase());
+  return alike.length > 1 ? `${name}-${id}.backup` : `${name}.backup`;
+}
+
+async function* textOf(manifest: Manifest): AsyncGenerator<Uint8Array, void, void> {
+  const text = JSON.stringify(manifest, null, 2).replace(/\[\s+(\d+),\s+(\d+)\s+\]/g, '[$1, $2]');
+  yield Buffer.from(`${text}\n`);
+}

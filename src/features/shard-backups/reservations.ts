@@ -1,0 +1,67 @@
+/**
+ * What the node that produces the backup of a shard does: it keeps itself ready to begin a
+ * snapshot, and fixes its state while writes are held.
+ */
+import type { BackupReservation } from '../../group/group.js';
+import { loadingError } from '../../group/refusals.js';
+import type { Client } from '../../server/clients/client.js';
+import type { Server } from '../../server/server.js';
+import { tooManyBackups } from '../backups/backup-command.js';
+import type { Backups } from '../backups/backups.js';
+import { backupLimits } from '../backups/limits.js';
+import { ShardError, type ShardLog } from '../shards/shard-log.js';
+import { shardBackupLimits } from './limits.js';
+
+interface ReservationParts extends Pick<Server, 'report' | 'clock'> {
+  readonly log: ShardLog;
+  readonly transfers: Backups;
+}
+
+interface Reserved {
+  readonly reservation: BackupReservation;
+  readonly cancelTimer: () => void;
+}
+
+export class Reservations {
+  private readonly all = new Map<Client, Reserved>();
+
+  constructor(private readonly parts: ReservationParts) {}
+
+  /** Makes or renews the reservation of a client. Returns whether a snapshot can begin now. */
+  prepare(client: Client): boolean {
+    const { report, clock, transfers } = this.parts;
+    this.forget(client);
+    if (!transfers.hasRoomFor(client) || this.all.size >= backupLimits.backupsMax) {
+      throw new ShardError(tooManyBackups);
+    }
+    const reservation = report.reserveBackup();
+    if (reservation === null) throw new ShardError(loadingError);
+    const cancelTimer = clock.after(shardBackupLimits.reservationMs, () => this.forget(client));
+    this.all.set(client, { reservation, cancelTimer });
+    return reservation.isReady;
+  }
+
+  /**
+   * Begins a backup with all that was acknowledged before the call, and nothing that is logged
+   * after it has resolved. The client reads it with TGCACHE BACKUP NEXT.
+   */
+  async fix(client: Client): Promise<void> {
+    const { log, transfers } = this.parts;
+    await log.catchUp();
+    const reserved = this.all.get(client);
+    if (reserved === undefined) throw new ShardError('TRYAGAIN this node was not prepared');
+    const fixed = transfers.hasRoomFor(client) ? await reserved.reservation.fix() : null;
+    if (fixed === null) throw new ShardError('TRYAGAIN another snapshot or backup has begun');
+    transfers.begin(client, fixed.opened);
+    // The client has left meanwhile.
+    if (this.all.get(client) !== reserved) transfers.forget(client);
+    this.forget(client);
+  }
+
+  forget(client: Client): void {
+    const reserved = this.all.get(client);
+    this.all.delete(client);
+    reserved?.cancelTimer();
+    reserved?.reservation.end();
+  }
+}

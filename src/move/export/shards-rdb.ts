@@ -1,0 +1,70 @@
+/**
+ * Turns the keys of all shards at one moment into one RDB file. It reads one shard after the other,
+ * so it needs the memory of the largest one.
+ */
+import { progress } from '../../admin/backup/read-cluster.js';
+import type { Operator, Output } from '../../admin/operator.js';
+import { readBackup } from '../../admin/restore/restore.js';
+import { type FixedShard, readShards } from '../../admin/shard-backup/read-shards.js';
+import { RdbFile } from '../rdb/rdb-writer.js';
+import { keyIn, Verdict } from '../verdict/verdict.js';
+import { type ExportOrder, indexLines, laterVersionAdvice, loseParts } from './read-rdb.js';
+
+export interface ShardsExport {
+  readonly keys: number;
+  readonly names: readonly string[];
+  readonly atMs: number;
+  /** Has what the file lacks. */
+  readonly verdict: Verdict;
+}
+
+/** The libraries that are in the file, by their names. */
+type Libraries = Map<string, { readonly source: string; readonly shard: string }>;
+
+export async function readShardsRdb(
+  { nodes, operator, target }: ExportOrder,
+  output: Output,
+): Promise<ShardsExport> {
+  let result!: ShardsExport;
+  await readShards(nodes, operator, output.canRepeat, async ({ shards, atMs }) => {
+    const verdict = new Verdict(operator.say);
+    const file = new RdbFile(
+      target,
+      (database, key, line) => verdict.lose(keyIn(database, key), line, laterVersionAdvice),
+      (...lost) => loseParts(verdict, ...lost),
+    );
+    async function* pieces(): AsyncGenerator<Uint8Array, void, void> {
+      const libraries: Libraries = new Map();
+      for (const shard of shards) yield* piecesOf(shard, file, libraries, verdict, operator);
+      yield* file.end();
+    }
+    await output.write(pieces());
+    result = { keys: file.keys, names: shards.map(({ name }) => name), atMs, verdict };
+  });
+  return result;
+}
+
+async function* piecesOf(
+  { name: shard, source: { address, pieces } }: FixedShard,
+  file: RdbFile,
+  libraries: Libraries,
+  verdict: Verdict,
+  { say }: Operator,
+): AsyncGenerator<Uint8Array, void, void> {
+  const report = progress(`${shard}: read`, say);
+  const { machine } = await readBackup(`the state of ${address}`, pieces, report);
+  for (const { name, source } of machine.scripts.store.allLibraries) {
+    const first = libraries.get(name);
+    if (first === undefined) {
+      libraries.set(name, { source, shard });
+      yield* file.libraries([source]);
+    } else if (first.source !== source) {
+      verdict.lose(
+        { kind: 'functions', name: `${shard} ${name}` },
+        `the library '${name}' of the shard ${shard} is left out: the file has that of ${first.shard}`,
+      );
+    }
+  }
+  yield* file.keysOf(machine);
+  for (const line of indexLines(machine)) verdict.lose({ kind: 'other', name: line }, line);
+}

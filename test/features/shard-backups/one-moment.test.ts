@@ -1,0 +1,96 @@
+/** A client writes numbered keys in turn across three shards, while slots move and leaders die. */
+import { connect } from 'tgcache';
+import { beforeEach, expect } from 'vitest';
+import { CommandError } from '../../../src/admin/command-error.js';
+import { ownSlots } from '../../../src/statemachine/api/shards.js';
+import { howMany } from '../../harness/full.js';
+import { itLong } from '../../harness/quick.js';
+import { hostApplications } from '../../harness/scenario/applications.js';
+import { type Cluster, pass } from '../../harness/scenario/index.js';
+import { scenario, testRegion } from '../../harness/scenario/scenario.js';
+import { beginMove, startShards, stateOf } from '../../harness/scenario/shards.js';
+import { stream } from '../../harness/sim/profile.js';
+import { Desk, keysIn, nodesOf } from './backup-tools.js';
+
+type Random = (bound: number) => number;
+
+beforeEach(hostApplications);
+
+const backupsPerSeed = howMany(2, 5);
+const seeds = Array.from({ length: howMany(1, 20) }, (_, at) => at + 1);
+
+/** Moves a part of the slots of one shard to another, unless the first has too few or is busy. */
+async function moveSome(shards: readonly Cluster[], random: Random): Promise<void> {
+  const at = random(3);
+  const [from, to] = [shards[at]!, shards[(at + 1 + random(2)) % 3]!];
+  const state = stateOf(from);
+  const ranges = ownSlots(state).filter(([first, last]) => last - first > 600);
+  if (ranges.length === 0 || state.moves.some(({ isOver }) => !isOver)) return;
+  const [first] = ranges[random(ranges.length)]!;
+  await beginMove(from, to, [first, first + 500]);
+}
+
+/** Kills a leader, or cuts it off so that it does not know of the next one. */
+async function harmLeader(shard: Cluster, afterMs: number, isCut: boolean): Promise<void> {
+  const leader = await shard.ready();
+  await pass(afterMs);
+  if (isCut) shard.isolate(leader);
+  else leader.crash();
+  await pass(isCut ? 2500 : 500);
+  shard.heal();
+  if (!isCut) await leader.start();
+  await shard.ready();
+}
+
+itLong.each(seeds)(
+  'each backup restores to an unbroken prefix with all earlier writes, seed %i',
+  async (seed) => {
+    const random = stream(seed, 0);
+    const shards = (await startShards(3, { isSpread: true, seed })).slice(0, 3);
+    // Without a hold, the shards would then fix their states many writes apart.
+    for (const [nth, { links, followers }] of shards.entries()) {
+      for (const { region } of followers) scenario().setDistance(testRegion, region, 25 * nth);
+      links.delayMaxMs = 2;
+    }
+    const client = await connect({ servers: shards[0]!.urls });
+    let [acknowledged, isOver] = [0, false];
+    const writing = (async () => {
+      for (; !isOver; await pass(random(20))) {
+        await client.set(`k${acknowledged}`, '1').then(
+          () => acknowledged++,
+          () => pass(50),
+        );
+      }
+    })();
+    const moving = (async () => {
+      // A move may be refused while a shard has no leader.
+      for (; !isOver; await pass(random(300))) await moveSome(shards, random).catch(() => {});
+    })();
+    const taken: { desk: Desk; before: number }[] = [];
+    for (let tries = 0; taken.length < backupsPerSeed; tries++) {
+      expect(tries, 'attempts').toBeLessThan(3 * backupsPerSeed);
+      const harm = harmLeader(shards[random(3)]!, random(900), random(3) === 0);
+      const [desk, before] = [new Desk(), acknowledged];
+      const failure = await desk.backUp(nodesOf(shards[random(3)]!)).catch((error) => error);
+      if (failure instanceof CommandError) expect([...desk.files.keys()]).toEqual([]);
+      else if (failure instanceof Error) throw failure;
+      else taken.push({ desk, before });
+      await harm;
+      await pass(200);
+    }
+    isOver = true;
+    await Promise.all([writing, moving]);
+    await client.disconnect();
+    const moved = shards.flatMap((shard) => stateOf(shard).moves);
+    expect(moved.filter(({ outcome }) => outcome === 'success').length).toBeGreaterThan(0);
+    expect(taken.at(-1)!.before).toBeGreaterThan(5);
+    for (const { nodes } of shards) for (const node of nodes) node.crash();
+    for (const { desk, before } of taken) {
+      const restored = await desk.restore();
+      const numbers = (await keysIn(restored)).map((key) => Number(key.slice(1)));
+      expect(numbers.sort((one, other) => one - other)).toEqual([...numbers.keys()]);
+      expect(numbers.length).toBeGreaterThanOrEqual(before);
+      for (const cluster of restored) cluster.end();
+    }
+  },
+);
