@@ -9,6 +9,7 @@ import { httpLimits } from '../../src/features/http/limits.js';
 import { inspectionLimits } from '../../src/features/inspection/limits.js';
 import { linkLimits } from '../../src/features/links/limits.js';
 import { searchLimits } from '../../src/features/search/limits.js';
+import { shardBackupLimits } from '../../src/features/shard-backups/limits.js';
 import { shardLimits } from '../../src/features/shards/limits.js';
 import { waitingLimits } from '../../src/features/waiting/limits.js';
 import { groupLimits } from '../../src/group/limits.js';
@@ -33,6 +34,7 @@ export const limitTables = [
   inspectionLimits,
   linkLimits,
   shardLimits,
+  shardBackupLimits,
   searchLimits,
   waitingLimits,
   groupLimits,

@@ -1,5 +1,5 @@
 /** The steps of a backup of all shards, and how each ends if the command or a node fails. */
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { shardBackupLimits } from '../../../src/features/shard-backups/limits.js';
 import { shards } from '../../../src/features/shards/feature.js';
 import { limits } from '../../../src/limits.js';
@@ -119,6 +119,8 @@ itLong('a backup waits for a slow snapshot without holding writes, and is record
 });
 
 itLong('a shard keeps its backup while another one is written for a long time', async () => {
+  const { backupSilenceMsMax } = limits;
+  onTestFinished(() => setLimits({ backupSilenceMsMax }));
   setLimits({ backupSilenceMsMax: 35_000 });
   const [a] = await startShards(2, spread);
   const desk = new Desk();

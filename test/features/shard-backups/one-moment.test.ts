@@ -42,20 +42,24 @@ async function harmLeader(shard: Cluster, afterMs: number, isCut: boolean): Prom
   await shard.ready();
 }
 
+/** Without a hold, the followers would then fix their states many writes apart. */
+function spreadFollowers(shards: readonly Cluster[]): void {
+  for (const [nth, { nodes, leader }] of shards.entries()) {
+    for (const node of nodes) {
+      scenario().setDistance(testRegion, node.region, node === leader ? 0 : 60 * nth);
+    }
+  }
+}
+
 itLong.each(seeds)(
   'each backup restores to an unbroken prefix with all earlier writes, seed %i',
   async (seed) => {
     const random = stream(seed, 0);
     const shards = (await startShards(3, { isSpread: true, seed })).slice(0, 3);
-    // Without a hold, the shards would then fix their states many writes apart.
-    for (const [nth, { links, followers }] of shards.entries()) {
-      for (const { region } of followers) scenario().setDistance(testRegion, region, 25 * nth);
-      links.delayMaxMs = 2;
-    }
     const client = await connect({ servers: shards[0]!.urls });
     let [acknowledged, isOver] = [0, false];
     const writing = (async () => {
-      for (; !isOver; await pass(random(20))) {
+      for (; !isOver; await pass(random(10))) {
         await client.set(`k${acknowledged}`, '1').then(
           () => acknowledged++,
           () => pass(50),
@@ -69,7 +73,8 @@ itLong.each(seeds)(
     const taken: { desk: Desk; before: number }[] = [];
     for (let tries = 0; taken.length < backupsPerSeed; tries++) {
       expect(tries, 'attempts').toBeLessThan(3 * backupsPerSeed);
-      const harm = harmLeader(shards[random(3)]!, random(900), random(3) === 0);
+      spreadFollowers(shards);
+      const harm = harmLeader(shards[random(3)]!, random(2500), random(3) === 0);
       const [desk, before] = [new Desk(), acknowledged];
       const failure = await desk.backUp(nodesOf(shards[random(3)]!)).catch((error) => error);
       if (failure instanceof CommandError) expect([...desk.files.keys()]).toEqual([]);
