@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { CommandError } from '../src/admin/command-error.js';
 import { localShardAddresses } from '../src/admin/local-cluster/named-nodes.js';
 import { sizeText } from '../src/admin/operator.js';
+import { differenceLines } from '../src/admin/shards/equalize.js';
 import { addShard, enableShards, removeShard } from '../src/admin/shards/membership.js';
 import {
   cancelMoves,
@@ -13,10 +14,17 @@ import {
   runMoves,
 } from '../src/admin/shards/moves.js';
 import { type RepairOrder, repairShards } from '../src/admin/shards/repair.js';
-import { missingNames, problemsIn, shardOrder, shardStatus } from '../src/admin/shards/shards.js';
+import {
+  missingLimit,
+  missingNames,
+  problemsIn,
+  shardOrder,
+  shardStatus,
+} from '../src/admin/shards/shards.js';
 import { parseSlots, slotsText } from '../src/admin/shards/slot-lists.js';
 import { anyShardOf, type JsonOptions, nodesOf, withNodesAndJson } from './connection-options.js';
 import { addShardBackup } from './data-commands.js';
+import { addShardEqualize } from './shard-equalize.js';
 import { shardsTable } from './shards-table.js';
 import { print, say } from './terminal.js';
 
@@ -70,6 +78,7 @@ export function addShardCommands(program: Command): void {
       const moves = await removeShard(anyShardOf(options), name, say, options.evict);
       report(options, { moves }, `The shard ${name} was removed. Its nodes can be stopped`);
     });
+  addShardEqualize(shard);
   addShardBackup(shard);
   verb('repair', 'let restored or emptied shards serve again, or give up a lost one')
     .option('--lost <NAME...>', 'a shard that will never run again; its keys are lost', [])
@@ -93,6 +102,7 @@ async function status(options: JsonOptions): Promise<void> {
   const found = await shardStatus(anyShardOf(options));
   print(options.json ? JSON.stringify(found, null, 2) : shardsTable(found.shards));
   if (!options.json) for (const line of missingNames(found.shards)) print(line);
+  if (!options.json) for (const line of differenceLines(found)) print(line);
   const problems = problemsIn(found);
   if (problems.length > 0) throw new CommandError(problems.join('\n  '));
 }
@@ -101,7 +111,8 @@ async function add(given: string, options: JsonOptions): Promise<void> {
   const [, wanted, servers = given] = /^([^=:]+)=(.+)$/.exec(given) ?? [];
   const name = await addShard(anyShardOf(options), servers, wanted);
   report(options, { name }, `The shard ${name} was added. 'shard rebalance' gives it slots`);
-  for (const line of missingNames((await shardStatus(anyShardOf(options))).shards)) say(line);
+  const { shards } = await shardStatus(anyShardOf(options));
+  for (const line of [...missingNames(shards), ...missingLimit(shards, name)]) say(line);
 }
 
 async function rebalance(options: MoveOptions & { dryRun?: true }): Promise<void> {

@@ -247,6 +247,7 @@ tests:
       - { series: 'tgcache_shard_contested_slots{cluster="a"}', values: "0x9 100x20" }
       - { series: 'tgcache_shard_move_idle_seconds{cluster="a"}', values: "0x5 60+60x24" }
       - { series: 'tgcache_shards_with_other_users{cluster="a"}', values: "1x2 0x6 1x20" }
+      - { series: 'tgcache_shards_with_other_setup{cluster="a"}', values: "1x2 0x6 1x20" }
       - { series: 'tgcache_raft_applied_index{cluster="a"}', values: "9000+10x30" }
       - { series: 'tgcache_raft_applied_index{cluster="b"}', values: "10+10x30" }
     alert_rule_test:
@@ -275,6 +276,14 @@ tests:
             exp_annotations:
               summary: Two shards claim the same slots
               action: Run shard repair, first with --dry-run to see which keys it drops.
+      - { eval_time: 9m, alertname: TgcacheShardSetupsDiffer }
+      - eval_time: 20m
+        alertname: TgcacheShardSetupsDiffer
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The shards have different functions or settings
+              action: Run shard status, which names them, and then shard equalize.
       - { eval_time: 9m, alertname: TgcacheShardUsersDiffer }
       - eval_time: 20m
         alertname: TgcacheShardUsersDiffer

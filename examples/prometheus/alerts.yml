@@ -100,6 +100,13 @@ groups:
         annotations:
           summary: The shards have different users
           action: Make the same change in all shards. The command shard status names the users.
+      - alert: TgcacheShardSetupsDiffer
+        expr: max(tgcache_shards_with_other_setup) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The shards have different functions or settings
+          action: Run shard status, which names them, and then shard equalize.
       - alert: TgcacheDiskFull
         expr: tgcache_disk_free_bytes / tgcache_disk_total_bytes < 0.15
         for: 5m

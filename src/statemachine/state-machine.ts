@@ -509,5 +509,6 @@ export class StateMachineRestorer {
 export type FeatureState = Readonly<Pick<StateMachine, 'command' | 'handedOut' | 'homes'>> & {
   readonly sessions: Pick<Sessions, 'isOpen'>;
   readonly indexes: Pick<IndexDefinitions, 'inSlots'>;
+  readonly scripts: { readonly store: Pick<Scripts['store'], 'allLibraries' | 'allScripts'> };
   readonly shards: Readonly<Pick<Shards, 'state' | 'formerEpoch' | 'keyspace' | 'facts'>>;
 };

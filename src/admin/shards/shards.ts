@@ -57,6 +57,9 @@ export interface ShardsReport {
   readonly unservedSlots: SlotRanges;
   readonly contestedSlots?: SlotRanges;
   readonly differentUsers: readonly string[];
+  /** Older releases leave these out. */
+  readonly differentLibraries?: readonly string[];
+  readonly differentSettings?: readonly string[];
 }
 
 /** Some commands read the names of all keys, or wait for shards that do not answer. */
@@ -126,6 +129,15 @@ export function missingNames(shards: readonly ShardRow[]): string[] {
         `Add 'shard-name: ${name}' to the settings of ${report!.unnamedNodes!.join(', ')} in the ` +
         `shard ${name}. Without it, a shard that loses its data serves the keys of all others`,
     );
+}
+
+/** Returns a warning if the shard with this name has no `maxmemory`, which it does not copy. */
+export function missingLimit(shards: readonly ShardRow[], name: string): string[] {
+  if (shards.find((shard) => shard.name === name)?.report?.maxmemory !== 0) return [];
+  return [
+    `The shard ${name} has no maxmemory, so it evicts nothing until the memory of its nodes is full. ` +
+      'Set it there with CONFIG SET before it gets slots',
+  ];
 }
 
 /** Returns true if a node of an older release has refused a subcommand of TGCACHE SHARD. */

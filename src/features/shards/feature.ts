@@ -20,6 +20,7 @@ import type { Answers } from './peers/questions.js';
 import { Repairs } from './repairing.js';
 import { Router } from './router.js';
 import { shardRoutes } from './routes.js';
+import { setupDigest } from './setup/own-setup.js';
 import type { ShardsStatus } from './shapes/shards.js';
 import { shardCommand } from './shard-command.js';
 import { ShardLog } from './shard-log.js';
@@ -70,12 +71,13 @@ function create({ server, machine, config, logger }: FeatureHost): ShardParts {
   const answers: Answers = {
     async news(told) {
       if (told !== null) await log.learn(told);
-      return facts.newsFrom(log.known());
+      return { ...facts.newsFrom(log.known()), setupDigest: setupDigest(server) };
     },
     report: () => ownReport(parts),
     target: () => factsAsTarget(server),
     spaceAfterEviction: () => spaceAfterEviction(server),
     setup: () => setupOf(parts),
+    scripts: () => server.group.state.scripts.store.allScripts,
   };
   return {
     ...{ log, mover, news, messages, shardName },

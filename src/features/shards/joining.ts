@@ -23,6 +23,7 @@ import type { WriteSpec } from '../../statemachine/api/specs.js';
 import type { OwnFacts } from './own-facts.js';
 import type { PeerConnections } from './peers/peer-connections.js';
 import type { Questions } from './peers/questions.js';
+import { loadScripts, scriptsAt } from './setup/loaded-scripts.js';
 import { ShardError, type ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
 import { unsupportedSetting } from './unsupported.js';
@@ -77,7 +78,7 @@ export async function invite({ log, facts }: JoiningParts, isForRepair = false):
 
 export async function join(parts: JoiningParts, name: string, text: string): Promise<string> {
   const shard = await newShard(parts, name, false);
-  const { key, news, setup } = await askInviter(parts, text);
+  const { key, news, setup, scripts } = await askInviter(parts, text);
   const { shards, owners, isRestored, isShared } = news;
   if (isRestored) throw new ShardError(restoredError);
   if (shards.some((known) => known.name === name && !known.isRemoved)) {
@@ -86,6 +87,7 @@ export async function join(parts: JoiningParts, name: string, text: string): Pro
         "take its place with 'tgcache-node shard repair'",
     );
   }
+  await loadScripts(parts.log, scripts);
   await adopt(parts, setup);
   return begin(parts, { id: shard.id, key, owners, shards: [...shards, shard], isShared });
 }
@@ -102,11 +104,12 @@ export async function rejoin(
   if (!shardName.isUnassigned) {
     throw new ShardError('ERR only a cluster that has shard-name can take the place of a shard');
   }
-  const { key, news, setup } = await askInviter(parts, text);
+  const { key, news, setup, scripts } = await askInviter(parts, text);
   const shard = shardOf(news, id);
   if (shard === null) throw new ShardError('ERR the inviting shard knows no shard with this id');
   shardName.check(shard.name);
   if (isDryRun) return Answer.ok;
+  await loadScripts(parts.log, scripts);
   await adopt(parts, setup);
   const held = group.keyspace().size > 0 ? allSlots : [];
   const { owners, shards, isShared } = news;
@@ -119,15 +122,20 @@ async function askInviter({ peers, facts }: JoiningParts, invitation: string) {
   );
   if (data === undefined) throw new ShardError('ERR this is no reply of TGCACHE SHARD INVITE');
   const { key } = data;
-  const [news, setup] = await peers.using(
+  const [news, setup, scripts] = await peers.using(
     data,
-    async (other) => [await other.ask('news', null), await other.ask('setup', null)] as const,
+    async (other) =>
+      [
+        await other.ask('news', null),
+        await other.ask('setup', null),
+        await scriptsAt(other),
+      ] as const,
     key,
   );
   if (setup.requirepass !== null && setup.requirepass !== facts.requirepass) {
     throw new ShardError('ERR the new cluster must be started with the requirepass of the shards');
   }
-  return { key, news, setup };
+  return { key, news, setup, scripts };
 }
 
 export function setupOf({

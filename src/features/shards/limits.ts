@@ -18,6 +18,9 @@ export const shardLimits = {
   restoredListenMs: 3000,
   /** Maximum time in which another shard reads the names of all its keys. */
   shardScanMs: 100_000,
+  /** A new shard gets all loaded scripts within this time, and logs this number of them at once. */
+  scriptsAnswerMs: 30_000,
+  scriptsAtOnce: 256,
   /** Maximum time that a command waits for slots that are being handed over. */
   heldCommandMsMax: 30_000,
   /** Maximum number of slots in one step. Each step reads the names of all keys. */

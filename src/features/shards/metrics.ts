@@ -13,6 +13,7 @@ import { counter, gauge, type Metric, type Samples } from '../http/metric.js';
 import type { Mover } from './moves/mover.js';
 import type { MessageRelay } from './peers/message-relay.js';
 import type { NewsExchange } from './peers/news-exchange.js';
+import { type SetupParts, setupDigest } from './setup/own-setup.js';
 import type { ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
 
@@ -25,9 +26,10 @@ interface Parts {
 }
 
 export function shardMetrics(
-  { clock, group, live }: Pick<Server, 'clock' | 'group' | 'live'>,
+  server: SetupParts & Pick<Server, 'clock' | 'live'>,
   { log, mover, news, messages, shardName }: Parts,
 ): Metric[] {
+  const { clock, group, live } = server;
   const of = (state: ShardState | null, read: (state: ShardState) => number): Samples =>
     state && [[read(state), { shard: ownShard(state).name }]];
   const { state, asLeader } = log;
@@ -76,10 +78,19 @@ export function shardMetrics(
         (own) => otherShards(own).filter(({ users }) => users !== ownShard(own).users).length,
       ),
     ),
+    gauge(
+      'shards_with_other_setup',
+      'Other shards whose functions or settings differ from those of this one.',
+      of(asLeader, () => countOthers(news.setupDigests, setupDigest(server))),
+    ),
     counter(
       'shard_dropped_messages',
       'Published messages that another shard may have missed.',
       of(state, () => messages.dropped),
     ),
   ];
+}
+
+function countOthers(digests: readonly string[], own: string): number {
+  return digests.filter((digest) => digest !== own).length;
 }

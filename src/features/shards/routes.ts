@@ -16,14 +16,20 @@ const noShards: ShardsStatus = {
   unservedSlots: [],
   contestedSlots: [],
   differentUsers: [],
+  differentLibraries: [],
+  differentSettings: [],
   sharesUsers: false,
 };
 
 async function giveShards({ response, parts, caller, server }: Exchange<Parts>): Promise<void> {
   const status = parts.log.state === null ? noShards : await parts.status();
-  const users = server.table.named('acl|users')!;
-  const seesUsers = caller.client.user.check(users, commandOf('acl', 'users')) === null;
-  sendJson(response, 200, seesUsers ? status : { ...status, differentUsers: [] });
+  const mayRun = (...words: string[]) =>
+    caller.client.user.check(server.table.named(words.join('|'))!, commandOf(...words)) === null;
+  sendJson(response, 200, {
+    ...status,
+    differentUsers: mayRun('acl', 'users') ? status.differentUsers : [],
+    differentLibraries: mayRun('function', 'list') ? status.differentLibraries : [],
+  });
 }
 
 export const shardRoutes: readonly Route<Parts>[] = [
@@ -34,7 +40,8 @@ export const shardRoutes: readonly Route<Parts>[] = [
     gives: { shape: 'ShardsStatus' },
     about:
       'All shards with their slots, sizes and moves; none unless this cluster is a shard. Users ' +
-      'that differ are named only to those who may run `ACL USERS`.',
+      'that differ are named only to those who may run `ACL USERS`, and libraries to those who ' +
+      'may run `FUNCTION LIST`.',
     access: 'user',
     rights: ['info'],
     parameters: [],

@@ -23,6 +23,7 @@ import { freeSpace } from './moves/target-check.js';
 import type { OwnFacts } from './own-facts.js';
 import type { PeerConnections } from './peers/peer-connections.js';
 import type { Questions } from './peers/questions.js';
+import { ownSetup } from './setup/own-setup.js';
 import type {
   MoveStatus,
   ShardNodeStatus,
@@ -33,7 +34,8 @@ import type {
 import { expected, ShardError, type ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
 
-export interface StatusParts extends Pick<Server, 'group' | 'sharedSettings' | 'extensions'> {
+export interface StatusParts
+  extends Pick<Server, 'group' | 'sharedSettings' | 'extensions' | 'settings'> {
   readonly shardName: ShardName;
   readonly requests: NodeRequests;
   readonly log: ShardLog;
@@ -76,7 +78,7 @@ export async function ownReport(parts: StatusParts): Promise<Questions['report']
     knows: [...new Set([...otherShards(state).map(({ id }) => id), ...awaited])],
     moves: ofLeader ?? mover.statuses(state),
   };
-  return { report, users: facts.users() };
+  return { report, users: facts.users(), setup: ownSetup(parts) };
 }
 
 /** Works without a leader too, as it is needed most when something is down. */
@@ -131,6 +133,7 @@ async function askAll(parts: StatusParts) {
     const slots = report?.slots ?? slotsOf(state.owners, id);
     return { id, name, slots, nodes: nodesOf(shard), isRemoved, report, error };
   });
+  const setups = answers.flatMap(({ answer }) => ('setup' in answer ? (answer.setup ?? []) : []));
   const down = shards.filter(({ report }) => report === null || report.isRestored);
   return {
     self: state.id,
@@ -145,6 +148,8 @@ async function askAll(parts: StatusParts) {
     differentUsers: differences(
       answers.flatMap(({ answer }) => ('users' in answer ? [answer.users] : [])),
     ),
+    differentLibraries: differences(setups.map(({ libraries }) => libraries)),
+    differentSettings: differences(setups.map(({ settings }) => settings)),
   };
 }
 

@@ -45,6 +45,11 @@ export class ScriptStore {
     this.scriptBytes = 0;
   }
 
+  /** The sources, from the oldest on. */
+  get allScripts(): readonly string[] {
+    return [...this.scripts.values()];
+  }
+
   get count(): number {
     return this.scripts.size;
   }

@@ -56,6 +56,13 @@ export function summaryOf(status: ShardsStatus): { title: string; more: string }
       more: `Set or delete ${someOf(differentUsers)} in every shard.`,
     };
   }
+  const differing = [...status.differentLibraries, ...status.differentSettings];
+  if (differing.length > 0) {
+    return {
+      title: 'The shards have different functions or settings',
+      more: `'tgcache-node shard equalize' makes ${someOf(differing)} equal.`,
+    };
+  }
   const moving = slotCount(
     movesOf(status).flatMap(({ state, left }) => (state === 'running' ? left : [])),
   );

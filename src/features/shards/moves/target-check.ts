@@ -1,5 +1,6 @@
 /** Finds out whether another shard can take keys of this one as they are. */
 import type { Server } from '../../../server/server.js';
+import { comparable } from '../../../settings/shard-settings.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
 import { allSlots, reclaimLevel } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
@@ -85,7 +86,7 @@ export async function checkTarget(
   }
   for (const [name, value] of own.settings) {
     const other = new Map(facts.settings).get(name);
-    if (other === value) continue;
+    if (other !== undefined && comparable(name, other) === comparable(name, value)) continue;
     throw new MoveFailure(
       `ERR ${name} is '${value}' in the source and '${other}' in the target: make them equal`,
     );

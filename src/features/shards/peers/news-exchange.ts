@@ -21,6 +21,8 @@ interface Contact {
   connection: PeerConnection | null;
   /** Monotonic time at which the shard last served, or at which this node began to ask. */
   servedAtMs: number;
+  /** Stands for its functions and settings. Older releases send none. */
+  setupDigest?: string | undefined;
 }
 
 export class NewsExchange {
@@ -32,6 +34,11 @@ export class NewsExchange {
   get silent(): readonly string[] {
     const sinceMs = this.parts.clock.monotonicMs() - shardLimits.silentShardMs;
     return [...this.contacts].flatMap(([id, { servedAtMs }]) => (servedAtMs < sinceMs ? [id] : []));
+  }
+
+  /** The last answers of the other shards about their functions and settings. */
+  get setupDigests(): readonly string[] {
+    return [...this.contacts.values()].flatMap(({ setupDigest }) => setupDigest ?? []);
   }
 
   check(): void {
@@ -71,6 +78,7 @@ export class NewsExchange {
       throw error;
     });
     if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
+    contact.setupDigest = news.setupDigest;
     await log.learn(news);
     const { owners, shards } = log.known();
     const hasNews = owners !== sent.owners || shards !== sent.shards;

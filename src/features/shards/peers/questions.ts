@@ -1,6 +1,7 @@
 /** What shards send each other. It is JSON, which two releases must both understand. */
 import type { SettingPairs } from '../../../group/group.js';
 import type { ShardNews } from '../../../statemachine/api/shards.js';
+import type { Setup } from '../setup/own-setup.js';
 import type { ShardReport } from '../shapes/shards.js';
 
 /** Null means no limit. */
@@ -23,9 +24,14 @@ export interface TargetFacts extends Space {
 
 export interface Questions {
   /** Sends the own news, unless it is null, and gets that of the other shard. */
-  readonly news: { details: ShardNews | null; answer: ShardNews };
-  /** `users` has a digest for each name. */
-  readonly report: { details: null; answer: { report: ShardReport; users: SettingPairs } };
+  readonly news: { details: ShardNews | null; answer: ShardNews & { setupDigest?: string } };
+  /** `users` has a digest for each name. Older releases leave `setup` out. */
+  readonly report: {
+    details: null;
+    answer: { report: ShardReport; users: SettingPairs; setup?: Setup };
+  };
+  /** The sources of the loaded scripts. Known from level 8 on. */
+  readonly scripts: { details: null; answer: readonly string[] };
   readonly target: { details: null; answer: TargetFacts };
   /** What would be free if all keys were evicted that may be. Known from level 8 on. */
   readonly spaceAfterEviction: { details: null; answer: Space };

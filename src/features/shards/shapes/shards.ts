@@ -95,4 +95,8 @@ export interface ShardsStatus {
   readonly contestedSlots: SlotList;
   /** The users that are missing in a shard, or have other rules or passwords there. */
   readonly differentUsers: readonly string[];
+  /** The libraries of functions that are missing in a shard, or have other code there. */
+  readonly differentLibraries: readonly string[];
+  /** Those of the settings that a new shard copies whose values differ. */
+  readonly differentSettings: readonly string[];
 }

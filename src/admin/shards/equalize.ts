@@ -1,0 +1,137 @@
+/** Gives all shards the functions and settings of one. It uses only the commands of Redis. */
+import type { Reply } from '../../resp/reply.js';
+import type { Word } from '../../resp/words.js';
+import { commonSettings, comparable } from '../../settings/shard-settings.js';
+import type { NodeFinder } from '../client/nodes.js';
+import { errorForPeople } from '../client/refusals.js';
+import { RespSession } from '../client/resp-session.js';
+import { rankedNodes } from '../client/status.js';
+import { CommandError } from '../command-error.js';
+import {
+  nodesOfShards,
+  type ShardRow,
+  type ShardsReport,
+  shardNamed,
+  shardStatus,
+  troubleOf,
+} from './shards.js';
+
+/** What one shard needs to become equal. */
+export interface Adjustment {
+  readonly shard: string;
+  readonly settings: readonly {
+    readonly name: string;
+    readonly from: string;
+    readonly to: string;
+  }[];
+  readonly libraries: readonly { readonly name: string; readonly change: LibraryChange }[];
+}
+type LibraryChange = 'load' | 'replace' | 'delete';
+
+type Ask = (...words: readonly Word[]) => Promise<Reply>;
+type Texts = ReadonlyMap<string, string>;
+interface Setup {
+  readonly settings: Texts;
+  /** The code of each library. */
+  readonly libraries: Texts;
+}
+
+const answerMs = 30_000;
+
+/** Changes nothing unless `approve`, which gets what differs, resolves to true. */
+export async function equalize(
+  nodes: NodeFinder,
+  from: string,
+  approve: (adjustments: readonly Adjustment[]) => Promise<boolean>,
+): Promise<readonly Adjustment[]> {
+  const status = await shardStatus(nodes);
+  const model = shardNamed(status, from);
+  const others = status.shards.filter((shard) => shard !== model && !shard.isRemoved);
+  const trouble = troubleOf([model, ...others]);
+  if (trouble !== null) throw new CommandError(`${trouble}; nothing was changed`);
+  const [wanted, dump] = await atLeader(nodes, model, async (ask) => {
+    return [await setupOf(ask), (await ask('FUNCTION', 'DUMP')) as Buffer] as const;
+  });
+  const found = await Promise.all(others.map((shard) => atLeader(nodes, shard, setupOf)));
+  const adjustments = others
+    .map(({ name }, nth) => adjustmentOf(name, found[nth]!, wanted))
+    .filter(({ settings, libraries }) => settings.length + libraries.length > 0);
+  if (!(await approve(adjustments))) return adjustments;
+  for (const { shard, settings, libraries } of adjustments) {
+    await atLeader(nodes, shardNamed(status, shard), async (ask) => {
+      // This replaces all libraries in one step, so no call finds a function missing.
+      if (libraries.length > 0) await ask('FUNCTION', 'RESTORE', dump, 'FLUSH');
+      const pairs = settings.flatMap(({ name, to }) => [name, to]);
+      if (pairs.length > 0) await ask('CONFIG', 'SET', ...pairs);
+    }).catch((error: Error) => {
+      throw new CommandError(`${error.message}; not all shards are equal yet: repeat the command`);
+    });
+  }
+  return adjustments;
+}
+
+async function atLeader<Result>(
+  nodes: NodeFinder,
+  shard: ShardRow,
+  use: (ask: Ask) => Promise<Result>,
+): Promise<Result> {
+  const { addresses, ...login } = nodesOfShards(nodes, shard).find();
+  const [first] = await rankedNodes(addresses, login, (node, leader) => Number(node !== leader));
+  let session: RespSession | undefined;
+  try {
+    session = await RespSession.open(first!, login, answerMs);
+    return await use((...words) => session!.ask(words, answerMs));
+  } catch (error) {
+    throw new CommandError(`the shard ${shard.name}: ${errorForPeople((error as Error).message)}`);
+  } finally {
+    session?.close();
+  }
+}
+
+async function setupOf(ask: Ask): Promise<Setup> {
+  const settings = textsIn(await ask('CONFIG', 'GET', ...commonSettings));
+  const listed = ((await ask('FUNCTION', 'LIST', 'WITHCODE')) as Reply[]).map(textsIn);
+  const libraries = listed.map(
+    (each) => [each.get('library_name')!, each.get('library_code')!] as const,
+  );
+  return { settings, libraries: new Map(libraries) };
+}
+
+/** Returns the strings of a reply in which names and values alternate, one character a byte. */
+function textsIn(reply: Reply): Texts {
+  const texts = (reply as Reply[]).map((item) =>
+    Buffer.isBuffer(item) ? item.toString('latin1') : '',
+  );
+  return new Map(texts.flatMap((name, at) => (at % 2 === 0 ? [[name, texts[at + 1]!]] : [])));
+}
+
+function adjustmentOf(shard: string, found: Setup, wanted: Setup): Adjustment {
+  const settings = commonSettings
+    .map((name) => ({ name, from: found.settings.get(name)!, to: wanted.settings.get(name)! }))
+    .filter(({ name, from, to }) => comparable(name, from) !== comparable(name, to));
+  const names = new Set([...wanted.libraries.keys(), ...found.libraries.keys()]);
+  const libraries = [...names].sort().flatMap((name) => {
+    const [has, needs] = [found.libraries.get(name), wanted.libraries.get(name)];
+    const change: LibraryChange =
+      has === undefined ? 'load' : needs === undefined ? 'delete' : 'replace';
+    return has === needs ? [] : [{ name, change }];
+  });
+  return { shard, settings, libraries };
+}
+
+export function adjustmentLines({ shard, settings, libraries }: Adjustment): string[] {
+  return [
+    ...libraries.map(({ name, change }) => `${shard}: ${change} the library ${name}`),
+    ...settings.map(({ name, from, to }) => `${shard}: change ${name} from '${from}' to '${to}'`),
+  ];
+}
+
+/** Returns remarks on what differs. Shards may differ on purpose, so this is no failure. */
+export function differenceLines(status: ShardsReport): string[] {
+  const { differentLibraries: libraries = [], differentSettings: settings = [] } = status;
+  const lines = Object.entries({ 'libraries of functions': libraries, settings })
+    .filter(([, names]) => names.length > 0)
+    .map(([what, names]) => `These ${what} differ between shards: ${names.join(', ')}`);
+  const advice = "'tgcache-node shard equalize --from NAME' gives all shards those of one";
+  return lines.length === 0 ? [] : [...lines, advice];
+}

@@ -1,0 +1,38 @@
+/** The functions and settings of this shard, in a form in which shards compare them. */
+import { createHash } from 'node:crypto';
+import type { SettingPairs } from '../../../group/group.js';
+import type { Server } from '../../../server/server.js';
+import { commonSettings, comparable } from '../../../settings/shard-settings.js';
+
+/** Shards send it to each other, so its fields keep their names. */
+export interface Setup {
+  readonly settings: SettingPairs;
+  /** The name of each library, with a digest of its code. */
+  readonly libraries: SettingPairs;
+}
+
+export type SetupParts = Pick<Server, 'group' | 'sharedSettings' | 'settings'>;
+
+const digestOf = (text: string) => createHash('sha256').update(text).digest('hex').slice(0, 32);
+/** A library never changes, but is replaced. */
+const libraryDigests = new WeakMap<object, string>();
+
+export function ownSetup({ group, sharedSettings, settings }: SetupParts): Setup {
+  const inForce = (name: string) => {
+    if (!settings.isClusterWide(name)) return settings.redisValue(name) ?? '';
+    // Empty settings are not stored.
+    const unstored = name === 'keep-prefixes' ? '' : settings.redisValue(name);
+    return sharedSettings.clusterSetting(name) ?? unstored ?? '';
+  };
+  return {
+    settings: commonSettings.map((name) => [name, comparable(name, inForce(name))]),
+    libraries: group.state.scripts.store.allLibraries.map((library) => {
+      if (!libraryDigests.has(library)) libraryDigests.set(library, digestOf(library.source));
+      return [library.name, libraryDigests.get(library)!];
+    }),
+  };
+}
+
+export function setupDigest(parts: SetupParts): string {
+  return digestOf(JSON.stringify(ownSetup(parts)));
+}

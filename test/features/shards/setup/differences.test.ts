@@ -1,0 +1,93 @@
+/** Functions and settings that differ between shards are reported, and can be made equal. */
+import { beforeEach, expect, it } from 'vitest';
+import {
+  adjustmentLines,
+  differenceLines,
+  equalize,
+} from '../../../../src/admin/shards/equalize.js';
+import { missingLimit, shardStatus } from '../../../../src/admin/shards/shards.js';
+import { itLong } from '../../../harness/quick.js';
+import { hostApplications } from '../../../harness/scenario/applications.js';
+import { type Cluster, pass, startCluster } from '../../../harness/scenario/index.js';
+import { addShard, agreed, moveSlots, startShards } from '../../../harness/scenario/shards.js';
+import { nodesOf } from '../../shard-backups/backup-tools.js';
+
+beforeEach(hostApplications);
+
+const one = { nodes: 1 };
+const load = ({ leader }: Cluster, name: string, result: string) => {
+  const code = `#!lua name=${name}\nredis.register_function('${name}', function() return '${result}' end)`;
+  return leader.command('FUNCTION', 'LOAD', 'REPLACE', code);
+};
+const remarks = async (cluster: Cluster) => differenceLines(await shardStatus(nodesOf(cluster)));
+
+async function differingShards({ leader }: Cluster): Promise<number> {
+  await pass(1100);
+  const { body } = await leader.http('GET', '/metrics');
+  return Number(/^tgcache_shards_with_other_setup\{.*\} (\d+)/m.exec(String(body))![1]);
+}
+
+it('reports what differs, and gives all shards the functions and settings of one', async () => {
+  const [a, b] = await startShards(2, one);
+  await Promise.all([load(a, 'f', 'é'), load(a, 'g', '1'), load(b, 'f', 'è'), load(b, 'h', '1')]);
+  await a.leader.command('CONFIG', 'SET', 'keep-prefixes', 'jobs:');
+  await b.leader.command('CONFIG', 'SET', 'notify-keyspace-events', 'Ex', 'maxmemory', '1gb');
+  expect((await remarks(b)).slice(0, 2)).toEqual([
+    'These libraries of functions differ between shards: f, h, g',
+    'These settings differ between shards: keep-prefixes, notify-keyspace-events',
+  ]);
+  const planned = await equalize(nodesOf(b), 'a', async () => false);
+  expect(planned.flatMap(adjustmentLines)).toEqual([
+    'b: replace the library f',
+    'b: load the library g',
+    'b: delete the library h',
+    "b: change keep-prefixes from '' to 'jobs:'",
+    "b: change notify-keyspace-events from 'xE' to ''",
+  ]);
+  expect(await differingShards(a)).toBe(1);
+  await equalize(nodesOf(b), 'a', async () => true);
+  expect(await b.leader.command('FCALL', 'f', 0)).toBe('é');
+  expect([await remarks(a), await differingShards(a)]).toEqual([[], 0]);
+});
+
+itLong(
+  'a shard without functions is a model too, and one that is down stops the command',
+  async () => {
+    const [a, b, c] = await startShards(3, one);
+    await load(b, 'f', '1');
+    c.leader.crash();
+    await expect(equalize(nodesOf(a), 'a', async () => true)).rejects.toThrow(
+      /shard c.*nothing was changed/,
+    );
+    await c.nodes[0]!.start();
+    await c.ready();
+    await equalize(nodesOf(a), 'a', async () => true);
+    expect(await b.leader.command('FUNCTION', 'LIST')).toEqual([]);
+  },
+);
+
+itLong('the order of keep-prefixes is no difference, also for a move', async () => {
+  const [a, b] = await startShards(2, one);
+  await a.leader.command('CONFIG', 'SET', 'keep-prefixes', 'jobs: locks:');
+  await b.leader.command('CONFIG', 'SET', 'keep-prefixes', 'locks: jobs:');
+  expect([await remarks(a), await differingShards(a)]).toEqual([[], 0]);
+  expect(await equalize(nodesOf(a), 'a', async () => true)).toEqual([]);
+  await moveSlots(a, b, [0, 99]);
+});
+
+itLong('a new shard gets the loaded scripts, and a warning if it has no maxmemory', async () => {
+  const [a] = await startShards(1, { ...one, set: { maxmemory: '1gb' } });
+  const client = await a.leader.connect();
+  const numbers = Array.from({ length: 300 }, (_, nth) => nth);
+  const digests = await client.pipeline(
+    numbers.map((nth) => ['SCRIPT', 'LOAD', `return 'é${nth}'`]),
+  );
+  const b = await startCluster({ ...one, seed: 2, set: { maxmemory: 0 } });
+  await addShard(a, b, 'b');
+  await agreed([a, b]);
+  const calls = digests.map((digest) => ['EVALSHA', String(digest), 0]);
+  expect(await (await b.leader.connect()).pipeline(calls)).toEqual(numbers.map((nth) => `é${nth}`));
+  const { shards } = await shardStatus(nodesOf(a));
+  expect(missingLimit(shards, 'a')).toEqual([]);
+  expect(missingLimit(shards, 'b')).toEqual([expect.stringContaining('b has no maxmemory')]);
+});
