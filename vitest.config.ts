@@ -60,6 +60,7 @@ const patient = inSystem(
   'cluster/clients/{changes,collections,script-senders,scripts}',
   'cluster/upgrade/{compaction,links,public-names,rolling,scripts}',
   'cmd/{disk-troubles,import-live,shards}',
+  'examples/three-shards',
   'features/compiler',
   'move/{generated-moves,into-shards,verdicts}',
   'server/acl/acl-refusals',

@@ -173,6 +173,7 @@ export const notes: readonly (readonly [names: string, note: string])[] = [
     '`NEXT` returns the next piece, an empty one if it is not ready yet, and nil after the last. ' +
       '`DONE` reports that the [backup](../backups.md) is stored.',
   ],
+  ['tgcache|shard-backup', '[`tgcache-node shard backup`](../backups.md#with-shards) sends it.'],
   ['tgcache|link', '[`tgcache-node link`](command-line.md#link) sends it.'],
   ['tgcache|link-wait', 'See [Regions](../regions.md).'],
   ['tgcache|link-read', 'Other clusters send it.'],
