@@ -37,7 +37,7 @@ export async function startCluster(
   const beganMs = performance.now();
   const started = await startNodes(clusters, interrupt, async () => {
     if (restoring !== null) await restoring.resumeShards(shards!);
-    else if (shards !== null) await formShards(options.dir, shards, print);
+    else if (shards !== null) await formShards(options, shards, print);
   });
   const tookMs = performance.now() - beganMs;
   const { cluster, nodes } = started[0]!;

@@ -62,7 +62,7 @@ export async function restoreShards(
 }
 
 /** Throws CommandError unless the shards can be created without replacing anything. */
-function checkPlace({ dir, shards }: ShardsOptions, names: readonly string[]) {
+function checkPlace({ dir, shards, shared }: ShardsOptions, names: readonly string[]) {
   if (readClusterFile(dir) !== null || readShardsFile(dir) !== null) {
     throw new CommandError(
       `${dir} contains a cluster: choose another --dir and --base-port, or delete it with ` +
@@ -73,6 +73,7 @@ function checkPlace({ dir, shards }: ShardsOptions, names: readonly string[]) {
   if ((shards ?? names.length) !== names.length) {
     throw new CommandError(`the backup has ${names.length} shards: leave --shards out`, 2);
   }
+  if (shared) throw new CommandError('the backup decides what is shared: leave --shared out', 2);
   if (names.length > localShardsMax) {
     throw new CommandError(`the backup has more than ${localShardsMax} shards: use 'restore'`, 2);
   }

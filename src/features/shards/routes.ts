@@ -19,6 +19,8 @@ const noShards: ShardsStatus = {
   differentLibraries: [],
   differentSettings: [],
   sharesUsers: false,
+  orderingShard: null,
+  blockedUsers: [],
 };
 
 async function giveShards({ response, parts, caller, server }: Exchange<Parts>): Promise<void> {
@@ -28,6 +30,7 @@ async function giveShards({ response, parts, caller, server }: Exchange<Parts>):
   sendJson(response, 200, {
     ...status,
     differentUsers: mayRun('acl', 'users') ? status.differentUsers : [],
+    blockedUsers: mayRun('acl', 'users') ? status.blockedUsers : [],
     differentLibraries: mayRun('function', 'list') ? status.differentLibraries : [],
   });
 }
@@ -40,8 +43,8 @@ export const shardRoutes: readonly Route<Parts>[] = [
     gives: { shape: 'ShardsStatus' },
     about:
       'All shards with their slots, sizes and moves; none unless this cluster is a shard. Users ' +
-      'that differ are named only to those who may run `ACL USERS`, and libraries to those who ' +
-      'may run `FUNCTION LIST`.',
+      'that differ or are blocked are named only to those who may run `ACL USERS`, and ' +
+      'libraries to those who may run `FUNCTION LIST`.',
     access: 'user',
     rights: ['info'],
     parameters: [],
