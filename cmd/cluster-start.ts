@@ -36,7 +36,7 @@ export async function startCluster(
   if (!options.detach) interrupt.endWithTerminal();
   const beganMs = performance.now();
   const started = await startNodes(clusters, interrupt, async () => {
-    if (restoring !== null) await restoring.resumeShards(shards!);
+    if (restoring !== null) await restoring.resumeShards(shards!, print);
     else if (shards !== null) await formShards(options, shards, print);
   });
   const tookMs = performance.now() - beganMs;

@@ -14,6 +14,7 @@ import { readBackup, replaceShardKey, restoreInto } from '../restore/restore.js'
 import { readManifest } from '../shard-backup/backup-folder.js';
 import { checkEntry } from '../shard-backup/manifest.js';
 import { repairShards } from '../shards/repair.js';
+import { oldUsersText } from '../shards/sharing.js';
 import { clusterFileIn, readClusterFile } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { localShardsMax, prepareShards, type ShardsOptions, wipeShards } from './local-shards.js';
@@ -92,9 +93,11 @@ async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Pr
 }
 
 /** Lets the restored shards serve, once their nodes run. */
-export async function resumeShards(clusters: readonly LocalCluster[]): Promise<void> {
+export async function resumeShards(clusters: readonly LocalCluster[], say: Say): Promise<void> {
   const via = clusters.map(({ places }) => formatHostPort(places[0]!.client));
-  await repairShards(clusters[0]!.nodes, { lost: [], via }, () => {});
+  await repairShards(clusters[0]!.nodes, { lost: [], via }, (shards) => {
+    if (shards.some(({ hasOldUsers }) => hasOldUsers)) say(oldUsersText);
+  });
   for (const cluster of clusters) {
     for (const place of cluster.places.slice(1)) await cluster.becomeCaughtUp(place, true);
   }

@@ -13,19 +13,19 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { call } from '../../cmd/call.js';
 import { blocksOf, TypedPage } from '../../docs/typed-page.js';
 import { freeBasePort, program } from '../../harness/processes/clusters.js';
 import { needs } from '../../harness/processes/tools.js';
 
 const blocks = blocksOf(TypedPage.read('docs/three-shards.md').text, 'bash');
-/** A third of the slots each has some of them. */
+/** Each shard gets some of them. */
 const keys = Array.from({ length: 30 }, (_, nth) => `key:${nth}`);
 const ports = new Map<string, number>();
 /** The lines that have set variables so far. */
 const variables: string[] = [];
 let cwd: string;
 
+const run = (...words: string[]) => promisify(execFile)(process.execPath, [program, ...words]);
 const inHome = (...names: string[]) => path.join(cwd, ...names);
 
 async function type(text: string): Promise<string> {
@@ -53,8 +53,8 @@ beforeAll(async () => {
   for (const port of ['7201', '7301', '7401']) ports.set(port, await freeBasePort(1));
 });
 afterAll(async () => {
-  for (const dir of ['a', 'b', 'c', 'restored'])
-    await call('cluster', 'stop', '--dir', inHome(dir));
+  const dirs = ['a', 'b', 'c', 'restored'].map((dir) => inHome(dir)).filter(existsSync);
+  await Promise.allSettled(dirs.map((dir) => run('cluster', 'stop', '--dir', dir)));
   rmSync(cwd, { recursive: true });
 });
 
@@ -77,10 +77,11 @@ it('they are backed up and exported', async () => {
 });
 
 it('a folder that is incomplete, mixed or in use is refused, and nothing is left behind', async () => {
-  const refusal = async (...words: string[]) => {
-    const { code, error } = await call(...words);
-    return code === 0 ? 'accepted' : error;
-  };
+  const refusal = (...words: string[]) =>
+    run(...words).then(
+      () => 'accepted',
+      ({ stderr }) => stderr,
+    );
   const [copy, node] = [inHome('copy'), ['--data-dir', inHome('new'), '--id', 'n1']];
   cpSync(inHome('monday'), copy, { recursive: true });
   expect(await refusal('shard', 'backup', copy)).toContain('is no empty folder');
@@ -133,7 +134,7 @@ it('one shard is lost and restored, and the others keep their newer keys', async
 
 it('all shards are lost, and restored at other addresses', async () => {
   ports.set('7501', await freeBasePort(1, [0, 100, 200]));
-  expect(await type(blocks.shift()!)).toMatch(/\nhello\n$/);
+  expect(await type(blocks.shift()!)).toMatch(/revoke again.*\nhello\n$/s);
   expect(await values(7501)).toEqual(keys.map(() => 'old'));
   expect(await type('tgcache-node shard status --dir restored')).not.toContain('differ');
   expect(blocks).toEqual([]);

@@ -9,6 +9,7 @@ import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
 import { tokenPrefix } from '../../../server/acl/tokens.js';
 import type { Server } from '../../../server/server.js';
+import { commonSettings } from '../../../settings/shard-settings.js';
 import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
 import { jsonText } from '../../../statemachine/api/links.js';
 import {
@@ -31,15 +32,7 @@ import type { SharingMessage, Update } from '../peers/questions.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 
 /** The shared settings that a new shard copies besides the users. Its limits stay its own. */
-export const copiedSettings = [
-  'databases',
-  'default-ttl',
-  'keep-prefixes',
-  'max-ttl',
-  'maxmemory-policy',
-  'notify-keyspace-events',
-  passwordIsShared,
-];
+export const copiedSettings = [...commonSettings, passwordIsShared];
 const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix];
 /** The shared setting that has the Sharing as JSON. */
 export const sharingSetting = 'sharing';
