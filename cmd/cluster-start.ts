@@ -26,8 +26,7 @@ export async function startCluster(
 ): Promise<void> {
   const { restore } = options;
   // This code includes much of a node.
-  const restoring =
-    restore === undefined ? null : await import('../src/admin/local-cluster/restore-shards.js');
+  const restoring = restore === undefined ? null : await import('./restore.js');
   const shards = await (restoring?.restoreShards(restore!, options, print) ??
     prepareShards(options, print));
   const clusters = shards ?? [await prepareCluster(options, print)];

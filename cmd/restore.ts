@@ -1,6 +1,7 @@
 /**
  * Implements `tgcache-node restore`, which makes a data directory from a backup. The node that
- * starts with it is a new cluster of one, and others can join.
+ * starts with it is a new cluster of one, and others can join. `cluster start --restore` loads its
+ * code from here too.
  */
 
 import path from 'node:path';
@@ -23,6 +24,8 @@ import { confirm } from './confirm.js';
 import { inputOf } from './data-files.js';
 import { type OfflineOptions, offlineConfig } from './offline-node.js';
 import { say } from './terminal.js';
+
+export { restoreShards, resumeShards } from '../src/admin/local-cluster/restore-shards.js';
 
 export interface RestoreOptions extends OfflineOptions {
   readonly shard?: string;

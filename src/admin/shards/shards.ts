@@ -138,7 +138,7 @@ export function missingNames(shards: readonly ShardRow[]): string[] {
 export function missingLimit(shards: readonly ShardRow[], name: string): string[] {
   if (shards.find((shard) => shard.name === name)?.report?.maxmemory !== 0) return [];
   return [
-    `The shard ${name} has no maxmemory, so it evicts nothing until the memory of its nodes is full. ` +
+    `The shard ${name} has no maxmemory, so its keys may fill the memory of its nodes. ` +
       'Set it there with CONFIG SET before it gets slots',
   ];
 }

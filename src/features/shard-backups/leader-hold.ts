@@ -75,7 +75,8 @@ export class LeaderHold {
     this.forget(client);
     if (pause?.client !== client || pause.writes === null) {
       throw new ShardError(
-        `TRYAGAIN writes were not held to the end: the leader has changed, or ${this.parts.holdMs} ms have passed`,
+        'TRYAGAIN writes were not held to the end: the leader has changed, or ' +
+          `${this.parts.holdMs} ms have passed`,
       );
     }
     // Another leader may have been elected without the knowledge of this one.

@@ -61,7 +61,8 @@ async function* piecesOf(
     } else if (first.source !== source) {
       verdict.lose(
         { kind: 'functions', name: `${shard} ${name}` },
-        `the library '${name}' of the shard ${shard} is left out: the file has that of ${first.shard}`,
+        `the library '${name}' of the shard ${shard} is left out: ` +
+          `the file has that of ${first.shard}`,
       );
     }
   }

@@ -54,13 +54,13 @@ export class Desk implements Operator {
   }
 
   /** Restores each shard as a cluster of one at another address, and repairs them. */
-  async restore(): Promise<Cluster[]> {
+  async restore({ hasNewKey = false } = {}): Promise<Cluster[]> {
     const { shards } = parseManifest(manifestName, String(this.files.get(manifestName)));
     const clusters: Cluster[] = [];
     for (const entry of shards) {
       const backup = await readBackup(entry.file, pieceOf(this.files.get(entry.file)!));
       checkEntry(entry, backup.head.index, backup.digest);
-      replaceShardKey(backup, 'ab'.repeat(32));
+      if (hasNewKey) replaceShardKey(backup, 'ab'.repeat(32));
       clusters.push(placeCluster({ nodes: 1 }));
       await restart(clusters.at(-1)!, backup.machine, { 'shard-name': entry.name });
     }

@@ -64,6 +64,30 @@ itLong(
   },
 );
 
+itLong('transactions, scripts and blocking commands wait too, and none fails', async () => {
+  const [a] = await startShards(1);
+  await a.leader.command('RPUSH', 'jobs', 1, 2, 3);
+  await stepsAt(a.leader, 'PAUSE', 'HOLD');
+  const pipelines = [
+    [['BLPOP', 'jobs', 0]],
+    [['MULTI'], ['INCR', 'n'], ['EXEC']],
+    [['EVAL', "return redis.call('INCR', KEYS[1])", 1, 'n']],
+  ];
+  const replies = a.nodes.flatMap((node) =>
+    pipelines.map(async (commands) => (await node.connect()).pipeline(commands)),
+  );
+  await pass(holdMsMax / 2);
+  expect([await a.leader.command('LLEN', 'jobs'), await a.leader.command('GET', 'n')]).toEqual([
+    3,
+    null,
+  ]);
+  expect((await Promise.all(replies)).flat().filter((reply) => reply instanceof Error)).toEqual([]);
+  expect([await a.leader.command('LLEN', 'jobs'), await a.leader.command('GET', 'n')]).toEqual([
+    0,
+    '6',
+  ]);
+});
+
 itLong('a leader that was replaced does not confirm its hold', async () => {
   const [a] = await startShards(1);
   const step = await stepsAt(a.leader, 'PAUSE', 'HOLD');
@@ -115,7 +139,7 @@ itLong('a backup waits for a slow snapshot without holding writes, and is record
   expect((await backup).heldMs).toBeLessThan(50);
   expect(desk.said[0]).toBe('  waiting for the end of a snapshot in b');
   expect(await b.leader.command('INFO', 'persistence')).toContain('backup_age_seconds:0');
-  expect((await keysIn(await desk.restore())).sort()).toEqual(['a', 'b']);
+  expect((await keysIn(await desk.restore({ hasNewKey: true }))).sort()).toEqual(['a', 'b']);
 });
 
 itLong('a shard keeps its backup while another one is written for a long time', async () => {

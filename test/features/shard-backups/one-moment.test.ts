@@ -6,7 +6,7 @@ import { ownSlots } from '../../../src/statemachine/api/shards.js';
 import { howMany } from '../../harness/full.js';
 import { itLong } from '../../harness/quick.js';
 import { hostApplications } from '../../harness/scenario/applications.js';
-import { type Cluster, pass } from '../../harness/scenario/index.js';
+import { type Cluster, now, pass, until } from '../../harness/scenario/index.js';
 import { scenario, testRegion } from '../../harness/scenario/scenario.js';
 import { beginMove, startShards, stateOf } from '../../harness/scenario/shards.js';
 import { stream } from '../../harness/sim/profile.js';
@@ -30,10 +30,15 @@ async function moveSome(shards: readonly Cluster[], random: Random): Promise<voi
   await beginMove(from, to, [first, first + 500]);
 }
 
-/** Kills a leader, or cuts it off so that it does not know of the next one. */
-async function harmLeader(shard: Cluster, afterMs: number, isCut: boolean): Promise<void> {
+/**
+ * Kills a leader, or cuts it off so that it does not know of the next one. Half of the time that
+ * happens while it holds writes.
+ */
+async function harmLeader(shard: Cluster, random: Random): Promise<void> {
+  const [isAimed, isCut, untilMs] = [random(2) === 0, random(3) === 0, now() + random(2500)];
   const leader = await shard.ready();
-  await pass(afterMs);
+  if (isAimed) await until(() => leader.parts.group.hooks.hasBriefGate || now() > untilMs + 2000);
+  await pass(isAimed ? random(120) : Math.max(0, untilMs - now()));
   if (isCut) shard.isolate(leader);
   else leader.crash();
   await pass(isCut ? 2500 : 500);
@@ -74,13 +79,18 @@ itLong.each(seeds)(
     for (let tries = 0; taken.length < backupsPerSeed; tries++) {
       expect(tries, 'attempts').toBeLessThan(3 * backupsPerSeed);
       spreadFollowers(shards);
-      const harm = harmLeader(shards[random(3)]!, random(2500), random(3) === 0);
+      const harm = harmLeader(shards[random(3)]!, random);
       const [desk, before] = [new Desk(), acknowledged];
       const failure = await desk.backUp(nodesOf(shards[random(3)]!)).catch((error) => error);
       if (failure instanceof CommandError) expect([...desk.files.keys()]).toEqual([]);
       else if (failure instanceof Error) throw failure;
       else taken.push({ desk, before });
       await harm;
+      console.log(
+        'RETRY',
+        failure instanceof Error,
+        desk.said.filter((l) => l.includes('again')).join('|'),
+      );
       await pass(200);
     }
     isOver = true;

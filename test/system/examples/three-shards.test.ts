@@ -76,7 +76,7 @@ it('they are backed up and exported', async () => {
   for (const name of ['', 'a.backup']) expect(statSync(inHome('monday', name)).mode & 0o77).toBe(0);
 });
 
-it('a folder that is incomplete, mixed or in use is refused, and nothing is left behind', async () => {
+it('a folder that is incomplete, mixed or in use is refused', async () => {
   const refusal = (...words: string[]) =>
     run(...words).then(
       () => 'accepted',

@@ -16,7 +16,8 @@ beforeEach(hostApplications);
 
 const one = { nodes: 1 };
 const load = ({ leader }: Cluster, name: string, result: string) => {
-  const code = `#!lua name=${name}\nredis.register_function('${name}', function() return '${result}' end)`;
+  const body = `redis.register_function('${name}', function() return '${result}' end)`;
+  const code = `#!lua name=${name}\n${body}`;
   return leader.command('FUNCTION', 'LOAD', 'REPLACE', code);
 };
 const remarks = async (cluster: Cluster) => differenceLines(await shardStatus(nodesOf(cluster)));
@@ -86,7 +87,8 @@ itLong('a new shard gets the loaded scripts, and a warning if it has no maxmemor
   await addShard(a, b, 'b');
   await agreed([a, b]);
   const calls = digests.map((digest) => ['EVALSHA', String(digest), 0]);
-  expect(await (await b.leader.connect()).pipeline(calls)).toEqual(numbers.map((nth) => `é${nth}`));
+  const atNew = await b.leader.connect();
+  expect(await atNew.pipeline(calls)).toEqual(numbers.map((nth) => `é${nth}`));
   const { shards } = await shardStatus(nodesOf(a));
   expect(missingLimit(shards, 'a')).toEqual([]);
   expect(missingLimit(shards, 'b')).toEqual([expect.stringContaining('b has no maxmemory')]);
