@@ -26,6 +26,8 @@ interface Contact {
   servedAtMs: number;
   /** Stands for its functions and settings. Older releases send none. */
   setupDigest?: string | undefined;
+  /** Monotonic time before which shared users are not compared again. */
+  syncAtMs: number;
 }
 
 export class NewsExchange {
@@ -64,7 +66,12 @@ export class NewsExchange {
     const servedAtMs = silentShards(known).includes(id)
       ? Number.NEGATIVE_INFINITY
       : this.parts.clock.monotonicMs();
-    const contact: Contact = { task, connection: null, servedAtMs };
+    const contact: Contact = {
+      task,
+      connection: null,
+      servedAtMs,
+      syncAtMs: Number.NEGATIVE_INFINITY,
+    };
     this.contacts.set(id, contact);
     task.check();
   }
@@ -83,7 +90,11 @@ export class NewsExchange {
     if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
     contact.setupDigest = news.setupDigest;
     await log.learn(news);
-    if (sharesUsers(sent) || sharesUsers(news)) await this.parts.syncUsers(connection);
+    // The node of a client passes its change on. This only catches up with what that has missed.
+    if ((sharesUsers(sent) || sharesUsers(news)) && clock.monotonicMs() >= contact.syncAtMs) {
+      await this.parts.syncUsers(connection);
+      contact.syncAtMs = clock.monotonicMs() + shardLimits.newsIntervalMs / 2;
+    }
     const { owners, shards } = log.known();
     const hasNews = owners !== sent.owners || shards !== sent.shards;
     if (!hasNews) await log.nextChange(shardLimits.newsIntervalMs);
