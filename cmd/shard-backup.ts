@@ -37,7 +37,7 @@ export async function backUpShards(dir: string, options: JsonOptions): Promise<v
     },
   );
   const { takenAt, heldMs } = backup;
-  const text = `${dir} has all shards as of ${takenAt}. Writes waited at most ${heldMs} ms`;
+  const text = `${dir} has all shards as of ${takenAt}. Writes were held at most ${heldMs} ms`;
   print(options.json ? JSON.stringify({ ok: true, ...backup }) : text);
 }
 

@@ -55,6 +55,8 @@ export const nodeLimits = {
    */
   snapshotRestShare: 3,
   snapshotRestMsMax: 50,
+  /** A backup of all shards delays a snapshot until the log has this multiple of its due size. */
+  reservedLogDues: 3,
   /**
    * Entries whose commands have this average size, and were applied at this speed, count towards
    * the next snapshot only with a part of their bytes. The uncounted rest is limited too.

@@ -86,7 +86,7 @@ export class Snapshotter {
   /** The part of it that is the keyspace, or all of it if the snapshot was not written here. */
   private lastKeyspaceBytes: number;
   private saving = false;
-  /** Number of backups that wait for their moment. No snapshot becomes due meanwhile. */
+  /** Number of backups that wait for their moment. Snapshots that are due wait for them. */
   reservations = 0;
   /** Size of the chunks of the snapshot in progress so far. */
   private writtenBytes = 0;
@@ -120,7 +120,7 @@ export class Snapshotter {
       place: () => this.place(),
       stateBytes,
       hasShrunk: () => this.hasShrunk,
-      begin: () => void (this.reservations === 0 && this.start()),
+      begin: () => void (this.isReserved || this.start()),
     });
   }
 
@@ -201,6 +201,11 @@ export class Snapshotter {
     const most = Math.min(2 * this.lastSnapshotBytes, uncountedLogBytesMax);
     const uncounted = Math.min(most, this.longValueBytes * (1 - longValueWeight));
     return this.appliedBytes - this.bytesAtSnapshot - uncounted;
+  }
+
+  /** A backup that waits for long must not let the log fill the disk. */
+  private get isReserved(): boolean {
+    return this.reservations > 0 && this.weightedLogBytes < nodeLimits.reservedLogDues * this.due;
   }
 
   /** True if the last snapshot is far larger than a new one would be. */

@@ -110,21 +110,29 @@ itLong('a pause keeps slots at their source, and ends by itself', async () => {
   expect(await b.leader.command('GET', 'b')).toBe('1');
 });
 
-itLong('a prepared node takes no snapshot until its client is silent for too long', async () => {
-  const [{ leader }] = await startShards(1, {
-    nodes: 1,
-    set: { 'snapshot-threshold-bytes': '1mb' },
-  });
-  const taken = () => leader.server.report.snapshotInfo().taken;
-  await stepsAt(leader, 'PREPARE');
-  const before = taken();
-  for (let nth = 0; nth < 4; nth++)
-    await leader.command('MSET', ...Array(400).fill('x'.repeat(2000)));
-  expect(taken()).toBe(before);
-  await pass(reservationMs);
-  await writeMs(leader);
-  await until(() => taken() > before);
-});
+itLong.each(['its client is silent', 'its log is too long'])(
+  'a prepared node takes no snapshot until %s',
+  async (end) => {
+    const set = { 'snapshot-threshold-bytes': '1mb' };
+    const [{ leader }] = await startShards(1, { nodes: 1, set });
+    const taken = () => leader.server.report.snapshotInfo().taken;
+    const write = async (times: number) => {
+      for (let nth = 0; nth < times; nth++)
+        await leader.command('MSET', ...Array(400).fill('x'.repeat(2000)));
+      await pass(500);
+    };
+    await stepsAt(leader, 'PREPARE');
+    const before = taken();
+    await write(3);
+    expect(taken()).toBe(before);
+    if (end === 'its log is too long') await write(2);
+    else
+      await pass(reservationMs)
+        .then(() => writeMs(leader))
+        .then(() => pass(500));
+    expect(taken()).toBeGreaterThan(before);
+  },
+);
 
 itLong('a backup waits for a slow snapshot without holding writes, and is recorded', async () => {
   const [a, b] = await startShards(2, spread);
