@@ -99,7 +99,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The shards have different users
-          action: Make the same change in all shards. The command shard status names the users.
+          action: The command shard status names the users, and shard share keeps them equal.
       - alert: TgcacheShardSetupsDiffer
         expr: max(tgcache_shards_with_other_setup) > 0
         for: 5m

@@ -86,11 +86,6 @@ itLong.each(seeds)(
       else if (failure instanceof Error) throw failure;
       else taken.push({ desk, before });
       await harm;
-      console.log(
-        'RETRY',
-        failure instanceof Error,
-        desk.said.filter((l) => l.includes('again')).join('|'),
-      );
       await pass(200);
     }
     isOver = true;

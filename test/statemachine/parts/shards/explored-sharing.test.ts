@@ -1,4 +1,4 @@
-/** An acknowledged change is in every shard, all end with the same users, and each rule is needed. */
+/** An acknowledged change is in every shard, all end equal, and each rule is needed. */
 import { expect, it } from 'vitest';
 import { withShard } from '../../../../src/statemachine/parts/shards/membership.js';
 import type { ShardState } from '../../../../src/statemachine/parts/shards/shard-state.js';
@@ -14,13 +14,13 @@ it.each<[string, SharingBounds]>(
     ['a role that is passed on', { ...two, changes: 1 + more, appoints: 1 }],
     ['two shards that take the role at once', { ...two, shards: 2 + more, appoints: 2 }],
     ['a shard that is added', { ...two, shards: 1 + more, adds: 1, appoints: 1 }],
-    ['shards that are added and removed', { ...two, adds: 1, leaves: 1 }],
+    ['shards that are added and removed', { ...two, shards: 1 + more, adds: 1, leaves: 1 }],
     ['a shard that leaves', { ...two, shards: 3, leaves: 1, appoints: more }],
     ['a restore', { ...two, changes: 1 + more, backups: more, restores: 1, appoints: 1 }],
-    ['a late message of a lost log', { ...two, restores: 1, appoints: 1, delays: 1 }],
+    ['a late message of a lost log', { ...two, restores: 1, appoints: more, delays: 1 }],
     ['the restore of all shards', { ...two, changes: 1 + more, backups: 1, restores: 2 }],
     ['a restore and a loss', { ...two, shards: 3, restores: 1, losses: 1, appoints: more }],
-    ['a restore from before an add', { ...two, adds: 1, restores: 1 }],
+    ['a restore from before an add', { ...two, shards: 1 + more, adds: 1, restores: 1 }],
     ['a restore from before a removal', { ...two, shards: 2 + more, leaves: 1, restores: 1 }],
     ['blocks', { shards: 3, blocks: 2, unblocks: 1 + more, restores: more }],
   ]),
