@@ -25,7 +25,7 @@ interface Writer {
 
 async function fill({ pipe, tag }: Writer): Promise<void> {
   for (let from = 0; from < keysOfShard; from += atOnce) {
-    const set = (_: unknown, at: number) => ['SET', `{${tag}}${from + at}`, 'x'.repeat(100)];
+    const set = (_: unknown, at: number) => ['SET', `${tag}${from + at}`, 'x'.repeat(100)];
     const replies = await pipe.ask(Array.from({ length: atOnce }, set));
     expect(replies.filter(({ raw }) => raw[0] === '-')).toEqual([]);
   }
@@ -37,7 +37,7 @@ async function longestWaitMs(writers: readonly Writer[], command: Promise<unknow
   const write = async ({ pipe, tag }: Writer) => {
     for (; !isOver; await sleep(2)) {
       const fromMs = performance.now();
-      expect((await pipe.ask([['SET', `{${tag}}0`, 'y']]))[0]!.raw).toBe('+OK\r\n');
+      expect((await pipe.ask([['SET', `${tag}0`, 'y']]))[0]!.raw).toBe('+OK\r\n');
       longestMs = Math.max(longestMs, performance.now() - fromMs);
     }
   };
