@@ -22,6 +22,7 @@ import type { Answers } from './peers/questions.js';
 import { Repairs } from './repairing.js';
 import { Router } from './router.js';
 import { shardRoutes } from './routes.js';
+import { setupDigest } from './setup/own-setup.js';
 import type { ShardsStatus } from './shapes/shards.js';
 import { shardCommand } from './shard-command.js';
 import { ShardLog } from './shard-log.js';
@@ -80,11 +81,12 @@ function create(host: FeatureHost): ShardParts {
   const answers: Answers = {
     async news(told) {
       if (told !== null) await log.learn(told);
-      return facts.newsFrom(log.known());
+      return { ...facts.newsFrom(log.known()), setupDigest: setupDigest(server) };
     },
     report: () => ownReport(parts),
     target: () => sharing.ifCurrent(() => factsAsTarget(server)),
     spaceAfterEviction: () => spaceAfterEviction(server),
+    scripts: () => server.group.state.scripts.store.allScripts,
     setup: (details) => sharing.ifShareable(details, () => setupOf(parts)),
     ...sharing.answers,
   };

@@ -21,6 +21,8 @@ const noShards: ShardsStatus = {
   unservedSlots: [],
   contestedSlots: [],
   differentUsers: [],
+  differentLibraries: [],
+  differentSettings: [],
   sharesUsers: false,
   orderingShard: null,
   blockedUsers: [],
@@ -28,9 +30,14 @@ const noShards: ShardsStatus = {
 
 async function giveShards({ response, parts, caller, server }: Exchange<Parts>): Promise<void> {
   const status = parts.log.state === null ? noShards : await parts.status();
-  const users = server.table.named('acl|users')!;
-  const seesUsers = caller.client.user.check(users, commandOf('acl', 'users')) === null;
-  sendJson(response, 200, seesUsers ? status : { ...status, differentUsers: [], blockedUsers: [] });
+  const mayRun = (...words: string[]) =>
+    caller.client.user.check(server.table.named(words.join('|'))!, commandOf(...words)) === null;
+  sendJson(response, 200, {
+    ...status,
+    differentUsers: mayRun('acl', 'users') ? status.differentUsers : [],
+    blockedUsers: mayRun('acl', 'users') ? status.blockedUsers : [],
+    differentLibraries: mayRun('function', 'list') ? status.differentLibraries : [],
+  });
 }
 
 function giveNames({ response, parts, caller, server }: Exchange<Parts>): void {
@@ -67,7 +74,8 @@ export const shardRoutes: readonly Route<Parts>[] = [
     gives: { shape: 'ShardsStatus' },
     about:
       'All shards with their slots, sizes and moves; none unless this cluster is a shard. Users ' +
-      'that differ or are blocked are named only to those who may run `ACL USERS`.',
+      'that differ or are blocked are named only to those who may run `ACL USERS`, and ' +
+      'libraries to those who may run `FUNCTION LIST`.',
     access: 'user',
     rights: ['info'],
     parameters: [],

@@ -24,6 +24,8 @@ interface Contact {
   connection: PeerConnection | null;
   /** Monotonic time at which the shard last served, or at which this node began to ask. */
   servedAtMs: number;
+  /** Stands for its functions and settings. Older releases send none. */
+  setupDigest?: string | undefined;
   /** Monotonic time before which shared users are not compared again. */
   syncAtMs: number;
 }
@@ -37,6 +39,11 @@ export class NewsExchange {
   get silent(): readonly string[] {
     const sinceMs = this.parts.clock.monotonicMs() - shardLimits.silentShardMs;
     return [...this.contacts].flatMap(([id, { servedAtMs }]) => (servedAtMs < sinceMs ? [id] : []));
+  }
+
+  /** The last answers of the other shards about their functions and settings. */
+  get setupDigests(): readonly string[] {
+    return [...this.contacts.values()].flatMap(({ setupDigest }) => setupDigest ?? []);
   }
 
   check(): void {
@@ -81,6 +88,7 @@ export class NewsExchange {
       throw error;
     });
     if (!news.isRestored) contact.servedAtMs = clock.monotonicMs();
+    contact.setupDigest = news.setupDigest;
     await log.learn(news);
     // The node of a client passes its change on. This only catches up with what that has missed.
     if ((sharesUsers(sent) || sharesUsers(news)) && clock.monotonicMs() >= contact.syncAtMs) {
