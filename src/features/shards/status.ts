@@ -38,7 +38,7 @@ import type { ShardName } from './shard-name.js';
 import type { SharedStore } from './sharing/shared-store.js';
 
 export interface StatusParts
-  extends Pick<Server, 'group' | 'sharedSettings' | 'extensions' | 'settings'> {
+  extends Pick<Server, 'group' | 'sharedSettings' | 'extensions' | 'settings' | 'report'> {
   readonly shardName: ShardName;
   readonly requests: NodeRequests;
   readonly log: ShardLog;

@@ -27,7 +27,10 @@ import { measureSlots, type SlotSizes, sumOver } from './slot-sizes.js';
 import { checkTarget } from './target-check.js';
 
 interface MoveCommandParts
-  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'chance' | 'live' | 'extensions'> {
+  extends Pick<
+    Server,
+    'group' | 'sharedSettings' | 'clock' | 'chance' | 'live' | 'extensions' | 'report'
+  > {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly mover: Mover;

@@ -21,14 +21,19 @@ import { SlotCopy } from './slot-copy.js';
 import { checkTarget, MoveFailure } from './target-check.js';
 
 export interface DriverParts
-  extends Pick<Server, 'group' | 'sharedSettings' | 'clock' | 'listeners' | 'live' | 'extensions'> {
+  extends Pick<
+    Server,
+    'group' | 'sharedSettings' | 'clock' | 'listeners' | 'live' | 'extensions' | 'report'
+  > {
   readonly log: ShardLog;
 }
 
 const targetIsFull =
-  'OOM the keys do not fit into the target: raise its maxmemory or maxkeys, or use --evict';
+  'OOM the keys do not fit into the target: raise its maxmemory, maxkeys or memory-limit, or use ' +
+  '--evict';
 const protectedDoNotFit =
-  'OOM keys that may not be evicted do not fit into the target: raise its maxmemory or maxkeys';
+  'OOM keys that may not be evicted do not fit into the target: raise its maxmemory, maxkeys or ' +
+  'memory-limit';
 const unreadJobs = 'a client has not read the job that it was given';
 const waits: Partial<Record<StepPhase, string>> = {
   'awaiting-deletion': 'the target still has old keys of the slots',

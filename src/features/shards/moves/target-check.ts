@@ -12,18 +12,19 @@ import { measureSlots, sumOver } from './slot-sizes.js';
 /** A failure after which the move is not tried again. */
 export class MoveFailure extends ShardError {}
 
-type SpaceParts = Pick<Server, 'group' | 'sharedSettings' | 'extensions'>;
+type SpaceParts = Pick<Server, 'group' | 'sharedSettings' | 'extensions' | 'report'>;
 type FactsParts = SpaceParts & Pick<Server, 'live'>;
 
 /** Maximum length of the words before a batch in its command. */
 const batchHeadBytesMax = 1024;
 const equalSettings = ['databases', 'keep-prefixes', 'maxmemory-policy'];
 
-function spaceBeside({ group, sharedSettings }: SpaceParts, bytes: number, keys: number): Space {
+function spaceBeside(parts: SpaceParts, bytes: number, keys: number): Space {
+  const { group, sharedSettings, report } = parts;
   const maxmemory = Number(sharedSettings.clusterSetting('maxmemory'));
   const { maxkeys } = group.keyspace();
   return {
-    freeBytes: maxmemory === 0 ? null : Math.max(0, maxmemory - bytes),
+    freeBytes: maxmemory === 0 ? null : Math.max(0, report.memory.usedBytesMax - bytes),
     freeKeys: maxkeys === 0 ? null : Math.max(0, maxkeys - keys),
   };
 }
