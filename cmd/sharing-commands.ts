@@ -24,7 +24,7 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
     .argument('<NAME>', 'name of the shard')
     .action(async (name: string, options: JsonOptions) => {
       const missing = await appointShard(anyShardOf(options), name);
-      report(options, missing, `The shard ${name} orders the changes of users`);
+      report(options, { missing }, `The shard ${name} orders the changes of users`);
     });
   for (const [order, text, result] of [
     ['BLOCK', 'lock a shared user out, also while the ordering shard is down', 'is blocked'],
@@ -33,15 +33,16 @@ export function addSharingCommands(verb: (name: string, text: string) => Command
     verb(order.toLowerCase(), text)
       .argument('<USER>', 'name of the user')
       .action(async (user: string, options: JsonOptions) => {
-        const missing = await changeBlock(anyShardOf(options), order, user);
-        const where = missing.length > 0 ? 'the shards that answer' : 'all shards';
-        report(options, missing, `The user ${user} ${result}; this holds in ${where}`);
+        const outcome = await changeBlock(anyShardOf(options), order, user);
+        const reached = outcome.missing.length > 0 ? 'the shards that answer' : 'all shards';
+        const where = outcome.isAlone ? 'this shard only, as it is restored or removed' : reached;
+        report(options, outcome, `The user ${user} ${result}; this holds in ${where}`);
       });
   }
 }
 
-function report({ json }: JsonOptions, missing: Missing, text: string): void {
-  if (json) return print(JSON.stringify({ ok: true, missing }));
+function report({ json }: JsonOptions, outcome: { readonly missing: Missing }, text: string): void {
+  if (json) return print(JSON.stringify({ ok: true, ...outcome }));
   print(text);
-  for (const { name, reason } of missing) print(`The shard ${name} will follow: ${reason}`);
+  for (const { name, reason } of outcome.missing) print(`The shard ${name} will follow: ${reason}`);
 }

@@ -68,12 +68,13 @@ export async function appointShard(nodes: NodeFinder, name: string): Promise<Mis
   return JSON.parse(await sharingOrder(await nodesOfNamed(nodes, name), 'APPOINT')).missing;
 }
 
+/** `isAlone` is set if the shard is restored or removed, and so has asked no other. */
 export async function changeBlock(
   nodes: NodeFinder,
   order: 'BLOCK' | 'UNBLOCK',
   user: string,
-): Promise<Missing> {
-  return JSON.parse(await sharingOrder(nodes, order, user)).missing;
+): Promise<{ readonly missing: Missing; readonly isAlone?: true }> {
+  return JSON.parse(await sharingOrder(nodes, order, user));
 }
 
 /** Gives restored shards at these addresses the present logins. Returns true if one has them. */

@@ -3,6 +3,8 @@ import { z } from 'zod';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
 import { changeRefusal } from '../../group/refusals.js';
 import { Args } from '../../resp/args.js';
+import { tokenPrefix } from '../../server/acl/tokens.js';
+import { userNameOf } from '../../server/acl/user-settings.js';
 import type { Server } from '../../server/server.js';
 import { specByName } from '../../statemachine/api/commands.js';
 import { isName, jsonIn, jsonText } from '../../statemachine/api/links.js';
@@ -30,7 +32,7 @@ import type { SharingExchange } from './sharing/sharing-exchange.js';
 import { unsupportedSetting } from './unsupported.js';
 
 export interface JoiningParts
-  extends Pick<Server, 'group' | 'sharedSettings' | 'report' | 'chance' | 'live'> {
+  extends Pick<Server, 'acl' | 'group' | 'sharedSettings' | 'report' | 'chance' | 'live'> {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly facts: OwnFacts;
@@ -90,7 +92,7 @@ export async function join(parts: JoiningParts, name: string, text: string): Pro
   }
   if (isShared) await parts.store.raiseLevel();
   await loadScripts(parts.log, scripts);
-  await adopt(parts, setup);
+  await adopt(parts, setup, isShared);
   await begin(parts, { id: shard.id, key, owners, shards: [...shards, shard], isShared });
   const { peers, exchange } = parts;
   if (isShared) await peers.using(inviter, (other) => exchange.sync(other)).catch(unfinished);
@@ -115,7 +117,7 @@ export async function rejoin(
   shardName.check(shard.name);
   if (isDryRun) return Answer.ok;
   await loadScripts(parts.log, scripts);
-  await adopt(parts, setup);
+  await adopt(parts, setup, news.isShared);
   const held = group.keyspace().size > 0 ? allSlots : [];
   const { owners, shards, isShared } = news;
   return begin(parts, { id, key, owners, shards, held, isShared });
@@ -158,14 +160,22 @@ export function setupOf({
 
 /** Takes the functions and settings of the other shard, and its users in place of the own ones. */
 async function adopt(
-  { log, sharedSettings, group }: JoiningParts,
+  { acl, log, sharedSettings, group }: JoiningParts,
   { settings, libraries }: Questions['setup']['answer'],
+  isShared = false,
 ): Promise<void> {
   const load = specByName('function|load') as WriteSpec;
   for (const code of libraries)
     await log.write(load, 'LOAD', 'REPLACE', Buffer.from(code, 'latin1'));
   const ownUsers = sharedSettings.clusterSettings(userPrefix).map(([name]) => [name, ''] as const);
-  const outcome = await sharedSettings.changeSettings([...new Map([...ownUsers, ...settings])]);
+  // A token must not outlast its user. Shards that share have no tokens of their own.
+  const users = settings.flatMap(([name]) => (name.startsWith(userPrefix) ? userNameOf(name) : []));
+  const staying = new Set(isShared ? [] : ['default', ...users]);
+  const tokens = acl.tokens.all
+    .filter(({ user }) => !staying.has(user))
+    .map(({ id }) => [tokenPrefix + id, ''] as const);
+  const pairs = new Map([...ownUsers, ...tokens, ...settings]);
+  const outcome = await sharedSettings.changeSettings([...pairs]);
   if (outcome !== null) throw new ShardError(changeRefusal(outcome, group, new Args()));
 }
 

@@ -214,6 +214,9 @@ function change(
     revert(parts, changes);
     return reply.error(failed(changes[0]!.name, conflict));
   }
+  // The own password may still be in force, so it stays until the shared one is stored.
+  const password = sharedPasswordIn(parts, changes);
+  if (password !== undefined) settings.set(password.name, password.before);
   parts.live.refresh();
   if (!changes.some(({ name }) => isShared(parts, name))) return succeed(parts, changes, reply);
   if (client.session.queued === null) return share(parts, client, changes, args);
@@ -226,6 +229,10 @@ function change(
   );
 }
 
+function sharedPasswordIn(parts: ConfigCommandParts, changes: readonly Change[]) {
+  return changes.find(({ name }) => name === 'requirepass' && isShared(parts, name));
+}
+
 async function share(
   parts: ConfigCommandParts,
   client: Client,
@@ -233,6 +240,7 @@ async function share(
   args: Args,
 ): Promise<void> {
   const { acl, settings, group } = parts;
+  const password = sharedPasswordIn(parts, changes);
   // settings.set() has checked and normalized the values, for example "1gb" to a number of bytes.
   const values = new Map(
     changes
@@ -247,12 +255,16 @@ async function share(
   }
   const outcome = await acl.change(client, args, () =>
     [...values].flatMap(([name, value]): SettingPairs => {
-      if (name === 'requirepass') return acl.settingsForPassword(bytesOfSetting(value));
+      if (name === password?.name) return acl.settingsForPassword(bytesOfSetting(password.value));
       if (name === 'maxmemory') return parts.report.memory.settingsFor(value);
       return name === keyEventsSetting ? sharedKeyEvents(value) : [[name, value]];
     }),
   );
   if (outcome !== null && !isUncertain(outcome)) revert(parts, changes);
+  if (outcome === null && password !== undefined) {
+    settings.set(password.name, password.value);
+    parts.live.refresh();
+  }
   // The change may have failed, or one of another client may have followed it.
   if (values.has(keyEventsSetting)) adoptKeyEvents(parts);
   if (outcome === null) succeed(parts, changes, client.reply);

@@ -156,6 +156,7 @@ itLong('the role is passed on when its shard leaves or is lost', async () => {
   await shard(c, 'APPOINT');
   await shard(c, 'LEAVE');
   await expect(password(c, 'never')).rejects.toThrow('this shard was removed');
+  expect(await json(c, 'UNBLOCK', 'default')).toEqual({ missing: [], isAlone: true });
   await agreed([a, b, c]);
   await password(b, 'first');
   await shard(a, 'APPOINT');
@@ -264,6 +265,32 @@ itLong('requirepass must be equal, and CONFIG SET then changes it in all shards'
   expect(await accept([a, b], 'first', 'default')).toEqual([true, true]);
   await client.call('CONFIG', 'SET', 'requirepass', 'second');
   expect(await accept([a, b], 'first', 'default')).toEqual([false, false]);
+});
+
+itLong('a requirepass that is refused never counts, also if it is sent twice', async () => {
+  const [a, b] = await startShards(2, shared);
+  const clients = [await b.leader.connect(), await b.leader.connect()];
+  a.leader.crash();
+  const replies = clients.map((client) => client.reply('CONFIG', 'SET', 'requirepass', 'new'));
+  await pass(100);
+  expect(b.leader.server.acl.defaultIsOpen).toBe(true);
+  for (const reply of replies) expect(String(await reply)).toContain('nothing was changed');
+  expect(b.leader.server.acl.defaultIsOpen).toBe(true);
+});
+
+itLong('a new shard keeps no token of a user that it loses', async () => {
+  const [a] = await startShards(1, one);
+  await password(a, 'first');
+  const b = await startCluster({ ...one, seed: 2 });
+  const tokens: string[] = [];
+  for (const user of ['app', 'default', 'stranger']) {
+    await setUser(b, user, 'on');
+    tokens.push(String(await b.leader.command('TGCACHE', 'TOKEN', 'CREATE', user)));
+  }
+  await addShard(a, b, 'b');
+  await setUser(b, 'stranger', 'on');
+  const users = tokens.map((token) => b.leader.server.acl.tokenLogin(token)?.user.name);
+  expect(users).toEqual(['app', 'default', undefined]);
 });
 
 itLong('an older node is named before anything is changed', async () => {

@@ -37,6 +37,8 @@ interface OrderParts extends ExchangeParts, Pick<Server, 'acl'> {
 /** The shards that have not confirmed an order. It reaches them when they answer again. */
 export interface OrderResult {
   readonly missing: readonly Missing[];
+  /** Set if this shard is restored or removed, and so has asked no other. */
+  readonly isAlone?: true;
 }
 
 type Places = ReadonlyMap<string, Destination>;
@@ -75,7 +77,7 @@ export class SharingOrders {
       throw new ShardError('ERR there is no user with this name');
     }
     await store.write(({ sharing }) => [unblocked(sharing, user)]);
-    return takesPart ? this.confirmMark(user, false) : { missing: [] };
+    return takesPart ? this.confirmMark(user, false) : { missing: [], isAlone: true };
   }
 
   private async confirmMark(user: string, isBlocked: boolean): Promise<OrderResult> {
