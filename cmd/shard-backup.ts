@@ -1,9 +1,9 @@
 /** Implements `tgcache-node shard backup`, and `backup check` for its folders. */
-import { rm, rmdir } from 'node:fs/promises';
-import path from 'node:path';
+import { rmdir } from 'node:fs/promises';
 import { sizeText } from '../src/admin/operator.js';
 import {
   checkFiles,
+  outputFolder,
   prepareFolder,
   readManifest,
 } from '../src/admin/shard-backup/backup-folder.js';
@@ -25,10 +25,7 @@ const columns: Columns<ShardEntry> = [
 
 export async function backUpShards(dir: string, options: JsonOptions): Promise<void> {
   const isNew = await prepareFolder(dir);
-  const folder = {
-    output: (file: string) => outputOf(path.join(dir, file)),
-    remove: (file: string) => rm(path.join(dir, file), { force: true }),
-  };
+  const folder = outputFolder(dir, outputOf);
   const backup = await takeShardBackup(anyShardOf(options), folder, terminal()).catch(
     async (error: unknown) => {
       // It stays if something else has written into it.

@@ -167,7 +167,7 @@ export async function connectShards(
 }
 
 /** Deletes what is left after each shard was wiped. */
-export function wipeShards(dir: string): void {
+export function wipeShards(dir: string, keepsCertificates = false): void {
   for (const own of readShardsFile(dir)!.names.map((name) => path.join(dir, name))) {
     // A shard that has returned to plain text still has its link to the certificates.
     const link = path.join(own, 'tls');
@@ -175,7 +175,7 @@ export function wipeShards(dir: string): void {
     rmSync(link);
     if (readdirSync(own).length === 0) rmdirSync(own);
   }
-  rmSync(path.join(dir, 'tls'), { recursive: true, force: true });
+  if (!keepsCertificates) rmSync(path.join(dir, 'tls'), { recursive: true, force: true });
   rmSync(shardsFileIn(dir));
   if (readdirSync(dir).length === 0) rmdirSync(dir);
 }

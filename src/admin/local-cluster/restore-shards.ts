@@ -1,6 +1,6 @@
 /** Implements `cluster start --restore`, which starts the shards of a backup on this machine. */
 import { randomBytes } from 'node:crypto';
-import { createReadStream, rmSync } from 'node:fs';
+import { createReadStream, existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { formatHostPort } from '../../net/host-port.js';
 import { isSettingName } from '../../settings/known-names.js';
@@ -31,6 +31,7 @@ export async function restoreShards(
   const { shards, takenAt } = await readManifest(folder);
   const names = shards.map(({ name }) => name);
   checkPlace(options, names);
+  const hadCertificates = existsSync(path.join(options.dir, 'tls'));
   const clusters = (await prepareShards(options, say, names))!;
   // Without their descriptions, old data directories would otherwise be replaced or deleted.
   await refuseOldData(options.dir, clusters);
@@ -55,7 +56,7 @@ export async function restoreShards(
     }
   } catch (error) {
     for (const cluster of clusters) cluster.wipe();
-    wipeShards(options.dir);
+    wipeShards(options.dir, hadCertificates);
     throw error;
   }
   say(`Restored the keys, users and settings of ${names.join(', ')} as they were at ${takenAt}`);

@@ -1,12 +1,14 @@
 /** The directory with a backup of all shards. */
 import { createReadStream, existsSync, statSync } from 'node:fs';
-import { mkdir, readdir, readFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { writeFailed } from '../../errors.js';
 import { BackupReader } from '../../storage/backup-format.js';
 import { progress } from '../backup/read-cluster.js';
 import { CommandError } from '../command-error.js';
-import type { Operator } from '../operator.js';
+import type { Operator, Output } from '../operator.js';
 import { checkEntry, type Manifest, manifestName, parseManifest } from './manifest.js';
+import type { OutputFolder } from './take-shard-backup.js';
 
 export function isFolder(name: string): boolean {
   return name !== '-' && existsSync(name) && statSync(name).isDirectory();
@@ -23,6 +25,29 @@ export async function prepareFolder(dir: string): Promise<boolean> {
   }
   if (isFolder(dir) && (await readdir(dir)).length === 0) return false;
   throw new CommandError(`${dir} exists and is no empty folder: choose another name`, 2);
+}
+
+export function outputFolder(dir: string, outputOf: (file: string) => Output): OutputFolder {
+  return {
+    whileClaimed: (write) => whileClaimed(dir, write),
+    output: (file) => outputOf(path.join(dir, file)),
+    remove: (file) => rm(path.join(dir, file), { force: true }),
+  };
+}
+
+/** Another command may have found the same directory empty, and have been faster. */
+async function whileClaimed<Result>(dir: string, write: () => Promise<Result>) {
+  const mark = path.join(dir, `${manifestName}.lock`);
+  const taken = new CommandError(`something else writes to ${dir}: choose another name`);
+  await writeFile(mark, '', { flag: 'wx' }).catch((error: NodeJS.ErrnoException) => {
+    throw error.code === 'EEXIST' ? taken : writeFailed(mark, error);
+  });
+  try {
+    if ((await readdir(dir)).length > 1) throw taken;
+    return await write();
+  } finally {
+    await rm(mark, { force: true });
+  }
 }
 
 /** Also checks that the files of `shard`, or of all shards, are there. */

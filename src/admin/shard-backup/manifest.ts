@@ -40,7 +40,8 @@ export function ownsEachSlotOnce(shards: readonly { readonly slots: SlotRanges }
 export function parseManifest(name: string, text: string): Manifest {
   let manifest: Manifest;
   try {
-    manifest = manifestShape.parse(JSON.parse(text));
+    // Editors and tools on Windows may add a byte order mark.
+    manifest = manifestShape.parse(JSON.parse(text.replace(/^\uFEFF/, '')));
   } catch (error) {
     throw new CommandError(`${name} is damaged or of a later version`, 1, { cause: error });
   }

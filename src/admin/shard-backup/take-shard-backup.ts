@@ -7,6 +7,8 @@ import { type FixedShard, type Moment, readShards } from './read-shards.js';
 
 /** The directory that gets the files. */
 export interface OutputFolder {
+  /** Runs `write` while no other command can, and only if the directory is still empty. */
+  whileClaimed<Result>(write: () => Promise<Result>): Promise<Result>;
   output(file: string): Output;
   remove(file: string): Promise<void>;
 }
@@ -23,7 +25,8 @@ export async function takeShardBackup(
 ): Promise<ShardBackup> {
   let result!: ShardBackup;
   await readShards(nodes, operator, true, async (moment) => {
-    result = { ...(await writeAll(moment, folder, operator)), heldMs: Math.ceil(moment.heldMs) };
+    const manifest = await folder.whileClaimed(() => writeAll(moment, folder, operator));
+    result = { ...manifest, heldMs: Math.ceil(moment.heldMs) };
     for (const { name, index, bytes, file } of result.shards) {
       const { name: path } = folder.output(file);
       operator.say(`Wrote the shard ${name} at log index ${index}, ${sizeText(bytes)}, to ${path}`);

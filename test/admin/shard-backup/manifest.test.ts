@@ -22,6 +22,11 @@ it.each([
   expect(() => parseManifest('m', text)).toThrow(error);
 });
 
+it('accepts a byte order mark and the line ends of Windows', () => {
+  const text = `\uFEFF${textOf([a, b]).replaceAll(',', ',\r\n')}\r\n`;
+  expect(parseManifest('m', text).shards).toEqual([a, b]);
+});
+
 it('refuses the backup of another moment', () => {
   expect(() => checkEntry(a, 7, 'abc')).not.toThrow();
   expect(() => checkEntry(a, 7, 'abd')).toThrow('a.backup is not the backup that manifest.json');

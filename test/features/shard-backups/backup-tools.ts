@@ -33,6 +33,10 @@ export class Desk implements Operator {
     return () => {};
   };
 
+  whileClaimed<Result>(write: () => Promise<Result>): Promise<Result> {
+    return write();
+  }
+
   output(name: string): Output {
     const write = async (pieces: AsyncIterable<Uint8Array>) => {
       const all: Uint8Array[] = [];
