@@ -1,0 +1,90 @@
+/** Tells an operator why a node stops, and what to do about it. */
+import { type DiskTrouble, diskTrouble, type TgError } from '../errors.js';
+import type { NodeConfig } from '../settings/node-config.js';
+import { CommandError } from './command-error.js';
+import { quoted } from './own-command.js';
+
+/** Returns the error as one line that says what happened and what to do. */
+export function commandErrorOf(error: TgError, config: NodeConfig): CommandError {
+  const { id } = config;
+  // Operators may paste the path into a command that deletes it, so it is quoted.
+  const dataDir = quoted(config.dataDir);
+  const say = (what: string) =>
+    new CommandError(`node ${id} stops: ${oneLine(error.message)}. ${what}`, 3, { cause: error });
+  switch (error.code) {
+    case 'CORRUPT':
+      return say(afterDamage({ ...config, dataDir }));
+    case 'STORAGE_FAILED':
+      if (isFileInstead(error.cause)) {
+        return new CommandError(`--data-dir: ${dataDir} is not a directory`, 2);
+      }
+      return say(`${adviceFor(diskTrouble(error), dataDir)}, then start the node again.`);
+    case 'UNKNOWN_FORMAT':
+      // Damage can turn any known version into an unknown one.
+      return say(
+        'Another version wrote this: start that version on this node. If none other ever ran ' +
+          `here, this is damage. ${afterDamage({ ...config, dataDir })}`,
+      );
+    case 'INVARIANT':
+      return say(`This is a bug: keep the log and ${dataDir} for the report, then start it again.`);
+    case 'REMOVED':
+      return new CommandError(
+        `node ${id} stops: ${oneLine(error.message)}. To add it again, delete ${dataDir} and ` +
+          "start it with --join, or run 'tgcache-node member add' and start it as it is.",
+      );
+    case 'UNFINISHED':
+      return new CommandError(oneLine(error.message));
+    case 'DIRECTORY_LOCKED':
+      return new CommandError(`${oneLine(error.message)}: one node per directory`);
+    default:
+      return new CommandError(oneLine(error.message), 2);
+  }
+}
+
+/** Returns whether `mkdir` failed because a file exists at the path or at a parent of it. */
+function isFileInstead(cause: unknown): boolean {
+  const { code, syscall } = cause as NodeJS.ErrnoException;
+  return syscall === 'mkdir' && (code === 'EEXIST' || code === 'ENOTDIR');
+}
+
+/** Never advises to delete a copy that may be the last one. */
+function afterDamage({ id, dataDir, initialCluster, join }: NodeConfig): string {
+  const knowsOthers = join.length > 0 || initialCluster.some((member) => member.id !== id);
+  if (!knowsOthers) {
+    return (
+      `Check the disk. Keep ${dataDir}: no other member is named here, so it may be the only ` +
+      'copy of the data. A member of a larger cluster comes back with a new --data-dir and --join.'
+    );
+  }
+  return (
+    "Check the disk. Only when 'tgcache-node member list --connect HOST:PORT' at another member " +
+    `shows a leader, delete ${dataDir} and start again: the node comes back with all data as a ` +
+    'learner. Otherwise keep it: it may be the last copy.'
+  );
+}
+
+/**
+ * Returns advice for disk errors. The data itself is intact, so none of it may lead to data loss.
+ */
+function adviceFor(trouble: DiskTrouble | null, dataDir: string): string {
+  switch (trouble) {
+    case 'full':
+      return `The data is sound, but no space is left for ${dataDir}: free some space`;
+    case 'read-only':
+      return `Mount the disk of ${dataDir} for writing; the system log may say why it is read-only`;
+    case 'no-rights':
+      return `Make the user that runs the node the owner of ${dataDir} and its contents`;
+    case 'no-files':
+      return 'Raise the limit of open files (ulimit -n)';
+    case 'no-locks':
+      return `The file system of ${dataDir} has no file locks: enable them, or use a local disk`;
+    case 'device':
+      return `The disk of ${dataDir} is failing: check the system log and repair or replace it`;
+    case null:
+      return `Check the disk of ${dataDir}`;
+  }
+}
+
+function oneLine(text: string): string {
+  return text.replace(/\s*\n\s*/g, ' ').replace(/\.$/, '');
+}
