@@ -34,7 +34,7 @@ export interface LogStore {
   accept?(): Promise<void>;
   /** Reports the level of the cluster. No older release needs to open this log any more. */
   useLevel?(level: number): void;
-  /** Of the entries whose write has ended, the store refers only to those after this index. */
+  /** The store no longer refers to entries up to this index, once their write has ended. */
   readonly copiedThrough: LogIndex;
   /**
    * Writes atomically. With `write.sync` the data is durable when the promise resolves. The next

@@ -3,12 +3,12 @@
  * V8 would collect the whole heap after every 30 MB or so that a node logs.
  *
  * Bytes have one owner at a time. From take() on it is the caller, and from place() on the log. The
- * log gives them back with release(). A part of the node that needs the bytes of an entry for longer
- * than the log calls keepBytes(). In every unusual case a page is left to the garbage collector.
+ * log gives them back with release(). A part of the node that needs them for longer calls
+ * keepBytes(). In every unusual case a page is left to the garbage collector.
  */
-import { limits } from '../limits.js';
 import type { Message } from '../raft/messages.js';
 import type { LogIndex } from '../raft/types.js';
+import { codecLimits } from './limits.js';
 
 interface Page {
   readonly bytes: Buffer;
@@ -42,7 +42,7 @@ export class EntryMemory {
 
   /** Returns memory with unknown contents, or null if this size should get a buffer of its own. */
   take(bytes: number): Buffer | null {
-    if (bytes < limits.pagedEntryBytesMin || bytes > limits.entryPageBytes) return null;
+    if (bytes < codecLimits.pagedEntryBytesMin || bytes > codecLimits.entryPageBytes) return null;
     const { open } = this;
     const fits = open !== null && open.usedBytes + bytes <= open.bytes.length;
     const page = fits ? open : this.openPage();
@@ -83,8 +83,8 @@ export class EntryMemory {
     const done = this.full.filter((page) => isDone(page, through));
     this.full = this.full.filter((page) => !isDone(page, through));
     for (const page of done.filter(({ isKept }) => !isKept)) {
-      page.bytes.fill(poison, 0, Math.min(page.usedBytes, limits.entryPoisonBytes));
-      if (this.spare.length < limits.spareEntryPagesMax) this.spare.push(page);
+      page.bytes.fill(poison, 0, Math.min(page.usedBytes, codecLimits.entryPoisonBytes));
+      if (this.spare.length < codecLimits.spareEntryPagesMax) this.spare.push(page);
     }
   }
 
@@ -98,8 +98,8 @@ export class EntryMemory {
   private openPage(): Page {
     if (this.open !== null) this.full.push(this.open);
     // A connection may have broken in the middle of a frame, or the disk may be far behind.
-    if (this.full.length > limits.entryPagesMax) this.full.shift();
-    const bytes = this.spare.pop()?.bytes ?? Buffer.allocUnsafeSlow(limits.entryPageBytes);
+    if (this.full.length > codecLimits.entryPagesMax) this.full.shift();
+    const bytes = this.spare.pop()?.bytes ?? Buffer.allocUnsafeSlow(codecLimits.entryPageBytes);
     this.open = { bytes, usedBytes: 0, taken: 0, lastIndex: 0, isKept: false };
     pages.set(bytes.buffer, this.open);
     return this.open;

@@ -41,6 +41,8 @@ export interface LogReport {
   unixMsOf(index: LogIndex, stampMs: number): number;
   /** Returns null if the entry is not in memory. */
   entryAt(index: LogIndex): Entry | null;
+  /** Call it for an entry that is read after this event loop iteration. */
+  keep(entry: Entry): void;
   /** Returns the milestones, newest first. */
   milestones(): readonly LogMilestone[];
   notesOf(index: LogIndex): EntryNotes | null;

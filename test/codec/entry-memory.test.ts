@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { EntryMemory, keepBytes } from '../../src/codec/entry-memory.js';
-import { limits } from '../../src/limits.js';
+import { codecLimits } from '../../src/codec/limits.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 
 const real = currentLimits();
@@ -29,7 +29,7 @@ it('leaves very small and very large entries to the caller', () => {
 
 it('changes no bytes that are unplaced, kept, or after the released index', () => {
   const step = fc.record({
-    bytes: fc.integer({ min: 4, max: limits.entryPageBytes }),
+    bytes: fc.integer({ min: 4, max: codecLimits.entryPageBytes }),
     fate: fc.constantFrom('placed', 'placed', 'placed', 'refused', 'unplaced', 'kept'),
     ahead: fc.nat(8),
     released: fc.nat(2),

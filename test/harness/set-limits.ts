@@ -2,6 +2,7 @@
 
 import { processLimits } from '../../cmd/limits.js';
 import { agreedLimits } from '../../src/agreed-limits.js';
+import { codecLimits } from '../../src/codec/limits.js';
 import { backupLimits } from '../../src/features/backups/limits.js';
 import { changeLimits } from '../../src/features/changes/limits.js';
 import { exportLimits } from '../../src/features/exporting/limits.js';
@@ -39,6 +40,7 @@ export const limitTables = [
   waitingLimits,
   groupLimits,
   moveLimits,
+  codecLimits,
   netLimits,
   nodeLimits,
   respLimits,

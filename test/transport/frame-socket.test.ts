@@ -2,7 +2,7 @@
 import { Socket } from 'node:net';
 import { expect, it, vi } from 'vitest';
 import { EntryMemory } from '../../src/codec/entry-memory.js';
-import { limits } from '../../src/limits.js';
+import { codecLimits } from '../../src/codec/limits.js';
 import { BulkLane } from '../../src/transport/bulk-lane.js';
 import { frameType } from '../../src/transport/frame.js';
 import { FrameSocket } from '../../src/transport/frame-socket.js';
@@ -17,16 +17,16 @@ function stalledSocket() {
 it.each(['socket', 'bulk lane'])('an entry that waits in the %s keeps its bytes', (where) => {
   const { frames } = stalledSocket();
   const memory = new EntryMemory();
-  const entry = memory.take(limits.entryPageBytes / 4)!.fill(1);
+  const entry = memory.take(codecLimits.entryPageBytes / 4)!.fill(1);
   memory.place(entry, 1);
   if (where === 'socket') frames.write(frameType.messages, [entry]);
   else {
     const lane = new BulkLane(frames);
     for (const parts of [[new Uint8Array(2000)], [entry]]) lane.push(frameType.bulk, parts, 0);
   }
-  memory.take(limits.entryPageBytes);
+  memory.take(codecLimits.entryPageBytes);
   memory.release(1);
-  memory.take(limits.entryPageBytes)!.fill(2);
+  memory.take(codecLimits.entryPageBytes)!.fill(2);
   expect(entry.includes(2)).toBe(false);
 });
 

@@ -6,6 +6,7 @@
  * while it is not used.
  */
 
+import { keepBytes } from '../../codec/entry-memory.js';
 import type { EntryNotes, LogMilestone, LogReport } from '../../group/log-report.js';
 import { limits } from '../../limits.js';
 import type { Clock } from '../../ports.js';
@@ -206,6 +207,10 @@ export class LogWatch implements LogReport {
 
   entryAt(index: LogIndex): Entry | null {
     return this.core.entryAt(index);
+  }
+
+  keep({ data }: Entry): void {
+    keepBytes(data);
   }
 
   milestones(): readonly LogMilestone[] {

@@ -32,7 +32,7 @@ function contentOf(type: string, { raw, elements }: Reply): unknown {
   return type === 'hash' ? pairs.sort() : pairs;
 }
 
-/** Before 7.4, Redis counts trimmed entries in the lag of a group, which then exceeds the length. */
+/** Before 7.4, Redis counts trimmed entries in the lag, which then exceeds the length. */
 function groupsOf(groups: Reply, length: number): unknown {
   if (groups.elements === null) return groups.raw;
   return groups.elements.map(({ elements }) =>
@@ -76,7 +76,7 @@ async function keysOf(pipe: RespPipe): Promise<string[][]> {
   return lists.map((keys) => keys.map(nameOf).sort());
 }
 
-/** Reports the first place that differs, because vitest shows no difference inside a large value. */
+/** Reports the first place that differs, which vitest does not show inside a large value. */
 function expectSame(own: unknown, theirs: unknown, place: string): void {
   if (isDeepStrictEqual(own, theirs)) return;
   if (Array.isArray(own) && Array.isArray(theirs)) {

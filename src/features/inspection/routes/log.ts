@@ -3,7 +3,6 @@
  * membership changes are always included, because they explain most.
  */
 
-import { keepBytes } from '../../../codec/entry-memory.js';
 import {
   askLeadersLog,
   type LeadersLog,
@@ -170,7 +169,7 @@ async function find(
     if (entry === null || isEnd) return { entries, lookedTo: index + 1 };
     search.open(entry);
     while (!search.searchNext(commandsPerRequest) || clock.monotonicMs() > restMs) {
-      keepBytes(entry.data);
+      log.keep(entry);
       await new Promise<void>((resolve) => clock.nextIteration(resolve));
       restMs = clock.monotonicMs() + logSearchStepMs;
     }
