@@ -45,6 +45,7 @@ const computing = inSystem(
   'cluster/state',
   'cluster/upgrade/same-state',
   'features/links/{link-failover,link-night,ring}',
+  'features/shard-backups/one-moment',
   'node/compaction',
   'statemachine/{deleted-memory,determinism,large-sets,long-streams}',
   'statemachine/keyspace/compaction/random-commands',

@@ -1,16 +1,15 @@
 /** A client writes numbered keys in turn across three shards, while slots move and leaders die. */
 import { connect } from 'tgcache';
 import { beforeEach, expect } from 'vitest';
-import { CommandError } from '../../../src/admin/command-error.js';
-import { ownSlots } from '../../../src/statemachine/api/shards.js';
-import { howMany } from '../../harness/full.js';
-import { itLong } from '../../harness/quick.js';
-import { hostApplications } from '../../harness/scenario/applications.js';
-import { type Cluster, now, pass, until } from '../../harness/scenario/index.js';
-import { scenario, testRegion } from '../../harness/scenario/scenario.js';
-import { beginMove, startShards, stateOf } from '../../harness/scenario/shards.js';
-import { stream } from '../../harness/sim/profile.js';
-import { Desk, keysIn, nodesOf } from './backup-tools.js';
+import { CommandError } from '../../../../src/admin/command-error.js';
+import { ownSlots } from '../../../../src/statemachine/api/shards.js';
+import { Desk, keysIn, nodesOf } from '../../../features/shard-backups/backup-tools.js';
+import { howMany } from '../../../harness/full.js';
+import { hostApplications } from '../../../harness/scenario/applications.js';
+import { type Cluster, now, pass, until } from '../../../harness/scenario/index.js';
+import { scenario, testRegion } from '../../../harness/scenario/scenario.js';
+import { beginMove, startShards, stateOf } from '../../../harness/scenario/shards.js';
+import { stream } from '../../../harness/sim/profile.js';
 
 type Random = (bound: number) => number;
 
@@ -56,7 +55,7 @@ function spreadFollowers(shards: readonly Cluster[]): void {
   }
 }
 
-itLong.each(seeds)(
+it.each(seeds)(
   'each backup restores to an unbroken prefix with all earlier writes, seed %i',
   async (seed) => {
     const random = stream(seed, 0);
