@@ -1,6 +1,6 @@
 /** A client writes numbered keys in turn across three shards, while slots move and leaders die. */
 import { connect } from 'tgcache';
-import { beforeEach, expect } from 'vitest';
+import { beforeEach, expect, it } from 'vitest';
 import { CommandError } from '../../../../src/admin/command-error.js';
 import { ownSlots } from '../../../../src/statemachine/api/shards.js';
 import { Desk, keysIn, nodesOf } from '../../../features/shard-backups/backup-tools.js';
