@@ -55,8 +55,10 @@ itLong('no command is refused to a user who was given only that one', async () =
     if (/^-NOPERM/.test(answer!)) refused.push(`${words.join(' ')}: ${answer}`);
     user.close();
   }
-  // No right lets a user forge the steps of a move.
-  expect(refused).toEqual([
+  expect(refused.sort()).toEqual([
+    // Only a user that may take a backup may hold the writes for one.
+    expect.stringMatching(/^tgcache shard-backup 1: -NOPERM .*, and to run TGCACHE BACKUP$/),
+    // No right lets a user forge the steps of a move.
     'tgcache shard-peer 1 1 1: -NOPERM only the nodes of other shards can send this command',
   ]);
 });
