@@ -33,10 +33,13 @@ interface Contact {
 }
 
 const usualPatienceMs = 400;
+/** A removed node knows only old owners. So after this many redirects, the named node is used. */
+const redirectsAtAnyNode = 500;
 
 export class RoutedClient {
   private readonly contacts: readonly Contact[];
   private hasEnded = false;
+  private redirects = 0;
   private readonly owners = new Map<number, Contact>();
 
   constructor(
@@ -112,10 +115,10 @@ export class RoutedClient {
     }
     const owner = this.contacts.find(({ shard }) => host.startsWith(shard.name))!;
     await asked.client.sleep(this.random(6));
-    if (owner === asked) {
-      asked.nodes = asked.shard.nodes.filter(({ id }) => id === host);
-      return false;
+    if (owner === asked || ++this.redirects > redirectsAtAnyNode) {
+      owner.nodes = owner.shard.nodes.filter(({ id }) => id === host);
     }
+    if (owner === asked) return false;
     if (Number(movedSlot) !== slot) throw new SimFailure('replies', `${text} for the slot ${slot}`);
     this.owners.set(slot, owner);
     this.world.count('redirects');
