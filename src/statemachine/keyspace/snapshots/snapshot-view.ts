@@ -4,16 +4,18 @@
  * (paged-region.ts), and it releases them once they have been read.
  */
 
-import { type Header, INT_COUNT } from '../memory/header.js';
+import { type Header, INT_COUNT, Int } from '../memory/header.js';
 import type { GranuleKeeper, OpenViews, PagedRegion } from '../memory/paged-region.js';
 import { type KeyspaceState, Kind } from '../state/keyspace-state.js';
 import {
   ALL_REGIONS,
   CHUNK_HEADER_BYTES,
   checksum,
+  type MetaReader,
   numCountOf,
   type Part,
   SNAPSHOT_MAGIC,
+  slabPageEnd,
   snapshotParts,
   Version,
   versionAt,
@@ -33,6 +35,7 @@ export class SnapshotView implements GranuleKeeper {
   /** Copied granules by region and page. A single large map would block the node when it grows. */
   private readonly kept: readonly Map<number, Granules>[];
   private readonly parts: Iterator<Part, void, void>;
+  private readonly meta: MetaReader = (kind, word) => this.metaWord(kind, word);
   /** The memory of the chunks, which grows to the largest one. */
   private words = new Int32Array(0);
   private bytes = new Uint8Array(0);
@@ -56,7 +59,7 @@ export class SnapshotView implements GranuleKeeper {
       timed: state.header.timed.slice(),
     };
     this.kept = state.regions.map(() => new Map());
-    this.parts = snapshotParts(this.header, this.packed, (kind, word) => this.metaWord(kind, word));
+    this.parts = snapshotParts(this.header, this.packed, this.meta);
     this.views.open(this);
   }
 
@@ -89,6 +92,9 @@ export class SnapshotView implements GranuleKeeper {
     if (this.regions[region.kind] !== region) return false;
     // The descriptions of pages are needed until the end.
     if (region.kind <= Kind.ownMeta) return true;
+    if (region.kind === Kind.slab && granule * region.granuleBytes >= this.usedEnd(page)) {
+      return false;
+    }
     const { passed } = this;
     if (region.kind !== passed.kind) return region.kind > passed.kind;
     if (page !== passed.page) return page > passed.page;
@@ -103,6 +109,11 @@ export class SnapshotView implements GranuleKeeper {
       pages.set(page, granules);
     }
     granules[granule] = bytes;
+  }
+
+  /** Returns the length of the part of this slab page that is in the snapshot. */
+  private usedEnd(page: number): number {
+    return page < this.header.ints[Int.slabPages]! ? slabPageEnd(this.meta, page) : 0;
   }
 
   private metaWord(kind: number, word: number): number {

@@ -116,6 +116,20 @@ describe('snapshot view', () => {
     expect(sameBytes(snapshot(copy), snapshot(keyspace))).toBe(true);
   });
 
+  it('copies nothing of the unused part of a page, which is not in the snapshot', () => {
+    const keyspace = new Keyspace();
+    const sizes = [200, 400, 800, 1600];
+    for (const size of sizes) put(keyspace, `first${size}`, new Uint8Array(size).fill(1));
+    const expected = snapshot(keyspace);
+    const view = keyspace.openView();
+    for (const size of sizes) {
+      for (let at = 0; at < 100; at++) put(keyspace, `${size}:${at}`, new Uint8Array(size).fill(2));
+    }
+    // The new values have 300,000 bytes. What is copied are the first granules and the tables.
+    expect(keyspace.copiedBytes).toBeLessThan(100_000);
+    expect(sameBytes(readAll(view), expected)).toBe(true);
+  });
+
   it('takes no memory after it is closed', () => {
     const keyspace = lived(5, 500);
     const view = keyspace.openView();
