@@ -15,6 +15,7 @@ import {
   autoMaxmemory,
   capacityBytes,
   clientsBytesMin,
+  copiesBytesMax,
   countedBytes,
   inputBytesMax,
   isAmple,
@@ -92,12 +93,9 @@ export class NodeMemory implements MemoryReport {
     return planMemory(this.limit, { maxmemory: this.maxmemory, clientsBytes });
   }
 
-  /** What the view of a snapshot may copy: its share, and half of what the data leaves free. */
   get copiesBytesMax(): number {
-    const { snapshots, data } = this.shares;
     const { allocatedBytes } = this.options.state.machine.keyspace;
-    const free = data - allocatedBytes - Number(this.shared(indexBytesSetting));
-    return snapshots + Math.max(0, free / 2);
+    return copiesBytesMax(this.shares, allocatedBytes + Number(this.shared(indexBytesSetting)));
   }
 
   get usedBytesMax(): number {

@@ -22,6 +22,8 @@ export const clientsBytesMin = 32 * MiB;
 export const searchesBytesMax = 128 * MiB;
 /** The least that gaps, snapshots and garbage get together, if the limit has that much. */
 const workingBytesMin = 48 * MiB;
+/** A few short commands, such as COPY, can add this much data while a snapshot is written. */
+const suddenDataBytes = 128 * MiB;
 
 /** Returns the limit without the I/O processes. Less than the minimum cannot be kept. */
 function ownBytes({ limitBytes, ioProcesses }: Size): number {
@@ -98,6 +100,11 @@ export function planMemory(size: Size, { maxmemory, clientsBytes }: Demands): Me
 /** Returns the resident size that the main process may have apart from garbage and searches. */
 export function usefulBytes({ data, gaps, clients, snapshots }: MemoryShares): number {
   return programBytes + data + gaps + clients + snapshots;
+}
+
+/** Returns what the view of a snapshot may copy: its share, and a part of the unused data share. */
+export function copiesBytesMax({ snapshots, data }: MemoryShares, dataBytes: number): number {
+  return snapshots + Math.max(0, data - dataBytes - suddenDataBytes) / 2;
 }
 
 /** Returns the size of the commands in flight. Each leaves several copies as garbage. */

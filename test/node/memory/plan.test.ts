@@ -6,6 +6,7 @@ import { MiB } from '../../../src/limits.js';
 import {
   autoMaxmemory,
   capacityBytes,
+  copiesBytesMax,
   headroomBytes,
   limitBytesMin,
   planMemory,
@@ -42,6 +43,15 @@ it.each([32, 156, 1024, 8192])('takes nothing from %i MiB in twice as much and 2
   const clientsBytes = Math.max(32 * MiB, maxmemory / 4);
   expect(capacityBytes(limit, maxmemory, false)).toBeGreaterThanOrEqual(1.5 * maxmemory);
   expect(planMemory(limit, { maxmemory, clientsBytes }).clients).toBe(clientsBytes);
+});
+
+it('lends unused data memory to a snapshot, except what a few commands could fill', () => {
+  const planOf = (maxmemory: number) =>
+    planMemory(sized(16_384), { maxmemory: maxmemory * MiB, clientsBytes: 32 * MiB });
+  const [small, large] = [planOf(128), planOf(4096)];
+  expect(copiesBytesMax(small, 20 * MiB)).toBe(small.snapshots);
+  expect(copiesBytesMax(large, large.data)).toBe(large.snapshots);
+  expect(copiesBytesMax(large, large.data - 1128 * MiB)).toBe(large.snapshots + 500 * MiB);
 });
 
 it('has the sizes of the manual', () => {
