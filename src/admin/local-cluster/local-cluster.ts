@@ -258,6 +258,11 @@ export class LocalCluster {
   /** Deletes all files of the cluster, and the directory if nothing else is in it. */
   wipe(): void {
     for (const place of placesEver(this.dir, this.file)) this.deleteData(place);
+    this.discard();
+  }
+
+  /** Like wipe(), but keeps the data. Before a first start, any data is that of someone else. */
+  discard(): void {
     if (this.usesTls) rmSync(path.join(this.dir, 'tls'), { recursive: true, force: true });
     rmSync(clusterFileIn(this.dir), { force: true });
     if (readdirSync(this.dir).length === 0) rmdirSync(this.dir);

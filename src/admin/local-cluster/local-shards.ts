@@ -85,7 +85,7 @@ export async function prepareShards(
       clusters.push(await prepareCluster({ ...options, dir, basePort, set }, sayFor(dir, say)));
     } catch (error) {
       // No node has run yet, and the next attempt may have other ports.
-      if (before === null) for (const cluster of clusters) cluster.wipe();
+      if (before === null) for (const cluster of clusters) cluster.discard();
       throw error;
     }
   }

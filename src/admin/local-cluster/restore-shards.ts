@@ -15,7 +15,7 @@ import { readManifest } from '../shard-backup/backup-folder.js';
 import { checkEntry } from '../shard-backup/manifest.js';
 import { repairShards } from '../shards/repair.js';
 import { oldUsersText } from '../shards/sharing.js';
-import { clusterFileIn, readClusterFile } from './cluster-file.js';
+import { readClusterFile } from './cluster-file.js';
 import type { LocalCluster } from './local-cluster.js';
 import { localShardsMax, prepareShards, type ShardsOptions, wipeShards } from './local-shards.js';
 import { readShardsFile, shardsFileIn } from './shards-file.js';
@@ -84,8 +84,8 @@ function checkPlace({ dir, shards, shared }: ShardsOptions, names: readonly stri
 async function refuseOldData(dir: string, clusters: readonly LocalCluster[]): Promise<void> {
   for (const { dataDir } of clusters.flatMap(({ places }) => places)) {
     if (!(await hasDataToLose(dataDir))) continue;
-    for (const file of [shardsFileIn(dir), ...clusters.map((each) => clusterFileIn(each.dir))])
-      rmSync(file);
+    for (const cluster of clusters) cluster.discard();
+    rmSync(shardsFileIn(dir));
     throw new CommandError(
       `${dataDir} contains data of a node: delete it, or choose another --dir`,
       2,
