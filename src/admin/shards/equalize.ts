@@ -37,6 +37,7 @@ interface Setup {
 }
 
 const answerMs = 30_000;
+const fixedSetting = 'databases';
 
 /** Changes nothing unless `approve`, which gets what differs, resolves to true. */
 export async function equalize(
@@ -61,13 +62,20 @@ export async function equalize(
     await atLeader(nodes, shardNamed(status, shard), async (ask) => {
       // This replaces all libraries in one step, so no call finds a function missing.
       if (libraries.length > 0) await ask('FUNCTION', 'RESTORE', dump, 'FLUSH');
-      const pairs = settings.flatMap(({ name, to }) => [name, to]);
+      const pairs = settings.flatMap(({ name, to }) => (name === fixedSetting ? [] : [name, to]));
       if (pairs.length > 0) await ask('CONFIG', 'SET', ...pairs);
     }).catch((error: Error) => {
       throw new CommandError(`${error.message}; not all shards are equal yet: repeat the command`);
     });
   }
-  return adjustments;
+  const left = adjustments.filter(({ settings }) =>
+    settings.some(({ name }) => name === fixedSetting),
+  );
+  if (left.length === 0) return adjustments;
+  throw new CommandError(
+    `'${fixedSetting}' still differs in ${left.map(({ shard }) => shard).join(', ')}, because it ` +
+      'cannot change after a cluster was created. All else is equal now',
+  );
 }
 
 async function atLeader<Result>(

@@ -1,5 +1,5 @@
 /** Functions and settings that differ between shards are reported, and can be made equal. */
-import { beforeEach, expect, it } from 'vitest';
+import { beforeEach, expect, it, vi } from 'vitest';
 import {
   adjustmentLines,
   differenceLines,
@@ -66,6 +66,20 @@ itLong(
     expect(await b.leader.command('FUNCTION', 'LIST')).toEqual([]);
   },
 );
+
+itLong('a setting that cannot change is named, and all else is made equal', async () => {
+  const [a, b] = await startShards(2, one);
+  await b.leader.command('CONFIG', 'SET', 'max-ttl', 60);
+  const { machine } = b.leader;
+  const stored = machine.clusterSetting.bind(machine);
+  vi.spyOn(machine, 'clusterSetting').mockImplementation((name) =>
+    name === 'databases' ? '4' : stored(name),
+  );
+  await expect(equalize(nodesOf(a), 'a', async () => true)).rejects.toThrow(
+    "'databases' still differs in b, because it cannot change",
+  );
+  expect(await b.leader.command('CONFIG', 'GET', 'max-ttl')).toEqual(['max-ttl', '0']);
+});
 
 itLong('the order of keep-prefixes is no difference, also for a move', async () => {
   const [a, b] = await startShards(2, one);
