@@ -152,7 +152,12 @@ export class Acl {
 
   /** Whether CONFIG SET requirepass changes the default user, and not only this node. */
   get logsRequirepass(): boolean {
-    return this.sharesDefaultPassword || this.route?.reachesOtherShards === true;
+    return this.sharesDefaultPassword || this.reachesOtherShards;
+  }
+
+  /** Whether changes of users and common settings must hold in all shards. */
+  get reachesOtherShards(): boolean {
+    return this.route?.reachesOtherShards === true;
   }
 
   /** Whether `requirepass` has no effect, because other passwords were set for all nodes. */
@@ -432,7 +437,7 @@ export class Acl {
     return this.change(client, args, () => {
       const known = this.users.get(name);
       const last = this.parts.sharedSettings.clusterSetting(lastRulesSetting(name));
-      const isShared = this.route?.reachesOtherShards === true;
+      const isShared = this.reachesOtherShards;
       if (isShared && known && last === digestOfRules(rules, storedRules(known))) return [];
       const sharesPassword = name === 'default' && rules.some(isAboutPasswords);
       const user = this.beforeChange(name, known, sharesPassword);

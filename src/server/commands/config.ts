@@ -220,8 +220,10 @@ function change(
   parts.live.refresh();
   if (!changes.some(({ name }) => isShared(parts, name))) return succeed(parts, changes, reply);
   if (client.session.queued === null) return share(parts, client, changes, args);
-  // A transaction cannot wait for the log, so it changes the events of this node alone.
-  const other = changes.find(({ name }) => name !== keyEventsSetting && isShared(parts, name));
+  // A transaction cannot wait for the log, so it changes the events of this node alone. But where
+  // shards share their settings, OK must mean that a change holds in all of them.
+  const isLocal = (name: string) => name === keyEventsSetting && !parts.acl.reachesOtherShards;
+  const other = changes.find(({ name }) => !isLocal(name) && isShared(parts, name));
   if (other === undefined) return succeed(parts, changes, reply);
   revert(parts, changes);
   reply.error(

@@ -254,6 +254,15 @@ itLong(
   },
 );
 
+it('a transaction cannot change a shared setting at one node only', async () => {
+  const [a] = await startShards(2, shared);
+  const client = await a.leader.connect();
+  const set = ['CONFIG', 'SET', 'notify-keyspace-events', 'Ex'];
+  const replies = await client.pipeline([['MULTI'], set, ['EXEC']]);
+  expect(String(replies[2])).toContain('cannot be changed in a transaction');
+  expect(await client.call('CONFIG', 'GET', 'notify-keyspace-events')).toContain('');
+});
+
 itLong('requirepass must be equal, and CONFIG SET then changes it in all shards', async () => {
   const [a, b] = await startShards(2, one);
   const client = await b.leader.connect();
