@@ -12,7 +12,7 @@ import { program, type TestCluster, waitFor } from '../../harness/processes/clus
 import { releaseFolder } from '../../system/cluster/upgrade/releases.js';
 import { VersionedCluster } from '../../system/cluster/upgrade/versions.js';
 
-const [writers, countersOfWriter] = [4, 100];
+const [writers, countersOfWriter] = [4, 250];
 
 const addressesOf = ({ addresses }: TestCluster) =>
   addresses.map(({ host, port }) => `${host}:${port}`).join();
@@ -89,4 +89,4 @@ it('no write fails or is lost, and slots move between both releases', async () =
   expect(await shard('status')).not.toContain('differ');
   expect(await shard('backup whole')).toContain('has all shards');
   await progress();
-}, 1_800_000);
+}, 900_000);
