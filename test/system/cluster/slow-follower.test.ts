@@ -33,6 +33,8 @@ async function write(client: PlainClient, megabytes: number): Promise<void> {
   }
 }
 
+const loaded = (id: string) => cluster.log(id).split('loaded a snapshot of the leader').length - 1;
+
 describe('a slow follower', () => {
   it('requirement 25: one that is stopped costs the leader bounded memory', async () => {
     cluster = await TestCluster.start({ set: ['snapshot-threshold-bytes=32mb'] });
@@ -72,22 +74,35 @@ describe('a slow follower', () => {
     const [slow] = (await cluster.followers()) as [string];
     await cluster.kill(slow);
     const client = clientOf(cluster, cluster.ids.indexOf(leader));
-    await write(client, howMany(40, 100));
-    // Some 3 MB a second: the log is compacted again and again under a snapshot on its way.
+    const leaders = async (field: string) => Number((await cluster.raft(leader)).get(field));
+    const compact = async () => {
+      const index = await leaders('last_log_index');
+      while ((await leaders('snapshot_index')) <= index) await write(client, 1);
+    };
+    // The log is then cut far after the last entry of the follower, which so needs a snapshot.
+    await write(client, nodeLimits.logTailBytes / mib + howMany(8, 68));
+    await compact();
+    // The link then carries some 3 MB a second.
     links.set(leader, slow, { delayMs: 300 });
     cluster.restart(slow);
-    const before = Number((await cluster.raft(leader)).get('snapshot_index'));
-    let writes = 0;
-    await waitFor('the slow one to catch up', async () => {
-      const answer = await client.command('SET', `k${writes++ % 200}`, value.slice(0, 20_000));
-      expect(answer).toBe('OK');
-      const last = Number((await cluster.raft(leader)).get('last_log_index'));
-      return Number((await cluster.raft(slow)).get('last_applied')) > last - 50 || null;
+    await waitFor('the snapshot to arrive', async () => {
+      const replication = await cluster.info(slow, 'replication');
+      return Number(replication.get('master_sync_read_bytes')) > 0 || loaded(slow) > 0 || null;
     });
+    await compact();
+    let writes = 0;
+    await waitFor(
+      'the slow one to catch up',
+      async () => {
+        const answer = await client.command('SET', `k${writes++ % 200}`, value.slice(0, 20_000));
+        expect(answer).toBe('OK');
+        const last = await leaders('last_log_index');
+        return Number((await cluster.raft(slow)).get('last_applied')) >= last - 5 || null;
+      },
+      180_000,
+    );
     client.close();
-    const after = Number((await cluster.raft(leader)).get('snapshot_index'));
-    console.log(`${writes} writes while it caught up; snapshots at ${before} and then ${after}`);
-    expect(after).toBeGreaterThan(before);
+    expect(loaded(slow)).toBe(1);
     links.heal();
     await cluster.equalDigest(60_000);
   }, 300_000);
