@@ -143,26 +143,11 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     ...['src/move/psync/', 'src/move/limits', 'src/move/rdb/targets', 'src/move/unnamed-file'],
     ...['src/resp/', 'src/net/', 'node:', ...shared],
   ],
-  'src/codec/': ['src/codec/', 'src/raft/types', 'msgpackr', 'node:zlib', ...shared],
+  'src/codec/': ['src/codec/', 'src/raft/types', 'msgpackr', 'node:module', 'node:zlib', ...shared],
   'src/resp/': ['src/resp/', 'redis-parser', ...shared],
-  'src/storage/': [
-    'src/storage/',
-    'src/codec/',
-    'classic-level',
-    'snappyjs',
-    'node:zlib',
-    ...disk,
-    ...shared,
-  ],
+  'src/storage/': ['src/storage/', 'src/codec/', 'classic-level', 'snappyjs', ...disk, ...shared],
   // crypto for the proof of the cluster's secret.
-  'src/transport/': [
-    'src/transport/',
-    'src/codec/',
-    'node:crypto',
-    'node:zlib',
-    ...sockets,
-    ...shared,
-  ],
+  'src/transport/': ['src/transport/', 'src/codec/', 'node:crypto', ...sockets, ...shared],
   // Which feature may import another one is said in its tsconfig.json, and the compiler checks it.
   'src/features/': [
     ...['src/features/', 'src/server/', 'src/group/', 'src/statemachine/', 'src/move/'],

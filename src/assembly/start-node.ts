@@ -1,4 +1,5 @@
 /** Starts a node with the real clock, disk and network. */
+import { libraryError } from '../codec/checksums.js';
 import { NodeHost } from '../node/node-host.js';
 import type { NodeHooks } from '../node/node-ports.js';
 import { wantedLayout } from '../node/wanted-layout.js';
@@ -20,6 +21,12 @@ export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<A
       'other users of this machine can read the data directory: make the user that runs the node ' +
       'its owner, and change its mode to 700';
     hooks.logger.warn({ dataDir }, text);
+  }
+  if (libraryError !== null) {
+    const text =
+      'checksums are computed slowly, as the package @node-rs/crc32 could not be loaded: install ' +
+      'tgcache on this machine, with its optional dependencies';
+    hooks.logger.warn({ error: String(libraryError) }, text);
   }
   let host: AssembledNode | null = null;
   try {

@@ -3,9 +3,10 @@
  * u32, term f64, index f64, payload. The checksum covers everything except itself. Each entry is
  * encoded only once and keeps its record.
  */
-import { crc32 } from 'node:zlib';
+
 import { TgError } from '../errors.js';
 import type { Entry, EntryKind } from '../raft/types.js';
+import { crc32 } from './checksums.js';
 import { decodeConfiguration, encodeConfiguration } from './configuration.js';
 import { joinCrc32, rememberCrc32, sharedBytesMin } from './shared-crc32.js';
 

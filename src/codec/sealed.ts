@@ -1,7 +1,8 @@
 /** Encodes small records: a version byte, a CRC-32, and the fields in the format of msgpackr. */
-import { crc32 } from 'node:zlib';
+
 import { Packr } from 'msgpackr';
 import { TgError } from '../errors.js';
+import { crc32 } from './checksums.js';
 
 /** The version of all records that have not changed since the first release. */
 const firstVersion = 2;

@@ -4,7 +4,7 @@
  * So the checksum of such a buffer is computed once and then joined with that of the bytes around
  * it, which takes a microsecond for any length.
  */
-import { crc32 } from 'node:zlib';
+import { crc32 } from './checksums.js';
 
 /** Shorter buffers are not remembered, because reading them again is as fast. */
 export const sharedBytesMin = 16 * 1024;
@@ -32,7 +32,7 @@ export function rememberCrc32(bytes: Uint8Array, checksum: number): void {
   if (bytes.length >= sharedBytesMin) known.set(bytes, checksum);
 }
 
-/** Like crc32() of zlib, which computes it if rememberCrc32() was not called for the buffer. */
+/** Like crc32(), which computes it if rememberCrc32() was not called for the buffer. */
 export function sharedCrc32(bytes: Uint8Array, before: number): number {
   const own = bytes.length < sharedBytesMin ? undefined : known.get(bytes);
   return own === undefined ? crc32(bytes, before) : joinCrc32(before, own, bytes.length);

@@ -4,7 +4,7 @@
  * reader notices damage at once, and a file that was cut off never looks complete.
  */
 import { createHash, type Hash } from 'node:crypto';
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../codec/checksums.js';
 import { seal, unseal } from '../codec/sealed.js';
 import { TgError } from '../errors.js';
 import type { LogIndex, Term } from '../raft/types.js';

@@ -9,7 +9,7 @@
  * synced: the higher value must not survive the entries that it counts.
  */
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from 'node:fs';
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../codec/checksums.js';
 import { readFailed, TgError, writeFailed } from '../errors.js';
 import type { LogIndex } from '../raft/types.js';
 

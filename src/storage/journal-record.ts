@@ -5,7 +5,7 @@
  * rest of the last block is zero. The checksum covers this header, including the checksums of the
  * entries. So an incompletely written record never includes older bytes at the same position.
  */
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../codec/checksums.js';
 import { checksumOf, decodeEntry, encodeEntry, isWholeRecord } from '../codec/log-record.js';
 import { TgError } from '../errors.js';
 import { limits } from '../limits.js';

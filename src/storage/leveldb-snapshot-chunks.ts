@@ -1,6 +1,6 @@
 /** The chunks of a snapshot in LevelDB. */
 
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../codec/checksums.js';
 import type { GroupId } from '../raft/types.js';
 import { freeBuffers } from './free-buffers.js';
 import type { LevelDb } from './leveldb-database.js';

@@ -7,7 +7,7 @@
 import { type FileHandle, open, readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { uncompress } from 'snappyjs';
-import { crc32c } from '../codec/crc32c.js';
+import { crc32c } from '../codec/checksums.js';
 import { readFailed, TgError } from '../errors.js';
 import { FileBytes, lengthOf, newReadMemory } from './files.js';
 

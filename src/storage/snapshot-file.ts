@@ -4,7 +4,7 @@
  */
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import path from 'node:path';
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../codec/checksums.js';
 import { readFailed, writeFailed } from '../errors.js';
 import { readAt, syncDirectory } from './files.js';
 import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';

@@ -3,7 +3,7 @@
  * of the system. That is done in this thread, as those of the pool wait for the disk.
  */
 import { closeSync, openSync, writeSync } from 'node:fs';
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../codec/checksums.js';
 import type { SnapshotSpool } from '../ports.js';
 import { encodeTable, readSnapshotFile, removeSnapshotFile } from './snapshot-file.js';
 

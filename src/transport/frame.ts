@@ -9,7 +9,7 @@
  * memory in use exceeds the received bytes by at most one block, whatever was announced; and no
  * payload is delivered before its checksum was verified.
  */
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../codec/checksums.js';
 import { sharedCrc32 } from '../codec/shared-crc32.js';
 import { TgError } from '../errors.js';
 import { limits } from '../limits.js';

@@ -4,7 +4,7 @@
  * few chunks. Each chunk contains its position and the end contains totals. So a stream is either
  * installed completely or fails, and chunks of two streams cannot mix.
  */
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../codec/checksums.js';
 import {
   decodeChunk,
   decodeSnapshotEnd,

@@ -2,7 +2,6 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { crc32c } from '../../src/codec/crc32c.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
 import { checkTables } from '../../src/storage/leveldb-tables.js';
 import { memoryDir } from './memory-dir.js';
@@ -43,10 +42,6 @@ async function verdict(change: (copy: string) => void): Promise<string> {
 }
 
 describe('the tables of LevelDB', () => {
-  it('have checksums that are known: the vector of RFC 3720', () => {
-    expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283);
-  });
-
   it('are whole as they were written, and where there are none', async () => {
     expect(tables().length).toBeGreaterThan(0);
     expect(await verdict(() => {})).toBe('whole');

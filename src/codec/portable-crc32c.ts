@@ -1,7 +1,4 @@
-/**
- * Computes CRC-32C, the checksum of LevelDB files, sixteen bytes at a time. Node.js has no function
- * for it. The files of tgcache itself use CRC-32 of zlib, which takes a quarter of the time.
- */
+/** Computes CRC-32C in JavaScript, sixteen bytes at a time. Node.js has no function for it. */
 
 const polynomial = 0x82f63b78;
 const stepBytes = 16;
@@ -12,7 +9,7 @@ const stepBytes = 16;
 const table = buildTable();
 const isLittleEndian = new Uint8Array(new Uint32Array([1]).buffer)[0] === 1;
 
-export function crc32c(bytes: Uint8Array): number {
+export function portableCrc32c(bytes: Uint8Array): number {
   // An Int32Array can only begin at a multiple of four bytes.
   const head = isLittleEndian ? Math.min(bytes.length, -bytes.byteOffset & 3) : bytes.length;
   const words = (bytes.length - head) >>> 2;
