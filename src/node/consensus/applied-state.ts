@@ -102,6 +102,7 @@ export class AppliedState {
     this.releaseKeys();
     this.earlierWrites += this.machine.changingWrites - machine.changingWrites;
     this.machine = machine;
+    this.loadingProgress.restoredBytes = 0;
     machine.onTouch = this.onTouch;
     machine.keyspace.listen(this.listener);
     if (this.scriptHost !== null) machine.scripts.host = this.scriptHost;

@@ -9,6 +9,8 @@ export class Loading {
   private tableBytes = 0;
   private contentBytes = 0;
   private loadedBytes = 0;
+  /** Size of the chunks of a snapshot in a state machine that is not in use yet. */
+  restoredBytes = 0;
 
   constructor(private readonly startedAtMs: number) {}
 

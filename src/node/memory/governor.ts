@@ -11,7 +11,7 @@ export interface GovernorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly memory: Pick<NodeMemory, 'shares' | 'warning'>;
-  readonly state: Pick<AppliedState, 'machine' | 'loading' | 'onKeysReleased'>;
+  readonly state: Pick<AppliedState, 'machine' | 'loading' | 'loadingProgress' | 'onKeysReleased'>;
   /** Returns the size of the search indexes. */
   readonly derivedBytes: () => number;
   /** Null if the node shares its process, as in tests. */
@@ -41,7 +41,8 @@ export class Governor {
       new Garbage(clock, heap, {
         shares: () => this.shares,
         isLoading: () => state.loading,
-        heldBytes: () => keyspace().allocatedBytes + derivedBytes(),
+        heldBytes: () =>
+          keyspace().allocatedBytes + state.loadingProgress.restoredBytes + derivedBytes(),
         uncollectedBytes: () =>
           keyspace().untouchedBytes + (heap.countsResizableBuffers ? keyspace().copiesBytes : 0),
       });

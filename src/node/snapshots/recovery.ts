@@ -58,7 +58,10 @@ export async function inspect(
     if (matches(log, latest)) log = { ...log, snapshot: latest };
     else replacing = latest;
   }
-  const machine = await restoreMachine(snapshots, latest, (bytes) => loading.took(bytes));
+  const machine = await restoreMachine(snapshots, latest, (bytes) => {
+    loading.took(bytes);
+    loading.restoredBytes += bytes;
+  });
   return { log, machine, snapshotBytes, replacing };
 }
 

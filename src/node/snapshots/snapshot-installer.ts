@@ -84,6 +84,7 @@ export class SnapshotInstaller {
     const machine = await restoreMachine(snapshotStore, meta, (chunkBytes) => {
       if (driver.stopped) throw new Error('the node has stopped');
       bytes += chunkBytes;
+      state.loadingProgress.restoredBytes = bytes;
     });
     const ms = Math.round(clock.monotonicMs() - fromMs);
     this.options.logger.info(
