@@ -56,6 +56,11 @@ const busyUtilization = 0.8;
 const oldPart = 1 / 2;
 const oldBuffersPart = 1 / 8;
 const youngSpacePart = 1 / 5;
+/**
+ * V8 marks the whole heap again and again if half of the space for young objects is more than the
+ * heap may grow until its next collection. That is its own size, some 25 MiB.
+ */
+const youngSpaceBytesMax = 32 * MiB;
 /** What the allocator may hold on to after keepReleasedMemory(). */
 const keptBytesMax = 64 * MiB;
 
@@ -125,7 +130,8 @@ export class Garbage {
     const { heap, isShort } = this;
     const { garbage } = this.owner.shares();
     // V8 doubles this space, from Node.js 24 on up to 128 MiB.
-    const mayGrow = 2 * heap.youngSpaceBytes() <= garbage * youngSpacePart;
+    const bytesMax = Math.min(youngSpaceBytesMax, garbage * youngSpacePart);
+    const mayGrow = 2 * heap.youngSpaceBytes() <= bytesMax;
     if (mayGrow !== this.mayYoungGrow) heap.letYoungSpaceGrow(mayGrow);
     this.mayYoungGrow = mayGrow;
     this.quickChecks = Math.max(0, this.quickChecks - 1);

@@ -54,6 +54,7 @@ it.each([
   ['with time to spare', 512, { isHeavy: false }, ['young', 'young']],
   ['with much space for young objects', 512, { young: 16 }, ['fixed']],
   ['with as much in a large node', 8192, { young: 16 }, []],
+  ['with so much that V8 would mark all the time', 8192, { young: 32 }, ['fixed']],
 ])('saves as much memory as is needed %s', (_, limit, given, expected) => {
   expect(start(limit, given).grow('buffers', 20)).toEqual(expected);
 });
