@@ -33,7 +33,6 @@ export interface SnapshotSchedulerOptions {
 
 export class SnapshotScheduler {
   private stopWaiting: (() => void) | null = null;
-  private bytesWhenDue = 0;
   private readonly stopChecking: () => void;
   private bytesAtCheck = 0;
   private quietMs = 0;
@@ -48,11 +47,13 @@ export class SnapshotScheduler {
     const bytes = this.options.logBytes();
     const due = this.options.due();
     if (bytes < due) return;
-    if (this.stopWaiting === null) this.wait(bytes);
-    // A long wait for other members must not let the log grow without limit.
-    else if (bytes - this.bytesWhenDue >= Math.max(due, this.options.stateBytes()) / 2) {
-      this.take();
-    }
+    if (bytes >= due + this.graceBytes) this.take();
+    else if (this.stopWaiting === null) this.wait();
+  }
+
+  /** By how much the log may grow while a snapshot waits for other members, or for clients. */
+  get graceBytes(): number {
+    return Math.max(this.options.due(), this.options.stateBytes()) / 2;
   }
 
   /** Cancels a snapshot that is waiting to start. */
@@ -75,14 +76,13 @@ export class SnapshotScheduler {
     this.quietMs = isQuiet ? this.quietMs + nodeLimits.quietCheckMs : 0;
     const isLongEnough = this.quietMs >= stateBytes() / nodeLimits.quietSnapshotBytesPerMs;
     const isDue = (isQuiet && isLongEnough && bytes >= worthwhile) || (bytes > 0 && hasShrunk());
-    if (isDue && this.stopWaiting === null) this.wait(bytes);
+    if (isDue && this.stopWaiting === null) this.wait();
   }
 
-  private wait(bytes: number): void {
+  private wait(): void {
     const { clock, place, stateBytes } = this.options;
     const delayMs = Math.ceil((place() * stateBytes()) / limits.snapshotTurnBytesPerMs);
     if (delayMs === 0) return this.take();
-    this.bytesWhenDue = bytes;
     this.stopWaiting = clock.after(delayMs, () => this.take());
   }
 

@@ -90,6 +90,8 @@ export class Snapshotter {
   reservations = 0;
   /** Size of the chunks of the snapshot in progress so far. */
   private writtenBytes = 0;
+  /** True if the log had used up its grace when the snapshot in progress began. */
+  private isOverdue = false;
   private view: SpooledView | null = null;
   private saved: Promise<void> = Promise.resolve();
   private readonly sendingTo = new Set<NodeId>();
@@ -289,6 +291,7 @@ export class Snapshotter {
     if (this.saving || this.stopped) return this.saved;
     this.saving = true;
     this.writtenBytes = 0;
+    this.isOverdue = this.weightedLogBytes >= this.due + this.scheduler.graceBytes;
     this.savingSinceMs = this.options.clock.monotonicMs();
     this.bytesAtSnapshot = this.appliedBytes;
     this.longValueBytes = 0;
@@ -382,12 +385,12 @@ export class Snapshotter {
 
   /**
    * Pauses after a chunk to leave most of the disk and CPU time to clients. The busier these are,
-   * the longer a chunk takes, and so does the pause. There is no pause if the log has grown by half
-   * the size of the snapshot.
+   * the longer a chunk takes, and so does the pause. There is no pause if the log is too long
+   * already, or if pauses would lead to a spool, which costs clients far more.
    */
   private rest(tookMs: number): Promise<void> | null {
-    const bytesMax = Math.max(this.due, this.options.stateBytes()) / 2;
-    if (this.stopped || this.appliedBytes - this.bytesAtSnapshot >= bytesMax) return null;
+    const hasGrown = this.appliedBytes - this.bytesAtSnapshot >= this.scheduler.graceBytes;
+    if (this.stopped || this.isOverdue || hasGrown || this.view?.isLate === true) return null;
     const restMs = Math.min(nodeLimits.snapshotRestMsMax, tookMs * nodeLimits.snapshotRestShare);
     return new Promise((resolve) => this.options.clock.after(restMs, resolve));
   }

@@ -44,6 +44,13 @@ export class SpooledView {
     return this.speed > 0 && this.owedBytes > this.speed * nodeLimits.spoolLeadBytesMax;
   }
 
+  /** True if the view would have to be spooled if it were read as slowly as so far. */
+  get isLate(): boolean {
+    const { changedBytes, viewBytes } = this.options;
+    const usedShare = changedBytes() / this.spoolFromBytes;
+    return this.spooled === null && usedShare * viewBytes > this.readBytes;
+  }
+
   private get owedBytes(): number {
     const { readBytes, changedBytes } = this.spoolingFrom;
     return (this.options.changedBytes() - changedBytes) * this.speed - (this.readBytes - readBytes);

@@ -85,6 +85,12 @@ describe('SnapshotScheduler', () => {
     expect(world.begun).toBe(1);
   });
 
+  it('does not wait if the log is that long already, as after a restart', () => {
+    const world = new World(2);
+    world.grow(100 + stateBytes / 2);
+    expect([world.begun, world.delays]).toEqual([1, []]);
+  });
+
   it('does not begin after a stop', () => {
     const world = new World(1);
     world.grow(100);

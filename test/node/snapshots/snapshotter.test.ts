@@ -25,6 +25,8 @@ class World extends DriverWorld {
 
   changes = 0;
   maxmemory = 0;
+  snapshotBytes = 0;
+  copiesBytesMax = 64 * mib;
 
   /** `loadedBytes` is the size of the snapshot with which the node started. */
   constructor(private readonly loadedBytes = 0) {
@@ -45,13 +47,13 @@ class World extends DriverWorld {
       openView: () => this.openView(),
       stateBytes: () => 0,
       keyspace: () => ({
-        snapshotBytes: 0,
+        snapshotBytes: this.snapshotBytes,
         workOwed: false,
         maxmemory: this.maxmemory,
         allocatedBytes: 0,
         copiedBytes: 0,
       }),
-      copiesBytesMax: () => 64 * mib,
+      copiesBytesMax: () => this.copiesBytesMax,
       level: () => 1,
       changes: () => this.changes,
       thresholdBytes: () => 64 * mib,
@@ -211,6 +213,27 @@ describe('Snapshotter', () => {
     world.clock.turn();
     await settle();
     expect([world.chunks, world.snapshotter.info().taken]).toEqual([-1, 1]);
+  });
+
+  it('does not rest if the log of a start is that long already', async () => {
+    const world = new World();
+    world.chunks = 3;
+    world.loading = true;
+    await world.grow(1, 95);
+    world.loading = false;
+    await world.grow(96, 1);
+    expect([world.chunks, world.snapshotter.info().taken]).toEqual([-1, 1]);
+  });
+
+  it('does not rest while that would lead to a temporary file', async () => {
+    const world = new World();
+    Object.assign(world, { chunks: 10, chunkBytes: mib, snapshotBytes: 10 * mib });
+    world.copiesBytesMax = 9 * mib;
+    await world.grow(1, 64);
+    expect(world.chunks).toBe(9);
+    // This is just over half of what may change before the file is needed.
+    await world.grow(65, 4);
+    expect(world.chunks).toBe(4);
   });
 
   it('gives up what it writes when a newer snapshot was received', async () => {
