@@ -6,6 +6,11 @@ import { freeBytes, lengthOf, syncDirectory } from './files.js';
 
 /** The file is extended with zeros in pieces of this size. */
 const pieceBytes = 1024 * 1024;
+/**
+ * A piece takes several writes of this size. Linux caches a file in blocks as large as the writes
+ * that created it, and counts a whole block as written by the process whenever one record changes.
+ */
+const writeBytes = 64 * 1024;
 /** The ring grows only if the disk has this many times the additional space. */
 const spaceParts = 8;
 export const fileMode = 0o644;
@@ -22,10 +27,13 @@ export async function lengthen(
   const handle = await open(file, constants.O_RDWR | constants.O_CREAT, fileMode);
   try {
     let { size } = await handle.stat();
-    const zeros = Buffer.alloc(Math.min(pieceBytes, Math.max(0, bytes - size)));
+    const zeros = Buffer.alloc(Math.min(writeBytes, Math.max(0, bytes - size)));
     while (size < bytes) {
-      const rest = Math.min(zeros.length, bytes - size);
-      size += (await handle.write(zeros, 0, rest, size)).bytesWritten;
+      const end = Math.min(bytes, size + pieceBytes);
+      while (size < end) {
+        const length = Math.min(zeros.length, end - size);
+        size += (await handle.write(zeros, 0, length, size)).bytesWritten;
+      }
       if (progress === undefined) continue;
       await handle.sync();
       if (!(await progress(size))) return;
