@@ -29,6 +29,8 @@ interface Server {
 const connections = 8;
 const pipeline = 32;
 const keyOverheadBytes = 72;
+/** Number of starts after the snapshot. The one after the load cannot be repeated. */
+const restarts = 3;
 const waitSecondsMax = 1800;
 
 export async function benchFullCache(options: FullCacheOptions): Promise<void> {
@@ -86,10 +88,12 @@ async function measure(
   // Redis starts from its append-only file, which begins with a snapshot once it is rewritten.
   await ask(port, httpPort === undefined ? 'BGREWRITEAOF' : 'BGSAVE', 1, 60_000);
   const snapshot = await secondsUntil(isSaved);
+  const afterSnapshot = [];
+  for (let each = 0; each < restarts; each++) afterSnapshot.push((await restart(server))[0]);
   return {
     ...figures,
     'start after the load, s': afterLoad,
-    'start after a snapshot, s': (await restart(server))[0],
+    'start after a snapshot, s': median(afterSnapshot),
     'a snapshot, s': snapshot,
     ...(live !== null && { 'no answer at /livez, s': live }),
   };
