@@ -10,6 +10,7 @@ import { diskTrouble, readFailed, TgError, writeFailed } from '../errors.js';
 import { exists, syncDirectory } from './files.js';
 import { checkTables, hasData, manifestName, type OnChecked } from './leveldb-tables.js';
 import { createTrial, removeOtherTrials, removeTrial } from './leveldb-trial.js';
+import { storageLimits } from './limits.js';
 
 const KiB = 1024;
 const MiB = 1024 * KiB;
@@ -17,8 +18,6 @@ const MiB = 1024 * KiB;
 /** The README gives the reasons for these values. */
 const tuning = {
   compression: false,
-  /** Size of the buffer for new data, of which up to two are in memory, and so of new tables. */
-  writeBufferSize: 2 * MiB,
   /** Size of the tables that a merge writes. LevelDB allows no smaller ones. */
   maxFileSize: MiB,
   /** LevelDB writes each block with a system call of its own. */
@@ -36,6 +35,10 @@ const tuning = {
 const iteratedBytes = 128 * KiB;
 /** A key before all others, which no database contains. */
 const noKey = new Uint8Array(1);
+/** A key after all others. */
+const endKey = new Uint8Array(8).fill(0xff);
+/** The size of new tables is chosen again after this part of `tablesWanted` was written. */
+const sizeCheckShare = 1 / 4;
 /** Number of merges on request after which the files `LOG` and `MANIFEST` are started again. */
 const reclaimsPerOpening = 256;
 /** How often and at which interval a database tries to get its own lock back. */
@@ -76,6 +79,9 @@ export class LevelDb {
   private reopening: Promise<void> | null = null;
   private readBytes = 0;
   private reclaims = 0;
+  /** Size of the values that were written since the size of new tables was chosen. */
+  private writtenBytes = 0;
+  #tableBytes: number = storageLimits.tableBytesMin;
   /** True from the first write on, which ends the trial. */
   private isWritten = false;
   /**
@@ -146,6 +152,11 @@ export class LevelDb {
     if (this.#failed !== null) throw this.#failed;
   }
 
+  /** The approximate size of new tables. */
+  get tableBytes(): number {
+    return this.#tableBytes;
+  }
+
   isEmpty(): Promise<boolean> {
     return this.read(async () => (await this.db.keys({ limit: 1 }).all()).length === 0);
   }
@@ -162,7 +173,27 @@ export class LevelDb {
       // which does not know its size. After a snapshot this was about 60 MB.
       await this.db.batch(operations, batchOptions(sync));
       if (sync) await this.drive?.datasync();
+      for (const each of operations)
+        if (each.type === 'put') this.writtenBytes += each.value.length;
+      await this.chooseTableSize();
     });
+  }
+
+  /**
+   * For each table that LevelDB writes or moves, it goes through the list of all tables. With a
+   * fixed size of tables, that would take most of the time of a node with many gigabytes.
+   */
+  private async chooseTableSize(): Promise<void> {
+    const { tableBytesMin, tableBytesMax, tablesWanted } = storageLimits;
+    if (this.writtenBytes < tableBytesMin * tablesWanted * sizeCheckShare) return;
+    this.writtenBytes = 0;
+    const fitting = (await this.db.approximateSize(noKey, endKey)) / tablesWanted;
+    let bytes = tableBytesMin;
+    while (2 * bytes <= Math.min(fitting, tableBytesMax)) bytes *= 2;
+    if (bytes === this.#tableBytes) return;
+    this.#tableBytes = bytes;
+    // It begins when this write has ended.
+    void this.reopen();
   }
 
   /**
@@ -299,7 +330,7 @@ export class LevelDb {
     }
     for (let tries = 1; ; tries++) {
       try {
-        return await this.db.open({ createIfMissing: false });
+        return await this.db.open({ createIfMissing: false, writeBufferSize: this.#tableBytes });
       } catch (error) {
         // Another process holds the lock only until it finds the other database locked.
         const refusal = openError(this.path, error);
@@ -366,6 +397,7 @@ async function driveOf(folder: string): Promise<FileHandle | null> {
 function newBinding(folder: string, how: Opening): Binding {
   return new ClassicLevel<Bytes, Bytes>(folder, {
     ...tuning,
+    writeBufferSize: storageLimits.tableBytesMin,
     keyEncoding: 'view',
     valueEncoding: 'view',
     createIfMissing: how === 'new',

@@ -1,6 +1,7 @@
 /** The chunks of a snapshot in LevelDB. */
 
 import { crc32 } from '../codec/checksums.js';
+import { MiB } from '../limits.js';
 import type { GroupId } from '../raft/types.js';
 import { freeBuffers } from './free-buffers.js';
 import type { LevelDb } from './leveldb-database.js';
@@ -9,16 +10,19 @@ import type { ChunksWritten, ChunkWriter } from './snapshot-chunks.js';
 
 /** The header of each chunk: crc u32, sequence u32. */
 const chunkHeaderBytes = 8;
-/** Chunks that are removed in one step. LevelDB maps their tables, and writes none of the log. */
-const removedAtOnce = 16;
+/**
+ * About this many tables are removed in one step. LevelDB maps them, and writes none of the log
+ * meanwhile. It writes the rest of the last one again.
+ */
+const removedTables = 8;
 /**
  * How much of a snapshot stays mapped into memory while it is read. Each release takes longer the
  * more tables there are, so a large snapshot gets a share of its size.
  */
-const mappedBytesMin = 16 * 1024 * 1024;
+const mappedBytesMin = 16 * MiB;
 const mappedShare = 1 / 32;
 /** How much may stay mapped afterwards. */
-const leftBytesMax = 2 * 1024 * 1024;
+const leftBytesMax = 2 * MiB;
 
 export class LevelDbChunkWriter implements ChunkWriter {
   private chunks = 0;
@@ -60,6 +64,8 @@ export async function removeLevelDbChunks(
   id: number,
   chunks: number,
 ): Promise<void> {
+  // Most chunks have a MiB.
+  const removedAtOnce = Math.ceil((removedTables * database.tableBytes) / MiB);
   for (let from = 0; from < chunks; from += removedAtOnce) {
     const length = Math.min(removedAtOnce, chunks - from);
     const keys = Array.from({ length }, (_, nth) => chunkKey(group, id, from + nth));

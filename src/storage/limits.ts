@@ -1,4 +1,4 @@
-/** The limits of the journal. */
+/** The limits of the journal and of the tables of LevelDB. */
 import { assert } from '../errors.js';
 import { MiB } from '../limits.js';
 
@@ -14,6 +14,11 @@ export const storageLimits = {
   movedRecordBytesMax: 16 * MiB,
   /** Entries above `limits.movedEntryBytesMax` move on when the ring has grown to hold this. */
   unmovedBytesMax: 512 * MiB,
+  /** Size of the write buffer of LevelDB, of which up to two are in memory, and so of new tables. */
+  tableBytesMin: 2 * MiB,
+  tableBytesMax: 16 * MiB,
+  /** That size doubles as long as the database would still have this many tables. */
+  tablesWanted: 512,
 } as const;
 
 assert(storageLimits.journalBytesMax >= storageLimits.journalBytes, 'the ring only grows');

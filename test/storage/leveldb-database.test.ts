@@ -1,9 +1,10 @@
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
+import { currentLimits, setLimits } from '../harness/set-limits.js';
 import { memoryDir } from './memory-dir.js';
 
 let dir: string;
@@ -98,4 +99,29 @@ describe('a database that is opened again', () => {
     expect(manifest()).not.toBe(before);
     await database.close();
   });
+});
+
+it('writes larger tables while the database is large, and loses nothing at a change', async () => {
+  const KiB = 1024;
+  const usual = currentLimits();
+  onTestFinished(() => setLimits(usual));
+  setLimits({ tableBytesMin: 64 * KiB, tableBytesMax: 256 * KiB, tablesWanted: 4 });
+  const database = await LevelDb.open(dir, true);
+  const keys = Array.from({ length: 200 }, (_, at) => Buffer.from(`${1000 + at}`));
+  const put = (key: Buffer) =>
+    database.batch([{ type: 'put', key, value: Buffer.alloc(16 * KiB, key) }], false);
+  for (const key of keys) await put(key);
+  const sizes = readdirSync(dir)
+    .filter((name) => name.endsWith('.ldb'))
+    .map((name) => statSync(path.join(dir, name)).size);
+  expect(database.tableBytes).toBe(256 * KiB);
+  expect(Math.max(...sizes)).toBeGreaterThan(200 * KiB);
+  for (const key of keys) {
+    expect(Buffer.alloc(16 * KiB, key).equals((await database.get(key))!), `${key}`).toBe(true);
+  }
+  await database.clear(keys[0]!, Buffer.from('2'));
+  await database.reclaim(keys[0]!, keys.at(-1)!);
+  for (const key of keys.slice(0, 8)) await put(key);
+  expect(database.tableBytes).toBe(64 * KiB);
+  await database.close();
 });
