@@ -43,10 +43,11 @@ interface Stored {
 }
 
 /**
- * Disk space that is needed in addition to the chunks of a snapshot, for the log of LevelDB and one
- * table.
+ * Disk space that is needed in addition to the chunks of a snapshot: LevelDB writes a table while
+ * its old log still exists, and a new one grows.
  */
-const spareBytes = 16 * 1024 * 1024;
+const spareTables = 3;
+const spareBytesMin = 16 * 1024 * 1024;
 
 /** From this level of the cluster on, all its nodes can read the files. */
 const filesLevel = 4;
@@ -103,7 +104,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
       bytes += chunk.length;
       // The length of a received snapshot is not known in advance, and other programs may fill the
       // disk in the meantime.
-      if (bytes - checkedBytes >= spareBytes / 4) {
+      if (bytes - checkedBytes >= spareBytesMin / 4) {
         await this.checkSpace(chunk.length);
         checkedBytes = bytes;
       }
@@ -183,6 +184,7 @@ export class LevelDbSnapshotStore implements SnapshotStore {
    * the node continues with its log.
    */
   private async checkSpace(bytes: number): Promise<void> {
+    const spareBytes = Math.max(spareBytesMin, spareTables * this.database.tableBytes);
     const missing = await missingSpace(this.database.path, bytes + spareBytes);
     if (missing !== null) throw new Error(`no space left for a snapshot: ${missing}`);
   }

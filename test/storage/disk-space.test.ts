@@ -128,6 +128,18 @@ describe('snapshots', () => {
     await again.close();
   });
 
+  it('need more room if the tables are large', async () => {
+    const directory = await open();
+    const store = await directory.snapshotStore(1);
+    const large = vi.spyOn(LevelDb.prototype, 'tableBytes', 'get').mockReturnValue(16 * MiB);
+    disk.freeBytes = 40 * MiB;
+    await expect(store.stage(metaAt(1, 1))).rejects.toThrow(/^no space left for a snapshot/);
+    large.mockRestore();
+    await take(store, 2, 1);
+    disk.freeBytes = Number.POSITIVE_INFINITY;
+    await directory.close();
+  });
+
   it('are not begun without room for them, and later ones are taken', async () => {
     const directory = await open();
     const store = await directory.snapshotStore(1);
