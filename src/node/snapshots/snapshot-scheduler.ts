@@ -28,7 +28,8 @@ export interface SnapshotSchedulerOptions {
   readonly stateBytes: () => number;
   /** Returns true if a new snapshot would be far smaller than the last one. */
   readonly hasShrunk: () => boolean;
-  readonly begin: () => void;
+  /** `isOverdue` is true if the log was too long before this node had even begun to wait. */
+  readonly begin: (isOverdue: boolean) => void;
 }
 
 export class SnapshotScheduler {
@@ -47,7 +48,7 @@ export class SnapshotScheduler {
     const bytes = this.options.logBytes();
     const due = this.options.due();
     if (bytes < due) return;
-    if (bytes >= due + this.graceBytes) this.take();
+    if (bytes >= due + this.graceBytes) this.take(this.stopWaiting === null);
     else if (this.stopWaiting === null) this.wait();
   }
 
@@ -86,9 +87,9 @@ export class SnapshotScheduler {
     this.stopWaiting = clock.after(delayMs, () => this.take());
   }
 
-  private take(): void {
+  private take(isOverdue = false): void {
     this.stopWaiting?.();
     this.stopWaiting = null;
-    this.options.begin();
+    this.options.begin(isOverdue);
   }
 }

@@ -90,7 +90,7 @@ export class Snapshotter {
   reservations = 0;
   /** Size of the chunks of the snapshot in progress so far. */
   private writtenBytes = 0;
-  /** True if the log had used up its grace when the snapshot in progress began. */
+  /** See SnapshotSchedulerOptions.begin. */
   private isOverdue = false;
   private view: SpooledView | null = null;
   private saved: Promise<void> = Promise.resolve();
@@ -122,7 +122,7 @@ export class Snapshotter {
       place: () => this.place(),
       stateBytes,
       hasShrunk: () => this.hasShrunk,
-      begin: () => void (this.isReserved || this.start()),
+      begin: (isOverdue) => void (this.isReserved || this.start(isOverdue)),
     });
   }
 
@@ -287,11 +287,11 @@ export class Snapshotter {
   }
 
   /** Resolves when the snapshot is written or has failed. */
-  private start(): Promise<void> {
+  private start(isOverdue = false): Promise<void> {
     if (this.saving || this.stopped) return this.saved;
     this.saving = true;
     this.writtenBytes = 0;
-    this.isOverdue = this.weightedLogBytes >= this.due + this.scheduler.graceBytes;
+    this.isOverdue = isOverdue;
     this.savingSinceMs = this.options.clock.monotonicMs();
     this.bytesAtSnapshot = this.appliedBytes;
     this.longValueBytes = 0;

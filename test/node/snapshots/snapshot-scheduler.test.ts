@@ -10,6 +10,7 @@ const stateBytes = 1000 * limits.snapshotTurnBytesPerMs;
 class World {
   readonly delays: number[] = [];
   begun = 0;
+  isOverdue = false;
   logBytes = 0;
   hasShrunk = false;
   /** Runs the periodic check. */
@@ -41,7 +42,8 @@ class World {
       place: () => place,
       stateBytes: () => stateBytes,
       hasShrunk: () => this.hasShrunk,
-      begin: () => {
+      begin: (isOverdue) => {
+        this.isOverdue = isOverdue;
         this.begun++;
         this.logBytes = 0;
       },
@@ -80,7 +82,7 @@ describe('SnapshotScheduler', () => {
     world.grow(99 + stateBytes / 2);
     expect(world.begun).toBe(0);
     world.grow(100 + stateBytes / 2);
-    expect(world.begun).toBe(1);
+    expect([world.begun, world.isOverdue]).toEqual([1, false]);
     world.clock.turn();
     expect(world.begun).toBe(1);
   });
@@ -88,7 +90,7 @@ describe('SnapshotScheduler', () => {
   it('does not wait if the log is that long already, as after a restart', () => {
     const world = new World(2);
     world.grow(100 + stateBytes / 2);
-    expect([world.begun, world.delays]).toEqual([1, []]);
+    expect([world.begun, world.delays, world.isOverdue]).toEqual([1, [], true]);
   });
 
   it('does not begin after a stop', () => {
