@@ -126,7 +126,6 @@ async function run(config: NodeConfig, configFile: string | null): Promise<void>
 /** Runs the node until a stop is requested. Rejects with the error if it is unsafe to continue. */
 async function serve(config: NodeConfig, logger: Logger, configFile: string | null): Promise<void> {
   letHeapGrow(loadingHeapGrowingPercent);
-  letBuffersGrow(true);
   setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${inlinedBytesMax}`);
   const stop = new StopSignals(sameSignalMs, (why) =>
     logger.info(`${why}: draining, then stopping; a second signal stops at once`),
@@ -147,10 +146,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   });
   const node = await Promise.race([starting, stop.promise]);
   if (node === undefined) return stopWhileStarting(starting);
-  void node.untilLoaded().then(() => {
-    letHeapGrow(heapGrowingPercent);
-    letBuffersGrow(false);
-  });
+  void node.untilLoaded().then(() => letHeapGrow(heapGrowingPercent));
   // The settings are logged only now, so that an error of the start is not hidden behind them.
   const settings = config.settings.describe();
   if (Object.keys(settings).length > 0)
@@ -163,15 +159,6 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
 
 function letHeapGrow(percent: number): void {
   setFlagsFromString(`--heap-growing-percent=${percent}`);
-}
-
-/**
- * The V8 of Node.js 24 marks the heap whenever buffers have grown by 64 MiB, and it counts those of
- * the keyspace. With this flag they may grow as the heap does. Older versions do not know it.
- */
-function letBuffersGrow(mayGrow: boolean): void {
-  if (!process.versions.v8.startsWith('13.')) return;
-  setFlagsFromString(`--${mayGrow ? '' : 'no-'}external-memory-accounted-in-global-limit`);
 }
 
 /** Certificates are as good as passwords, so ports that require them are not open. */

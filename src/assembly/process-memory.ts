@@ -38,7 +38,24 @@ export function processHeap(): Heap {
     // The maximum size is fixed at the start of the process, but V8 reads this factor each time.
     letYoungSpaceGrow: (mayGrow) =>
       setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`),
+    letBuffersGrow: buffersSwitch(),
     keepReleasedMemory,
+  };
+}
+
+/**
+ * The V8 of Node.js 24 marks the heap whenever buffers have grown by 64 MiB, and it counts those of
+ * the keyspace. With a flag, which older versions do not know, they may grow as the heap does. That
+ * ends at twice the limit of the heap, from where the flag would cause even more collections.
+ */
+function buffersSwitch(): (mayGrow: boolean) => void {
+  if (!process.versions.v8.startsWith('13.')) return () => {};
+  const bytesMax = 1.5 * getHeapStatistics().heap_size_limit;
+  let isOn = false;
+  return (mayGrow) => {
+    if (isOn === (mayGrow && bufferBytes() < bytesMax)) return;
+    isOn = !isOn;
+    setFlagsFromString(`--${isOn ? '' : 'no-'}external-memory-accounted-in-global-limit`);
   };
 }
 

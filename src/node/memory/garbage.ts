@@ -33,6 +33,8 @@ export interface Heap {
   collect(): void;
   collectInSteps(): Promise<unknown>;
   letYoungSpaceGrow(mayGrow: boolean): void;
+  /** Spares the collections that V8 would start only because buffers have grown. */
+  letBuffersGrow(mayGrow: boolean): void;
   keepReleasedMemory(): void;
 }
 
@@ -112,6 +114,7 @@ export class Garbage {
     const utilization = heap.utilization();
     const isLoading = owner.isLoading();
     const isIdle = utilization < idleUtilization && !isLoading;
+    heap.letBuffersGrow(isLoading);
     // The page faults of a start are those of the keyspace.
     if (!isLoading && shares.garbage >= keptBytesMax) {
       this.load.check(utilization > busyUtilization, heap.pageFaults());

@@ -30,6 +30,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       collect: () => done.push('all'),
       collectInSteps: async () => done.push('in steps'),
       letYoungSpaceGrow: (mayGrow) => mayGrow || done.push('fixed'),
+      letBuffersGrow: (mayGrow) => mayGrow && done.push('buffers may grow'),
       keepReleasedMemory: () => {},
     },
     {
@@ -61,6 +62,11 @@ it.each([
 
 it('bounds the garbage while the log is loaded', () => {
   expect(start(256, { isLoading: true }).grow('buffers', 30)).toContain('all');
+});
+
+it('lets buffers grow without collections of V8 only while the data is loaded', () => {
+  expect(start(8192, { isLoading: true }).grow('buffers', 1)).toEqual(['buffers may grow']);
+  expect(start(8192).grow('buffers', 1)).toEqual([]);
 });
 
 it('does not take the copies of a snapshot for garbage', () => {
