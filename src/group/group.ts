@@ -517,6 +517,8 @@ export interface GroupReport {
   loadingInfo(): LoadingInfo | null;
   /** Number of bytes received of the snapshot that the leader is sending; null if it sends none. */
   receivedBytes(): number | null;
+  /** Number of bytes of that snapshot that are loaded, which begins when all have arrived. */
+  restoredBytes(): number;
   snapshotInfo(): SnapshotInfo;
   readonly memory: MemoryReport;
   /**

@@ -202,6 +202,10 @@ export class StateReport implements GroupReport {
     return this.options.state.receivedBytes;
   }
 
+  restoredBytes(): number {
+    return this.options.state.loadingProgress.restoredBytes;
+  }
+
   snapshotInfo(): SnapshotInfo {
     return this.options.snapshotter()?.info() ?? noSnapshots;
   }

@@ -1,5 +1,6 @@
 /** A follower that gets a snapshot: what it holds, and what it answers meanwhile. */
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { parseInfo } from '../../src/admin/client/info.js';
 import { TgError } from '../../src/errors.js';
 import { firstInQuick, itLong } from '../harness/quick.js';
 import { pass, startCluster, until } from '../harness/scenario/index.js';
@@ -21,6 +22,7 @@ async function start(set: Record<string, string> = {}) {
   const disks = {
     isLoading: false,
     mayLoad: false,
+    mayEnd: true,
     fault: null as Error | null,
     send: (chunks: Uint8Array[]) => chunks,
   };
@@ -35,6 +37,7 @@ async function start(set: Record<string, string> = {}) {
     await until(() => disks.mayLoad);
     if (disks.fault !== null) throw disks.fault;
     yield* chunks;
+    if (!disks.mayEnd) await until(() => disks.mayEnd);
   });
   const fallBehind = async () => {
     cluster.isolate(follower);
@@ -70,6 +73,20 @@ it('releases the old keys before it loads the new ones, and clients wait for tho
   expect(await blocked).toEqual([['stream', [['2-0', ['b', '2']]]]]);
   expect(((await applied) as number[])[0]).toBeGreaterThan(oldIndex);
   await cluster.equalDigest();
+});
+
+itLong('shows how much of the snapshot it has loaded', async () => {
+  const { cluster, follower, disks, beginLoad } = await start();
+  const field = async (name: string) =>
+    parseInfo(String(await follower.command('INFO', 'replication'))).get(name);
+  await beginLoad();
+  expect(await field('master_sync_loaded_bytes')).toBe('0');
+  Object.assign(disks, { mayLoad: true, mayEnd: false });
+  await pass(1000);
+  expect(await field('master_sync_loaded_bytes')).toBe(await field('master_sync_read_bytes'));
+  disks.mayEnd = true;
+  await cluster.equalDigest();
+  expect(await field('master_sync_loaded_bytes')).toBeUndefined();
 });
 
 itLong('serves operators during a long load, and lets waits time out', async () => {

@@ -66,12 +66,17 @@ export async function ask(options: AskOptions): Promise<unknown[]> {
 
 /**
  * After a wrong password all other replies say only that a login is needed, so the error of AUTH
- * replaces them.
+ * replaces them. So does the LOADING of a node that has not read its users yet.
  */
 function answersIn(replies: readonly unknown[], first: number): unknown[] {
   const [, ...logins] = replies.slice(0, first);
   const answers = replies.slice(first);
-  const isWrong = (login: unknown) =>
-    login instanceof Error && login.message.startsWith('WRONGPASS');
-  return logins.length > 0 && logins.every(isWrong) ? answers.map(() => logins[0]) : answers;
+  const loading = logins.find(hasCode('LOADING'));
+  if (loading !== undefined)
+    return answers.map((each) => (hasCode('NOAUTH')(each) ? loading : each));
+  const isWrong = logins.length > 0 && logins.every(hasCode('WRONGPASS'));
+  return isWrong ? answers.map(() => logins[0]) : answers;
 }
+
+const hasCode = (code: string) => (reply: unknown) =>
+  reply instanceof Error && reply.message.startsWith(code);

@@ -52,7 +52,7 @@ export interface NodeStatus {
   readonly clients: number | null;
   /** Progress in percent while the node loads its data at the start, otherwise null. */
   readonly loading: number | null;
-  /** Bytes read of that data, or of a snapshot from the leader. */
+  /** Bytes read of that data, or received and then loaded of a snapshot from the leader. */
   readonly read: number | null;
   /** The error reply of a node that is `refused`, or why the TLS connection failed. */
   readonly refusal: string | null;
@@ -141,7 +141,11 @@ function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeSt
     ...(info.get('memory_warning') ? { memoryWarning: info.get('memory_warning')! } : {}),
     clients: number('connected_clients'),
     loading: info.get('loading') === '1' ? number('loading_loaded_perc') : null,
-    read: number('loading_loaded_bytes') || number('master_sync_read_bytes') || null,
+    read:
+      number('loading_loaded_bytes') ||
+      number('master_sync_loaded_bytes') ||
+      number('master_sync_read_bytes') ||
+      null,
     refusal: null,
   };
 }

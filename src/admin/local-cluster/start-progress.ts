@@ -22,6 +22,8 @@ export class StartProgress {
   stillMs(nodes: readonly NodeStatus[], nowMs: number): number {
     const leader = leaderOf(nodes);
     for (const node of nodes) {
+      // A node cannot show its progress to a user that it has not loaded yet.
+      if (node.refusal?.startsWith('LOADING')) this.movedAtMs = nowMs;
       // A node that does not answer may still be working. Its next answer counts.
       if (node.applied === null || (leader !== null && isCaughtUp(node, leader))) continue;
       const position = `${node.read} ${node.applied}`;

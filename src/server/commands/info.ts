@@ -543,7 +543,12 @@ function replication(parts: InfoCommandParts, client: Client): Fields {
       ['slave_read_only', 1],
     );
   }
-  if (received !== null) fields.push(['master_sync_read_bytes', received]);
+  if (received !== null) {
+    fields.push(
+      ['master_sync_read_bytes', received],
+      ['master_sync_loaded_bytes', report.restoredBytes()],
+    );
+  }
   const replicas = group.isLeader && !isStandalone ? replicaNodes(group) : [];
   fields.push(['connected_slaves', replicas.filter((node) => node.connected).length]);
   for (const [at, node] of replicas.entries()) {

@@ -103,6 +103,19 @@ describe('the client', () => {
     server.close();
   });
 
+  it('reports that a node has not loaded its users, not that a password is missing', async () => {
+    const noLogin = '-NOAUTH Authentication required.\r\n';
+    const server = net.createServer((socket) =>
+      socket.once('data', () => socket.write(`${noLogin}-LOADING wait\r\n${noLogin}`)),
+    );
+    await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+    const { port } = server.address() as net.AddressInfo;
+    const question = { user: 'ann', password: 'x', commands: [['INFO']], timeoutMs: 30_000 };
+    const replies = await ask({ ...question, address: { host: '127.0.0.1', port } });
+    expect(replies).toEqual([expect.objectContaining({ message: 'LOADING wait' })]);
+    server.close();
+  });
+
   it('follows MOVED to an IPv6 address without brackets', async () => {
     const listen = (host: string, answer: () => string) => {
       const server = net.createServer((socket) => socket.on('data', () => socket.write(answer())));

@@ -46,6 +46,8 @@ it('measures the time without progress, and shows the progress of a slow node', 
       99_000,
     ),
   ).toBe(30_000);
+  expect(still({ applied: null, refusal: 'NOAUTH no' }, 99_001)).toBe(30_001);
+  expect(still({ applied: null, refusal: 'LOADING wait' }, 99_002)).toBe(0);
   expect(said.slice(0, 4)).toEqual([
     '  n2 loads its data: 1 % (12 MB read)',
     '  n2 loads its data: 1 % (12 MB read)',
