@@ -21,16 +21,14 @@ afterEach(async () => {
   await Promise.all(relays.splice(0).map((relay) => relay.close()));
 });
 
-/** Overwrites a keyspace of some 20 MB again and again; about 1 MB with each command. */
+/** Overwrites about 1 MB of a keyspace of some 20 MB. */
+function writeOne(client: PlainClient, at: number): Promise<unknown> {
+  const keys = Array.from({ length: keysPerWrite }, (_, more) => (at * keysPerWrite + more) % 200);
+  return client.command('MSET', ...keys.flatMap((key) => [`k${key}`, value]));
+}
+
 async function write(client: PlainClient, megabytes: number): Promise<void> {
-  for (let at = 0; at < megabytes; at++) {
-    const keys = Array.from(
-      { length: keysPerWrite },
-      (_, more) => (at * keysPerWrite + more) % 200,
-    );
-    const answer = await client.command('MSET', ...keys.flatMap((key) => [`k${key}`, value]));
-    expect(answer).toBe('OK');
-  }
+  for (let at = 0; at < megabytes; at++) expect(await writeOne(client, at)).toBe('OK');
 }
 
 const loaded = (id: string) => cluster.log(id).split('loaded a snapshot of the leader').length - 1;
@@ -75,9 +73,14 @@ describe('a slow follower', () => {
     await cluster.kill(slow);
     const client = clientOf(cluster, cluster.ids.indexOf(leader));
     const leaders = async (field: string) => Number((await cluster.raft(leader)).get(field));
+    const answers = new Set<unknown>();
+    let written = 0;
     const compact = async () => {
       const index = await leaders('last_log_index');
-      while ((await leaders('snapshot_index')) <= index) await write(client, 1);
+      await waitFor('a newer snapshot', async () => {
+        for (let each = 0; each < 4; each++) answers.add(await writeOne(client, written++));
+        return (await leaders('snapshot_index')) > index || null;
+      });
     };
     // The log is then cut far after the last entry of the follower, which so needs a snapshot.
     await write(client, nodeLimits.logTailBytes / mib + howMany(8, 68));
@@ -89,20 +92,22 @@ describe('a slow follower', () => {
       const replication = await cluster.info(slow, 'replication');
       return Number(replication.get('master_sync_read_bytes')) > 0 || loaded(slow) > 0 || null;
     });
+    // The usual tail of the log would now end after the snapshot that is on its way.
+    await write(client, nodeLimits.logTailBytes / mib + 4);
     await compact();
-    let writes = 0;
+    // At the first rate, the 60 MB or more that it lacks would make this test much longer.
+    links.set(leader, slow, { delayMs: 100 });
     await waitFor(
       'the slow one to catch up',
       async () => {
-        const answer = await client.command('SET', `k${writes++ % 200}`, value.slice(0, 20_000));
-        expect(answer).toBe('OK');
+        answers.add(await client.command('SET', `k${written++ % 200}`, value.slice(0, 20_000)));
         const last = await leaders('last_log_index');
         return Number((await cluster.raft(slow)).get('last_applied')) >= last - 5 || null;
       },
       180_000,
     );
     client.close();
-    expect(loaded(slow)).toBe(1);
+    expect([loaded(slow), ...answers]).toEqual([1, 'OK']);
     links.heal();
     await cluster.equalDigest(60_000);
   }, 300_000);
