@@ -24,7 +24,7 @@ export async function recover(options: OfflineOptions): Promise<void> {
     // The operator may have taken some time.
     await refuseLiving(survivor, config);
     await survivor.recover();
-    say(nextSteps(config));
+    say(nextSteps(config, options.config));
     if (survivor.machine.shards.state !== null) say(repairNote);
     if (names !== '') {
       say(`Delete the data directories of the former members (${names}) before they start again`);

@@ -50,7 +50,7 @@ export async function restore(file: string, options: RestoreOptions): Promise<vo
   const { index, takenAtMs, bytes } = backup.head;
   const time = new Date(takenAtMs).toISOString();
   say(`Restored the state at log index ${index} of ${time}, ${sizeText(bytes)}, to ${dataDir}`);
-  say(nextSteps(config));
+  say(nextSteps(config, options.config));
   if (part !== null) say(afterAllNote(part.manifest, part.entry));
   else if (backup.machine.shards.state !== null) say(repairNote);
   if (pausedLinks.length > 0) {
@@ -72,7 +72,10 @@ function afterAllNote({ shards }: Manifest, { name }: ShardEntry): string {
 }
 
 /** Returns how the new cluster begins and grows. The commands of `cluster` then work with it. */
-export function nextSteps({ id, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>): string {
+export function nextSteps(
+  { id, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>,
+  file?: string,
+): string {
   const dir = letOthersJoin(dataDir);
   if (dir !== null) {
     return (
@@ -80,9 +83,11 @@ export function nextSteps({ id, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>): 
       `  ${clusterCommand(dir, 'restart', id)}\n  ${clusterCommand(dir, 'scale', '3')}`
     );
   }
-  const start = `${ownCommand()} start --id ${id} --data-dir ${quoted(dataDir)}`;
+  const config = file === undefined ? '' : ` --config ${quoted(file)}`;
+  const start = `${ownCommand()} start${config} --id ${id} --data-dir ${quoted(dataDir)}`;
   return (
     `${id} is now a new cluster of one. Start it with its usual options:\n  ${start} ...\n` +
-    'Then start other nodes with empty directories and --join HOST:PEERPORT, its peer address'
+    'Then start other nodes with empty directories and --join HOST:PEERPORT, its peer address, ' +
+    'in place of --initial-cluster'
   );
 }

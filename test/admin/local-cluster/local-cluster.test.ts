@@ -91,6 +91,7 @@ describe('the cluster file', () => {
   it('lets the others join a node that is a new cluster, as after the loss of the majority', () => {
     const dataDir = path.join(dir, 'n3');
     expect(nextSteps({ id: 'n3', dataDir })).toContain('--join HOST:PEERPORT');
+    expect(nextSteps({ id: 'n3', dataDir }, 'node.yaml')).toContain('start --config node.yaml');
     writeClusterFile(dir, file);
     expect(nextSteps({ id: 'n3', dataDir })).toContain(clusterCommand(dir, 'scale', '3'));
     const { places, file: next } = LocalCluster.open(dir, { say: () => {} });
