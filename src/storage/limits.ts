@@ -14,7 +14,7 @@ export const storageLimits = {
   movedRecordBytesMax: 16 * MiB,
   /** Entries above `limits.movedEntryBytesMax` move on when the ring has grown to hold this. */
   unmovedBytesMax: 512 * MiB,
-  /** Size of the write buffer of LevelDB, of which up to two are in memory, and so of new tables. */
+  /** Size of new tables, and of the write buffers of LevelDB, of which two can be in memory. */
   tableBytesMin: 2 * MiB,
   tableBytesMax: 16 * MiB,
   /** That size doubles as long as the database would still have this many tables. */
