@@ -6,7 +6,7 @@ import type { ConnectionPool } from './connection.js';
 import { SimFailure } from './failure.js';
 import type { History } from './history.js';
 import type { Operation } from './operations.js';
-import { namesOlderNodes } from './refusals.js';
+import { namesOlderNodes, waitsForOlderNodes } from './refusals.js';
 import { lists, readKey, scores } from './requests.js';
 import { ErrorReply, type Reply } from './resp.js';
 import type { Scheduler } from './scheduler.js';
@@ -77,7 +77,9 @@ export class LastReader {
     const take = (reply: Reply) => {
       if (reply instanceof ErrorReply) {
         // No client could write to this key either. Other refused reads are sent again.
-        if (namesOlderNodes(reply.text, nodes)) this.missing.delete(key);
+        const { text } = reply;
+        if (namesOlderNodes(text, nodes) || waitsForOlderNodes(text, nodes))
+          this.missing.delete(key);
         return;
       }
       if (!this.missing.has(key)) return;

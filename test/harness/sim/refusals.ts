@@ -18,6 +18,15 @@ export function namesOlderNodes(text: string, nodes: readonly SimNode[]): boolea
   return named?.split(', ').every((each) => known.includes(each)) ?? false;
 }
 
+/** Returns true if the level cannot rise until such nodes have reported. They may be cut off. */
+export function waitsForOlderNodes(text: string, nodes: readonly SimNode[]): boolean {
+  const named = /^TRYAGAIN not all nodes have reported their version.* Missing: (.+)$/.exec(
+    text,
+  )?.[1];
+  const older = nodes.filter(({ wasOlder }) => wasOlder).map(({ id }) => id);
+  return named?.split(', ').every((id) => older.includes(id)) ?? false;
+}
+
 /**
  * Returns `refused` if the command certainly had no effect. Throws for errors that a valid command
  * must not get.
