@@ -3,8 +3,9 @@ import { open } from 'node:fs/promises';
 import path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { KiB } from '../../src/limits.js';
 import { LevelDb } from '../../src/storage/leveldb-database.js';
-import { currentLimits, setLimits } from '../harness/set-limits.js';
+import { useLimits } from '../harness/sim/profile.js';
 import { memoryDir } from './memory-dir.js';
 
 let dir: string;
@@ -102,10 +103,7 @@ describe('a database that is opened again', () => {
 });
 
 it('writes larger tables while the database is large, and loses nothing at a change', async () => {
-  const KiB = 1024;
-  const usual = currentLimits();
-  onTestFinished(() => setLimits(usual));
-  setLimits({ tableBytesMin: 64 * KiB, tableBytesMax: 256 * KiB, tablesWanted: 4 });
+  onTestFinished(useLimits({ tableBytesMin: 64 * KiB, tableBytesMax: 256 * KiB, tablesWanted: 4 }));
   const database = await LevelDb.open(dir, true);
   const keys = Array.from({ length: 200 }, (_, at) => Buffer.from(`${1000 + at}`));
   const put = (key: Buffer) =>
