@@ -46,7 +46,7 @@ export function processHeap(): Heap {
 /**
  * The V8 of Node.js 24 marks the heap whenever buffers have grown by 64 MiB, and it counts those of
  * the keyspace. With a flag, which older versions do not know, they may grow as the heap does. That
- * ends at twice the limit of the heap, from where the flag would cause even more collections.
+ * ends well before twice the limit of the heap, from where the flag causes even more collections.
  */
 function buffersSwitch(): (mayGrow: boolean) => void {
   if (!process.versions.v8.startsWith('13.')) return () => {};

@@ -6,7 +6,7 @@
  */
 import { crc32 } from './checksums.js';
 
-/** Shorter buffers are not remembered, because reading them again is as fast. */
+/** Shorter buffers are not remembered, because reading them again costs little. */
 export const sharedBytesMin = 16 * 1024;
 const polynomial = 0xedb88320;
 /** The element at n is x to the power of 2^n modulo the polynomial. */
