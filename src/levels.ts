@@ -91,6 +91,7 @@ export const levels: readonly Level[] = [
       'the memory of the smallest voter is a capacity; ' +
       'gaps in the log database after a power failure, which the journal fills',
   },
+  { level: 9, brought: 'limits on the work and the memory of scripts' },
 ];
 
 export const firstLevel = 1;

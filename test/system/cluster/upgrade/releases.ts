@@ -26,6 +26,7 @@ const commits = {
   '0.4.0': 'e205af47ce85c5c7b2d5084b9c0827e469a5f992',
   '0.5.0': '3348d26f60dd8a6cfd4960f7915fb190013ae679',
   '0.6.0': '1b713be1d0e2c2a58f8f16a8a31eadbde1fe329f',
+  '0.7.0': '703a35d482be5bbe5dc7560a4e88967e1d54b5a4',
 } as const;
 export type Release = keyof typeof commits;
 
@@ -37,6 +38,7 @@ export const releases: readonly (readonly [Release, level: number])[] = [
   ['0.4.0', 5],
   ['0.5.0', 6],
   ['0.6.0', 7],
+  ['0.7.0', 8],
 ];
 
 const root = compiled('..');
