@@ -2,7 +2,6 @@
  * Interfaces between the parts of a node, as types only. Each has a real adapter and an in-memory
  * implementation for the simulator (test/harness/in-memory/), and both pass the same tests.
  */
-import type { EntryMemory } from './codec/entry-memory.js';
 import type { LogWrite } from './raft/effects.js';
 import type { Message } from './raft/messages.js';
 import type {
@@ -102,6 +101,14 @@ export interface SnapshotWriter {
   abort(): Promise<void>;
 }
 
+/** Memory for received messages, which is used again when the log is done with their entries. */
+export interface MessageMemory {
+  /** Returns memory with unknown contents, or null if this size should get a buffer of its own. */
+  take(bytes: number): Buffer | null;
+  /** Passes the bytes from which these messages were decoded to the log. */
+  placeMessages(bytes: Uint8Array, messages: readonly Message[]): void;
+}
+
 /** What a node sends first on every peer connection. */
 export interface PeerHello {
   readonly nodeId: NodeId;
@@ -175,7 +182,7 @@ export interface TransportHandler {
   /** Returns true while peers may be busy with a long entry. Silent connections are then kept. */
   peersMayBeBusy(): boolean;
   /** The memory in which messages with entries should arrive, if the handler has a log. */
-  readonly entryMemory?: EntryMemory;
+  readonly entryMemory?: MessageMemory;
   onMessages(from: NodeId, messages: readonly Message[]): void;
   /** Receives a message of the layer above Raft, such as forwarded commands or touches. */
   onApplication(from: NodeId, group: GroupId, payload: Uint8Array): void;

@@ -59,13 +59,19 @@ const documents: readonly Text[] = [
 const inFolder = (...folders: string[]) =>
   sources.filter(({ name }) => folders.some((folder) => name.startsWith(`${folder}/`)));
 
-function importsOf({ name, tree }: SourceFile): Import[] {
-  return tree.statements.flatMap((statement) => {
+function importsOf({ name, text, tree }: SourceFile): Import[] {
+  // A type can also be imported where it is used.
+  const inTypes = [...text.matchAll(/\bimport\('(\.[^']+)'\)\.[A-Z]/g)].map(([, specifier]) => ({
+    target: resolveImport(name, specifier!),
+    typeOnly: true,
+  }));
+  const declared = tree.statements.flatMap((statement) => {
     if (!ts.isImportDeclaration(statement) && !ts.isExportDeclaration(statement)) return [];
     const from = statement.moduleSpecifier;
     if (from === undefined || !ts.isStringLiteral(from)) return [];
     return [{ target: resolveImport(name, from.text), typeOnly: isTypeOnly(statement) }];
   });
+  return [...declared, ...inTypes];
 }
 
 function resolveImport(importer: string, specifier: string): string {
@@ -113,6 +119,8 @@ const formats = [
 
 /** Folder to what it may import: a trailing slash means everything below. */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
+  // The files beside the folders. All folders use them, so they stand below all of them.
+  'src/': ['pino', 'node:fs', 'node:module', ...shared],
   'src/raft/': ['src/raft/'],
   'src/statemachine/': [
     'src/statemachine/',

@@ -6,6 +6,7 @@
  * log gives them back with release(). A part of the node that needs them for longer calls
  * keepBytes(). In every unusual case a page is left to the garbage collector.
  */
+import type { MessageMemory } from '../ports.js';
 import type { Message } from '../raft/messages.js';
 import type { LogIndex } from '../raft/types.js';
 import { codecLimits } from './limits.js';
@@ -34,13 +35,12 @@ export function isEntryMemory({ buffer }: Uint8Array): boolean {
   return pages.has(buffer);
 }
 
-export class EntryMemory {
+export class EntryMemory implements MessageMemory {
   private open: Page | null = null;
   /** The oldest page comes first. */
   private full: Page[] = [];
   private spare: Page[] = [];
 
-  /** Returns memory with unknown contents, or null if this size should get a buffer of its own. */
   take(bytes: number): Buffer | null {
     if (bytes < codecLimits.pagedEntryBytesMin || bytes > codecLimits.entryPageBytes) return null;
     const { open } = this;
@@ -59,7 +59,6 @@ export class EntryMemory {
     page.lastIndex = Math.max(page.lastIndex, lastIndex);
   }
 
-  /** Does the same for the bytes from which these messages were decoded. */
   placeMessages(bytes: Uint8Array, messages: readonly Message[]): void {
     let lastIndex = 0;
     for (const message of messages) {

@@ -2,7 +2,8 @@
  * CRC-32 of long buffers that are part of several checksums. The leader needs the checksum of an
  * entry in its log record and in a frame for each follower, and each computation reads all bytes.
  * So the checksum of such a buffer is computed once and then joined with that of the bytes around
- * it, which takes a microsecond for any length.
+ * it, which takes a microsecond for any length. With two followers that saves half of the time for
+ * checksums at 64 KB, and two thirds from some MB on.
  */
 import { crc32 } from './checksums.js';
 
