@@ -44,8 +44,6 @@ const patienceMs = 50_000;
 
 /** The time limit of a command in ms: a busy machine may stop a node for seconds. */
 const commandMs = 30_000;
-/** A command that gets this reply was not executed. */
-const lagRefusal = 'TRYAGAIN the node is overloaded or lags behind';
 /** The time limit in ms for the state of a node. It is short, as some tests pause a node. */
 const stateMs = 5000;
 
@@ -199,21 +197,9 @@ export class NodeCluster {
     return existsSync(logFile) ? readFileSync(logFile, 'utf8') : '';
   }
 
-  /**
-   * Sends one command on a new connection. Rejects if the reply is an error. Like any client, it
-   * waits while the node lags, as a follower does after a long script on a slow machine.
-   */
-  async command(id: string, ...words: string[]): Promise<unknown> {
-    const endMs = performance.now() + commandMs;
-    for (;;) {
-      try {
-        return await this.ask(id, words, commandMs);
-      } catch (error) {
-        const lags = error instanceof Error && error.message.startsWith(lagRefusal);
-        if (!lags || performance.now() > endMs) throw error;
-      }
-      await sleep(100);
-    }
+  /** Sends one command on a new connection. Rejects if the reply is an error. */
+  command(id: string, ...words: string[]): Promise<unknown> {
+    return this.ask(id, words, commandMs);
   }
 
   private async ask(id: string, words: readonly string[], timeoutMs: number): Promise<unknown> {

@@ -26,8 +26,10 @@ it('fragmented data of 0.4.0 opens whole, and shrinks at the new level', async (
   const allocated = async (id: string) =>
     Number((await nodes.info(id, 'memory')).get('used_memory_allocated'));
   await cluster.works(5);
-  await nodes.command('n1', 'EVAL', fill, '0');
-  await nodes.command('n1', 'EVAL', deleteMost, '0');
+  await nodes.command(await nodes.leader(), 'EVAL', fill, '0');
+  // A node that lags behind a slow script would refuse the next one.
+  await nodes.equalDigest();
+  await nodes.command(await nodes.leader(), 'EVAL', deleteMost, '0');
   await nodes.equalDigest();
   expect(await nodes.command('n1', 'SAVE')).toBe('OK');
   await cluster.replace('n1', 'this');
@@ -41,5 +43,5 @@ it('fragmented data of 0.4.0 opens whole, and shrinks at the new level', async (
     await waitFor('less memory', async () => (await allocated(id)) < 30 * MiB || null, 120_000);
   }
   await nodes.equalDigest();
-  expect(await nodes.command('n1', 'EVAL', check, '0')).toBe((3 * keys) / 20);
+  expect(await nodes.command(await nodes.leader(), 'EVAL', check, '0')).toBe((3 * keys) / 20);
 }, 300_000);
