@@ -3,9 +3,19 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { RespPipe } from '../../harness/conformance/resp-pipe.js';
-import { freePorts, program, waitFor } from '../../harness/processes/clusters.js';
+import { freePorts, program, TestCluster, waitFor } from '../../harness/processes/clusters.js';
+
+const slowChecksums = 'checksums are computed slowly';
+
+it('a node without the library for checksums serves, and says what to install', async () => {
+  const env = () => ({ NAPI_RS_NATIVE_LIBRARY_PATH: path.join(tmpdir(), 'missing.node') });
+  const cluster = await TestCluster.start({ nodes: 1, env });
+  onTestFinished(() => cluster.destroy());
+  expect(await cluster.command(await cluster.leader(), 'SET', 'k', 'v')).toBe('OK');
+  expect(cluster.log('n1')).toContain(slowChecksums);
+});
 
 it('a node in a pod starts, and logs its addresses and the values of its settings', async () => {
   const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-notes-'));
@@ -28,6 +38,7 @@ it('a node in a pod starts, and logs its addresses and the values of its setting
     expect(log).toContain('node.yaml:1: requirepass is empty');
     expect(log).toContain('volatile-lru is replaced by volatile-tlru');
     expect(log).toMatch(/clients get the address \S+, because 0\.0\.0\.0/);
+    expect(log).not.toContain(slowChecksums);
     // Nothing listens there.
     expect(log).not.toContain('0.0.0.0:1 ');
     const pipe = await RespPipe.open(client, 2);
