@@ -2,10 +2,9 @@
  * The tiers of tests, by folder; test/README.md says what belongs where. The scripts of
  * package.json choose a tier with `--project`, and `npx vitest run FILE` runs a file of any tier.
  */
-import { readdirSync, readFileSync } from 'node:fs';
-import path from 'node:path';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { compiledModules } from './test/harness/compiled-modules.ts';
+import { listTestFiles, tierOf } from './test/harness/tiers/tiers.ts';
 
 type Project = TestProjectInlineConfiguration;
 type Options = NonNullable<Project['test']>;
@@ -13,11 +12,12 @@ type Options = NonNullable<Project['test']>;
 const root = import.meta.dirname;
 /** Coverage is measured on the source, with nothing left out. */
 if (process.argv.includes('--coverage')) delete process.env.TESTS;
-/** `quick`, `system` or `full` in the scripts of package.json, which all build first. */
+/** `quick`, `system`, `release` or `full` in the scripts of package.json, which all build first. */
 const form = process.env.TESTS;
 
 /** They replace modules or their exports, which only vite can do, each in a process of its own. */
 const mocking = [
+  'test/assembly/growing-buffers.test.ts',
   'test/settings/replace-file.test.ts',
   'test/storage/{disk-space,files,opening,owner,write-path}.test.ts',
   'test/storage/{journal-growth,journaled-log,long-journal}.test.ts',
@@ -43,7 +43,7 @@ const systemSimulations = inSystem('cluster/sim/**/*');
 const computing = inSystem(
   'client/locks/locks-random',
   'cluster/state',
-  'cluster/upgrade/same-state',
+  'cluster/upgrade/{older-results,same-state}',
   'features/links/{link-failover,link-night,ring}',
   'features/shard-backups/one-moment',
   'node/compaction',
@@ -78,21 +78,15 @@ const shared = {
   setupFiles: ['test/harness/restore.ts', 'test/harness/scenario/hooks.ts'],
 };
 
-/** Returns the test files of which `npm test` leaves nothing out. */
-function completeFiles(): string[] {
-  return readdirSync(path.join(root, 'test'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.test.ts'))
-    .map((name) => `test/${name}`)
-    .filter((name) => !readFileSync(path.join(root, name), 'utf8').includes("/quick.js';"));
-}
-
-const notAgain = form === 'system' ? completeFiles() : [];
+/** The files that the gate leaves out. */
+const leftOut =
+  form === 'system' ? listTestFiles(root).filter((file) => tierOf(file) === 'release') : [];
 
 /** Returns the options of a project of the quick tier. */
 const quick = (name: string, include: string[], exclude: string[] = []): Options => ({
   name,
   include,
-  exclude: [...exclude, ...notAgain],
+  exclude,
   // Tests are too short to repay thorough optimization, and the buffers of their many nodes would
   // have the whole heap marked several times a second. Its helper threads would find no core.
   execArgv: [
@@ -109,7 +103,7 @@ const oneAtATime = (groupOrder: number) => ({ ...shared, maxWorkers: 1, sequence
 const fromSource = (test: Options): Project => ({ extends: true, test });
 
 /** In other runs dist may be stale, and the soak finds its files by the imports of the source. */
-const usesBuild = form === 'quick' || form === 'system';
+const usesBuild = form !== undefined && form !== 'full';
 
 function fromBuild(test: Options): Project {
   if (!usesBuild) return fromSource(test);
@@ -129,12 +123,13 @@ const longTimeoutMs = 900_000;
 
 const alone = { ...oneAtATime(2), testTimeout: longTimeoutMs / 2 };
 /** The long forms put more load on their nodes, and so run one at a time. */
-const inPairs = { ...alone, maxWorkers: form === 'system' ? 2 : 1, sequence: { groupOrder: 1 } };
+const inPairs = { ...alone, maxWorkers: usesBuild ? 2 : 1, sequence: { groupOrder: 1 } };
 
 const elsewhere = [...mocking, ...apart, ...core, ...simulations, ...system, ...soak];
 
 export default defineConfig({
   test: {
+    exclude: leftOut,
     // These limits only end what hangs, so they leave room for a machine that is very busy.
     testTimeout: form === 'full' ? longTimeoutMs : 180_000,
     hookTimeout: 180_000,

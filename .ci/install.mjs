@@ -1,7 +1,7 @@
 /**
- * The package as users get it: packed in a fresh clone, and installed from that file, from a git URL
- * and globally, each outside the clone and without a C compiler. A cluster of each keeps a key.
- * The commands are those of docs/install.md.
+ * The package as users get it: packed in a fresh clone, and installed from that file outside the
+ * clone and without a C compiler. With --all it is also installed from a git URL and globally. A
+ * cluster of each keeps a key. The commands are those of docs/install.md.
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -18,6 +18,7 @@ import { complaintsAbout, loaded } from '../dist/test/system/client/installed.js
 const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-install-'));
 const page = new TypedPage(readFileSync(path.join(root, 'docs/install.md'), 'utf8'));
+const npx = page.take('npx ');
 const inDir = (...names) => path.join(dir, ...names);
 /** In the place of these stands a program that fails. */
 const compilers = ['cc', 'c++', 'gcc', 'g++', 'clang', 'clang++', 'make', 'python', 'python3'];
@@ -88,33 +89,37 @@ async function checkCluster(name, command) {
   console.log(`installed ${name}: passed`);
 }
 
+async function checkProject(name) {
+  await type(inDir(name), npx, 'npm_config_yes=false');
+  checkContent(inDir(name, 'node_modules', 'tgcache'));
+  await checkLibrary(inDir(name));
+  await checkCluster(name, inDir(name, 'node_modules', '.bin', 'tgcache-node'));
+}
+
+async function checkOtherWays() {
+  await run(dir, 'git', 'clone', '--quiet', root, inDir('repository'));
+  const fromGit = page.take('git+file').replace('/path/to/clone', inDir('repository'));
+  const prefix = `npm_config_prefix='${emptyFolder('globally')}'`;
+  await Promise.all([
+    type(emptyFolder('from-git'), fromGit),
+    type(inDir('clone'), page.take('npm install -g'), prefix),
+  ]);
+  if (page.untaken.length > 0) throw new Error(`no test runs: ${page.untaken.join('; ')}`);
+  await checkProject('from-git');
+  await checkCluster('globally', inDir('globally', 'bin', 'tgcache-node'));
+}
+
 try {
   const compilersDir = emptyFolder('compilers');
   const failing = execFileSync('which', ['false'], { encoding: 'utf8' }).trim();
   for (const name of compilers) symlinkSync(failing, path.join(compilersDir, name));
   await run(dir, 'git', 'clone', '--quiet', root, inDir('clone'));
-  await run(dir, 'git', 'clone', '--quiet', root, inDir('repository'));
-  const fromGit = page.take('git+file').replace('/path/to/clone', inDir('repository'));
-  await Promise.all([
-    type(inDir('clone'), page.take('npm pack')),
-    type(emptyFolder('from-git'), fromGit),
-  ]);
+  await type(inDir('clone'), page.take('npm pack'));
   const packed = readdirSync(inDir('clone')).find((name) => name.endsWith('.tgz'));
   copyFileSync(inDir('clone', packed), path.join(emptyFolder('from-file'), packed));
-  const prefix = `npm_config_prefix='${emptyFolder('globally')}'`;
-  await Promise.all([
-    type(inDir('from-file'), page.take('npm install ./')),
-    type(inDir('clone'), page.take('npm install -g'), prefix),
-  ]);
-  const npx = page.take('npx ');
-  if (page.untaken.length > 0) throw new Error(`no test runs: ${page.untaken.join('; ')}`);
-  for (const name of ['from-git', 'from-file']) {
-    await type(inDir(name), npx, 'npm_config_yes=false');
-    checkContent(inDir(name, 'node_modules', 'tgcache'));
-    await checkLibrary(inDir(name));
-    await checkCluster(name, inDir(name, 'node_modules', '.bin', 'tgcache-node'));
-  }
-  await checkCluster('globally', inDir('globally', 'bin', 'tgcache-node'));
+  await type(inDir('from-file'), page.take('npm install ./'));
+  await checkProject('from-file');
+  if (process.argv.includes('--all')) await checkOtherWays();
 } finally {
   rmSync(dir, { recursive: true, force: true });
 }

@@ -1,5 +1,5 @@
 /** In each tier, the folder of a test has the path of the folder that it tests. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 
@@ -23,10 +23,4 @@ it('each test follows its source, unless it is about a whole cluster or a harnes
 it('only the rules about the repository lie at the top of a tier', () => {
   const loose = files.filter((name) => /^((system|soak)\/)?[^/]+$/.test(name));
   expect(loose.sort()).toEqual(['layout.test.ts', 'requirements.test.ts', 'tidy.test.ts']);
-});
-
-it('only test files import quick.ts, because the system tier finds them by that import', () => {
-  const importsQuick = (name: string) =>
-    /\/quick\.js'/.test(readFileSync(new URL(`test/${name}`, root), 'utf8'));
-  expect(files.filter((name) => !name.endsWith('.test.ts') && importsQuick(name))).toEqual([]);
 });

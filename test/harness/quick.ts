@@ -1,7 +1,4 @@
-/**
- * What `npm test` does less of. `npm run test:system` runs each test file that imports this one
- * again, with nothing left out, and so does `npx vitest run FILE`.
- */
+/** What `npm test` does less of. All other ways to run a test leave nothing out. */
 import { describe, it, type TestOptions } from 'vitest';
 
 const isQuick = process.env.TESTS === 'quick';

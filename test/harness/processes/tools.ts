@@ -1,6 +1,6 @@
 /**
  * The programs of others that tests run. A test fails where one is missing, and says what to
- * install. `.ci/run` installs those that test/system needs.
+ * install. `.ci/tools` installs those that test/system needs.
  */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
@@ -22,12 +22,21 @@ export const redis8 = path.join(compiled('..'), redis8Folder, 'bin/redis-server'
 const valkey9Folder = 'node_modules/.cache/valkey-9';
 export const valkey9 = path.join(compiled('..'), valkey9Folder, 'bin/valkey-server');
 
+/** The path of a Node.js whose major version differs from the one that runs the tests. */
+export const otherNode =
+  process.env.OTHER_NODE ?? path.join(compiled('..'), 'node_modules/.cache/node-24/bin/node');
+const ownMajor = Number.parseInt(process.versions.node, 10);
+
 const apt = (packages: string) => `apt-get install ${packages}`;
 const laravel = (...parts: string[]) =>
   parts.map((part) => `require 'Illuminate/${part}/autoload.php';`).join(' ');
 
 /** For each tool: how to get it, and a command that succeeds if it is there. */
 const tools = {
+  'another Node.js': [
+    `set OTHER_NODE to the path of a version other than ${ownMajor}`,
+    ...[otherNode, '-e', `assert(parseInt(process.versions.node) !== ${ownMajor})`],
+  ],
   'redis-server': [apt('redis-server'), 'redis-server', '--version'],
   'redis-8': [
     `micromamba create --prefix ./${redis8Folder} --channel conda-forge redis-server=8.8`,

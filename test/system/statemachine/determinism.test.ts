@@ -1,14 +1,15 @@
 /**
  * The same log must give the same state, whatever the time, environment and random numbers of the
- * process. Set OTHER_NODE to the path of another version of Node.js to compare with it too.
+ * process, and whatever the version of Node.js.
  */
 import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { compiled } from '../../../jepsen-lite/node-cluster.js';
 import { newestLevel } from '../../../src/levels.js';
 import { howMany } from '../../harness/full.js';
+import { needs, otherNode } from '../../harness/processes/tools.js';
 import { LogMaker, writesOf } from '../../statemachine/log-maker.js';
 import { scriptLog } from '../../statemachine/script-log.js';
 
@@ -21,14 +22,10 @@ interface Surroundings {
   readonly node?: string;
 }
 
-const otherNode = process.env.OTHER_NODE;
-
 const places: readonly [Surroundings, Surroundings, ...Surroundings[]] = [
   { skewMs: -3_600_000, zone: 'Asia/Tokyo', locale: 'de_DE.UTF-8', seed: 1 },
   { skewMs: 90_000_000, zone: 'America/Lima', locale: 'en_US.UTF-8', seed: 2 },
-  ...(otherNode === undefined
-    ? []
-    : [{ skewMs: 5000, zone: 'Asia/Kolkata', locale: 'tr_TR.UTF-8', seed: 3, node: otherNode }]),
+  { skewMs: 5000, zone: 'Asia/Kolkata', locale: 'tr_TR.UTF-8', seed: 3, node: otherNode },
 ];
 
 /** Returns what the process reported about its environment, and its digests. */
@@ -57,7 +54,9 @@ function firstDifference(digests: readonly string[], found: readonly { digests: 
 const writes = writesOf(newestLevel()).sort();
 
 describe('determinism', () => {
-  it('two processes with other clocks, zones and seeds agree at each index', async () => {
+  beforeAll(() => needs('another Node.js'));
+
+  it('processes with other versions, clocks, zones and seeds agree at each index', async () => {
     const maker = new LogMaker(newestLevel());
     maker.make();
     maker.completeWrites();

@@ -31,7 +31,7 @@ const commits = {
 export type Release = keyof typeof commits;
 
 /** The releases, oldest first, with the level that each of them works at. */
-export const releases: readonly (readonly [Release, level: number])[] = [
+const allReleases: readonly (readonly [Release, level: number])[] = [
   ['0.1.0', 1],
   ['0.2.0', 3],
   ['0.3.0', 4],
@@ -40,6 +40,9 @@ export const releases: readonly (readonly [Release, level: number])[] = [
   ['0.6.0', 7],
   ['0.7.0', 8],
 ];
+
+/** The releases to compare with. The gate builds only the last one. */
+export const releases = process.env.TESTS === 'system' ? allReleases.slice(-1) : allReleases;
 
 const root = compiled('..');
 const compiler = path.join(root, 'node_modules/@typescript/native/bin/tsc');
