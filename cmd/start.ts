@@ -3,6 +3,7 @@
  * SIGHUP cause an orderly stop with exit code 0. A second signal ends the process at once. Errors
  * determine the exit code.
  */
+
 import path from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { type Command, Option } from 'commander';
@@ -13,6 +14,7 @@ import { type Logger, makeLogger, pinoLevel } from '../src/log.js';
 import { formatHostPort, type HostPort, isLoopback } from '../src/net/host-port.js';
 import type { RunningNode } from '../src/node/node-host.js';
 import { machineAddresses } from '../src/settings/advertised-addresses.js';
+import { clusterSecrets } from '../src/settings/cluster-secrets.js';
 import { type NodeConfig, nodeConfig, nodeOptions } from '../src/settings/node-config.js';
 import type { Given, Note, Settings } from '../src/settings/settings.js';
 import { gatherSettings } from '../src/settings/sources.js';
@@ -168,7 +170,7 @@ function warnWhenOpen(config: NodeConfig, log: Logger) {
   const isCertified = isTlsOnly && settings.get('tls-auth-clients') === 'yes';
   const isPlain = settings.get('requirepass') === '' && !isCertified;
   const hasNoProof =
-    settings.get('cluster-secret') === '' && settings.get('tls-replication') !== 'yes';
+    clusterSecrets(settings).includes('') && settings.get('tls-replication') !== 'yes';
   const tell = (address: HostPort, applies: boolean, what: string) => {
     if (isLoopback(address.host) || !applies) return;
     log.warn(`${formatHostPort(address)} ${what}`);

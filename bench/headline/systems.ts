@@ -1,12 +1,14 @@
 /** Three servers of each system with one interface, so that all get the same faults and client. */
 import { Redis } from 'ioredis';
-import { masterName } from '../../src/server/pushes/switch-master.js';
 import { startCluster } from '../peers/cluster.js';
 import { leaderOf, startEtcd } from '../peers/etcd.js';
 import { ask } from '../peers/process.js';
 import { appendfsyncAlways } from '../peers/redis.js';
 import { startWithSentinels } from '../peers/sentinel.js';
 import type { Fault, System } from './results.js';
+
+/** The default of `sentinel-master-name`, which Redis gets too. */
+const masterName = 'tgcache';
 
 /** The election timeout of tgcache and etcd by default, and what Sentinel is given. */
 const timeoutMs = 1000;

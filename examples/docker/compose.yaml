@@ -14,6 +14,8 @@ x-node: &node
 x-settings: &settings
   TGCACHE_INITIAL_CLUSTER: n1=n1:17001,n2=n2:17001,n3=n3:17001
   TGCACHE_MAXMEMORY: auto
+  # Clients stay at the address that they were given, such as a published port.
+  TGCACHE_MAINT_NOTIFICATIONS: "no"
   TGCACHE_REQUIREPASS: ${TGCACHE_REQUIREPASS:?is the password of the clients}
   TGCACHE_CLUSTER_SECRET: ${TGCACHE_CLUSTER_SECRET:?is the secret of the nodes, with 16 characters or more}
 

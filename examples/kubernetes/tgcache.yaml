@@ -106,6 +106,8 @@ spec:
               value: $(TGCACHE_ID).tgcache-peers:8001
             - name: TGCACHE_MAXMEMORY
               value: auto
+            # Clients stay at the address of the service.
+            - { name: TGCACHE_MAINT_NOTIFICATIONS, value: "no" }
             # Only shards have a name (README.md).
             - { name: TGCACHE_SHARD_NAME, value: "" }
             - name: TGCACHE_REQUIREPASS

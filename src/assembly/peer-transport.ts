@@ -1,7 +1,9 @@
 /** Creates the real connections with peers, and their TLS, from the settings of a node. */
+
 import type { Logger } from '../log.js';
 import type { HostPort } from '../net/host-port.js';
 import type { Clock } from '../ports.js';
+import { clusterSecrets } from '../settings/cluster-secrets.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { usesTls } from '../settings/settings-table.js';
 import type { PeerTls } from '../transport/peer-tls.js';
@@ -48,7 +50,7 @@ export function peerTransport(
     listenPort: listen.port,
     silenceMs: silenceMsOf(config),
     clock,
-    secret: config.settings.get('cluster-secret'),
+    secrets: clusterSecrets(config.settings),
     tls,
     ...(logger === undefined ? {} : { logger }),
   });

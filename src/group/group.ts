@@ -125,6 +125,8 @@ export type Refusal =
   | 'older-member'
   /** A member may not know the command, as it has not reported its version to this leader yet. */
   | 'unknown-member'
+  /** The command needs a higher level, and `auto-raise-level` is no. */
+  | 'held-level'
   /** maxmemory is reached and no key may be evicted. */
   | 'out-of-memory'
   /** The value alone is larger than maxmemory, or than memory-limit allows. */

@@ -40,6 +40,8 @@ export function refusalText(
       return loadingError;
     case 'older-member':
       return olderMembers(group, spec, args);
+    case 'held-level':
+      return tooNew(spec, args, `use level ${neededLevel(spec, args)}`, heldLevel);
     case 'unknown-member':
       return unknownMembers(group);
     case 'out-of-memory':
@@ -103,10 +105,17 @@ export function olderNodes(group: GroupView, spec: Partial<SpecBase>, args: Args
 }
 
 function olderMembers(group: GroupView, spec: Partial<SpecBase>, args: Args): string {
-  const { container, name } = args.attempt === null ? spec : onceName;
   const older = olderNodes(group, spec, args).map((id) => `${id} runs an older version`);
+  return tooNew(spec, args, 'know it', older.join(', '));
+}
+
+const heldLevel = 'auto-raise-level is no, so send TGCACHE RAISE-LEVEL to end the upgrade';
+
+/** Released clients match the beginning of this error. */
+function tooNew(spec: Partial<SpecBase>, args: Args, need: string, reason: string): string {
+  const { container, name } = args.attempt === null ? spec : onceName;
   const full = container === undefined ? name : `${container}|${name}`;
-  return `ERR '${full}' is for clusters whose nodes all know it: ${older.join(', ')}`;
+  return `ERR '${full}' is for clusters whose nodes all ${need}: ${reason}`;
 }
 
 function unknownMembers(group: GroupView): string {

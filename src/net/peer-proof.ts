@@ -3,6 +3,8 @@
  * itself. Each side sends a new nonce, and then an HMAC over both nonces and its own role. So a
  * proof can neither be used again nor be sent back to its author. The secret itself is never sent.
  * The messages that follow are not protected, which requires TLS.
+ *
+ * A side proves its first secret, and accepts a proof of any, so that the secret can be changed.
  */
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 
@@ -11,21 +13,30 @@ const proofBytes = 32;
 type Part = 'dialer' | 'acceptor';
 
 export class PeerProof {
-  readonly #secret: string;
+  readonly #secrets: readonly string[];
   readonly #own: Part;
   readonly #nonce: Uint8Array;
   #theirs: Uint8Array | null = null;
-  #proven = false;
+  #provenSecret: string | null = null;
 
-  constructor(secret: string, dialed: boolean, nonce: Uint8Array = randomBytes(nonceBytes)) {
-    this.#secret = secret;
+  constructor(
+    secrets: readonly string[],
+    dialed: boolean,
+    nonce: Uint8Array = randomBytes(nonceBytes),
+  ) {
+    this.#secrets = secrets;
     this.#own = dialed ? 'dialer' : 'acceptor';
     this.#nonce = new Uint8Array(nonce);
   }
 
   /** Whether the other side has proved that it knows the secret. */
   get proven(): boolean {
-    return this.#proven;
+    return this.#provenSecret !== null;
+  }
+
+  /** Whether the other side has proved another secret than the first. */
+  get isBySecondSecret(): boolean {
+    return this.proven && this.#provenSecret !== this.#secrets[0];
   }
 
   /** The first message of the dialer. */
@@ -53,15 +64,16 @@ export class PeerProof {
   /** Returns false if the other side does not know the secret. */
   verify(proof: Uint8Array): boolean {
     if (this.#theirs === null || proof.length !== proofBytes) return false;
-    const expected = this.#proofOf(this.#own === 'dialer' ? 'acceptor' : 'dialer');
-    this.#proven = timingSafeEqual(expected, proof);
-    return this.#proven;
+    const other = this.#own === 'dialer' ? 'acceptor' : 'dialer';
+    const fits = (secret: string) => timingSafeEqual(this.#proofOf(other, secret), proof);
+    this.#provenSecret = this.#secrets.find(fits) ?? null;
+    return this.proven;
   }
 
-  #proofOf(part: Part): Uint8Array {
+  #proofOf(part: Part, secret = this.#secrets[0]!): Uint8Array {
     const [dialer, acceptor] =
       this.#own === 'dialer' ? [this.#nonce, this.#theirs!] : [this.#theirs!, this.#nonce];
-    const hmac = createHmac('sha256', this.#secret);
+    const hmac = createHmac('sha256', secret);
     return hmac.update(`tgcache peer ${part}\n`).update(dialer).update(acceptor).digest();
   }
 }

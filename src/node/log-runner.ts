@@ -124,6 +124,7 @@ export class LogRunner {
         if (leader !== null) transport.sendApplication(leader, groupId, payload);
       },
     });
+    this.logRisesOfLevel();
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = new LeadershipRecorder({
       state,
@@ -348,6 +349,17 @@ export class LogRunner {
     // The level follows directly in the log. Writes of clients are accepted later (admission.ts).
     level.formed();
     this.raiseLevel();
+  }
+
+  private logRisesOfLevel(): void {
+    const { parts, level, logger } = this.options;
+    let known = level.logged;
+    parts.sharedSettings.onSettings(() => {
+      const [from, to] = [known, level.logged];
+      known = Math.max(from, to);
+      if (to <= from || parts.state.loading) return;
+      logger.info({ from, to }, 'the cluster level has risen; versions below it can no longer run');
+    });
   }
 
   private raiseLevel(): void {

@@ -175,6 +175,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       level: this.level,
       sendApplication,
       plainTextPeers: () => this.transport.plainTextPeers ?? 0,
+      secondSecretPeers: () => this.transport.secondSecretPeers ?? [],
       clockAheadMs: () => this.wallClocks.aheadMs,
     });
   }
@@ -212,6 +213,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     return new ClusterLevel({
       self: this.config.id,
       own: level,
+      risesByItself: () => this.config.settings.get('auto-raise-level') === 'yes',
       levelOf: (peer) => this.view.level(peer),
       leads: () => this.core?.role === 'leader',
       configuration: () => this.core?.configuration ?? null,

@@ -52,6 +52,8 @@ export interface NodePartsOptions {
   readonly sendApplication: (to: NodeId, ...payload: readonly Uint8Array[]) => boolean;
   /** Returns the number of connected peers without TLS. */
   readonly plainTextPeers: () => number;
+  /** Returns the connected peers that use `second-cluster-secret`. */
+  readonly secondSecretPeers: () => readonly NodeId[];
   /** Returns how far the wall clock of this node is ahead of those of most others. */
   readonly clockAheadMs: () => number;
 }
@@ -271,6 +273,7 @@ export class NodeParts {
       clock,
       level,
       plainTextPeers,
+      secondSecretPeers: this.options.secondSecretPeers,
       clockAheadMs,
       freshness,
       holds,

@@ -74,6 +74,8 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     refreshHello(): void;
     /** The number of connected peers without TLS. Absent if the network is not a real one. */
     readonly plainTextPeers?: number;
+    /** The ids of the peers that use `second-cluster-secret`. Absent in the same case. */
+    readonly secondSecretPeers?: readonly string[];
     /** Connects to an address and returns the hello of the node there. */
     introduce(address: string): Promise<PeerHello>;
   };

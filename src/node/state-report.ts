@@ -54,6 +54,8 @@ export interface StateReportOptions {
   readonly snapshotter: () => Snapshotter | null;
   /** Returns the number of connected peers without TLS. */
   readonly plainTextPeers: () => number;
+  /** Returns the connected peers that use `second-cluster-secret`. */
+  readonly secondSecretPeers: () => readonly NodeId[];
   /** Returns how far the wall clock of this node is ahead of those of most others. */
   readonly clockAheadMs: () => number;
 }
@@ -82,6 +84,7 @@ export class StateReport implements GroupReport {
       ['cluster_level', level.logged],
       ['plain_text_peers', numbers.plainTextPeers],
       ['clock_ahead_ms', numbers.clockAheadMs],
+      ['second_secret_peers', this.options.secondSecretPeers().join(',')],
     ]);
   }
 

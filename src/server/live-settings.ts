@@ -75,6 +75,10 @@ export class LiveSettings {
   spreadsMasters!: boolean;
   /** True for `cluster-enabled no`: each node presents itself as a master without replicas. */
   isStandalone!: boolean;
+  /** The value of `maint-notifications`. */
+  movesClients!: boolean;
+  /** The value of `sentinel-master-name`. */
+  masterName!: string;
   /** The value of `shard-name`, which may be empty. */
   shardName!: string;
 
@@ -135,6 +139,8 @@ export class LiveSettings {
     const writes = this.isStandalone ? 'forward' : this.text('follower-writes');
     this.followerWrites = writes as LiveSettings['followerWrites'];
     this.spreadsMasters = this.text('cluster-masters') === 'all';
+    this.movesClients = this.text('maint-notifications') === 'yes';
+    this.masterName = this.text('sentinel-master-name');
     this.shardName = this.text('shard-name');
     this.normalOutput = this.outputLimit('normal');
     this.pubsubOutput = this.outputLimit('pubsub');

@@ -111,7 +111,7 @@ export function createServer(options: ServerOptions): Server {
   group.hooks.meter = server.usage;
   group.hooks.hostScripts(new ServerScriptHost(server, options.onScriptLog));
   group.onChange(() => clientScheduler.wakeSoon());
-  announceLeaders(group, pubsub);
+  announceLeaders(group, pubsub, server.live);
   server.requests.add({
     'lost-writes': () => uncertainWrites(server),
     [replicasWith]: (index) => countReplicas(group, index),

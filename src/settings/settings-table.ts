@@ -438,6 +438,18 @@ const replicationRows: readonly Row[] = [
     doc: 'Writes at a follower: answer MOVED (redirect), forward them, or choose by client (auto).',
   },
   {
+    name: 'maint-notifications',
+    default: 'yes',
+    schema: yesOrNo,
+    doc: 'Whether clients that ask for it are moved to the leader with MOVING; no behind a proxy.',
+  },
+  {
+    name: 'sentinel-master-name',
+    default: 'tgcache',
+    schema: z.string().regex(/^[!-~]{1,128}$/, 'must have 1 to 128 ASCII characters and no space'),
+    doc: 'Name by which Sentinel clients ask for the leader, the same on all nodes.',
+  },
+  {
     name: 'leader-zone',
     default: '',
     schema: z.string().regex(/^[\w.:/-]{0,64}$/, 'must be a zone, as nodes have with --zone'),
@@ -516,6 +528,12 @@ const replicationRows: readonly Row[] = [
     schema: time('s', 0, secondsMax),
     clusterWide: true,
     doc: 'Seconds after which a spare replaces an unreachable member; 0 means never.',
+  },
+  {
+    name: 'auto-raise-level',
+    default: 'yes',
+    schema: yesOrNo,
+    doc: 'With no on all nodes, only TGCACHE RAISE-LEVEL ends an upgrade and the way back.',
   },
 ];
 
@@ -617,17 +635,30 @@ const clientRows: readonly Row[] = [
   },
 ];
 
+const isSecretOrEmpty = ({ length }: string) => length === 0 || (length >= 16 && length <= 512);
+
 const serverRows: readonly Row[] = [
   {
     name: 'cluster-secret',
     default: '',
-    schema: z.string().refine((text) => text === '' || (text.length >= 16 && text.length <= 512), {
+    schema: z.string().refine(isSecretOrEmpty, {
       message: 'must be empty or have 16 to 512 characters',
     }),
     secret: 'from-clients',
     remark: secretRemark('any node is accepted as a peer'),
     fixed: true,
     doc: 'Secret that peers must know, the same on all nodes; empty means none.',
+  },
+  {
+    name: 'second-cluster-secret',
+    default: '',
+    schema: z.string().refine((text) => text === 'none' || isSecretOrEmpty(text), {
+      message: 'must be empty, be none, or have 16 to 512 characters',
+    }),
+    secret: 'from-clients',
+    remark: (given) => (given === '' ? null : secretRemark('')(given)),
+    fixed: true,
+    doc: 'Another secret that peers may use while cluster-secret is changed; none: no secret.',
   },
   {
     name: 'backup-dir',

@@ -52,8 +52,8 @@ export interface PeerConnectionOptions {
   /** An open connection for messages is closed after this time in ms without received bytes. */
   readonly silenceMs: number;
   readonly frameBytesMax: number;
-  /** If empty, peers need no proof. */
-  readonly secret: string;
+  /** See TcpTransportOptions. */
+  readonly secrets: readonly string[];
   /** Checks the certificates of peers. Null if all connections are plain text. */
   readonly tls: Pick<PeerTls, 'refusalOf' | 'shouldRetry'> | null;
   readonly events: PeerConnectionEvents;
@@ -83,10 +83,12 @@ export class PeerConnection {
   readonly #proof: PeerProof | null;
 
   constructor(options: PeerConnectionOptions) {
-    const { socket, dialed, clock, helloTimeoutMs, frameBytesMax, secret } = options;
+    const { socket, dialed, clock, helloTimeoutMs, frameBytesMax, secrets } = options;
     this.#options = options;
     this.dialed = dialed !== null;
-    this.#proof = secret === '' ? null : new PeerProof(secret, this.dialed);
+    const provable = secrets.filter((secret) => secret !== '');
+    const isUnproved = provable.length === 0 || (this.dialed && secrets[0] === '');
+    this.#proof = isUnproved ? null : new PeerProof(provable, this.dialed);
     this.#purpose = dialed?.purpose ?? 'peer';
     this.frames = new FrameSocket(
       socket,
@@ -129,6 +131,16 @@ export class PeerConnection {
     return isEncrypted(this.#options.socket);
   }
 
+  /** Whether the peer was accepted only because of the second secret. */
+  get usesSecondSecret(): boolean {
+    const hasOwn = this.#options.secrets[0] !== '';
+    return this.#proof?.proven ? !hasOwn || this.#proof.isBySecondSecret : hasOwn;
+  }
+
+  get #lacksProof(): boolean {
+    return this.#proof?.proven === false && !this.#options.secrets.includes('');
+  }
+
   /** The IP address of the other side, or undefined if it was never connected. */
   get address(): string | undefined {
     return this.#options.socket.remoteAddress;
@@ -169,7 +181,7 @@ export class PeerConnection {
     if (type === frameType.refused) this.#refused(payload);
     else if (type === frameType.challenge) this.#takeChallenge(payload);
     else if (type === frameType.proof) this.#takeProof(payload);
-    else if (this.#proof?.proven === false) this.frames.refuse(wantsSecret);
+    else if (this.#lacksProof) this.frames.refuse(wantsSecret);
     else if (type === frameType.hello) this.#takeHello(payload);
     else if (type === frameType.ready) this.#takeReady();
     else if (!this.#open) throw new TgError('PROTOCOL', `frame ${type} before a hello`);

@@ -73,6 +73,10 @@ export class PeerState {
     return [this.#outgoing, this.#incoming].some((one) => one !== null && !one.isEncrypted);
   }
 
+  get usesSecondSecret(): boolean {
+    return [this.#outgoing, this.#incoming].some((one) => one?.usesSecondSecret);
+  }
+
   /** Whether the peer has neither a link nor a connection, so that its state can be deleted. */
   get idle(): boolean {
     return this.#link === null && this.#outgoing === null && this.#incoming === null;

@@ -60,8 +60,8 @@ export interface TcpTransportOptions {
   readonly outputBytesMax?: number;
   readonly frameBytesMax?: number;
   readonly random?: () => number;
-  /** The secret that all nodes of the cluster share. If empty, peers need no proof. */
-  readonly secret?: string;
+  /** The secrets that peers may prove; this node uses the first. An empty one needs no proof. */
+  readonly secrets?: readonly string[];
   /** Encrypts the connections and checks the certificates of peers. Null means plain text. */
   readonly tls?: PeerTls | null;
 }
@@ -79,7 +79,7 @@ const defaults = {
   outputBytesMax: transportLimits.peerOutputBytesMax,
   frameBytesMax: transportLimits.peerFrameBytesMax,
   random: Math.random,
-  secret: '',
+  secrets: [''],
   tls: null,
 } satisfies Partial<TcpSettings>;
 
@@ -133,6 +133,11 @@ export class TcpTransport implements Transport {
   /** The number of connected peers with a connection that is not encrypted. */
   get plainTextPeers(): number {
     return [...this.#peers.values()].filter((peer) => peer.usesPlainText).length;
+  }
+
+  /** The connected peers that use the second secret of this node. */
+  get secondSecretPeers(): readonly NodeId[] {
+    return [...this.#peers].flatMap(([id, peer]) => (peer.usesSecondSecret ? [id] : [])).sort();
   }
 
   /** The port on which it listens. */

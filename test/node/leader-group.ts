@@ -42,6 +42,7 @@ export function leaderGroup(
   const parts: NodeParts = new NodeParts({
     memoryBytes: 2 ** 40,
     plainTextPeers: () => 0,
+    secondSecretPeers: () => [],
     clockAheadMs: () => 0,
     self: 'n1',
     clusterId: () => null,
@@ -50,6 +51,7 @@ export function leaderGroup(
     randomU32: () => 0,
     view: new ClusterView(nodeConfig(given({ id: 'n1', 'data-dir': 'd' }))),
     level: new ClusterLevel({
+      risesByItself: () => true,
       self: 'n1',
       own: newestLevel(),
       levelOf: () => null,

@@ -2,6 +2,7 @@
 
 import type { Extension } from '../../server/extension.js';
 import type { Server } from '../../server/server.js';
+import { clusterSecrets } from '../../settings/cluster-secrets.js';
 import { shardSweepSpec } from '../../statemachine/api/shards.js';
 import type { FeatureHost } from '../feature.js';
 import type { HttpFeature } from '../http/http-feature.js';
@@ -50,8 +51,8 @@ export const shards: HttpFeature<ShardParts> = {
 function create(host: FeatureHost): ShardParts {
   const { server, machine, config, logger } = host;
   const log = new ShardLog(server);
-  const clusterSecret = config.settings.get('cluster-secret');
-  const peers = new PeerConnections({ ...server, log, machine, clusterSecret });
+  const secrets = clusterSecrets(config.settings);
+  const peers = new PeerConnections({ ...server, log, machine, secrets });
   const syncUsers = (other: PeerConnection): Promise<unknown> => sharing.exchange.sync(other);
   const news = new NewsExchange({ ...server, log, peers, syncUsers });
   const facts = new OwnFacts(server, news);
@@ -104,6 +105,7 @@ function create(host: FeatureHost): ShardParts {
       [checkRequest]: (details) => checks.answer(details),
       [nameRequest]: () => server.live.shardName,
     },
+    info: [{ section: 'raft', fields: () => (log.state === null ? [] : peers.infoFields()) }],
     checks: [check, () => checks.endAbandoned(), forwarding.check],
     forget: forwarding.forget,
     stop() {

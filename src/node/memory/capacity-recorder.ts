@@ -10,7 +10,7 @@ import type { NodeMemory } from './node-memory.js';
 export interface CapacityRecorderOptions {
   readonly memory: NodeMemory;
   readonly consensus: Pick<Consensus, 'isLeader' | 'raiseLevel'>;
-  readonly level: Pick<ClusterLevel, 'lowest' | 'lowestKnown' | 'logged'>;
+  readonly level: Pick<ClusterLevel, 'reachable' | 'lowestKnown' | 'logged'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'isIdle' | 'propose'>;
   readonly group: { readonly hasAppliedSettings: boolean; readonly isHeld: boolean };
 }
@@ -36,7 +36,7 @@ export class CapacityRecorder {
     const { voters } = memory;
     if (level.logged < memoryLevel) {
       const isRequested = memory.isAuto || voters.some((each) => each?.isSet);
-      if (isRequested && level.lowest >= memoryLevel) consensus.raiseLevel(memoryLevel);
+      if (isRequested && level.reachable >= memoryLevel) consensus.raiseLevel(memoryLevel);
       return;
     }
     const due = dueSettings(voters, memory.shared);

@@ -22,7 +22,7 @@ import type { Hooks } from './hooks.js';
 export interface AdmissionOptions {
   readonly consensus: Pick<Consensus, 'core'>;
   readonly state: Pick<AppliedState, 'machine' | 'loading'>;
-  readonly level: Pick<ClusterLevel, 'own' | 'refusal'>;
+  readonly level: Pick<ClusterLevel, 'own' | 'writeRefusal'>;
   /** True while leadership is being transferred or is in doubt. Operations wait then. */
   readonly isHeld: () => boolean;
   readonly hooks: Pick<Hooks, 'gates'>;
@@ -39,7 +39,7 @@ export class Admission {
   write(spec: SpecBase, args: Args, database = 0): Refusal | null {
     const { state, level } = this.options;
     const isUpgrading = state.machine.level !== level.own;
-    const refusal = this.anyWrite() ?? (isUpgrading ? level.refusal(spec, args) : null);
+    const refusal = this.anyWrite() ?? (isUpgrading ? level.writeRefusal(spec, args) : null);
     if (refusal !== null) return refusal;
     const { gates } = this.options.hooks;
     for (let at = 0; at < gates.length; at++) if (gates[at]!.holds(spec, args)) return 'overloaded';

@@ -1,6 +1,6 @@
 /**
- * Refusals of a follower for lack of memory. They count only if its state contains everything that
- * was acknowledged before the command. So the client waits for that, and tries again.
+ * Refusals of a follower for lack of memory or of a level. They count only if its state contains
+ * everything that was acknowledged before the command. So the client waits, and tries again.
  */
 
 import type { Operations, Origin, Refusal } from '../../group/group.js';

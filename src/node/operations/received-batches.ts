@@ -27,7 +27,7 @@ export interface ReceivedBatchesOptions {
   readonly consensus: Consensus;
   readonly proposer: Pick<Proposer, 'writeReceived'>;
   readonly group: GroupView & Pick<ReplicatedGroup, 'isNewestLevel' | 'raiseLevel'>;
-  readonly level: Pick<ClusterLevel, 'refusal'>;
+  readonly level: Pick<ClusterLevel, 'writeRefusal'>;
   readonly state: Pick<AppliedState, 'machine'>;
   /** The users as they are applied here (current-users.ts). */
   readonly users: Pick<CurrentUsers, 'mark'>;
@@ -114,7 +114,7 @@ export class ReceivedBatches {
   /** Logs the level that the command needs. Returns the error if that is not possible. */
   private raiseLevel(spec: KeyspaceSpec, args: Args): string | null {
     const { group, level } = this.options;
-    const refusal = level.refusal(spec, args);
+    const refusal = level.writeRefusal(spec, args);
     if (refusal !== null) return refusalText(refusal, group, spec, args);
     return group.raiseLevel(spec, args) ? null : overloadedText;
   }

@@ -145,10 +145,10 @@ export class ReplicatedGroup implements Group {
   private levelFor(spec: KeyspaceSpec, args: Args): number {
     const { level, state } = this.options;
     const needed = neededLevel(spec, args);
-    const { lowest } = level;
-    if (!runningScripts.includes(spec.name) || lowest <= this.level) return needed;
+    const { reachable } = level;
+    if (!runningScripts.includes(spec.name) || reachable <= this.level) return needed;
     const named = state.machine.scripts.levelOf(spec.name, args.text(1));
-    return Math.max(needed, Math.min(lowest, named));
+    return Math.max(needed, Math.min(reachable, named));
   }
 
   writeRefusal(spec: SpecBase, args: Args, origin?: Origin): Refusal | null {
@@ -201,7 +201,9 @@ export class ReplicatedGroup implements Group {
     // A leader of an earlier release cannot log the level.
     if (raisesLevel && view.level(leader) !== level.own) return 'not-leader';
     if (this.keyspace().isReleased) return 'overloaded';
-    const lack = this.admission.memory(spec, args, origin.database);
+    // The leader would refuse the whole batch, with the commands of other clients.
+    const held = raisesLevel ? level.writeRefusal(spec, args) : null;
+    const lack = held ?? this.admission.memory(spec, args, origin.database);
     const refusal = this.memoryRefusals.judge(origin, lack);
     if (refusal !== null) return refusal;
     if (!proposer.maySend) return 'overloaded';

@@ -2,11 +2,14 @@
  * The feature level of the cluster and when it rises (levels.ts). A higher level is logged when all
  * members know it and one of its features is first requested, or when no older member was seen for
  * an hour. Until then every node can return to its previous version. Only the log decides, so nodes
- * need not agree on anything here.
+ * need not agree on anything here. A leader with `auto-raise-level no` waits for TGCACHE
+ * RAISE-LEVEL instead.
  */
+import type { Refusal } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Configuration, NodeId } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
+import { isOrderToRaise } from '../../statemachine/api/commands.js';
 import { neededLevel, type SpecBase } from '../../statemachine/api/specs.js';
 
 export interface ClusterLevelOptions {
@@ -15,6 +18,8 @@ export interface ClusterLevelOptions {
   readonly own: number;
   /** What a node said last, be it down by now; null: nothing since this one started. */
   readonly levelOf: (id: NodeId) => number | null;
+  /** Returns the setting `auto-raise-level`. */
+  readonly risesByItself: () => boolean;
   readonly leads: () => boolean;
   /** Returns the newest configuration of the log, or null before there is one. */
   readonly configuration: () => Configuration | null;
@@ -32,6 +37,8 @@ export class ClusterLevel {
   private lowestSeen = 0;
   private lowestSinceMs = 0;
   private isNew = false;
+  /** The first level of a cluster that this node has formed; otherwise 0. */
+  private formedLevel = 0;
 
   constructor(private readonly options: ClusterLevelOptions) {
     this.own = options.own;
@@ -47,6 +54,12 @@ export class ClusterLevel {
    */
   get lowest(): number {
     return this.lowestWith(this.options.leads() ? this.logged : this.own);
+  }
+
+  /** The highest level that may be logged without an order of the operator. */
+  get reachable(): number {
+    if (this.options.risesByItself()) return this.lowest;
+    return Math.min(this.lowest, Math.max(this.logged, this.formedLevel));
   }
 
   /** The lowest level of the members that have reported theirs. */
@@ -74,6 +87,15 @@ export class ClusterLevel {
     return needed > this.lowestKnown ? 'older-member' : 'unknown-member';
   }
 
+  /** Like refusal(), for a command that is about to be logged. */
+  writeRefusal(spec: SpecBase, args: Args): Refusal | null {
+    const refusal = this.refusal(spec, args);
+    if (refusal !== null || this.options.risesByItself()) return refusal;
+    const needed = neededLevel(spec, args);
+    const isHeld = needed > this.logged && needed > this.reachable;
+    return isHeld && !isOrderToRaise(spec, args) ? 'held-level' : null;
+  }
+
   /**
    * Called when this leader writes the first settings of a new cluster, which has no previous
    * version.
@@ -96,9 +118,11 @@ export class ClusterLevel {
     }
     if (this.isNew && this.others().every((id) => options.levelOf(id) !== null)) {
       this.isNew = false;
+      this.formedLevel = lowest;
       this.lowestSinceMs = nowMs - downgradeMs;
     }
-    return lowest > logged && nowMs - this.lowestSinceMs >= downgradeMs ? lowest : null;
+    const { reachable } = this;
+    return reachable > logged && nowMs - this.lowestSinceMs >= downgradeMs ? reachable : null;
   }
 
   /**

@@ -10,7 +10,7 @@
  * transaction, with watched keys or subscriptions, or with settings changed since its handshake
  * would lose those without noticing. Such clients are served here and closed when the node stops,
  * which they notice. So are clients that would connect to another address than the one they are
- * given.
+ * given, and all clients with `maint-notifications no`.
  */
 
 import type { Group, NodeAddress } from '../../group/group.js';
@@ -106,7 +106,7 @@ export class Maintenance {
    */
   forwardsToLeader(client: Client): boolean {
     if (client.session.maintenance === null) return false;
-    this.leaving.add(client);
+    if (this.parts.live.movesClients) this.leaving.add(client);
     return true;
   }
 
@@ -136,6 +136,7 @@ export class Maintenance {
   canLeave(client: Client): boolean {
     const { maintenance } = client.session;
     return (
+      this.parts.live.movesClients &&
       maintenance !== null &&
       !client.listens &&
       (maintenance.endpoint === 'none' || this.findsLeader(client)) &&

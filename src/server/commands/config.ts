@@ -296,7 +296,7 @@ async function olderMemberError(
   }
   const level = levelOfKeyEvents(values.get(keyEventsSetting) ?? '');
   if (level > group.level) {
-    const raised = await new LogWriter(group, clock).write(raiseLevelSpec, ['raise-level']);
+    const raised = await new LogWriter(group, clock).write(raiseLevelSpec, [String(level)]);
     const events = { keys: noKeys, name: keyEventsSetting, level };
     if ('refusal' in raised) return refusalText(raised.refusal, seen, events, args);
     if (raised.reply instanceof Error) return raised.reply.message;
@@ -305,7 +305,8 @@ async function olderMemberError(
   // Keeping no key is refused if a member runs a version that cannot keep keys.
   const kept = await new LogWriter(group, clock).write(keepSpec, []);
   const spec = { keys: noKeys, name: keepPrefixes, level: keepSpec.level! };
-  return 'refusal' in kept ? refusalText(kept.refusal, seen, spec, args) : null;
+  if ('refusal' in kept) return refusalText(kept.refusal, seen, spec, args);
+  return kept.reply instanceof Error ? kept.reply.message : null;
 }
 
 function succeed(

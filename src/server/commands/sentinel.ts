@@ -1,6 +1,6 @@
 /**
  * The SENTINEL commands with which clients find a master. Each node answers for the only master,
- * "tgcache", which is the leader. The other nodes are the sentinels.
+ * which is the leader. The other nodes are the sentinels.
  */
 
 import type { ClusterNode, Group } from '../../group/group.js';
@@ -11,13 +11,11 @@ import {
   replicaNodes,
   seenBy,
 } from '../../group/nodes.js';
-import type { Args } from '../../resp/args.js';
 import { type Fields, type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Client } from '../clients/client.js';
 import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local, type Outcome } from '../local-spec.js';
-import { masterName } from '../pushes/switch-master.js';
 import type { ShownRole } from '../shown-role.js';
 
 /** The parts of the server that these commands use. */
@@ -25,7 +23,7 @@ export interface SentinelCommandParts {
   readonly nodeId: string;
   readonly group: Group;
   readonly shownRole: ShownRole;
-  readonly live: Pick<LiveSettings, 'isStandalone'>;
+  readonly live: Pick<LiveSettings, 'isStandalone' | 'masterName'>;
 }
 
 const shared = {
@@ -36,7 +34,7 @@ const shared = {
 } as const;
 
 export function sentinelCommands(parts: SentinelCommandParts): LocalSpec[] {
-  const { group } = parts;
+  const { group, live } = parts;
   /** Creates a subcommand that has the name of the master as its argument. */
   const about = (
     name: string,
@@ -45,7 +43,7 @@ export function sentinelCommands(parts: SentinelCommandParts): LocalSpec[] {
     run: (reply: ReplySink, seen: GroupView, client: Client) => Outcome,
   ) =>
     local(name, 3, { ...shared, summary, syntax: 'master-name' }, (client, args, reply) =>
-      isMaster(args) ? run(reply, seenBy(client, group), client) : unknown(reply),
+      args.text(2) === live.masterName ? run(reply, seenBy(client, group), client) : unknown(reply),
     );
   const replicas = (name: string) =>
     about(name, 'Lists the replicas of a master.', noSuchMaster, (reply, seen, client) =>
@@ -66,13 +64,16 @@ export function sentinelCommands(parts: SentinelCommandParts): LocalSpec[] {
         (client, _args, reply) => {
           const seen = seenBy(client, group);
           const leader = leaderNode(seen);
-          list(leader === null ? [] : [leader], 'master', seen, reply);
+          writeValue(
+            reply,
+            leader === null ? [] : [description(leader, 'master', seen, live.masterName)],
+          );
         },
       ),
       about('master', 'Describes a master.', noSuchMaster, (reply, seen) => {
         const leader = leaderNode(seen);
         if (leader === null) noSuchMaster(reply);
-        else writeValue(reply, description(leader, 'master', seen));
+        else writeValue(reply, description(leader, 'master', seen, live.masterName));
       }),
       replicas('replicas'),
       replicas('slaves'),
@@ -108,10 +109,6 @@ function listReplicas(
     const ready = replicaNodes(seen).filter(({ id }) => ids.has(id));
     list(ready, 'slave', seen, client.reply);
   });
-}
-
-function isMaster(args: Args): boolean {
-  return args.text(2) === masterName;
 }
 
 function noSuchMaster(reply: ReplySink): void {
@@ -150,10 +147,15 @@ function list(nodes: readonly ClusterNode[], kind: Kind, group: GroupView, reply
   );
 }
 
-function description(node: ClusterNode, kind: Kind, group: GroupView): FieldValue {
+function description(
+  node: ClusterNode,
+  kind: Kind,
+  group: GroupView,
+  name = `${node.host}:${node.port}`,
+): FieldValue {
   const flags = node.self || node.connected ? kind : `${kind},s_down,disconnected`;
   return fieldsOf({
-    name: kind === 'master' ? masterName : `${node.host}:${node.port}`,
+    name,
     ip: node.host,
     port: String(node.port),
     runid: redisNodeId(node.id),

@@ -5,32 +5,31 @@ import type { Group, NodeAddress } from '../../group/group.js';
 import { type GroupView, replicaNodes, seenBy, withTls } from '../../group/nodes.js';
 import type { PubSub } from './pubsub.js';
 
-export const masterName = 'tgcache';
-
 /** Each node notifies its own clients, so nothing needs to be broadcast. */
-export function announceLeaders(group: Group, pubsub: PubSub): void {
+export function announceLeaders(
+  group: Group,
+  pubsub: PubSub,
+  live: { readonly masterName: string },
+): void {
   let last: NodeAddress | null = null;
   group.onChange(() => {
     const leader = group.leader();
     if (leader === null || (last !== null && isSame(leader, last))) return;
     const previous = last;
     last = leader;
-    if (previous !== null) announce(group, pubsub, previous, leader);
+    if (previous === null) return;
+    const parts = { pubsub, masterName: live.masterName };
+    announceTo(false, group, parts, previous, leader);
+    const seen = seenBy({ isEncrypted: true }, group);
+    announceTo(true, seen, parts, withTls(previous), withTls(leader));
   });
-}
-
-function announce(group: Group, pubsub: PubSub, previous: NodeAddress, leader: NodeAddress): void {
-  announceTo(false, group, pubsub, previous, leader);
-  const isEncrypted = true;
-  const seen = seenBy({ isEncrypted }, group);
-  announceTo(isEncrypted, seen, pubsub, withTls(previous), withTls(leader));
 }
 
 /** Notifies the clients with or without TLS. The addresses are those for them. */
 function announceTo(
   isEncrypted: boolean,
   group: GroupView,
-  pubsub: PubSub,
+  { pubsub, masterName }: { readonly pubsub: PubSub; readonly masterName: string },
   previous: NodeAddress,
   leader: NodeAddress,
 ): void {

@@ -9,7 +9,7 @@ export { checkDatabase, outOfRange } from '../commands/database-argument.js';
 export { angleOf, distanceBetween } from '../commands/geo/distances.js';
 export { distanceUnits } from '../commands/geo/geo-arguments.js';
 export { latitudeMax, longitudeMax, type Position } from '../commands/geo/geo-hash.js';
-export { raiseLevelSpec } from '../commands/raise-level.js';
+export { isOrderToRaise, raiseLevelSpec } from '../commands/raise-level.js';
 export {
   execOpcode,
   forEachQueued,

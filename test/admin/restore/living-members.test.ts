@@ -20,7 +20,13 @@ afterEach(async () => {
 async function running(id: string, hello = {}) {
   const [port] = await freePorts(1);
   const transport = new TcpTransport({
-    ...{ nodeId: id, listenHost: '127.0.0.1', listenPort: port!, clock: new SystemClock(), secret },
+    ...{
+      nodeId: id,
+      listenHost: '127.0.0.1',
+      listenPort: port!,
+      clock: new SystemClock(),
+      secrets: [secret],
+    },
   });
   const handler = new RecordingHandler(id);
   handler.hello_ = { ...handler.hello_, ...hello };

@@ -33,7 +33,7 @@ beforeEach(() => {
     isHeld: () => false,
     hooks,
     settingsApplied: () => settingsApplied,
-    level: { own: machine.level, refusal: () => null },
+    level: { own: machine.level, writeRefusal: () => null },
   });
 });
 

@@ -52,7 +52,7 @@ class Leader {
     this.received = new ReceivedBatches({
       clock,
       group: this.group as never,
-      level: { refusal: () => this.levelRefusal },
+      level: { writeRefusal: () => this.levelRefusal },
       state: { machine: new StateMachine() },
       consensus: Object.assign(this, { driver }) as never,
       proposer: { writeReceived },

@@ -25,6 +25,7 @@ beforeEach(() => {
   logged = 1;
   configuration = configurationOf(['n1', 'n2'], ['n3']);
   level = new ClusterLevel({
+    risesByItself: () => true,
     self: 'n1',
     own: 3,
     levelOf: (id) => said.get(id) ?? null,

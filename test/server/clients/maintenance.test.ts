@@ -78,6 +78,16 @@ describe('CLIENT MAINT_NOTIFICATIONS', () => {
     }
   });
 
+  it('with maint-notifications no is accepted, and moves no client', async () => {
+    await node.command('CONFIG', 'SET', 'maint-notifications', 'no');
+    await turnOn();
+    await loseLeadership();
+    client.send('INCR n\r\n');
+    await pass(3000);
+    await node.stop();
+    expect(await client.rest()).toBe(':1\r\n');
+  });
+
   it('sends the address of the new leader, and serves the client until it has moved', async () => {
     await turnOn();
     await loseLeadership();

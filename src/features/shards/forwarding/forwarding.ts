@@ -1,5 +1,7 @@
 /** Puts together both ends of the forwarding of HTTP requests between shards. */
+
 import type { Client } from '../../../server/clients/client.js';
+import { clusterSecrets } from '../../../settings/cluster-secrets.js';
 import type { FeatureHost } from '../../feature.js';
 import { http } from '../../http/feature.js';
 import { PeerConnections } from '../peers/peer-connections.js';
@@ -15,7 +17,7 @@ export function createForwarding({ server, machine, config, use }: FeatureHost, 
     ...server,
     machine,
     log: { known: () => log.known(), isStopped: false },
-    clusterSecret: config.settings.get('cluster-secret'),
+    secrets: clusterSecrets(config.settings),
   });
   const forwarder = new Forwarder(server.clock, log, peers);
   const receiver = new Receiver(server.clock, log, (socket) => use(http).serveForwarded(socket));

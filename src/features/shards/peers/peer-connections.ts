@@ -2,6 +2,7 @@
  * Connections to the nodes of other shards, on their ports for clients. Both sides prove that they
  * know the key of the shards and the cluster secret, in the same way as members do.
  */
+
 import { formatHostPort, type HostPort } from '../../../net/host-port.js';
 import { nonceBytes, PeerProof } from '../../../net/peer-proof.js';
 import { RespClient } from '../../../net/resp-client.js';
@@ -9,6 +10,7 @@ import { serverProblem } from '../../../net/tls/causes.js';
 import { connectWithTls } from '../../../net/tls/client-tls.js';
 import type { Chance, Clock } from '../../../ports.js';
 import { encodeCommand, type Word } from '../../../resp/words.js';
+import type { InfoFields } from '../../../server/extension.js';
 import { jsonText } from '../../../statemachine/api/links.js';
 import type { DetailsOf, ShardNode } from '../../../statemachine/api/shards.js';
 import type { Machine } from '../../feature.js';
@@ -28,7 +30,8 @@ interface PeerParts {
   readonly clock: Clock;
   readonly chance: Chance;
   readonly machine: Machine;
-  readonly clusterSecret: string;
+  /** The cluster secret, and the second one if there is one. */
+  readonly secrets: readonly string[];
 }
 
 /** A node runs and may belong to the shard, but it is loading or cannot reach a leader. */
@@ -83,12 +86,23 @@ export class PeerConnections {
   private readonly open = new Set<RespClient>();
   /** For each shard, the addresses that have failed since one has worked. They are tried last. */
   private readonly failed = new Map<string | null, ReadonlySet<string>>();
+  /** The name of the shard of each connection whose node has used the second secret. */
+  private readonly bySecondSecret = new WeakMap<RespClient, string>();
 
   constructor(private readonly parts: PeerParts) {}
 
+  infoFields(): InfoFields {
+    const names = [...this.open].flatMap((client) => this.bySecondSecret.get(client) ?? []);
+    return [['second_secret_shards', [...new Set(names)].sort().join(',')]];
+  }
+
   proof(key: string, isDialer: boolean): PeerProof {
-    const { clusterSecret, chance } = this.parts;
-    return new PeerProof(`${key} ${clusterSecret}`, isDialer, chance.bytes(nonceBytes));
+    const { secrets, chance } = this.parts;
+    return new PeerProof(
+      secrets.map((secret) => `${key} ${secret}`),
+      isDialer,
+      chance.bytes(nonceBytes),
+    );
   }
 
   /** Connects to a node of the shard that has a leader, if possible to the leader itself. */
@@ -99,7 +113,7 @@ export class PeerConnections {
     let Failure = ShardError;
     for (const node of [...shard.nodes].sort((one, other) => rank(one) - rank(other))) {
       try {
-        const connection = await this.login(node, shard.id, key);
+        const connection = await this.login(node, shard, key);
         this.failed.set(shard.id, new Set(reasons.keys()));
         return connection;
       } catch (error) {
@@ -125,8 +139,9 @@ export class PeerConnections {
     }
   }
 
-  private async login(node: Destination['nodes'][number], id: string | null, key: string) {
-    const connection = new PeerConnection(await this.dial(node));
+  private async login(node: Destination['nodes'][number], { id, name }: Destination, key: string) {
+    const client = await this.dial(node);
+    const connection = new PeerConnection(client);
     const send = (bytes: Uint8Array) =>
       connection.send(['SHARD-LOGIN', bytes], shardLimits.shardAnswerMs);
     try {
@@ -140,6 +155,7 @@ export class PeerConnections {
         throw new NotReady(expected(cause).message, { cause });
       });
       if (id !== null && found !== id) throw new ShardError('ERR another shard has this address');
+      if (proof.isBySecondSecret) this.bySecondSecret.set(client, name);
       return connection;
     } catch (error) {
       connection.close();

@@ -163,7 +163,7 @@ export class SharedStore {
   async raiseLevel(): Promise<void> {
     const { group, log } = this.parts;
     if (group.level >= sharingLevel) return;
-    await log.write(raiseLevelSpec, 'raise-level').catch((cause: unknown) => {
+    await log.write(raiseLevelSpec, String(sharingLevel)).catch((cause: unknown) => {
       const { code, reason } = expected(cause);
       if (code !== 'ERR') throw cause;
       const older = reason.slice(reason.indexOf(':') + 2);
