@@ -1,7 +1,7 @@
 /** Indexes in a cluster: levels, waiting, expiry and memory. */
 import { expect, it, vi } from 'vitest';
 import { search } from '../../../src/features/search/feature.js';
-import { itLong } from '../../harness/quick.js';
+import { firstInQuick, itLong } from '../../harness/quick.js';
 import {
   pass,
   type ScenarioNode,
@@ -250,3 +250,29 @@ it.each([
   await pass(5000);
   expect(await count(node)).toEqual([await node.command('DBSIZE')]);
 });
+
+it.each(firstInQuick(1, ['log', 'snapshot']))(
+  'FT.INFO counts a part only in the first build (%s)',
+  async (from) => {
+    const node = await startNode();
+    const info = () => node.command('FT.INFO', 'i').then(String, String);
+    const listed = async () => JSON.parse(String((await node.http('GET', '/v1/indexes')).body));
+    await fill(node, 400);
+    useLimits({ searchStepsPerMs: 0.01, searchTimeoutMs: 150 });
+    slowDown(node);
+    await node.command(...create);
+    expect(await info()).toMatch(/num_docs,[12]?\d?\d,.*indexing,1/);
+    await pass(10_000);
+    await fill(node, 400, 400);
+    expect(await info()).toMatch(/TRYAGAIN/);
+    if (from === 'snapshot') await node.command('SAVE');
+    node.crash();
+    await node.start();
+    slowDown(node);
+    await until(() => node.sim.core?.readyToServe === true && !node.parts.state.loading);
+    expect(await info()).toMatch(/TRYAGAIN|LOADING/);
+    expect((await listed()).indexes[0].keys).toBeLessThan(800);
+    setLimits({ searchTimeoutMs: 30_000 });
+    expect(await info()).toContain('num_docs,800');
+  },
+);

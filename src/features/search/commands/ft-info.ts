@@ -16,7 +16,7 @@ import type { Steps } from '../steps.js';
 import { defaultStopWords } from '../syntax/words.js';
 import type { Answer, Call, SearchCommand } from './call.js';
 
-/** Maximum time for which FT.INFO waits for an index to be built, before it shows progress. */
+/** Maximum time for which FT.INFO waits for the first build, before it shows progress. */
 const buildMsMax = 100;
 
 export const ftList: SearchCommand = {
@@ -46,13 +46,18 @@ export const ftInfo: SearchCommand = {
       yield* named.index.catchUp();
       return describe(call, open().index);
     }
-    const waitMs = named.index.isWalking ? buildMsMax : searchLimits.searchTimeoutMs;
-    try {
-      return await call.parts.indexes.run(named, call, { steps: whenCurrent() }, waitMs);
-    } catch (error) {
-      const { index } = open();
-      if (!(error instanceof TimeIsOver)) throw error;
-      return describe(call, index);
+    // Libraries name new keys by `num_docs`, so a count that is too low overwrites documents.
+    for (;;) {
+      const { isFirstBuild } = named.index;
+      const waitMs = isFirstBuild ? buildMsMax : searchLimits.searchTimeoutMs;
+      try {
+        return await call.parts.indexes.run(named, call, { steps: whenCurrent() }, waitMs);
+      } catch (error) {
+        const { index } = open();
+        if (!(error instanceof TimeIsOver)) throw error;
+        if (index.isFirstBuild || index.isCurrent) return describe(call, index);
+        if (!isFirstBuild) throw error;
+      }
     }
   },
 };

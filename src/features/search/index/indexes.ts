@@ -64,9 +64,10 @@ export class Indexes implements KeyListener {
     this.cursors = new Cursors(parts.clock, parts.chance, () => this.bytesMax.copied / 2);
     parts.sharedSettings.onSettings((changed) => {
       if (changed === null) return this.followDefinitions();
+      const isNew = parts.sharedSettings.settingsKnown === 'current';
       for (const setting of changed) {
         if (!setting.startsWith(indexPrefix)) continue;
-        this.define(indexNameOf(setting), parts.sharedSettings.clusterSetting(setting));
+        this.define(indexNameOf(setting), parts.sharedSettings.clusterSetting(setting), isNew);
       }
     });
   }
@@ -185,18 +186,19 @@ export class Indexes implements KeyListener {
   }
 
   /** Creates, replaces or drops an index, unless it has this definition already. */
-  private define(name: string, text: string | null): void {
+  private define(name: string, text: string | null, isNew = false): void {
     const known = this.find(name);
     if ((known?.text ?? null) === text) return;
     if (known !== null) this.drop(known, noSuchIndex(name));
-    if (text !== null) this.wake(this.create(name, text));
+    if (text !== null) this.wake(this.create(name, text, isNew));
     this.parts.listeners.use(this, this.count > 0);
   }
 
-  private create(name: string, text: string): NamedIndex {
+  private create(name: string, text: string, isNew = false): NamedIndex {
     const { group, chance, clock } = this.parts;
     const keyspace = () => group.keyspace();
     const index = new SearchIndex(text, new Meter(this.meter), keyspace, chance.below(2 ** 30));
+    index.isFirstBuild = isNew;
     const named = { name, text, index, queue: new TaskQueue(index, clock) };
     this.byName.set(name, named);
     for (const prefix of index.definition.prefixes) this.byPrefix.add(prefix, named);

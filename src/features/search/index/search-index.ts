@@ -22,6 +22,8 @@ export class SearchIndex {
   readonly records: RecordTable;
   readonly rows: Rows;
   isDropped = false;
+  /** True during the walk that follows FT.CREATE, unless this process has only replayed that. */
+  isFirstBuild = false;
   /** Number of keys that are left out because of a wrong value. */
   failures = 0;
   /** Number of walks that have begun. A search that sees another number begins again. */
@@ -105,6 +107,7 @@ export class SearchIndex {
     this.walkAt = 0;
     this.skippedAt = null;
     this.lacksMemory = false;
+    this.isFirstBuild = false;
     this.walks++;
   }
 
@@ -171,6 +174,7 @@ export class SearchIndex {
     }
     if (end < this.walkEnd) return null;
     [this.walkAt, this.skippedAt] = [this.skippedAt, null];
+    this.isFirstBuild &&= this.isWalking;
     this.lacksMemory = this.isWalking && !this.hasMemory;
     return null;
   }
