@@ -23,6 +23,7 @@ import { SourceReader, scan } from '../source/source-reader.js';
 import type { SourceServer } from '../source/source-server.js';
 import { Verdict } from '../verdict/verdict.js';
 import { Audit } from './audit.js';
+import { differentSettings } from './different-settings.js';
 import { AllForeignChanges, mayContinue } from './foreign-changes.js';
 import { NextMaster } from './next-master.js';
 import { OnlyImport } from './only-import.js';
@@ -192,6 +193,7 @@ class LiveImport {
     }
     await this.checkClients();
     if (!isKnown && options.acceptLoss !== true) await audit.refuseOtherDatabases();
+    for (const line of await differentSettings(readers, cluster)) this.say(line);
     for (const part of this.parts) {
       const keys = await part.commandKeys();
       const replicates = options.psync && (await part.reader.hasPsync());

@@ -10,7 +10,7 @@ const setting = 'notify-keyspace-events';
 /** Events of all types, named by the key. */
 const needed = 'KA';
 /** What A stands for. */
-const allTypes = 'g$lshzxetd';
+export const allTypes = 'g$lshzxetd';
 
 /** Returns the command that undoes it, or null if nothing was changed at the source. */
 export async function enableEvents(

@@ -101,6 +101,27 @@ it('prints a switch that works for the user of the manual, and with masteruser',
   expect(await importer.end('SIGINT')).toBe(0);
 });
 
+it('warns of noeviction and of events that only the source has', async () => {
+  await source.run('CONFIG SET notify-keyspace-events Ex');
+  const first = follow(source.url);
+  await first.prints(/failover to /);
+  expect(first.text).toContain("maxmemory-policy is 'noeviction' at the source and 'allkeys-tlru'");
+  expect(first.text).toContain(
+    "notify-keyspace-events is 'xE' at the source and '' in the cluster",
+  );
+  expect(await first.end('SIGINT')).toBe(0);
+  await source.run('CONFIG SET maxmemory-policy volatile-lru', [
+    'CONFIG',
+    'SET',
+    'notify-keyspace-events',
+    '',
+  ]);
+  const second = follow(source.url, '--no-psync');
+  await second.prints(/client pause /);
+  await source.run('CONFIG SET maxmemory-policy noeviction');
+  expect(second.text).not.toContain('Warning');
+});
+
 it('needs no more rights without PSYNC, and then notices a flush by itself', async () => {
   await addMover();
   await source.run('SET a 1');
