@@ -64,6 +64,10 @@ export const serverLimits = {
    * Maximum number of remembered logouts of browsers. Above it, all browsers have to log in again.
    */
   logoutsMax: 1000,
+  /** Maximum number of changes in the history of a user. */
+  userChangesMax: 16,
+  /** A change of a user is late after this time, by which the clocks of shards may differ. */
+  lateChangeMs: 1000,
 } as const;
 
 assert(

@@ -103,9 +103,18 @@ export async function statusWhen(
 /** Returns why one of these shards cannot be used now, or null. */
 export function troubleOf(shards: readonly ShardRow[]): string | null {
   const shard = shards.find(({ report }) => report === null || report.isRestored);
-  if (shard === undefined) return null;
+  if (shard === undefined) return sameNameIn(shards);
   const why = shard.error ?? "it was restored, and needs 'tgcache-node shard repair'";
   return `the shard ${shard.name} does not serve: ${why}`;
+}
+
+/** Moves name their shards, so none is planned until one of the two has renamed itself. */
+function sameNameIn(shards: readonly ShardRow[]): string | null {
+  const members = shards.filter(({ isRemoved }) => !isRemoved);
+  const twice = members.find(({ id, name }) =>
+    members.some((each) => each.name === name && each.id !== id),
+  );
+  return twice ? `two shards are called ${twice.name}: run both with 0.8.0 or later` : null;
 }
 
 export function problemsIn({

@@ -9,7 +9,7 @@
  */
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { refusalText } from '../../group/refusals.js';
+import { loadingError, refusalText } from '../../group/refusals.js';
 import { limits } from '../../limits.js';
 import { isCertified } from '../../net/tls/is-encrypted.js';
 import { commandOf } from '../../resp/words.js';
@@ -66,6 +66,16 @@ export class Access {
   checkAddress({ socket }: IncomingMessage): void {
     const { connections } = this.server;
     if (connections.isProtectedFrom(socket.remoteAddress, isCertified(socket))) throw onlyLocal();
+  }
+
+  /** Throws HttpError 503 unless the node soon has its users. Until then it can check nobody. */
+  async untilLoaded(): Promise<void> {
+    const { acl, clock } = this.server;
+    const untilMs = clock.monotonicMs() + limits.waitMsMax;
+    while (acl.loginGap === 'loading') {
+      if (clock.monotonicMs() >= untilMs) throw errorOfReply(new Error(loadingError));
+      await new Promise<void>((resolve) => clock.after(retryMs, resolve));
+    }
   }
 
   /** Logs the caller in as the user of this request. Throws HttpError 401 or 403. */

@@ -33,7 +33,7 @@ import { httpLimits } from './limits.js';
 import { isConsoleRequest, memberOriginOf } from './member-origins.js';
 import { Query } from './percent.js';
 import { checkRequest } from './request-checks.js';
-import { type Method, type Route, takesShard } from './route.js';
+import { type Method, needsUsers, type Route, takesShard } from './route.js';
 import { type Match, Router } from './router.js';
 import { prepareMetrics } from './routes/metrics.js';
 
@@ -280,6 +280,7 @@ export class HttpListener implements ClientListener {
       if (route.access === 'user') {
         exchange.caller.isOfConsole =
           sender?.isOfConsole ?? (member !== null || isConsoleRequest(request));
+        if (needsUsers(route)) await this.access.untilLoaded();
         await this.access.check(request, exchange.caller, route);
         // What the console reads to show it is not a use of the keys.
         exchange.caller.client.session.noTouch = exchange.caller.isOfConsole;

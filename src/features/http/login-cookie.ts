@@ -10,10 +10,12 @@
  * A browser does not send these cookies when a link of another site opens the console. A third one
  * is sent then. It only shows which page may be served (routes/web-files.ts), and logs nobody in.
  */
+
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import { isEncrypted } from '../../net/tls/is-encrypted.js';
 import type { Login } from '../../server/acl/login.js';
+import { cookieLoginMs, logoutId } from '../../server/acl/logouts.js';
 import type { User } from '../../server/acl/user.js';
 import type { Server } from '../../server/server.js';
 import { busy } from './http-error.js';
@@ -26,7 +28,6 @@ const ownName = ({ report }: LoginParts) => `${cookieName}-${report.clusterId ??
 const pageName = ({ report }: LoginParts) => `tgcache-page-${report.clusterId ?? ''}`;
 /** The shared setting that contains the signing key. */
 const keyName = 'login-key';
-const loginMs = 12 * 3_600_000;
 
 /** Returns the part of the signed text that is not in the cookie. If it changes, the login ends. */
 function rightsOf({ acl }: LoginParts, user: User): string {
@@ -92,14 +93,16 @@ function loginOfCookie(server: LoginParts, cookie: Cookie): Login | null {
     Buffer.from(text),
   );
   if (given!.length !== made!.length || !timingSafeEqual(given!, made!)) return null;
+  const id = logoutId(seal);
   const holds = () =>
     user.enabled &&
     !user.deleted &&
     cookie.untilMs >= clock.wallMs() &&
     sharedSettings.clusterSetting(keyName) === key &&
-    !acl.logouts.has(seal) &&
+    !acl.logouts.has(id) &&
     rightsOf(server, user) === rights;
-  return holds() ? { user, isOpen: false, holds } : null;
+  const ends = { untilMs: cookie.untilMs, ids: [id, logoutId(key)] };
+  return holds() ? { user, isOpen: false, holds, cookie: ends } : null;
 }
 
 /** Returns the signing key. The first login creates it. */
@@ -125,7 +128,7 @@ export async function loginCookies(
   { socket }: IncomingMessage,
 ): Promise<string[]> {
   const who = Buffer.from(user.name, 'latin1').toString('base64url');
-  const said = `${who}.${server.clock.wallMs() + loginMs}`;
+  const said = `${who}.${server.clock.wallMs() + cookieLoginMs}`;
   const seal = sealOf(await keyOf(server), said, rightsOf(server, user));
   const login = `${said}.${seal}`;
   const cookies = [
@@ -156,11 +159,13 @@ async function forget(server: LoginParts, cookie: Cookie): Promise<boolean> {
   if (loginOfCookie(server, cookie) === null) return true;
   const { seal, untilMs } = cookie;
   const add = () => acl.logouts.add(seal, untilMs, clock.wallMs(), keyName);
-  return (await acl.share(add)) === null;
+  if ((await acl.share(add)) !== null) return false;
+  await acl.logouts.spread?.();
+  return true;
 }
 
 /** An empty value deletes the cookie. */
 function setCookie(name: string, value: string, sameSite: 'Strict' | 'Lax' = 'Strict'): string {
-  const seconds = value === '' ? 0 : loginMs / 1000;
+  const seconds = value === '' ? 0 : cookieLoginMs / 1000;
   return `${name}=${value}; Max-Age=${seconds}; Path=/; HttpOnly; SameSite=${sameSite}`;
 }

@@ -95,6 +95,14 @@ export function takesShard({ path, access }: Route): boolean {
   return path.startsWith('/v1/') || ['/', '/pipeline', '/multi-exec'].includes(path);
 }
 
+/** These show no more than INFO and CLUSTER NODES, which a node answers while it loads. */
+const pathsWhileLoading = ['/metrics', '/v1/cluster', '/closest/{lat}/{lon}', '/v1/me'];
+
+/** Returns whether the route must wait for the users. The dispatcher decides that for commands. */
+export function needsUsers({ path, onlyCommands }: Route): boolean {
+  return onlyCommands !== true && !pathsWhileLoading.includes(path);
+}
+
 /** Returns the names in braces in the path. */
 export function namesInPath({ path }: Route): readonly string[] {
   return [...path.matchAll(/\{([^}.]+)[^}]*\}/g)].map(([, name]) => name!);

@@ -30,6 +30,7 @@ import { ShardLog } from './shard-log.js';
 import { ShardName } from './shard-name.js';
 import { createSharing } from './sharing/sharing-parts.js';
 import { movesRequest, nameRequest, ownReport, statusOfAll } from './status.js';
+import { renaming, reserveName } from './unique-names.js';
 
 export interface ShardParts extends Extension {
   readonly log: ShardLog;
@@ -53,7 +54,7 @@ function create(host: FeatureHost): ShardParts {
   const log = new ShardLog(server);
   const secrets = clusterSecrets(config.settings);
   const peers = new PeerConnections({ ...server, log, machine, secrets });
-  const syncUsers = (other: PeerConnection): Promise<unknown> => sharing.exchange.sync(other);
+  const syncUsers = (other: PeerConnection): Promise<unknown> => sharing.syncUsers(other);
   const news = new NewsExchange({ ...server, log, peers, syncUsers });
   const facts = new OwnFacts(server, news);
   const sharing = createSharing(server, { log, peers, facts });
@@ -74,9 +75,10 @@ function create(host: FeatureHost): ShardParts {
     isNeeded: ({ leftovers }) => leftovers.length > 0,
     run: () => log.write(shardSweepSpec),
   });
+  const naming = new LeaderTask(parts, renaming(log, logger));
   const check = () => {
     if (log.state === null) return;
-    for (const task of [news, describing, sweeping, mover.task, repairs]) task.check();
+    for (const task of [news, describing, naming, sweeping, mover.task, repairs]) task.check();
   };
   followState(server, parts, messages, check);
   const answers: Answers = {
@@ -84,6 +86,7 @@ function create(host: FeatureHost): ShardParts {
       if (told !== null) await log.learn(told);
       return { ...facts.newsFrom(log.known()), setupDigest: setupDigest(server) };
     },
+    reserveName: (claim) => reserveName(server, log, claim),
     report: () => ownReport(parts),
     target: () => sharing.ifCurrent(() => factsAsTarget(server)),
     spaceAfterEviction: () => spaceAfterEviction(server),

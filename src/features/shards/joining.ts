@@ -1,4 +1,5 @@
 /** Makes a cluster the first shard, one more, or the successor of one that has lost its state. */
+
 import { z } from 'zod';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
 import { changeRefusal } from '../../group/refusals.js';
@@ -29,6 +30,7 @@ import { expected, ShardError, type ShardLog } from './shard-log.js';
 import type { ShardName } from './shard-name.js';
 import { copiedSettings, type SharedStore } from './sharing/shared-store.js';
 import type { SharingExchange } from './sharing/sharing-exchange.js';
+import { claimName } from './unique-names.js';
 import { unsupportedSetting } from './unsupported.js';
 
 export interface JoiningParts
@@ -90,6 +92,7 @@ export async function join(parts: JoiningParts, name: string, text: string): Pro
         "take its place with 'tgcache-node shard repair'",
     );
   }
+  await claimName(parts.peers, news, key, shard);
   if (isShared) await parts.store.raiseLevel();
   await loadScripts(parts.log, scripts);
   await adopt(parts, setup, isShared);

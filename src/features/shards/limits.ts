@@ -20,6 +20,8 @@ export const shardLimits = {
   sharingTriesMax: 20,
   /** Maximum number of users that are blocked at once. */
   blockedUsersMax: 100,
+  /** Time for which the name of a cluster that has begun to join is refused to others. */
+  reservedNameMs: 60_000,
   /** A restored shard runs for this time before its repair, so that the others can call it. */
   restoredListenMs: 3000,
   /** Maximum time in which another shard reads the names of all its keys. */

@@ -7,7 +7,7 @@ import { expected } from './shard-log.js';
 /** Replies with OK, another text, an object as JSON, or the message of a ShardError. */
 export async function replyLater(
   client: Client,
-  run: () => Promise<string | object>,
+  run: () => Promise<string | boolean | object>,
 ): Promise<void> {
   try {
     const result = await run();

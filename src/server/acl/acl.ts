@@ -25,6 +25,7 @@ import { faultText } from './acl-fault.js';
 import { type AclEvent, AclLog } from './acl-log.js';
 import { Confirmations } from './confirmations.js';
 import { denialText, execDenialText, mayWhileLoading } from './denials.js';
+import { LateLogins } from './late-logins.js';
 import type { Login } from './login.js';
 import { Logouts } from './logouts.js';
 import { hashPassword } from './passwords.js';
@@ -89,6 +90,7 @@ export class Acl {
   readonly logouts: Logouts;
   readonly openLogin: Login;
   readonly confirmations: Confirmations;
+  readonly lateLogins: LateLogins;
   /** Set by the feature that can take changes to other shards. */
   route: ChangeRoute | null = null;
   private blocked: readonly string[] = [];
@@ -111,6 +113,7 @@ export class Acl {
     this.users.set('default', this.defaultUser);
     this.openLogin = { user: this.defaultUser, isOpen: true, holds: () => this.defaultIsOpen };
     this.confirmations = new Confirmations(parts);
+    this.lateLogins = new LateLogins(parts);
     sharedSettings.onSettings((changed) => this.follow(changed));
     this.follow(null);
     let { requirepassHash, certificateUserPart } = live;
@@ -217,6 +220,7 @@ export class Acl {
   letIn(client: AclClient, login: Login, isConfirmed: boolean): void {
     const { session } = client;
     session.begin(login);
+    session.loginMs = this.parts.clock.wallMs();
     if (isConfirmed) session.confirmed();
     else if (!session.endsWithLogin && login.holds()) this.confirmations.confirmLater(client);
   }
@@ -423,7 +427,9 @@ export class Acl {
     const spec = client.lastSpec!;
     return this.changes.run(() => {
       const error = client.denied(spec, args);
-      return error === null ? make() : { error };
+      const made = error === null ? make() : { error };
+      if ('error' in made) return made;
+      return [...made, ...this.lateLogins.historiesFor(made, this.reachesOtherShards)];
     }, this.route);
   }
 
@@ -516,6 +522,7 @@ export class Acl {
     for (const user of all ? this.users.values() : changed) {
       user.unrestricted = !this.loading && user.allowsAll;
     }
+    this.lateLogins.follow(all ? null : settings);
     if (changed.size > 0) {
       this.version++;
       this.closeAffected(changed);

@@ -1,5 +1,5 @@
 /** The errors for denied commands, with the texts of Redis (getAclErrorMessage). */
-import type { SpecBase } from '../../statemachine/api/specs.js';
+import { fullName, type SpecBase } from '../../statemachine/api/specs.js';
 import type { Denial } from './selector.js';
 
 /** Returns the error for the client that sent the command. */
@@ -37,14 +37,19 @@ export function execDenialText(denial: Denial): string {
 }
 
 /** If MULTI were refused, commands that were sent with it could run outside of a transaction. */
-const allowedWhileLoading: readonly string[] = ['info', 'role', 'multi', 'discard'];
+const allowedWhileLoading: ReadonlySet<string> = new Set([
+  ...['info', 'role', 'multi', 'discard', 'tgcache|slots', 'tgcache|forward'],
+  ...'help info keyslot myid myshardid nodes shards slots'
+    .split(' ')
+    .map((name) => `cluster|${name}`),
+]);
 
 /**
  * Returns whether a command may run before the users are read from the log: only commands that need
  * no right, show the state of the node and the cluster, or begin or discard a transaction.
  */
 export function mayWhileLoading(spec: SpecBase): boolean {
-  if (spec.flags.includes('no_auth') || spec.group === 'cluster') return true;
-  if (allowedWhileLoading.includes(spec.name)) return true;
+  if (spec.flags.includes('no_auth') || allowedWhileLoading.has(fullName(spec))) return true;
+  if (spec.container === 'tgcache') return false;
   return spec.acl.includes('connection') && !spec.acl.includes('dangerous');
 }

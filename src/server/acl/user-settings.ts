@@ -47,6 +47,14 @@ export function storedRights(user: User): string {
   return joined(user.rules.filter((rule) => !rule.startsWith('#')));
 }
 
+/** Returns those of the stored rules that decide whether a login is accepted. */
+export function loginRulesIn(rules: string): string {
+  return rules
+    .split(separator)
+    .filter((rule) => /^(on|off|nopass|#.*)$/.test(rule))
+    .join(separator);
+}
+
 function joined(rules: readonly string[]): string {
   return rules.map((rule) => eachWord(rule, escaped)).join(separator);
 }

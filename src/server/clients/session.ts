@@ -57,6 +57,8 @@ const watchOverheadBytes = 100;
 
 export class Session {
   login: Login;
+  /** Unix time in milliseconds at which the login was accepted. */
+  loginMs = 0;
   /** True if the login was checked against users that are as current as a linearizable read. */
   isConfirmed = false;
   /**

@@ -30,6 +30,7 @@ export {
 } from '../parts/shards/shard-commands.js';
 export {
   Answer,
+  answeringShards,
   type Giving,
   heldSlots,
   type Move,
@@ -64,6 +65,7 @@ export {
   isSameEpoch,
   markOf,
   merged,
+  missedBlocks,
   noSharing,
   ordered,
   ordererAfter,

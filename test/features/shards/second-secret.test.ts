@@ -1,11 +1,10 @@
 /** Shards reach each other at every step of a change of the cluster secret. */
-import { expect } from 'vitest';
-import { itLong } from '../../harness/quick.js';
+import { expect, it } from 'vitest';
 import { pass } from '../../harness/scenario/index.js';
 import { startShards } from '../../harness/scenario/shards.js';
 import { restartWith } from '../../harness/scenario/situations.js';
 
-itLong('shards accept the second secret, and show who uses it', async () => {
+it('shards accept the second secret, and show who uses it', async () => {
   const [old, next] = ['the first secret of all', 'the second secret of all'];
   const set = { 'cluster-secret': old };
   const [a, b] = await startShards(2, { nodes: 1, isShared: true, isSpread: true, set });

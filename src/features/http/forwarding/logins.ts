@@ -2,14 +2,14 @@
 import type { IncomingMessage } from 'node:http';
 import type { Login } from '../../../server/acl/login.js';
 import { hashPassword } from '../../../server/acl/passwords.js';
-import { cookiesIn, type LoginParts, loginOfCookies } from '../login-cookie.js';
+import type { LoginParts } from '../login-cookie.js';
 import type { Sender } from './other-shards.js';
 
 /** Returns what the request has shown for this login. The order is that of access.ts. */
 export function proofOf(
   server: LoginParts,
   request: IncomingMessage,
-  { user, isOpen }: Login,
+  { user, isOpen, cookie }: Login,
 ): Sender['proof'] {
   const { acl } = server;
   if (isOpen) return { kind: 'open' };
@@ -19,18 +19,22 @@ export function proofOf(
     return { kind: 'password', hashes: [hashPassword(text.slice(text.indexOf(':') + 1))] };
   }
   if (acl.tokenLogin(given)?.user === user) return { kind: 'token', id: given.split('_', 1)[0]! };
-  const hasCookie = loginOfCookies(server, cookiesIn(server, request, false))?.user === user;
-  if (!hasCookie) return { kind: 'certificate' };
-  return { kind: 'password', hashes: [...acl.passwordsOf(user).passwords] };
+  if (cookie === undefined) return { kind: 'certificate' };
+  return { kind: 'password', hashes: [...acl.passwordsOf(user).passwords], cookie };
 }
 
 /** Returns null unless the users of this shard accept the login. */
-export function loginOfSender({ acl }: LoginParts, { user: name, proof }: Sender): Login | null {
+export function loginOfSender(
+  { acl, clock }: LoginParts,
+  { user: name, proof }: Sender,
+): Login | null {
   const user = acl.find(name);
   if (user === null) return null;
   const isShown = () => {
     if (proof.kind === 'token') return acl.tokens.userOf(proof.id) === name;
     if (proof.kind !== 'password') return proof.kind === 'certificate' || acl.defaultIsOpen;
+    const { untilMs = Number.POSITIVE_INFINITY, ids = [] } = proof.cookie ?? {};
+    if (untilMs < clock.wallMs() || ids.some((id) => acl.logouts.has(id))) return false;
     const { noPassword, passwords } = acl.passwordsOf(user);
     return noPassword || proof.hashes.some((hash) => passwords.includes(hash));
   };

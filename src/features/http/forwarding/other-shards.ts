@@ -13,7 +13,12 @@ export const senderShape = z.object({
     z.object({ kind: z.enum(['open', 'certificate']) }),
     z.object({ kind: z.literal('token'), id: z.string() }),
     /** The hash of the password, or for a cookie those of all passwords for which it is valid. */
-    z.object({ kind: z.literal('password'), hashes: z.array(z.string()) }),
+    z.object({
+      kind: z.literal('password'),
+      hashes: z.array(z.string()),
+      /** See Login. Release 0.7.0 leaves it out. */
+      cookie: z.object({ untilMs: z.number(), ids: z.array(z.string()) }).optional(),
+    }),
   ]),
   isOfConsole: z.boolean(),
   address: z.string(),

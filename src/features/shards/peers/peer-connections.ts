@@ -37,6 +37,11 @@ interface PeerParts {
 /** A node runs and may belong to the shard, but it is loading or cannot reach a leader. */
 export class NotReady extends ShardError {}
 
+/** Returns whether a question has failed because the other node runs an older release. */
+export function isUnknownQuestion(error: unknown): boolean {
+  return expected(error).message.endsWith('does not know the request');
+}
+
 /** All methods reject with a ShardError, also if the other node replies with an error. */
 export class PeerConnection {
   constructor(private readonly client: RespClient) {}

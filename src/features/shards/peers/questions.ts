@@ -1,6 +1,6 @@
 /** What shards send each other. It is JSON, which two releases must both understand. */
 import type { SettingPairs } from '../../../group/group.js';
-import type { ShardNews, Stamp, Standing } from '../../../statemachine/api/shards.js';
+import type { Shard, ShardNews, Stamp, Standing } from '../../../statemachine/api/shards.js';
 import type { Setup } from '../setup/own-setup.js';
 import type { ShardReport } from '../shapes/shards.js';
 
@@ -69,6 +69,10 @@ export interface Questions extends SharingQuestions {
   };
   /** The sources of the loaded scripts. Known from level 8 on. */
   readonly scripts: { details: null; answer: readonly string[] };
+  /** The ids of ended logins of the console, with their expiry. Known from 0.8.0 on. */
+  readonly logouts: { details: SettingPairs; answer: true };
+  /** The answer is false if another shard has the name, or will. Known from 0.8.0 on. */
+  readonly reserveName: { details: Pick<Shard, 'id' | 'name' | 'cluster'>; answer: boolean };
   readonly target: { details: null; answer: TargetFacts };
   /** What would be free if all keys were evicted that may be. Known from level 8 on. */
   readonly spaceAfterEviction: { details: null; answer: Space };

@@ -1,14 +1,17 @@
 /** `TGCACHE SHARD SHARE`: the users, tokens and settings of this shard become those of all. */
+
 import { type SettingPairs, userPrefix } from '../../../group/group.js';
 import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
 import { tokenPrefix } from '../../../server/acl/tokens.js';
+import { historyPrefix } from '../../../server/acl/user-history.js';
 import { userNameOf } from '../../../server/acl/user-settings.js';
 import { keyEventsSetting, sharedKeyEvents } from '../../../server/commands/key-events-setting.js';
 import type { Server } from '../../../server/server.js';
 import { otherShards, type Shard, sharingLevel } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { OwnFacts } from '../own-facts.js';
+import { isUnknownQuestion } from '../peers/peer-connections.js';
 import type { Questions } from '../peers/questions.js';
 import { expected, ShardError } from '../shard-log.js';
 import { changesBetween } from './shared-store.js';
@@ -87,7 +90,7 @@ function checkLevel(where: string, { olderNodes }: Unshared): void {
 /** Returns the handler for the error of a shard that may not know the questions about sharing. */
 export function explainOlder(name: string): (error: unknown) => never {
   return (error) => {
-    if (!expected(error).message.endsWith('does not know the request')) throw error;
+    if (!isUnknownQuestion(error)) throw error;
     throw levelError(`the shard ${name}`, 'runs an older version');
   };
 }
@@ -101,7 +104,7 @@ function planFor({ store, facts }: FirstSharingParts, { name }: Shard, other: Un
   }
   const had = new Set(other.settings.flatMap(([setting, value]) => (value ? [setting] : [])));
   const changes = changesBetween(other.settings, store.settings).filter(
-    ([setting]) => !setting.startsWith(lastRulesPrefix),
+    ([setting]) => !setting.startsWith(lastRulesPrefix) && !setting.startsWith(historyPrefix),
   );
   const labels = (kind: string) =>
     changes

@@ -2,12 +2,14 @@
  * Keeps what this shard shares with the others in its shared settings. Each write also replaces the
  * setting with the stamp, and is logged only if that is still the one from which it was computed.
  */
+
 import { blockedUsersSetting, type SettingPairs, userPrefix } from '../../../group/group.js';
 import { changeRefusal } from '../../../group/refusals.js';
 import { Args } from '../../../resp/args.js';
 import { passwordIsShared } from '../../../server/acl/acl.js';
 import { lastRulesPrefix } from '../../../server/acl/repeated-rules.js';
 import { tokenPrefix } from '../../../server/acl/tokens.js';
+import { historyPrefix } from '../../../server/acl/user-history.js';
 import type { Server } from '../../../server/server.js';
 import { commonSettings } from '../../../settings/shard-settings.js';
 import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
@@ -33,7 +35,7 @@ import { expected, ShardError, type ShardLog } from '../shard-log.js';
 
 /** The shared settings that a new shard copies besides the users. Its limits stay its own. */
 export const copiedSettings = [...commonSettings, passwordIsShared];
-const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix];
+const sharedPrefixes = [userPrefix, tokenPrefix, lastRulesPrefix, historyPrefix];
 /** The shared setting that has the Sharing as JSON. */
 export const sharingSetting = 'sharing';
 
@@ -116,8 +118,11 @@ export class SharedStore {
   /** Makes the settings of this shard the first shared state, unless it has one. */
   async found(settings: SettingPairs = []): Promise<void> {
     await this.start();
+    // Other shards would take their own users of the same names for deleted ones.
+    const histories = changesBetween(this.parts.sharedSettings.clusterSettings(historyPrefix), []);
+    const pairs = [...settings, ...histories];
     await this.write((own) =>
-      own.sharing.epoch > 0 ? [own.sharing] : [appointed(own, own.news.id, this.unixMs), settings],
+      own.sharing.epoch > 0 ? [own.sharing] : [appointed(own, own.news.id, this.unixMs), pairs],
     );
   }
 

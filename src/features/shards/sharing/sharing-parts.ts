@@ -1,12 +1,15 @@
 /** Puts the parts of sharing together, and answers the questions of other shards about it. */
+
 import type { Server } from '../../../server/server.js';
 import { sharingLevel } from '../../../statemachine/api/shards.js';
 import type { OwnFacts } from '../own-facts.js';
-import type { PeerConnections } from '../peers/peer-connections.js';
+import type { PeerConnection, PeerConnections } from '../peers/peer-connections.js';
 import type { Answers, Questions } from '../peers/questions.js';
 import { ShardError, type ShardLog } from '../shard-log.js';
 import { unsharedOf } from './first-sharing.js';
+import { LogoutExchange } from './logout-exchange.js';
 import { OrderedChanges } from './ordered-changes.js';
+import { endOutdatedLogins } from './outdated-logins.js';
 import { SharedStore } from './shared-store.js';
 import { SharingExchange } from './sharing-exchange.js';
 import { SharingOrders } from './sharing-orders.js';
@@ -23,7 +26,11 @@ export function createSharing(server: Server, given: Given) {
   const parts = { ...server, ...given, store, exchange };
   const changes = new OrderedChanges(parts);
   server.acl.route = changes;
+  const logouts = new LogoutExchange(parts);
+  server.acl.logouts.spread = async () => (store.isShared ? logouts.sendToAll() : undefined);
+  endOutdatedLogins(server, given.log, store);
   const answers = {
+    logouts: (ended) => logouts.take(ended),
     sharing: (message) => exchange.answer(message),
     order: (order) => changes.order(order),
     appoint: (to) => exchange.appoint(to),
@@ -32,6 +39,10 @@ export function createSharing(server: Server, given: Given) {
   } satisfies Partial<Answers>;
   return {
     ...{ store, exchange, answers, orders: new SharingOrders(parts) },
+    async syncUsers(other: PeerConnection): Promise<void> {
+      await exchange.sync(other);
+      await logouts.send(other);
+    },
     /** A shard takes no slots while it may accept logins that were revoked. */
     ifCurrent<Answer>(answer: () => Answer): Answer {
       if (!store.isShared || !store.sharing.isJoining) return answer();

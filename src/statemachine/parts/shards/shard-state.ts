@@ -171,6 +171,11 @@ export function silentShards(state: ShardNews): readonly string[] {
   return ownShard(state).nodes[0]?.silent ?? [];
 }
 
+/** Returns the other shards without the silent ones. */
+export function answeringShards(state: ShardState): readonly Shard[] {
+  return otherShards(state).filter(({ id }) => !silentShards(state).includes(id));
+}
+
 /** Returns the epoch in the fencing tokens of a slot that this shard serves. */
 export function tokenEpoch(state: ShardNews, slot: number): number {
   return Math.max(runOf(state.owners, slot)[2], ownShard(state).epochMin ?? 0);

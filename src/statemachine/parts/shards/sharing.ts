@@ -148,6 +148,12 @@ export function blockedUsers({ blocks }: Sharing): readonly string[] {
   return blocks.filter(isActive).map(([user]) => user);
 }
 
+/** Returns the users with a block that was set and lifted between two states of a shard. */
+export function missedBlocks(before: Sharing, { blocks }: Sharing): readonly string[] {
+  const isMissed = (block: Block) => !isActive(block) && markOf(before, block[0]) < block[1] - 1;
+  return blocks.filter(isMissed).map(([user]) => user);
+}
+
 export function markOf({ blocks }: Sharing, user: string): number {
   return blocks.find(([name]) => name === user)?.[1] ?? 0;
 }

@@ -22,6 +22,13 @@ it.each<[string, SharingBounds]>(
     ['a restore and a loss', { ...two, shards: 3, restores: 1, losses: 1, appoints: more }],
     ['a restore from before an add', { ...two, shards: 1 + more, adds: 1, restores: 1 }],
     ['a restore from before a removal', { ...two, shards: 2 + more, leaves: 1, restores: 1 }],
+    ['a connection and new passwords', { ...two, changes: 3, logins: 1 }],
+    [
+      'a connection of a user that is created again',
+      { ...two, changes: 3, logins: 1, recreation: 2 },
+    ],
+    ['a connection and a restore', { ...two, changes: 1 + more, logins: 1, restores: 1 }],
+    ['a connection and a lost change', { ...two, changes: 1 + more, logins: 1, appoints: 1 }],
     ['blocks', { shards: 3, blocks: 2, unblocks: 1 + more, restores: more }],
   ]),
 )('no fault is found with %s', (_, bounds) => {
@@ -107,6 +114,18 @@ it.each<readonly [what: string, fault: RegExp, bounds: SharingBounds, mistake: M
         unconfirmed: (answers, confirms) =>
           real.unconfirmed(answers, confirms).filter(({ isRemoved }) => !isRemoved),
       },
+    ],
+    [
+      'connections are kept',
+      /^a revoked connection/,
+      { ...two, logins: 1 },
+      { fateOf: () => 'keep' },
+    ],
+    [
+      'all connections are checked',
+      /^a valid connection/,
+      { ...two, logins: 1 },
+      { fateOf: () => 'check' },
     ],
     ['a repair keeps the restored users', missing, { ...two, restores: 1 }, { repairPulls: false }],
     [

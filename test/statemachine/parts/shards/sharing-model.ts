@@ -1,10 +1,17 @@
 /**
  * A model of shards that share their users, with the real rules. A change is a number, and the
  * contents of a shard are the changes that it has. Any two shards may fail to talk for any time.
+ * For an open connection, each change replaces the password of its user, or creates that again.
  *
  * It assumes of the operator what the loss model does: a damaged cluster never runs again, and a
  * repair reaches all shards that are not lost. A restore takes longer than clocks differ.
  */
+import {
+  fateOf,
+  noHistory,
+  type UserHistory,
+  withChange,
+} from '../../../../src/server/acl/user-history.js';
 import type { Census } from '../../../../src/statemachine/parts/shards/census.js';
 import { newestShards, withShard } from '../../../../src/statemachine/parts/shards/membership.js';
 import {
@@ -26,16 +33,19 @@ export const realRules = {
   leaverHandsOver: true,
   repairPulls: true,
   repairAppoints: true,
+  fateOf,
 };
 
 const budgets = [
   ...['changes', 'appoints', 'adds', 'leaves', 'blocks', 'unblocks'],
-  ...['backups', 'restores', 'losses', 'delays'],
+  ...['backups', 'restores', 'losses', 'delays', 'logins'],
 ] as const;
 type Budget = (typeof budgets)[number];
 
 export type SharingBounds = Partial<Record<Budget, number>> & {
   readonly shards: number;
+  /** The change that deletes the user and creates it again. The last change is 1. */
+  readonly recreation?: number;
   readonly mistake?: Partial<typeof realRules>;
 };
 
@@ -48,7 +58,20 @@ interface Log {
   readonly changes: readonly number[];
 }
 
+/** A connection, with the changes that its shard had at the login. */
+interface Login {
+  readonly at: string;
+  readonly ms: number;
+  readonly seen: readonly number[];
+  /** True if it was ended although its password was the newest, and its user still exists. */
+  readonly isWronglyEnded?: true;
+}
+
+/** Changes count down, and are far apart in time. */
+const timeOf = (change: number) => (10 - change) * 10_000;
+
 interface State {
+  readonly login: Login | null;
   readonly logs: readonly Log[];
   readonly lost: readonly string[];
   readonly backups: readonly Log[];
@@ -103,7 +126,7 @@ class SharingModel {
   readonly start: State;
   private readonly rules: typeof realRules;
 
-  constructor(bounds: SharingBounds) {
+  constructor(private readonly bounds: SharingBounds) {
     this.rules = { ...realRules, ...bounds.mistake };
     const ids = [...'abc'.slice(0, bounds.shards)];
     const sharing = { ...realRules.noSharing, epoch: 1, founder: 'a', orderer: 'a' };
@@ -113,7 +136,7 @@ class SharingModel {
         ...{ sharing: { ...sharing, isJoining: false }, changes: [] },
       })),
       ...{ lost: [], backups: [], delayed: null, open: null, acknowledged: [] },
-      ...{ blockedAt: null, clock: 0 },
+      ...{ blockedAt: null, clock: 0, login: null },
       left: Object.fromEntries(budgets.map((name) => [name, bounds[name] ?? 0])) as State['left'],
     };
   }
@@ -131,6 +154,46 @@ class SharingModel {
   }
 
   *steps(state: State): Iterable<Step> {
+    const { login, left, logs } = state;
+    for (const [label, next] of this.stepsOfShards(state)) {
+      const isOver = login === null || label.startsWith(`${login.at} is restored`);
+      yield [label, { ...next, login: isOver ? null : this.loginAfter(login, state, next) }];
+    }
+    for (const { id: at, changes: seen } of left.logins > 0 ? logs : []) {
+      const made = { at, seen, ms: timeOf(left.changes + 0.5) };
+      yield [`a client logs in at ${at}`, { ...spend(state, 'logins'), login: made }];
+    }
+  }
+
+  private historyOf({ changes }: Log): UserHistory {
+    const after = (history: UserHistory, change: number) =>
+      change === this.bounds.recreation
+        ? { ...noHistory, createdMs: timeOf(change) }
+        : withChange(history, timeOf(change));
+    return changes.reduce(after, noHistory);
+  }
+
+  private loginAfter(login: Login, state: State, next: State): Login | null {
+    const [before, after] = [state, next].map(({ logs }) => logs.find(({ id }) => id === login.at));
+    if (before === undefined || after === undefined) return null;
+    const fate = this.rules.fateOf(
+      login.ms,
+      this.historyOf(before),
+      this.historyOf(after),
+      timeOf(0),
+    );
+    const holds = login.seen.at(-1) === after.changes.at(-1);
+    if (fate === 'keep' || (fate === 'check' && holds)) return login;
+    return this.mustEnd(login, after) ? null : { ...login, isWronglyEnded: true };
+  }
+
+  /** Returns whether a shard with these changes in time would have refused or ended the login. */
+  private mustEnd({ ms, seen }: Login, { changes }: Log): boolean {
+    const counts = (change: number) => timeOf(change) < ms || change === this.bounds.recreation;
+    return changes.filter(counts).at(-1) !== seen.at(-1);
+  }
+
+  private *stepsOfShards(state: State): Iterable<Step> {
     const { logs, delayed, left } = state;
     for (const log of logs) {
       for (const other of logs.filter((each) => each !== log)) {
@@ -271,12 +334,16 @@ class SharingModel {
     return { ...put(state, log), lost: [] };
   }
 
-  fault({ logs, acknowledged, blockedAt }: State): string | null {
+  fault({ logs, acknowledged, blockedAt, login }: State): string | null {
+    if (login?.isWronglyEnded) return `a valid connection was ended in ${login.at}`;
     for (const log of logs) {
       const { id, changes, sharing } = log;
       const serves = realRules.isCurrent(standingOf(log));
       if (serves && acknowledged.some((change) => !changes.includes(change))) {
         return `an acknowledged change is missing in ${id}`;
+      }
+      if (serves && login?.at === id && this.mustEnd(login, log)) {
+        return `a revoked connection is open in ${id}`;
       }
       if (id === blockedAt && realRules.blockedUsers(sharing).length === 0) {
         return `the block has ended in ${id}`;

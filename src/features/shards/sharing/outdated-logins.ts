@@ -1,0 +1,27 @@
+/** Ends the logins that a shard has accepted before it was current, or during a missed block. */
+import type { Server } from '../../../server/server.js';
+import { missedBlocks, ownSlots } from '../../../statemachine/api/shards.js';
+import type { ShardLog } from '../shard-log.js';
+import type { SharedStore } from './shared-store.js';
+
+export function endOutdatedLogins(
+  { acl, sharedSettings }: Pick<Server, 'acl' | 'sharedSettings'>,
+  log: ShardLog,
+  store: SharedStore,
+): void {
+  let known = store.sharing;
+  let wasOutdated = false;
+  sharedSettings.onSettings(() => {
+    const [{ state }, { sharing, isShared }] = [log, store];
+    const blocked = sharedSettings.settingsKnown === 'loading' ? [] : missedBlocks(known, sharing);
+    const others = wasOutdated && isShared ? 'check' : 'keep';
+    known = sharing;
+    // A shard that serves slots when sharing begins has accepted its logins rightly.
+    const isJoining =
+      isShared && sharing.isJoining && (wasOutdated || ownSlots(state!).length === 0);
+    wasOutdated = state?.isRestored === true || isJoining;
+    if (others === 'keep' && blocked.length === 0) return;
+    acl.lateLogins.judge(({ user }) => (blocked.includes(user.name) ? 'end' : others));
+    acl.endLoggedOut();
+  });
+}

@@ -1,0 +1,78 @@
+/** Keeps the histories of users, and ends the logins that only outdated users have allowed. */
+import type { SettingPairs, SharedSettings } from '../../group/group.js';
+import type { Clock } from '../../ports.js';
+import type { AclClient, AclSession } from './acl-client.js';
+import {
+  fateOf,
+  historyPrefix,
+  historySetting,
+  type LoginFate,
+  noHistory,
+  type UserHistory,
+  withChange,
+} from './user-history.js';
+import { loginRulesIn, userNameOf, userPrefix } from './user-settings.js';
+
+interface LateLoginsParts {
+  readonly sharedSettings: Pick<SharedSettings, 'clusterSetting' | 'clusterSettings'>;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly clients: ReadonlyMap<number, AclClient>;
+}
+
+const historyIn = (text: string | null | undefined): UserHistory =>
+  text ? JSON.parse(text) : noHistory;
+
+export class LateLogins {
+  /** The histories as they were last applied, by the names of their settings. */
+  private readonly known = new Map<string, string>();
+
+  constructor(private readonly parts: LateLoginsParts) {}
+
+  /** Returns the histories that must be stored together with this change. */
+  historiesFor(pairs: SettingPairs, isShared: boolean): SettingPairs {
+    const { sharedSettings, clock } = this.parts;
+    return pairs.flatMap(([setting, rules]): SettingPairs => {
+      if (!setting.startsWith(userPrefix)) return [];
+      const user = userNameOf(setting);
+      const name = historySetting(user);
+      const before = sharedSettings.clusterSetting(setting);
+      if (rules === '') return [[name, '']];
+      if (before === null && user !== 'default') {
+        return [[name, JSON.stringify({ ...noHistory, createdMs: clock.wallMs() })]];
+      }
+      if (!isShared || loginRulesIn(before ?? '') === loginRulesIn(rules)) return [];
+      const history = historyIn(sharedSettings.clusterSetting(name));
+      return [[name, JSON.stringify(withChange(history, clock.wallMs()))]];
+    });
+  }
+
+  /** Call it when the users are updated. `changed` is null if all settings may differ. */
+  follow(changed: ReadonlySet<string> | null): void {
+    const { sharedSettings, clock } = this.parts;
+    const stored = () => sharedSettings.clusterSettings(historyPrefix).map(([name]) => name);
+    const replaced = new Map<string, readonly [UserHistory, UserHistory]>();
+    for (const name of changed ?? [...this.known.keys(), ...stored()]) {
+      if (!name.startsWith(historyPrefix)) continue;
+      const [before, after] = [this.known.get(name), sharedSettings.clusterSetting(name)];
+      if (after === (before ?? null)) continue;
+      if (after === null) this.known.delete(name);
+      else this.known.set(name, after);
+      replaced.set(name, [historyIn(before), historyIn(after)]);
+    }
+    if (replaced.size === 0) return;
+    this.judge(({ user, loginMs }) => {
+      const histories = replaced.get(historySetting(user.name));
+      return histories ? fateOf(loginMs, ...histories, clock.wallMs()) : 'keep';
+    });
+  }
+
+  /** Takes logins away. Acl.endLoggedOut() then closes their clients. */
+  judge(fate: (session: AclSession) => LoginFate): void {
+    for (const { session } of this.parts.clients.values()) {
+      const { login } = session;
+      const found = fate(session);
+      if (found === 'end') session.begin({ user: login.user, isOpen: false, holds: () => false });
+      else if (found === 'check' && !login.holds()) session.begin(login);
+    }
+  }
+}
