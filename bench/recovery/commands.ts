@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import { benchFailover } from './failover.js';
 import { benchFullCache } from './full-cache.js';
+import { benchOverload } from './overload.js';
 import { benchRestart } from './restart.js';
 
 export function addRecoveryCommands(program: Command): void {
@@ -27,4 +28,15 @@ export function addRecoveryCommands(program: Command): void {
     .option('--baseline <dist>', 'also an earlier build (its `dist`, with node_modules above)')
     .option('--no-redis', 'leave redis-server out')
     .action(benchFullCache);
+  program
+    .command('overload')
+    .description('a pause of 12 s, with clients that reconnect after 2 s: until all are served')
+    .option('--clients <n>', 'connections', Number, 1000)
+    .option('--pipeline <n>', 'SETs that each sends at once', Number, 1)
+    .option('--nodes <n>', 'size of the cluster', Number, 3)
+    .option('--share <part>', 'limit each server to this part of a core', Number)
+    .option('--tls', 'connect with TLS')
+    .option('--baseline <dist>', 'also an earlier build (its `dist`, with node_modules above)')
+    .option('--no-redis', 'leave redis-server out')
+    .action(benchOverload);
 }

@@ -1,7 +1,10 @@
-/** The limits of TLS handshakes and I/O processes. */
+/** The limits of name look-ups, TLS handshakes and I/O processes. */
 import { KiB, MiB } from '../limits.js';
 
 export const netLimits = {
+  /** After this time a look-up gives way to the last answer, unless that is too old. */
+  lookupPatienceMs: 200,
+  lookupAgeMsMax: 60_000,
   /**
    * Number of TLS handshakes that an event loop iteration begins. Each takes about 2 ms, and a
    * thousand clients may connect at once after a restart.

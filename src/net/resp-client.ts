@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../ports.js';
 import { isBroken, type Reply, ReplyReader } from '../resp/reply.js';
 import type { HostPort } from './host-port.js';
-import { dial } from './sockets.js';
+import { dial, nameLookups } from './sockets.js';
 import type { Connect } from './tls/client-tls.js';
 
 /** The server refused a command. The connection can still be used. */
@@ -61,14 +61,14 @@ export class RespClient {
 
   /** Starts to connect. Commands can be sent at once. */
   constructor(
-    address: HostPort,
+    private readonly dialed: HostPort,
     private readonly options: RespClientOptions = {},
   ) {
     this.clock = options.clock ?? processClock;
     this.ended = new Promise((resolve) => {
       this.onEnd = resolve;
     });
-    this.socket = dial(address, null, options.connect);
+    this.socket = dial(dialed, null, options.connect);
     this.socket.on('data', (chunk: Buffer) => this.receive(chunk));
     this.socket.on('error', (error) => this.close(error));
     this.socket.on('close', () => this.close());
@@ -104,7 +104,10 @@ export class RespClient {
 
   /** Ends the connection after this time, unless the returned function is called before. */
   closeAfter(ms: number, text = `no answer in ${ms} ms`): () => void {
-    return this.clock.after(ms, () => this.close(new Error(text)));
+    return this.clock.after(ms, () => {
+      const delay = this.socket.connecting ? nameLookups.delayOf(this.dialed.host) : null;
+      this.close(new Error(delay ?? text));
+    });
   }
 
   /** Ends the connection with this text if nothing is received for this time. Null is no limit. */

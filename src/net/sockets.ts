@@ -3,9 +3,12 @@
  * outgoing ones. Clients, HTTP and peers share the options that are set here. Callers need not know
  * whether their sockets are encrypted. The modules of TLS (tls/) are only loaded if they are used.
  */
+import dns from 'node:dns';
 import { connect, createServer, type Server, type ServerOpts, type Socket } from 'node:net';
+import { promisify } from 'node:util';
 import { type HostPort, withoutMapping } from './host-port.js';
 import type { IoProcesses } from './io/io-processes.js';
+import { NameLookups } from './name-lookups.js';
 import { intoBuffer, type ReadBuffer, type Receive } from './read-into.js';
 import { refuse } from './refuse.js';
 import type { Connect } from './tls/client-tls.js';
@@ -23,6 +26,9 @@ export interface Network {
 }
 
 export const systemNetwork: Network = { createServer, connect };
+
+/** The threads that look up names belong to the process, so all its connections share this. */
+export const nameLookups = new NameLookups((host, options) => promisify(dns.lookup)(host, options));
 
 export interface ListenerOptions {
   /** If absent, the network of the machine is used. */
@@ -51,6 +57,8 @@ export interface ListenerOptions {
    * may still succeed.
    */
   readonly onError: (error: Error) => void;
+  /** Called in each event loop iteration in which a connection arrives or awaits its handshake. */
+  readonly onArrival?: () => void;
   /** If absent, the port serves plain text only. */
   readonly tls?: ServerTls | null;
   /** Serve the connections if they can. Only used with `buffer`. */
@@ -77,18 +85,22 @@ export class Listener {
       socket.allowHalfOpen = allowHalfOpen;
       this.accept(socket, first);
     };
-    if (tls !== null) ioProcesses?.useTls(tls);
-    const kept = { ...kernelOptions, keepAlive };
-    this.server =
-      tls === null
-        ? network.createServer(
-            { ...kept, allowHalfOpen, pauseOnConnect: buffer !== null },
-            (socket) => this.accept(socket, null),
-          )
-        : // A client that leaves during the handshake needs no answer.
-          network.createServer({ ...kept, allowHalfOpen: false, pauseOnConnect: true }, (raw) => {
-            if (ioProcesses?.secure(raw, tls, onReady) !== true) tls.take(raw, onReady);
-          });
+    if (tls !== null) {
+      ioProcesses?.useTls(tls);
+      tls.onWaiting = options.onArrival;
+    }
+    const serverOptions = {
+      ...kernelOptions,
+      keepAlive,
+      // A client that leaves during the handshake needs no answer.
+      allowHalfOpen: allowHalfOpen && tls === null,
+      pauseOnConnect: buffer !== null || tls !== null,
+    };
+    this.server = network.createServer(serverOptions, (raw) => {
+      options.onArrival?.();
+      if (tls === null) this.accept(raw, null);
+      else if (ioProcesses?.secure(raw, tls, onReady) !== true) tls.take(raw, onReady);
+    });
   }
 
   /** The port on which it listens, or 0 before start(). */
@@ -189,7 +201,7 @@ export function dial(
   open: Connect = connect,
 ): Socket {
   const { host, port } = address;
-  const options = { ...kernelOptions, host, port };
+  const options = { ...kernelOptions, host, port, lookup: nameLookups.lookup };
   if (reading === null) return open(options);
   return open({ ...options, onread: reading.buffer.onread(reading.receive) });
 }

@@ -8,7 +8,9 @@
 import type { Socket } from 'node:net';
 import { decodeHello, encodeHello, type HelloPurpose, type ReceivedHello } from '../codec/hello.js';
 import { TgError } from '../errors.js';
+import { readHostPort } from '../net/host-port.js';
 import { PeerProof } from '../net/peer-proof.js';
+import { nameLookups } from '../net/sockets.js';
 import { isEncrypted } from '../net/tls/is-encrypted.js';
 import type { Clock, PeerHello } from '../ports.js';
 import type { NodeId } from '../raft/types.js';
@@ -102,7 +104,10 @@ export class PeerConnection {
     );
     this.bulk = new BulkLane(this.frames);
     this.#cancelTimeout = clock.after(helloTimeoutMs, () => {
-      if (!this.#open) this.frames.close('no hello in time; is that the peer port of a node?');
+      const host = socket.connecting ? readHostPort(dialed?.address ?? '')?.host : undefined;
+      const delay = host === undefined ? null : nameLookups.delayOf(host);
+      if (!this.#open)
+        this.frames.close(delay ?? 'no hello in time; is that the peer port of a node?');
     });
     const ready = isEncrypted(socket) ? 'secureConnect' : 'connect';
     if (dialed !== null) socket.once(ready, () => this.#begin());

@@ -222,6 +222,19 @@ describe('clients', () => {
     expect(most).toBeGreaterThan(0);
     expect(most).toBeLessThanOrEqual(netLimits.tlsHandshakesPerIteration);
   });
+
+  it('begins no handshake with a client that has left', async () => {
+    await listener.closeNow();
+    await listen(null);
+    const { tls } = (listener as unknown as { options: { tls: ServerTls } }).options;
+    let begun = 0;
+    (tls as unknown as { current(): Socket }).current().on('connection', () => begun++);
+    const leaving = Array.from({ length: 20 }, () =>
+      dial({ host: '127.0.0.1', port: listener.port }),
+    );
+    await Promise.all(leaving.map((socket) => once(socket.end('\x16\x03\x01').resume(), 'close')));
+    expect([await say(ada), begun]).toEqual(['echo hello', 1]);
+  });
 });
 
 describe('renewal', () => {

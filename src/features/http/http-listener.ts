@@ -117,6 +117,7 @@ export class HttpListener implements ClientListener {
       buffer: null,
       allowHalfOpen: true,
       keepAlive: false,
+      onArrival: () => server.clientScheduler.connectionArrived(),
       refusal: () => null,
       onSocket: (socket) => this.connected(socket),
       onError: (error) => options.onError('HTTP port', error),

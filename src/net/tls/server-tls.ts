@@ -44,6 +44,11 @@ interface Starting {
   speaksTls: boolean;
 }
 
+interface Hello {
+  readonly raw: Socket;
+  readonly first: Buffer;
+}
+
 const plainTextReason = 'this port accepts only TLS connections, and the client sent plain text';
 
 /** What differs between the ports that use TLS. */
@@ -57,9 +62,13 @@ export interface TlsPort {
 }
 
 export class ServerTls {
+  /** Called in each event loop iteration in which handshakes wait. */
+  onWaiting: (() => void) | undefined;
   /** By address and port of the other side. */
   private readonly starting = new Map<string, Starting>();
-  private readonly waiting: Starting[] = [];
+  /** Connections that have sent their first bytes in this iteration, and those of earlier ones. */
+  private readonly arrived: Hello[] = [];
+  private waiting: Hello[] = [];
   private server: Server | null = null;
   private serverMode: ClientCertificates = 'no';
   private isBeginning = false;
@@ -108,8 +117,7 @@ export class ServerTls {
     raw.setTimeout(0);
     if (first[0] === tlsFirstByte) {
       start.speaksTls = true;
-      raw.unshift(first);
-      this.waiting.push(start);
+      this.arrived.push({ raw, first });
       this.beginSome();
       return;
     }
@@ -118,13 +126,22 @@ export class ServerTls {
     else this.refuse(raw, plainTextReason, start.address);
   }
 
+  /**
+   * A handshake with a client that has given up is wasted. So each waits for one more iteration, in
+   * which its end would be read, and the newest ones come first.
+   */
   private beginSome(): void {
     if (this.isBeginning) return;
     this.isBeginning = true;
+    this.onWaiting?.();
     setImmediate(() => {
       this.isBeginning = false;
-      const next = this.waiting.splice(0, netLimits.tlsHandshakesPerIteration);
-      for (const { raw } of next) if (!raw.destroyed) this.current().emit('connection', raw);
+      this.waiting = this.waiting.filter(({ raw }) => raw.readable);
+      for (const { raw, first } of this.waiting.splice(-netLimits.tlsHandshakesPerIteration)) {
+        raw.unshift(first);
+        this.current().emit('connection', raw);
+      }
+      this.waiting.push(...this.arrived.splice(0));
       if (this.waiting.length > 0) this.beginSome();
     });
   }
@@ -173,7 +190,8 @@ export class ServerTls {
     this.starting.delete(key);
     if (!start.speaksTls) return;
     const reason =
-      'the client left during the TLS handshake; it may not trust the certificate of this node';
+      'the client left during the TLS handshake; it may not trust the certificate of this node, ' +
+      'or its timeout has passed';
     this.options.refusals.refused(reason, start.address);
   }
 

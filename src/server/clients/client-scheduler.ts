@@ -9,6 +9,9 @@
 import type { Clock } from '../../ports.js';
 import type { Client } from './client.js';
 
+/** Maximum time for which replies wait while new connections are accepted. */
+export const acceptingMsMax = 50;
+
 export class ClientScheduler {
   private due: Client[] = [];
   private flushScheduled = false;
@@ -16,8 +19,19 @@ export class ClientScheduler {
   private readonly parked = new Set<Client>();
   private wakeScheduled = false;
   private readonly wakeNow = () => this.wakeParked();
+  private hasArrival = false;
+  /** Null unless replies wait for new connections. */
+  private holdsUntilMs: number | null = null;
+  private holdEndedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(private readonly clock: Pick<Clock, 'endOfIteration'>) {}
+  constructor(
+    private readonly clock: Pick<Clock, 'endOfIteration' | 'nextIteration' | 'monotonicMs'>,
+  ) {}
+
+  /** Called for each new connection. Others may wait behind it. */
+  connectionArrived(): void {
+    this.hasArrival = true;
+  }
 
   /**
    * Schedules client.flush(). The client calls this once, and again only after flush() was called.
@@ -29,7 +43,25 @@ export class ClientScheduler {
     this.clock.endOfIteration(this.flushNow, 'clients');
   }
 
+  /**
+   * Node.js accepts one connection in each iteration. If busy clients make iterations long, others
+   * time out faster than they are accepted, and try again for ever. While replies wait, iterations
+   * are short. So they wait until no connection is left, for at most half of the time.
+   */
+  private holdsReplies(): boolean {
+    const isWanted = this.hasArrival && this.due.length > 1;
+    this.hasArrival = false;
+    if (!isWanted && this.holdsUntilMs === null) return false;
+    const nowMs = this.clock.monotonicMs();
+    this.holdsUntilMs ??= nowMs + Math.min(acceptingMsMax, nowMs - this.holdEndedMs);
+    if (isWanted && nowMs < this.holdsUntilMs) return true;
+    this.holdsUntilMs = null;
+    this.holdEndedMs = nowMs;
+    return false;
+  }
+
   private flush(): void {
+    if (this.holdsReplies()) return this.clock.nextIteration(this.flushNow);
     this.flushScheduled = false;
     const { due } = this;
     this.due = [];

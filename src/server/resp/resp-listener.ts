@@ -7,6 +7,7 @@ import { Listener, type Network } from '../../net/sockets.js';
 import { isCertified } from '../../net/tls/is-encrypted.js';
 import type { RefusalLog } from '../../net/tls/refusal-log.js';
 import type { ServerTls } from '../../net/tls/server-tls.js';
+import type { ClientScheduler } from '../clients/client-scheduler.js';
 import type { ClientListener, Connections } from '../clients/connections.js';
 import type { LiveSettings } from '../live-settings.js';
 import { checkIntervalMs } from '../periodic-checks.js';
@@ -35,6 +36,7 @@ interface RespListenerParts extends RespConnectionParts {
   readonly connections: Connections;
   readonly stats: RespConnectionParts['stats'] & { rejectedConnections: number };
   readonly live: LiveSettings;
+  readonly clientScheduler: Pick<ClientScheduler, 'connectionArrived'>;
   readonly listensAt: { host: string; port: number; tlsPort: number };
 }
 
@@ -59,6 +61,7 @@ export class RespListener implements ClientListener {
       allowHalfOpen: true,
       // KeepAlive configures it.
       keepAlive: false,
+      onArrival: () => server.clientScheduler.connectionArrived(),
       refusal: (socket) => this.refusal(socket),
       onSocket: (socket) => this.connected(socket),
       onError: (error) => options.onError('client port', error),
