@@ -1,7 +1,10 @@
-/** The limits of name look-ups, TLS handshakes and I/O processes. */
+/** The limits of new connections, name look-ups, TLS handshakes and I/O processes. */
 import { KiB, MiB } from '../limits.js';
 
 export const netLimits = {
+  /** Maximum number of new connections in one batch, and maximum time for which they wait. */
+  acceptBatchMax: 64,
+  acceptBatchMsMax: 100,
   /** After this time a look-up gives way to the last answer, unless that is too old. */
   lookupPatienceMs: 200,
   lookupAgeMsMax: 60_000,

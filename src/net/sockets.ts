@@ -6,6 +6,7 @@
 import dns from 'node:dns';
 import { connect, createServer, type Server, type ServerOpts, type Socket } from 'node:net';
 import { promisify } from 'node:util';
+import { AcceptBatch, type AcceptBatchOptions } from './accept-batch.js';
 import { type HostPort, withoutMapping } from './host-port.js';
 import type { IoProcesses } from './io/io-processes.js';
 import { NameLookups } from './name-lookups.js';
@@ -59,6 +60,8 @@ export interface ListenerOptions {
   readonly onError: (error: Error) => void;
   /** Called in each event loop iteration in which a connection arrives or awaits its handshake. */
   readonly onArrival?: () => void;
+  /** If present, connections in plain text are passed on in batches. Only used with `buffer`. */
+  readonly batches?: AcceptBatchOptions;
   /** If absent, the port serves plain text only. */
   readonly tls?: ServerTls | null;
   /** Serve the connections if they can. Only used with `buffer`. */
@@ -70,6 +73,7 @@ export interface ListenerOptions {
 export class Listener {
   private readonly server: Server;
   private readonly open = new Set<Socket>();
+  private readonly batch: AcceptBatch<Socket> | undefined;
   private closing: Promise<void> | null = null;
 
   constructor(private readonly options: ListenerOptions) {
@@ -96,10 +100,12 @@ export class Listener {
       allowHalfOpen: allowHalfOpen && tls === null,
       pauseOnConnect: buffer !== null || tls !== null,
     };
+    const accept = (raw: Socket) => this.accept(raw, null);
+    this.batch = options.batches && new AcceptBatch(options.batches, accept);
     this.server = network.createServer(serverOptions, (raw) => {
       options.onArrival?.();
-      if (tls === null) this.accept(raw, null);
-      else if (ioProcesses?.secure(raw, tls, onReady) !== true) tls.take(raw, onReady);
+      if (tls === null) return this.batch === undefined ? accept(raw) : this.batch.add(raw);
+      if (ioProcesses?.secure(raw, tls, onReady) !== true) tls.take(raw, onReady);
     });
   }
 
@@ -142,6 +148,7 @@ export class Listener {
    * tracked here.
    */
   private async allClosed(): Promise<void> {
+    this.batch?.passAll();
     this.options.tls?.closeStarting();
     this.options.ioProcesses?.closeStarting();
     const ended = new Promise<void>((resolve) => this.server.close(() => resolve()));

@@ -61,6 +61,7 @@ export class RespListener implements ClientListener {
       allowHalfOpen: true,
       // KeepAlive configures it.
       keepAlive: false,
+      batches: { clock: server.clock, capacity: () => -server.connections.surplus },
       onArrival: () => server.clientScheduler.connectionArrived(),
       refusal: (socket) => this.refusal(socket),
       onSocket: (socket) => this.connected(socket),

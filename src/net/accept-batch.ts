@@ -1,0 +1,51 @@
+/**
+ * Passes on connections that wait behind each other as one batch. Node.js accepts one in each event
+ * loop iteration, so their first commands would each get a log entry and a sync of their own. That
+ * costs several times as much as the connection itself.
+ */
+import type { Clock } from '../ports.js';
+import { netLimits } from './limits.js';
+
+export interface AcceptBatchOptions {
+  readonly clock: Pick<Clock, 'nextIteration' | 'monotonicMs'>;
+  /** Returns how many connections may wait without taking file descriptors that others need. */
+  readonly capacity: () => number;
+}
+
+export class AcceptBatch<Connection> {
+  private readonly waiting: Connection[] = [];
+  private sinceMs = 0;
+  private hasGrown = false;
+  private isWatching = false;
+
+  constructor(
+    private readonly options: AcceptBatchOptions,
+    private readonly pass: (connection: Connection) => void,
+  ) {}
+
+  /** A connection that comes alone does not wait. */
+  add(connection: Connection): void {
+    this.hasGrown = true;
+    if (this.isWatching) {
+      if (this.waiting.push(connection) === 1) this.sinceMs = this.options.clock.monotonicMs();
+      return;
+    }
+    this.isWatching = true;
+    this.options.clock.nextIteration(this.check);
+    this.pass(connection);
+  }
+
+  passAll(): void {
+    for (const connection of this.waiting.splice(0)) this.pass(connection);
+  }
+
+  private readonly check = (): void => {
+    this.isWatching = this.hasGrown;
+    this.hasGrown = false;
+    const isFull =
+      this.waiting.length >= Math.min(netLimits.acceptBatchMax, this.options.capacity()) ||
+      this.options.clock.monotonicMs() - this.sinceMs >= netLimits.acceptBatchMsMax;
+    if (isFull || !this.isWatching) this.passAll();
+    if (this.isWatching) this.options.clock.nextIteration(this.check);
+  };
+}
