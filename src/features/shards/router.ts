@@ -96,5 +96,8 @@ function slotOfTransaction({ session }: Client, { attempt }: Args): number {
   const { queued, dirty, isRedirected, watchCount } = session;
   if (queued === null || dirty || watchCount > 0) return NO_SLOT;
   if (isRedirected && attempt === null) return NO_SLOT;
-  return queued.map(({ spec, args }) => slotOfCommand(spec, args)).reduce(commonSlot, NO_SLOT);
+  return Array.from(queued, ({ spec, args }) => slotOfCommand(spec, args)).reduce(
+    commonSlot,
+    NO_SLOT,
+  );
 }

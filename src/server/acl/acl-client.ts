@@ -32,7 +32,7 @@ export interface AclSession {
   readonly user: User;
   readonly endsWithLogin: boolean;
   /** The commands queued since MULTI; null outside a transaction. */
-  readonly queued: readonly unknown[] | null;
+  readonly queued: object | null;
   secondCheck: 'none' | 'asked' | 'sure' | 'unsure';
   begin(login: Login): void;
   confirmed(): void;

@@ -8,6 +8,7 @@ import type { KeyspaceSpec, SpecBase } from '../../statemachine/api/specs.js';
 import type { Login } from '../acl/login.js';
 import type { User } from '../acl/user.js';
 import type { Wait } from './blocked.js';
+import type { Queued, QueuedCommands } from './queued-commands.js';
 
 /** A command that the server runs itself. LocalSpec adds what only COMMAND and ACL need. */
 export interface LocalCommand extends SpecBase {
@@ -23,10 +24,8 @@ export interface LocalCommand extends SpecBase {
 /** Any command that a client can send. */
 export type ClientCommand = KeyspaceSpec | SessionReadSpec | LocalCommand;
 
-export interface QueuedCommand {
-  readonly spec: ClientCommand;
-  readonly args: Args;
-}
+export type QueuedCommand = Queued<ClientCommand>;
+export type CommandQueue = QueuedCommands<ClientCommand>;
 
 /** The state of a client that has sent CLIENT MAINT_NOTIFICATIONS ON. */
 export interface MaintenanceMode {
@@ -94,7 +93,7 @@ export class Session {
   /** Set while a blocking command such as WAIT waits. */
   blocked: Wait | null = null;
   /** The commands queued since MULTI; null outside a transaction. */
-  queued: QueuedCommand[] | null = null;
+  queued: CommandQueue | null = null;
   /** True if a command could not be queued, so that EXEC aborts. */
   dirty = false;
   /**

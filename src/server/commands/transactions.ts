@@ -12,7 +12,8 @@ import { allKeys, type ReadContext, withKeyUses } from '../../statemachine/api/s
 import type { Acl } from '../acl/acl.js';
 import { withRights } from '../acl/script-rights.js';
 import { Client } from '../clients/client.js';
-import type { Execution, LocalCommand, QueuedCommand } from '../clients/session.js';
+import { QueuedCommands } from '../clients/queued-commands.js';
+import type { CommandQueue, Execution, LocalCommand, QueuedCommand } from '../clients/session.js';
 import type { Dispatcher } from '../dispatcher.js';
 import type { LiveSettings } from '../live-settings.js';
 import { type LocalSpec, local, type Outcome } from '../local-spec.js';
@@ -88,7 +89,7 @@ export function transactionCommands(
 function multi(client: Client, _args: Args, reply: ReplySink): void {
   const { session } = client;
   if (session.queued !== null) return reply.error('ERR MULTI calls can not be nested');
-  session.queued = [];
+  session.queued = new QueuedCommands();
   reply.ok();
 }
 
@@ -160,7 +161,7 @@ function exec(
       session.endTransaction();
       return reply.error(cannotUndo(lasting.spec.name));
     }
-    if (session.watchCount === 0 && session.queued.every(({ spec }) => spec.kind === 'local')) {
+    if (session.watchCount === 0 && !session.queued.some(({ spec }) => spec.kind !== 'local')) {
       parts.monitors.notify(client, execSpec, noArgs);
       return runHere(parts, client, session.queued, reply);
     }
@@ -173,7 +174,7 @@ function exec(
   execution.args.attempt = args.attempt;
   const refusal = changedRights(parts, client, execution, session.queued);
   if (refusal !== null) return abort(parts, client, reply, refusal);
-  const reads = session.queued.every(({ spec }) => spec.kind !== 'write');
+  const reads = !session.queued.some(({ spec }) => spec.kind === 'write');
   const spec = reads ? execReadSpec : execSpec;
   if (!reads && session.watchCount > 0 && leadershipLost(parts, client, execution.args)) {
     client.undoExecution();
@@ -220,7 +221,7 @@ function changedRights(
   parts: TransactionCommandParts,
   client: Client,
   execution: Execution,
-  queued: readonly QueuedCommand[],
+  queued: CommandQueue,
 ): string | null {
   const { acl } = parts;
   if (execution.usersVersion === acl.version) return null;
@@ -251,7 +252,7 @@ function cannotUndo(name: string): string {
  * Returns whether EXEC must wait for pending commands: a WATCH may be among them, they may find
  * a watched key that was missing, or a local command may depend on them.
  */
-function mustDrain(client: Client, queued: readonly QueuedCommand[]): boolean {
+function mustDrain(client: Client, queued: CommandQueue): boolean {
   if (client.session.watchMissing || client.session.missingWatches.length > 0) return true;
   return queued.some(({ spec }) => spec.kind === 'local' && spec.anytime !== true);
 }
@@ -260,7 +261,7 @@ function mustDrain(client: Client, queued: readonly QueuedCommand[]): boolean {
 function runHere(
   parts: TransactionCommandParts,
   client: Client,
-  queued: readonly QueuedCommand[],
+  queued: CommandQueue,
   reply: ReplySink,
 ): void {
   reply.array(queued.length);
@@ -277,11 +278,7 @@ function runHere(
  * it. So do refusals, because rights may have changed since a command was queued, and AUTH may have
  * changed the user.
  */
-function build(
-  parts: TransactionCommandParts,
-  client: Client,
-  queued: readonly QueuedCommand[],
-): Args {
+function build(parts: TransactionCommandParts, client: Client, queued: CommandQueue): Args {
   const { transaction } = client.session;
   for (const { spec, args } of queued) {
     const refusal = parts.acl.execRefusal(client, spec, args);

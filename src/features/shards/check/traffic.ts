@@ -118,14 +118,13 @@ export class Traffic implements CommandObserver {
   }
 
   private transaction(client: Client): void {
-    const queued = (client.session.queued ?? []).map(({ spec, args }) => ({
-      slot: this.command(client, spec, args),
-      example: () => exampleOf(spec, args),
-    }));
-    const all = [this.watches.get(client) ?? [], queued].flat();
     // The first command of each slot shows the cause.
     const bySlot = new Map<number, Used>();
-    for (const used of all) if (!bySlot.has(used.slot)) bySlot.set(used.slot, used);
+    const add = (used: Used) => bySlot.has(used.slot) || bySlot.set(used.slot, used);
+    for (const used of [this.watches.get(client) ?? []].flat()) add(used);
+    for (const { spec, args } of client.session.queued ?? []) {
+      add({ slot: this.command(client, spec, args), example: () => exampleOf(spec, args) });
+    }
     bySlot.delete(NO_SLOT);
     if (!isAcrossSlots([...bySlot.keys()].reduce(commonSlot, NO_SLOT))) return;
     const causes = [...bySlot.values()].slice(0, examplePartsMax + 1).map((used) => used.example());
