@@ -7,6 +7,8 @@
 import { limits } from '../limits.js';
 
 const textPieceBytes = 4096;
+/** A text that is joined from short parts is made faster, but takes 14 times its length. */
+const chainedBytesMax = 24;
 /** Initial capacity of objects that are reused for many commands. */
 const usualCount = 16;
 
@@ -164,8 +166,8 @@ export class Args {
     let at = this.start(index);
     const end = Math.min(this.end(index), at + bytesMax);
     // The steps are small, because converting a value of several MB at once would block the node.
-    for (; end - at >= textPieceBytes; at += textPieceBytes) {
-      text += charsOf(bytes.subarray(at, at + textPieceBytes));
+    for (; end - at > chainedBytesMax; at += textPieceBytes) {
+      text += charsOf(bytes.subarray(at, Math.min(end, at + textPieceBytes)));
     }
     for (; end - at >= 4; at += 4) {
       text += String.fromCharCode(bytes[at]!, bytes[at + 1]!, bytes[at + 2]!, bytes[at + 3]!);

@@ -9,6 +9,12 @@ import { assert, TgError } from '../errors.js';
 import { firstLevel, newestLevel } from '../levels.js';
 import { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
+import {
+  budgetLevel,
+  memoryLimitSetting,
+  plannedMemorySetting,
+  workLimitSetting,
+} from './bytes/budget.js';
 import { latin1Bytes } from './bytes/latin1.js';
 import { Prng } from './bytes/prng.js';
 import { specByName } from './commands/client-commands.js';
@@ -78,7 +84,7 @@ export interface TransactionWatcher {
 
 export class StateMachine {
   appliedIndex: number;
-  readonly scripts = new Scripts(specByName);
+  readonly scripts: Scripts;
   private readonly settings: SharedSettingsMap;
   private readonly parts: Parts;
   readonly sessions: Sessions;
@@ -112,6 +118,7 @@ export class StateMachine {
     partSource?: PartSource,
   ) {
     this.appliedIndex = appliedIndex;
+    this.scripts = new Scripts(specByName, keyspace.budget);
     const { store } = this.scripts;
     const own = settings.filter(([name, value]) => !store.restore(name, value));
     this.settings = new SharedSettingsMap(own);
@@ -445,12 +452,18 @@ export class StateMachine {
     this.applyContext.defaultTtlMs = number('default-ttl') * 1000;
     this.applyContext.databaseCount = Number(this.settings.get('databases') ?? DATABASES_MAX);
     this.applyContext.maxTtlMs = number('max-ttl') * 1000;
+    if (this.level < budgetLevel) return;
+    const planned = number(plannedMemorySetting);
+    const isAuto = this.settings.get(memoryLimitSetting) === 'auto';
+    const bytes = isAuto ? planned : number(memoryLimitSetting);
+    this.keyspace.budget.limit(number(workLimitSetting), bytes);
+    this.scripts.fitInto(planned);
   }
 
   private encodeHeader(parts: ReadonlyMap<string, PartView>): Uint8Array {
     const stored: (readonly [string, string])[] = [...this.settings].sort();
     for (const [name, { summary }] of parts) if (summary !== null) stored.push([name, summary]);
-    stored.push(...this.scripts.store.stored);
+    for (const script of this.scripts.store.stored) stored.push(script);
     const text = stored.map(([name, value]) => `${name}=${value}\n`);
     const settings = latin1Bytes(text.join(''));
     const bytes = new Uint8Array(headerBytes + settings.length);

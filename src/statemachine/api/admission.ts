@@ -2,6 +2,12 @@
  * For code that decides before a write is logged whether it fits, and with which error it is
  * refused.
  */
+export {
+  budgetLevel,
+  memoryLimitSetting,
+  plannedMemorySetting,
+  workLimitSetting,
+} from '../bytes/budget.js';
 export { capacityText } from '../bytes/capacity-error.js';
 export {
   capacityLevel,

@@ -14,6 +14,12 @@ export function capacityText(cause: string): string {
 
 export const noFreePage = capacityText('no page of memory is free; delete keys');
 
+/** Returns the reply for a CapacityError, and throws any other error again. */
+export function refusalIn(error: unknown): string {
+  if (error instanceof CapacityError) return error.message;
+  throw error;
+}
+
 /** Does one step of collecting the result of a read. If it becomes too large, replies with that. */
 export function collectStep(
   steps: Iterator<void, void>,
@@ -22,8 +28,15 @@ export function collectStep(
   try {
     return steps.next().done ? 'done' : 'more';
   } catch (error) {
-    if (!(error instanceof CapacityError)) throw error;
-    reply.error(error.message);
+    reply.error(refusalIn(error));
     return 'refused';
+  }
+}
+
+/** Does all steps at once. Returns false after the error reply. */
+export function collectAll(steps: Iterator<void, void>, reply: Pick<ReplySink, 'error'>): boolean {
+  for (;;) {
+    const outcome = collectStep(steps, reply);
+    if (outcome !== 'more') return outcome === 'done';
   }
 }

@@ -3,6 +3,7 @@
  * only backtracks to the last star, so the cost of a hostile pattern is at most the length of the
  * pattern times that of the text.
  */
+import type { Budget } from './budget.js';
 
 const STAR = 42;
 const QUESTION = 63;
@@ -16,11 +17,13 @@ export function globMatches(pattern: Uint8Array, text: Uint8Array): boolean {
   return globMatchesRange(pattern, text, 0, text.length);
 }
 
+/** Each byte of the pattern that is tried again is taken from `work`. Without any, none matches. */
 export function globMatchesRange(
   pattern: Uint8Array,
   text: Uint8Array,
   start: number,
   end: number,
+  work: { left: number } | null = null,
 ): boolean {
   // Redis does not evaluate the pattern for an empty text: a single star matches it, but "**" does
   // not.
@@ -43,6 +46,10 @@ export function globMatchesRange(
       p = next;
       t++;
     } else if (starAt >= 0 && starText < end) {
+      if (work !== null) {
+        work.left -= 1 + (pattern[p] === OPEN ? pattern.length : p) - starAt;
+        if (work.left < 0) return false;
+      }
       p = starAt;
       t = ++starText;
     } else return false;
@@ -78,4 +85,32 @@ function matchClass(pattern: Uint8Array, from: number, byte: number): number {
   // As in Redis, a class that is not closed ends with the pattern.
   const behind = p < pattern.length ? p + 1 : p;
   return found !== negated ? behind : -1;
+}
+
+const patternBytesPerStep = 12;
+
+/** The pattern of one command, which matches nothing more once the work of that is used up. */
+export class LimitedGlob {
+  left: number;
+  private readonly given: number;
+
+  constructor(
+    private readonly pattern: Uint8Array,
+    private readonly budget: Budget,
+  ) {
+    this.given = Math.min(budget.stepsLeft * patternBytesPerStep, Number.MAX_SAFE_INTEGER);
+    this.left = this.given;
+  }
+
+  matches(text: Uint8Array, start: number, end: number): boolean {
+    this.left -= this.pattern.length;
+    return this.left >= 0 && globMatchesRange(this.pattern, text, start, end, this);
+  }
+
+  /** Call after the last text. Returns the error if the work was too much, or null. */
+  finish(): string | null {
+    if (this.left < 0) return this.budget.refuseWork();
+    this.budget.visited((this.given - this.left) / patternBytesPerStep);
+    return null;
+  }
 }

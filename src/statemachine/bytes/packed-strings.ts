@@ -1,11 +1,14 @@
 /** Many byte strings in one array, which takes far less memory than an object for each of them. */
 import { agreedLimits } from '../../agreed-limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Allowance } from './budget.js';
 import { copyBytes } from './byte-ranges.js';
 import { CapacityError, capacityText } from './capacity-error.js';
 
 const firstCount = 64;
 const firstBytes = 1024;
+/** An array that has just doubled leaves garbage of twice its contents. */
+const growthCopies = 3;
 /** Approximate length of what a reply adds to each string. */
 const headerBytes = 8;
 
@@ -15,12 +18,15 @@ export class PackedStrings {
   /** The end of each string. The next one begins there. */
   private ends = new Float64Array(firstCount);
 
+  constructor(private readonly allowance: Allowance | null = null) {}
+
   get byteLength(): number {
     return this.bytes.length + this.ends.byteLength;
   }
 
   /** @throws CapacityError */
   add(source: Uint8Array, from: number, to: number): void {
+    this.allowance?.take(growthCopies * (to - from + this.ends.BYTES_PER_ELEMENT));
     const start = this.start(this.count);
     const end = start + to - from;
     if (end > this.bytes.length) {

@@ -96,6 +96,8 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
   const type = knownType(context, payload);
   const { keyspace } = context;
   const reader = openDump(payload, stringBytesMax, context.level);
+  // The length of a string value has been checked already (`resultBytes`).
+  if (type !== null && isTree(type.code)) reader.budget = keyspace.budget;
   const value = type?.restore(reader, keyspace) ?? null;
   if (reader.isTooLong) return reply.error(tooLong);
   if (type === null && context.level >= revisedDumpLevel) return reply.error(unsupported);
@@ -106,6 +108,9 @@ function restore(context: ApplyContext, args: Args, reply: ReplySink): void {
     keyspace.dropTree(value);
     return reply.error(largerThanMemory);
   }
+  keyspace.budget.visited(
+    payload.length / 4 + (isTree(type.code) ? chargeIn(value, 0) / 2 : value.length / 16),
+  );
   const at = dueOf(BigInt(ttl), absolute ? 0 : nowMs);
   const due = absolute && at !== 0 ? deadlineAtWall(keyspace, at) : at;
   if (ttl === 0 || due > nowMs) {

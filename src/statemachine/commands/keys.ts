@@ -2,6 +2,7 @@
 
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { copiedBytesPerStep } from '../bytes/budget.js';
 import { ByteRange, equalBytes } from '../bytes/byte-ranges.js';
 import { ABSENT, type KeyspaceView } from '../keyspace/keyspace-view.js';
 import { Kept } from '../keyspace/records/record-table.js';
@@ -126,6 +127,7 @@ function entryOf(keyspace: ApplyContext['keyspace'], slot: number): Entry {
   const type = keyspace.typeOf(slot);
   const value = isTree(type) ? copyValue(keyspace, slot) : steadyValue(keyspace, slot);
   if (isTree(type)) keyspace.shareTree(value);
+  keyspace.budget.visited(value.length / copiedBytesPerStep);
   return {
     type,
     value,
@@ -180,6 +182,7 @@ function randomKey(context: ReadContext, _args: Args, reply: ReplySink): void {
   for (let step = 0; step < slotLimit; step++) {
     const slot = (from + step) % slotLimit;
     if (!keyspace.isLiveIn(slot, context.database)) continue;
+    keyspace.budget.visited(step / 4);
     const start = keyspace.keyStart(slot);
     return reply.bulk(keyspace.keyBuffer(slot), start, start + keyspace.keyLength(slot));
   }

@@ -5,7 +5,7 @@
  */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { globMatchesRange } from '../bytes/glob.js';
+import { LimitedGlob } from '../bytes/glob.js';
 import type { KeyspaceView } from '../keyspace/keyspace-view.js';
 import type { KeyspaceSpec, ReadContext } from '../specs/command-spec.js';
 import { noKeys, readSpec } from '../specs/spec-helpers.js';
@@ -13,10 +13,10 @@ import { invalidCursor, parseCursor, scanBytesMax, scanOptions } from '../values
 import { type KeyTest, replyKeys } from '../values/streamed-replies.js';
 import { typeNamed } from './value-types.js';
 
-function keyMatches(keyspace: KeyspaceView, slot: number, pattern: Uint8Array): boolean {
+function keyMatches(keyspace: KeyspaceView, slot: number, glob: LimitedGlob): boolean {
   const start = keyspace.keyStart(slot);
   const end = start + keyspace.keyLength(slot);
-  return globMatchesRange(pattern, keyspace.keyBuffer(slot), start, end);
+  return glob.matches(keyspace.keyBuffer(slot), start, end);
 }
 
 function replySlots(keyspace: KeyspaceView, slots: readonly number[], reply: ReplySink): void {
@@ -31,8 +31,10 @@ function keys(context: ReadContext, args: Args, reply: ReplySink): void {
   const { keyspace, database } = context;
   const pattern = new Uint8Array(args.view(1));
   const all = pattern.length === 1 && pattern[0] === 42;
-  const wants: KeyTest = (...key) => all || globMatchesRange(pattern, ...key);
-  replyKeys(keyspace, database, wants, reply);
+  keyspace.budget.visited(2 * keyspace.slotLimit);
+  const glob = new LimitedGlob(pattern, keyspace.budget);
+  const wants: KeyTest = (...key) => all || glob.matches(...key);
+  replyKeys(keyspace, database, wants, reply, undefined, () => glob.finish());
 }
 
 function scan(context: ReadContext, args: Args, reply: ReplySink): void {
@@ -42,6 +44,7 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
   const options = scanOptions(args, 2, 'keys');
   if (typeof options === 'string') return reply.error(options);
   const type = options.type === null ? null : typeNamed(options.type);
+  const glob = options.pattern && new LimitedGlob(options.pattern, keyspace.budget);
   const found: number[] = [];
   let slot = cursor;
   // Ten empty slots cost as much as one key, so that scanning a sparse keyspace takes fewer calls.
@@ -55,9 +58,11 @@ function scan(context: ReadContext, args: Args, reply: ReplySink): void {
     seen++;
     seenBytes += keyspace.keyLength(slot);
     if (options.type !== null && keyspace.typeOf(slot) !== type?.code) continue;
-    if (options.pattern !== null && !keyMatches(keyspace, slot, options.pattern)) continue;
+    if (glob !== null && !keyMatches(keyspace, slot, glob)) continue;
     found.push(slot);
   }
+  const refusal = glob?.finish() ?? null;
+  if (refusal !== null) return reply.error(refusal);
   reply.array(2);
   reply.text(slot >= keyspace.slotLimit ? '0' : String(slot));
   replySlots(keyspace, found, reply);

@@ -14,6 +14,7 @@ import type { ReplySink } from '../../resp/reply-sink.js';
 import { globMatches } from '../bytes/glob.js';
 import { latin1Bytes } from '../bytes/latin1.js';
 import { parseInt64 } from '../bytes/numbers.js';
+import { sizes } from '../lua/sizes.js';
 import { DumpWriter, dumpedLength, isDump, openDump } from '../payloads/dump-format.js';
 import { FunctionIndex, type FunctionInfo } from '../scripts/function-index.js';
 import { libraryNameIn, type ReadLibrary } from '../scripts/functions.js';
@@ -67,14 +68,18 @@ function keysError(args: Args, isFunction: boolean): string | null {
   return count < 0 ? "ERR Number of keys can't be negative" : null;
 }
 
-function givenIn(args: Args): Given {
+/** Arguments that do not fit are not converted, because the script ends before its first step. */
+function givenIn({ keyspace }: ReadContext, args: Args): Given {
+  let bytes = 0;
+  for (let at = countAt + 1; at < args.count; at++) bytes += sizes.field + args.length(at);
+  if (bytes > keyspace.budget.bytesLeft) return { keys: [], values: [], bytes };
   const count = Number(parseInt64(args.bytes, args.start(countAt), args.end(countAt)));
   const keys: string[] = [];
   const values: string[] = [];
   for (let at = countAt + 1; at < args.count; at++) {
     (at <= countAt + count ? keys : values).push(args.text(at));
   }
-  return { keys, values };
+  return { keys, values, bytes };
 }
 
 type Run = (
@@ -87,17 +92,17 @@ type Run = (
 const evaluate: Run = (context, writes, args, reply) => {
   const script = scriptsOf(context).load(args, 1, writes !== null);
   if (typeof script === 'string') return reply.error(script);
-  scriptsOf(context).run(script, givenIn(args), context, writes, reply);
+  scriptsOf(context).run(script, givenIn(context, args), context, writes, reply);
 };
 
 const evaluateKnown: Run = (context, writes, args, reply) => {
   const script = scriptsOf(context).find(args.text(1).toLowerCase(), writes === null);
   if (typeof script === 'string') return reply.error(script);
-  scriptsOf(context).run(script, givenIn(args), context, writes, reply);
+  scriptsOf(context).run(script, givenIn(context, args), context, writes, reply);
 };
 
 const call: Run = (context, writes, args, reply) =>
-  scriptsOf(context).call(args.text(1), givenIn(args), context, writes, reply);
+  scriptsOf(context).call(args.text(1), givenIn(context, args), context, writes, reply);
 
 function writing(
   opcode: number,
@@ -287,6 +292,8 @@ function storeLibrary(context: ApplyContext, args: Args, reply: ReplySink): void
   if (store.library(name) !== null && !replaces) {
     return reply.error(`ERR Library '${name}' already exists`);
   }
+  const bytes = store.libraryBytesWith([read.library], false);
+  if (!context.keyspace.budget.admits(0, bytes, reply)) return;
   functions.add(read);
   reply.text(name);
 }
@@ -356,6 +363,9 @@ function restoreLibraries(context: ApplyContext, args: Args, reply: ReplySink): 
     if (typeof library === 'string') return reply.error(library);
     libraries.push(library);
   }
+  const added = libraries.map(({ library }) => library);
+  const bytes = store.libraryBytesWith(added, policy === 'FLUSH');
+  if (!context.keyspace.budget.admits(0, bytes, reply)) return;
   if (policy === 'FLUSH') functions.flush();
   for (const library of libraries) functions.add(library);
   reply.ok();

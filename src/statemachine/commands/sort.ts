@@ -2,6 +2,7 @@
 import { agreedLimits } from '../../agreed-limits.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import { comparedBytesPerStep } from '../bytes/budget.js';
 import { ABSENT, type StreamedView } from '../keyspace/keyspace-view.js';
 import { ListItems } from '../keyspace/trees/list-items.js';
 import type {
@@ -20,7 +21,7 @@ import type { Members } from '../values/value-type.js';
 import { chooseEncoding, growing, listLevel } from './lists/list-values.js';
 import { patternAt, type SortOptions, sortOptions, storedAt } from './sorting/sort-options.js';
 import { limited, Sorting, SortReply } from './sorting/sort-reply.js';
-import { tooLarge } from './sorting/sorted-elements.js';
+import { sortingBytes, tooLarge } from './sorting/sorted-elements.js';
 import { typeOfValue } from './value-types.js';
 
 function membersAt(keyspace: StreamedView, slot: number): Members | undefined {
@@ -47,11 +48,21 @@ function openMembers(
   }
   const { count, tree } = members.collection;
   const copied = options.isSorted ? count : limited(options, count).count;
-  if ((tree.charge / count) * copied <= agreedLimits.sortedBytesMax) return members;
-  reply.error(tooLarge);
-  return undefined;
+  const bytes = (tree.charge / count) * copied;
+  if (bytes > agreedLimits.sortedBytesMax) {
+    reply.error(tooLarge);
+    return undefined;
+  }
+  // The bits of the count are its logarithm, which is the same in every version of V8.
+  const comparisons = options.isSorted || !members.isOrdered ? 32 - Math.clz32(copied) : 0;
+  const steps =
+    copied * (2 + comparisons) +
+    bytes / comparedBytesPerStep +
+    lookUpSteps * lookUps(options, count);
+  return context.keyspace.budget.admits(steps, copied * sortingBytes, reply) ? members : undefined;
 }
 
+const lookUpSteps = 10;
 const noBytes = new Uint8Array(0);
 
 /**
@@ -113,6 +124,7 @@ function sortAndStore(context: ApplyContext, args: Args, reply: ReplySink): void
       context.keyspace.dropTree(handleOf(result));
       return reply.error(tooLarge);
     }
+    context.keyspace.budget.visited(result.tree.charge / comparedBytesPerStep);
     chooseEncoding(result);
   }
   storeTree(context, args, reply, options.storeAt, result, growing, 'sortstore');

@@ -87,6 +87,50 @@ function writeCommand(
   }
 }
 
+/** Adds each part as an argument, from `start` on and with a gap after it. Returns the end. */
+function writeParts(parts: readonly Part[], into: Args, start: number, gap: number): number {
+  const view = new DataView(into.bytes.buffer);
+  let at = start;
+  for (const part of parts) {
+    writePart(into.bytes, view, at, part);
+    into.push(at, at + part.length);
+    at += part.length + gap;
+  }
+  return at;
+}
+
+const encodedTogether = 1024;
+/** Larger blocks are not encoded early, because a copy would cost more than their objects. */
+const encodedBlockBytes = 1024 * 1024;
+
+/** Consecutive parts of a long transaction. */
+class Block {
+  readonly length: number;
+  private readonly parts: readonly Part[] | Args;
+
+  constructor(parts: readonly Part[]) {
+    this.length = parts.reduce((sum, { length }) => sum + length, 0);
+    this.parts = parts;
+    if (this.length > encodedBlockBytes) return;
+    this.parts = new Args(parts.length);
+    this.parts.reset(new Uint8Array(this.length));
+    writeParts(parts, this.parts, 0, 0);
+  }
+
+  /** Does the same as writeParts(). */
+  writeTo(into: Args, start: number, gap: number): number {
+    const { parts } = this;
+    if (!(parts instanceof Args)) return writeParts(parts, into, start, gap);
+    let at = start;
+    for (let index = 0; index < parts.count; index++) {
+      copyBytes(into.bytes, at, parts.bytes, parts.start(index), parts.end(index));
+      into.push(at, at + parts.length(index));
+      at += parts.length(index) + gap;
+    }
+    return at;
+  }
+}
+
 export function watchName(key: Uint8Array, database: number): string {
   return `${database} ${textOfBytes(key, 0, key.length)}`;
 }
@@ -95,6 +139,8 @@ export function watchName(key: Uint8Array, database: number): string {
 export class TransactionBuilder {
   /** The watched keys by database and name. There can be very many. */
   private readonly watches = new Map<string, Watch>();
+  /** The older commands of a long transaction, which take far less memory when they are encoded. */
+  private readonly blocks: Block[] = [];
   private commands: Part[] = [];
   byteLength = 0;
   /** True if a watched key is known to have changed, whatever its version is by now. */
@@ -110,7 +156,7 @@ export class TransactionBuilder {
   }
 
   get commandCount(): number {
-    return this.commands.length;
+    return this.blocks.length * encodedTogether + this.commands.length;
   }
 
   /** Watches a key. As in Redis, the first WATCH of a key counts. `key` is kept without a copy. */
@@ -144,29 +190,27 @@ export class TransactionBuilder {
   build(): Args {
     const watches = this.watchBytes();
     let total = watches.length;
+    for (const { length } of this.blocks) total += length;
     for (const { length } of this.commands) total += length;
     const isLong = total >= limits.takenBytesMin;
     const gap = isLong ? varintBytesMax : 0;
     let at = isLong ? limits.takenRoomBytes : 0;
-    const bytes = new Uint8Array(at + total + gap * (1 + this.commands.length));
-    const args = new Args(2 + this.commands.length);
+    const bytes = new Uint8Array(at + total + gap * (1 + this.commandCount));
+    const args = new Args(2 + this.commandCount);
     args.reset(bytes);
     args.push(at, at);
     bytes.set(watches, at);
     args.push(at, at + watches.length);
     at += watches.length + gap;
-    const view = new DataView(bytes.buffer);
-    for (const part of this.commands) {
-      writePart(bytes, view, at, part);
-      args.push(at, at + part.length);
-      at += part.length + gap;
-    }
+    for (const block of this.blocks) at = block.writeTo(args, at, gap);
+    writeParts(this.commands, args, at, gap);
     if (isLong) args.owner = ownerOfCopy;
     return args;
   }
 
   clearCommands(): void {
     this.commands = [];
+    this.blocks.length = 0;
     this.byteLength = 0;
     for (const { key } of this.watches.values()) this.byteLength += key.length;
   }
@@ -180,6 +224,9 @@ export class TransactionBuilder {
   private add(part: Part): void {
     this.commands.push(part);
     this.byteLength += part.length;
+    if (this.commands.length < encodedTogether) return;
+    this.blocks.push(new Block(this.commands));
+    this.commands = [];
   }
 
   private watchBytes(): Uint8Array {
@@ -224,9 +271,11 @@ export function makeExecSpec(commandOf: (opcode: number) => KeyspaceSpec): Write
       return reply.error(`EXECABORT Transaction discarded because of: ${refusal}`);
     const queued = new Args();
     reply.array(args.count - 2);
+    context.keyspace.budget.beginTransaction();
     for (let index = 2; index < args.count; index++) {
       applyQueued(context, args, index, queued, reply, commandOf);
     }
+    context.keyspace.budget.endTransaction();
   };
   const isQuick: WriteSpec['isQuick'] = (args, scripts) => {
     let areQuick = true;
@@ -258,6 +307,7 @@ export function makeExecReadSpec(
       if (elsewhere !== null) return reply.error(elsewhere);
       const queued = new Args();
       reply.array(args.count - 2);
+      context.keyspace.budget.beginTransaction();
       for (let index = 2; index < args.count; index++) {
         if (giveLiteral(args, index, reply)) continue;
         const code = readQueued(args, index, queued);
@@ -266,6 +316,7 @@ export function makeExecReadSpec(
         context.database = databaseOf(code);
         readServed(context, spec, queued, reply);
       }
+      context.keyspace.budget.endTransaction();
     },
   };
 }

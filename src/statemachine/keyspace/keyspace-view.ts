@@ -4,6 +4,7 @@
  * exists. A position (buffer, start, length) is only valid until the next change.
  */
 
+import type { Budget } from '../bytes/budget.js';
 import type { ByteRange } from '../bytes/byte-ranges.js';
 import type { EvictionPreview } from './eviction/eviction-preview.js';
 import type { KeptNames } from './eviction/kept-names.js';
@@ -102,6 +103,8 @@ export interface StreamedView extends KeyspaceView {
   readonly maxkeys: number;
   readonly policy: PolicyName;
   readonly capacity: Capacity;
+  /** What the running command may still take. */
+  readonly budget: Budget;
   /** Returns true if a limit is set, and the policy has a key that it may evict. */
   canEvict(): boolean;
   /** A preview of the next evictions, valid until the next change. */
@@ -168,6 +171,8 @@ export interface UndoableChanges {
   readonly isUndoable: boolean;
   /** Total size, in bytes, of what was kept. It is equal on all nodes. */
   readonly undoBytes: number;
+  /** The part of that, and of flushed keys, for which the memory of the data has no space. */
+  readonly undoExcessBytes: number;
   keepChanges(): void;
   undoChanges(): void;
 }

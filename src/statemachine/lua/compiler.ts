@@ -46,6 +46,8 @@ export interface Site {
   readonly line: number;
   /** The names of the operands. It is empty if they have none. */
   readonly names: readonly string[];
+  /** True for a call whose results are not used. */
+  isStatement: boolean;
 }
 
 /** Maximum depth of nested statements and expressions. */
@@ -209,7 +211,7 @@ export class Compiler {
     const key = names.join('\0');
     const known = this.operands.get(key) ?? names;
     if (known === names) this.operands.set(key, names);
-    this.sites.push({ line, names: known });
+    this.sites.push({ line, names: known, isStatement: false });
     return this.options.firstSite + this.sites.length - 1;
   }
 
@@ -255,8 +257,9 @@ export class Compiler {
     this.needEnd('end', 'function', line);
     const all = hasVarargs ? [...parameters, '...A'] : parameters;
     const js = this.functionAround(this.scope, all, this.argument(arg) + body);
+    const { upvalueCount } = this.scope;
     this.scope = outer;
-    return plain(`(${js})`, { test: 'true' });
+    return plain(`closure(${upvalueCount},${js})`, { test: 'true' });
   }
 
   /**
@@ -487,7 +490,11 @@ export class Compiler {
     const { line } = this.token;
     const code = this.suffixed();
     // Only a call may have several values here.
-    if (code.isMany) return `${code.js};`;
+    if (code.isMany) {
+      // A call gets its position after those of its arguments.
+      this.sites.at(-1)!.isStatement = true;
+      return `${code.js};`;
+    }
     const targets = [this.targetOf(code)];
     while (this.take(',')) targets.push(this.targetOf(this.suffixed()));
     this.need('=');

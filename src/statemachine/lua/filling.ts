@@ -1,9 +1,13 @@
 /** Builds the table of a table constructor whose result depends on the order of the elements. */
+
+import type { Budget } from '../bytes/budget.js';
+import { sizes } from './sizes.js';
 import { Table } from './table.js';
 import type { Value } from './value.js';
 
 /** The part of the machine that stores an element. */
 interface Storing {
+  readonly budget: Budget;
   readonly library: { created(table: Table): void } | null;
   putRaw(table: Table, key: Value, value: Value, site: number): void;
 }
@@ -17,11 +21,14 @@ export class Filling {
   private length = 0;
 
   constructor(private readonly machine: Storing) {
+    machine.budget.allocate(sizes.table);
     machine.library?.created(this.table);
   }
 
   private list(): void {
-    for (const value of this.listed) this.table.setListed(++this.length, value);
+    for (const value of this.listed) {
+      this.machine.budget.allocate(this.table.setListed(++this.length, value));
+    }
     this.listed = [];
   }
 

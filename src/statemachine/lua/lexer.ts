@@ -55,6 +55,9 @@ function shown(symbol: string): string {
   return symbol < ' ' || symbol === '\x7f' ? `char(${symbol.charCodeAt(0)})` : symbol;
 }
 
+/** The chars that stand for themselves in every quoted string. */
+const plainChars = /[^"'\\\n]*/y;
+
 export class Lexer {
   private at = 0;
   private line = 1;
@@ -147,6 +150,7 @@ export class Lexer {
     this.at++;
     let text = '';
     for (;;) {
+      text += this.match(plainChars)!;
       const char = source[this.at++];
       if (char === quote) break;
       if (char === undefined) throw new SyntaxFault('unfinished string', this.line, '<eof>');

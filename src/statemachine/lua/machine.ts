@@ -3,12 +3,15 @@
  * are counted in steps and bytes that depend on the script alone, so every node ends a script at
  * the same position.
  */
+
+import { Budget, comparedBytesPerStep, copiedBytesPerStep } from '../bytes/budget.js';
 import { Compiler, type Site } from './compiler.js';
 import { type Coroutine, isPaused } from './coroutine.js';
 import { isQuickPower, pow } from './elementary.js';
 import { Filling } from './filling.js';
 import type { LibraryMemory } from './library-memory.js';
 import { numberOfText, textOfNumber } from './numbers.js';
+import { sizeOfString, sizes } from './sizes.js';
 import { Table } from './table.js';
 import {
   all,
@@ -52,6 +55,8 @@ const tableSteps = 3;
 const pausableSteps = 10;
 /** Maximum length of a chain of __index or __newindex tables. */
 const metaMax = 100;
+/** The step of an operation includes a comparison of strings up to this length. */
+const shortComparisonMax = 1024;
 
 type Operations = Readonly<Record<string, unknown>>;
 
@@ -83,7 +88,10 @@ export class Machine {
    * If `hasArg` is true, functions with `...` also have the local variable `arg`, a table of these
    * values with their number in the field `n`, as in Lua 5.1 with LUA_COMPAT_VARARG.
    */
-  constructor(private readonly hasArg = true) {}
+  constructor(
+    private readonly hasArg = true,
+    readonly budget = new Budget(),
+  ) {}
 
   begin({ steps, bytes }: Bounds): void {
     this.steps = steps;
@@ -131,7 +139,9 @@ export class Machine {
     const canPause = this.hasCoroutines || source.includes('coroutine');
     const options = { firstSite: this.places.length, canPause, hasArg: this.hasArg, isLibrary };
     const { js, sites } = new Compiler(source, options).compile();
-    for (const { line, names } of sites) this.places.push({ line, names, chunk });
+    for (const { line, names, isStatement } of sites) {
+      this.places.push({ line, names, isStatement, chunk });
+    }
     const names = Object.keys(this.operations).join();
     const make = new Function('V', 'E', 'O', `'use strict';const {${names}}=O;${js}`);
     return make(this, globals, this.operations) as LuaFunction;
@@ -163,11 +173,39 @@ export class Machine {
     if (this.steps < 0) this.end();
   }
 
-  /** Call before creating a string of this length. */
-  making(bytes: number): void {
+  /** Call before creating a string of this length. `size` is the memory that it counts. */
+  making(bytes: number, size = sizeOfString(bytes)): void {
     this.worked(bytes);
     this.bytesLeft -= bytes;
     if (bytes > stringBytesMax || this.bytesLeft < 0) throw new LuaError(notEnoughMemory);
+    this.budget.allocate(size);
+  }
+
+  /** Counts the work of comparing a value with another one, or with the keys of a table. */
+  comparing(value: Value): void {
+    if (typeof value === 'string' && value.length > shortComparisonMax) {
+      this.budget.work(value.length / copiedBytesPerStep);
+    }
+  }
+
+  /** Does the same as numberOf(), and counts the work for a string. */
+  toNumber(value: Value): number | null {
+    if (typeof value === 'string') this.budget.work(value.length / comparedBytesPerStep);
+    return numberOf(value);
+  }
+
+  /** Does the same as Table.nextPlace(), and counts the work for the removed keys on the way. */
+  nextPlace(table: Table, from: number): number {
+    const place = table.nextPlace(from);
+    if (place === from) return place;
+    const passed = (place < 0 ? table.placeCount : place) - from;
+    if (passed > 0) this.budget.work(passed / comparedBytesPerStep);
+    return place;
+  }
+
+  /** True if the current call is a statement, so that nothing keeps its results. */
+  get discardsResults(): boolean {
+    return this.site >= 0 && this.places[this.site]?.isStatement === true;
   }
 
   /** Creates an error that begins with the position in the script, unless `site` is -1. */
@@ -251,6 +289,7 @@ export class Machine {
   }
 
   index(table: Value, key: Value, site = this.site): Value {
+    this.comparing(key);
     let from = table;
     for (let depth = 0; depth < metaMax; depth++) {
       if (from instanceof Table) {
@@ -298,7 +337,9 @@ export class Machine {
     if (table.isFixed) this.release(table, site);
     if (key === undefined) throw this.fault('table index is nil', site);
     if (Number.isNaN(key)) throw this.fault('table index is NaN', site);
-    table.set(key, value);
+    this.comparing(key);
+    const grown = table.set(key, value);
+    if (grown > 0) this.budget.allocate(grown);
   }
 
   arithmetic(
@@ -308,7 +349,7 @@ export class Machine {
     site: number,
     compute: (a: number, b: number) => number,
   ): Value {
-    const [left, right] = [numberOf(a), numberOf(b)];
+    const [left, right] = [this.toNumber(a), this.toNumber(b)];
     if (left !== null && right !== null) return compute(left, right);
     const method = this.metamethod(a, event) ?? this.metamethod(b, event);
     if (method === undefined) {
@@ -358,12 +399,17 @@ export class Machine {
   /** Concatenates from the end on, as Lua does. The order only matters for metamethods. */
   concatenate(values: readonly Value[], site: number): Value {
     let text = values.at(-1);
+    // The parts of a chain are linked, and only its result is ever copied.
+    let counted = 0;
     for (let at = values.length - 2; at >= 0; at--) {
       const before = values[at];
       const [left, right] = [textOf(before), textOf(text)];
       if (left !== null && right !== null) {
         this.took(concatenationSteps);
-        this.making(left.length + right.length);
+        const length = left.length + right.length;
+        const size = sizeOfString(length);
+        this.making(length, size - counted);
+        if (size > 0) counted = length;
         text = left + right;
         continue;
       }
@@ -374,6 +420,7 @@ export class Machine {
       }
       this.site = site;
       text = first(this.answer(method, before, text));
+      counted = 0;
     }
     return text;
   }
@@ -387,7 +434,7 @@ export class Machine {
   /** Returns the iterator of a generic for loop. */
   walk([step, state, control]: readonly Value[], site: number): Walk {
     if (step === this.next && state instanceof Table && control === undefined) {
-      return new TableWalk(state);
+      return new TableWalk(this, state);
     }
     return new CallingWalk(this, this.callee(step, site), state, control);
   }
@@ -401,10 +448,13 @@ interface Walk {
 class TableWalk implements Walk {
   private place = 0;
 
-  constructor(private readonly table: Table) {}
+  constructor(
+    private readonly machine: Machine,
+    private readonly table: Table,
+  ) {}
 
   next(): readonly Value[] | null {
-    const place = this.table.nextPlace(this.place);
+    const place = this.machine.nextPlace(this.table, this.place);
     if (place < 0) return null;
     this.place = place + 1;
     return [this.table.keyAt(place), this.table.valueAt(place)];
@@ -458,6 +508,11 @@ function callsOf(V: Machine): Operations {
     callee: (value: Value, site: number) => V.callee(value, site),
     isPaused,
     pausing: (value: Value, site: number) => V.pausing(value, site),
+    closure: (captured: number, run: LuaFunction) => {
+      const size = run.pausing === undefined ? sizes.function : sizes.routine;
+      V.budget.allocate(size + captured * sizes.place);
+      return run;
+    },
     pausable: (pausing: Pausing) => {
       V.steps -= pausableSteps;
       const run: LuaFunction = (...given) => V.unpaused(pausing(...given));
@@ -471,6 +526,30 @@ function callsOf(V: Machine): Operations {
   };
 }
 
+function comparisonsOf(V: Machine): Operations {
+  const lt = (a: Value, b: Value, site: number): boolean => {
+    if (typeof a === 'number' && typeof b === 'number') return a < b;
+    if (typeof a !== 'string' || typeof b !== 'string') return V.isLess(a, b, site);
+    V.comparing(a.length < b.length ? a : b);
+    return a < b;
+  };
+  const le = (a: Value, b: Value, site: number): boolean => {
+    if (typeof a === 'number' && typeof b === 'number') return a <= b;
+    if (typeof a !== 'string' || typeof b !== 'string') return V.isLessOrEqual(a, b, site);
+    return !lt(b, a, site);
+  };
+  return {
+    eq: (a: Value, b: Value) => {
+      if (typeof a === 'string' && typeof b === 'string' && a.length === b.length) V.comparing(a);
+      return a === b || (typeof a === 'object' && V.areEqual(a, b));
+    },
+    lt,
+    le,
+    gt: (a: Value, b: Value, site: number) => lt(b, a, site),
+    ge: (a: Value, b: Value, site: number) => le(b, a, site),
+  };
+}
+
 /** The operations by the names that the compiler uses. */
 function operationsOf(V: Machine): Operations {
   const arithmetic =
@@ -479,16 +558,6 @@ function operationsOf(V: Machine): Operations {
       typeof a === 'number' && typeof b === 'number'
         ? compute(a, b)
         : V.arithmetic(event, a, b, site, compute);
-  const lt = (a: Value, b: Value, site: number): boolean =>
-    (typeof a === 'number' && typeof b === 'number') ||
-    (typeof a === 'string' && typeof b === 'string')
-      ? a < b
-      : V.isLess(a, b, site);
-  const le = (a: Value, b: Value, site: number): boolean =>
-    (typeof a === 'number' && typeof b === 'number') ||
-    (typeof a === 'string' && typeof b === 'string')
-      ? a <= b
-      : V.isLessOrEqual(a, b, site);
   return {
     none,
     all,
@@ -505,11 +574,7 @@ function operationsOf(V: Machine): Operations {
     }),
     minus: (a: Value, site: number): Value =>
       typeof a === 'number' ? -a : V.arithmetic('__unm', a, a, site, (value) => -value),
-    eq: (a: Value, b: Value) => a === b || (typeof a === 'object' && V.areEqual(a, b)),
-    lt,
-    le,
-    gt: (a: Value, b: Value, site: number) => lt(b, a, site),
-    ge: (a: Value, b: Value, site: number) => le(b, a, site),
+    ...comparisonsOf(V),
     concat: (values: readonly Value[], site: number) => V.concatenate(values, site),
     length: (value: Value, site: number) => V.lengthOf(value, site),
     index: (table: Value, key: Value, site: number) => V.index(table, key, site),
@@ -519,17 +584,18 @@ function operationsOf(V: Machine): Operations {
       V.library?.assigning(() => assign(value)),
     walk: (given: readonly Value[], site: number) => V.walk(given, site),
     bound: (value: Value, what: string, site: number) => {
-      const number = numberOf(value);
+      const number = V.toNumber(value);
       if (number !== null) return number;
       const called = what === 'initial' ? 'initial value' : what;
       throw V.fault(`'for' ${called} must be a number`, site);
     },
     filling: () => new Filling(V),
-    table: (list: readonly Value[], pairs: readonly Value[], site: number) => {
+    table: (list: readonly Value[], pairs: Value[], site: number) => {
       V.steps -= tableSteps;
-      const table = new Table();
+      V.budget.allocate(sizes.table + (list.length + pairs.length / 2) * sizes.place);
+      const table = new Table(list.length === 0 ? [] : list.slice());
       V.library?.created(table);
-      for (const value of list) table.list.push(value);
+      if (pairs.length === 0 || table.adopt(pairs)) return table;
       for (let at = 0; at < pairs.length; at += 2) {
         V.putRaw(table, pairs[at], pairs[at + 1], site);
       }

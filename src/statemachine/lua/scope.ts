@@ -75,6 +75,11 @@ export class FunctionScope {
     this.freeTemporaries.push(name);
   }
 
+  /** Number of variables of outer functions that this one uses. */
+  get upvalueCount(): number {
+    return this.upvalues.size;
+  }
+
   get temporaryNames(): readonly string[] {
     return Array.from({ length: this.temporaries }, (_, at) => `T${at}`);
   }

@@ -2,28 +2,29 @@
  * A Lua table. The values for the keys 1 to n are in an array, all others are kept in the order of
  * their insertion. So iteration has the same order on every node, which Lua does not guarantee.
  */
+
+import { sizes } from './sizes.js';
 import type { Value } from './value.js';
 
-/**
- * A removed key keeps its index until new keys need the space, so that an iteration can continue
- * after it.
- */
-interface Others {
-  readonly places: Map<Value, number>;
-  keys: Value[];
-  values: Value[];
-  deleted: number;
-}
-
 const deletedPlacesMax = 8;
+/** Up to this number of keys are searched one by one, because a Map takes 200 bytes and more. */
+const searchedKeysMax = 8;
 
 export class Table {
-  /** The values for the keys 1, 2, ... It may have gaps. */
-  list: Value[] = [];
-  private others: Others | null = null;
+  /**
+   * Each other key, followed by its value. A removed key keeps its place until new keys need the
+   * space, so that an iteration can continue after it.
+   */
+  private pairs: Value[] | null = null;
+  /** The position of each key in `pairs`, or null if there are few. */
+  private positions: Map<Value, number> | null = null;
+  private deleted = 0;
   meta: Table | null = null;
   /** Set for the tables of libraries, which scripts must not change. */
   isFixed = false;
+
+  /** `list` has the values for the keys 1, 2, ... It may have gaps. */
+  constructor(public list: Value[] = []) {}
 
   get typeName(): string {
     return 'table';
@@ -35,63 +36,93 @@ export class Table {
       // Only integers can be in the list.
       if (key >= 1 && key <= list.length && Number.isInteger(key)) return list[key - 1];
     }
-    const { others } = this;
-    if (others === null) return undefined;
-    const place = others.places.get(key);
-    return place === undefined ? undefined : others.values[place];
+    const at = this.positionOf(key);
+    return at < 0 ? undefined : this.pairs![at + 1];
+  }
+
+  private positionOf(key: Value): number {
+    const { pairs, positions } = this;
+    if (positions !== null) return positions.get(key) ?? -1;
+    if (pairs === null) return -1;
+    for (let at = 0; at < pairs.length; at += 2) if (pairs[at] === key) return at;
+    return -1;
+  }
+
+  /** False if all values are in the list. */
+  get hasPairs(): boolean {
+    return this.pairs !== null;
+  }
+
+  /** Number of places that an iteration passes, with those of removed keys. */
+  get placeCount(): number {
+    return this.list.length + (this.pairs?.length ?? 0) / 2;
+  }
+
+  /**
+   * Lets a new table use this array of names and values, which has no spare places. Returns false
+   * if they must be set one by one.
+   */
+  adopt(pairs: Value[]): boolean {
+    if (pairs.length > 2 * searchedKeysMax) return false;
+    for (let at = 0; at < pairs.length; at += 2) {
+      if (typeof pairs[at] !== 'string' || pairs[at + 1] === undefined) return false;
+      for (let other = 0; other < at; other += 2) if (pairs[other] === pairs[at]) return false;
+    }
+    this.pairs = pairs;
+    return true;
   }
 
   /** Returns a table with the same contents, which are iterated in the same order. */
   copy(): Table {
-    const copy = new Table();
-    copy.list = this.list.slice();
+    const copy = new Table(this.list.slice());
     copy.meta = this.meta;
-    if (this.others === null) return copy;
-    const { places, keys, values, deleted } = this.others;
-    copy.others = { places: new Map(places), keys: keys.slice(), values: values.slice(), deleted };
+    copy.pairs = this.pairs?.slice() ?? null;
+    copy.positions = this.positions && new Map(this.positions);
+    copy.deleted = this.deleted;
     return copy;
   }
 
   /** Takes over the contents of another table, which is not used any more. */
-  become({ list, meta, others }: Table): void {
-    this.list = list;
-    this.meta = meta;
-    this.others = others;
+  become(other: Table): void {
+    this.list = other.list;
+    this.meta = other.meta;
+    this.pairs = other.pairs;
+    this.positions = other.positions;
+    this.deleted = other.deleted;
   }
 
-  /** `key` must be neither nil nor NaN. */
-  set(key: Value, value: Value): void {
+  /** `key` must be neither nil nor NaN. Returns the bytes by which the table has grown. */
+  set(key: Value, value: Value): number {
     if (typeof key === 'number') {
       const { list } = this;
       if (key >= 1 && key <= list.length && Number.isInteger(key)) {
         // Nil at the end does not shorten the list, because iterations depend on its length.
         list[key - 1] = value;
-        return;
+        return 0;
       }
-      if (key === list.length + 1) {
-        if (value === undefined) return this.setOther(key, value);
-        return this.append(value);
-      }
+      if (key === list.length + 1 && value !== undefined) return this.append(value);
     }
-    this.setOther(key, value);
+    return this.setOther(key, value);
   }
 
-  /** Sets an element of a table constructor, in which nil also takes an index. */
-  setListed(place: number, value: Value): void {
-    if (place === this.list.length + 1) this.append(value);
-    else this.set(place, value);
+  /** Does the same for an element of a table constructor, in which nil also takes an index. */
+  setListed(place: number, value: Value): number {
+    return place === this.list.length + 1 ? this.append(value) : this.set(place, value);
   }
 
-  private append(value: Value): void {
-    this.setOther(this.list.length + 1, undefined);
-    this.list.push(value);
-    this.takeFollowing();
+  /** Does the same for the next element of the list. */
+  append(value: Value): number {
+    const length = this.list.push(value);
+    if (this.pairs !== null) {
+      this.setOther(length, undefined);
+      this.takeFollowing();
+    }
+    return length === 1 ? sizes.place + sizes.shortList : sizes.place;
   }
 
   /** Moves the values for the next keys to the list, if they were set earlier. */
   private takeFollowing(): void {
-    const { others, list } = this;
-    if (others === null || others.places.size === others.deleted) return;
+    const { list } = this;
     for (;;) {
       const next = this.get(list.length + 1);
       if (next === undefined) return;
@@ -100,27 +131,36 @@ export class Table {
     }
   }
 
-  private setOther(key: Value, value: Value): void {
-    const others = this.others;
-    const place = others?.places.get(key);
-    if (others != null && place !== undefined) {
-      const before = others.values[place];
-      if (before === undefined && value !== undefined) others.deleted--;
-      else if (before !== undefined && value === undefined) others.deleted++;
-      others.values[place] = value;
-      return;
+  private setOther(key: Value, value: Value): number {
+    const at = this.positionOf(key);
+    if (at < 0) {
+      if (value === undefined) return 0;
+      this.addOther(key, value);
+      return sizes.field;
     }
-    if (value === undefined) return;
-    this.addOther(key, value);
+    const before = this.pairs![at + 1];
+    if (before === undefined && value !== undefined) this.deleted--;
+    else if (before !== undefined && value === undefined) this.deleted++;
+    this.pairs![at + 1] = value;
+    return 0;
   }
 
   private addOther(key: Value, value: Value): void {
-    this.others ??= { places: new Map(), keys: [], values: [], deleted: 0 };
-    const { others } = this;
-    if (others.deleted > deletedPlacesMax && others.deleted * 2 > others.keys.length) sweep(others);
-    others.places.set(key, others.keys.length);
-    others.keys.push(key);
-    others.values.push(value);
+    if (this.pairs === null) {
+      this.pairs = [key, value];
+      return;
+    }
+    if (this.deleted > deletedPlacesMax && this.deleted * 4 > this.pairs.length) {
+      this.pairs = this.pairs.filter((_, at, all) => all[at | 1] !== undefined);
+      this.positions = null;
+      this.deleted = 0;
+    }
+    const { pairs } = this;
+    this.positions?.set(key, pairs.length);
+    pairs.push(key, value);
+    if (this.positions !== null || pairs.length <= 2 * searchedKeysMax) return;
+    this.positions = new Map();
+    for (let at = 0; at < pairs.length; at += 2) this.positions.set(pairs[at], at);
   }
 
   /**
@@ -143,48 +183,37 @@ export class Table {
   /** Returns the iteration index after `key`, 0 for nil, or -1 if the key does not exist. */
   placeAfter(key: Value): number {
     if (key === undefined) return 0;
-    const { list, others } = this;
+    const { list } = this;
     if (typeof key === 'number' && key >= 1 && key <= list.length && Number.isInteger(key)) {
       return key;
     }
-    const place = others?.places.get(key);
-    return place === undefined ? -1 : list.length + place + 1;
+    const at = this.positionOf(key);
+    return at < 0 ? -1 : list.length + at / 2 + 1;
   }
 
   /** Returns the first iteration index from `from` on that has a value, or -1 at the end. */
   nextPlace(from: number): number {
-    const { list, others } = this;
+    const { list, pairs } = this;
     let place = from;
     for (; place < list.length; place++) if (list[place] !== undefined) return place;
-    if (others === null) return -1;
-    for (; place - list.length < others.keys.length; place++) {
-      if (others.values[place - list.length] !== undefined) return place;
+    if (pairs === null) return -1;
+    for (let at = 2 * (place - list.length); at < pairs.length; at += 2, place++) {
+      if (pairs[at + 1] !== undefined) return place;
     }
     return -1;
   }
 
   keyAt(place: number): Value {
     const { length } = this.list;
-    return place < length ? place + 1 : this.others!.keys[place - length];
+    return place < length ? place + 1 : this.pairs![2 * (place - length)];
   }
 
   valueAt(place: number): Value {
     const { length } = this.list;
-    return place < length ? this.list[place] : this.others!.values[place - length];
+    return place < length ? this.list[place] : this.pairs![2 * (place - length) + 1];
   }
 }
 
-function sweep(others: Others): void {
-  const kept = others.keys.flatMap((_, place) => (others.values[place] === undefined ? [] : place));
-  others.keys = kept.map((place) => others.keys[place]);
-  others.values = kept.map((place) => others.values[place]);
-  others.deleted = 0;
-  others.places.clear();
-  for (const [place, key] of others.keys.entries()) others.places.set(key, place);
-}
-
 export function listOf(values: readonly Value[]): Table {
-  const table = new Table();
-  for (const value of values) table.list.push(value);
-  return table;
+  return new Table(values.slice());
 }

@@ -6,6 +6,7 @@
 
 import { agreedLimits } from '../../agreed-limits.js';
 import { newestLevel } from '../../levels.js';
+import { type Budget, comparedBytesPerStep } from '../bytes/budget.js';
 import { latin1Bytes, latin1Text } from '../bytes/latin1.js';
 import { growthMax, unpackLzf } from '../bytes/lzf.js';
 
@@ -27,6 +28,8 @@ export class DumpReader {
   private openedView: DataView | null = null;
   /** How many bytes may still be unpacked. */
   private unpackedLeft: number = agreedLimits.unpackedBytesMax;
+  /** Refuses a string that is too long to be unpacked, if the payload is that of a command. */
+  budget: Budget | null = null;
 
   constructor(
     /** The kind of the value (ValueType.dumpKinds). */
@@ -166,6 +169,11 @@ export class DumpReader {
     const length = this.length();
     const input = length < 0 ? null : this.take(packed);
     if (input === null || length > input.length * growthMax) return null;
+    const refusal = this.budget?.refusal((2 * length) / comparedBytesPerStep, 2 * length) ?? null;
+    if (refusal !== null) {
+      this.refusal = refusal;
+      return null;
+    }
     this.unpackedLeft -= length;
     return this.isTooLong ? null : unpackLzf(input, length);
   }

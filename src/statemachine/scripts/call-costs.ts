@@ -5,6 +5,7 @@
  */
 
 import { agreedLimits } from '../../agreed-limits.js';
+import { comparedBytesPerStep, copiedBytesPerStep } from '../bytes/budget.js';
 import type { Machine } from '../lua/machine.js';
 import { ScriptEnd } from '../lua/value.js';
 import { isQuickCommand, type KeyspaceSpec } from '../specs/command-spec.js';
@@ -51,7 +52,14 @@ export class CallCosts {
     this.stepsLeft -= steps;
     this.machine.tookBeside(steps, more);
     if (this.stepsLeft < 0) throw new ScriptEnd('the script takes too many steps');
+    this.machine.budget.work(steps);
   }
+}
+
+/** Returns the work for the data that a write has added or removed, such as a range of members. */
+export function stepsOfChange({ group }: KeyspaceSpec, bytes: number): number {
+  const isWhole = group === 'string' || group === 'generic' || group === 'server';
+  return Math.abs(bytes) / (isWhole ? copiedBytesPerStep : comparedBytesPerStep);
 }
 
 function stepsOf(spec: KeyspaceSpec | null, words: readonly string[], level: number): number {

@@ -14,6 +14,7 @@ import {
 import { indexesLevel, whyLacking } from '../specs/lacking-types.js';
 import { newerLevel } from '../specs/newer-options.js';
 import { slotRefusalInScript } from '../specs/slot-guard.js';
+import { stepsOfChange } from './call-costs.js';
 import type { Rights, ScriptCall, ScriptHost, ScriptMessage } from './host.js';
 import { noPush, noSuchSample, replySamples } from './reply-samples.js';
 import type { ScriptArgs } from './script-args.js';
@@ -35,6 +36,8 @@ interface Effects {
   hasWritten: boolean;
   /** The messages that it has published, which are sent when it has ended. */
   readonly messages: ScriptMessage[];
+  /** Approximate memory of these messages when they are sent. */
+  heldBytes: number;
 }
 
 export type FindCommand = (name: string) => KeyspaceSpec | null;
@@ -74,6 +77,8 @@ export const undoLevel = 5;
 
 /** Maximum number of names of commands that are remembered. */
 const knownMax = 1000;
+/** Approximate memory of a published message in addition to its texts. */
+const messageBytes = 200;
 
 type Simple = (run: ScriptRun, words: readonly string[], reply: ReplySink) => string | null;
 
@@ -219,6 +224,7 @@ function publish(kind: ScriptMessage['kind']): Simple {
     if (words.length !== 3) return wrongCount;
     if (writes === null) return writesNothing;
     effects.messages.push({ kind, channel: words[1]!, payload: words[2]! });
+    effects.heldBytes += messageBytes + words[1]!.length + words[2]!.length;
     reply.integer(0);
     return null;
   };
@@ -288,6 +294,9 @@ function execute(
     writes.parts.beginUndoable();
   }
   effects.hasWritten = true;
+  const { keyspace } = writes;
+  const { usedBytes } = keyspace;
   applyWrite(writes, spec, args, reply);
+  keyspace.budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
   return null;
 }

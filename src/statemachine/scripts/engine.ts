@@ -5,6 +5,7 @@
  */
 import { agreedLimits } from '../../agreed-limits.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Budget } from '../bytes/budget.js';
 import { CapacityError } from '../bytes/capacity-error.js';
 import { type Environment, environmentOf } from '../lua/library/environment.js';
 import { define } from '../lua/library/library.js';
@@ -30,6 +31,7 @@ import {
 import { replyValue } from './lua-reply.js';
 import { clockLevel, osLibrary } from './os-library.js';
 import { CommandFault, plainErrors, RedisLibrary } from './redis-library.js';
+import { measureResult } from './result-size.js';
 import type { Given } from './script-args.js';
 
 /** An error that ended a script, with its position. */
@@ -42,6 +44,7 @@ export interface Failure {
 export interface Cost {
   readonly steps: number;
   readonly bytes: number;
+  readonly memoryBytes: number;
 }
 
 /** From this level on (levels.ts), `server` is another name of `redis`, as in Valkey. */
@@ -50,6 +53,8 @@ const serverNameLevel = 6;
 const placeBytes = 130;
 /** Number of copies of a source: as a string, as bytes, and in the compiled code. */
 const sourceCopies = 4;
+/** Approximate memory of the shortest compiled script. */
+const chunkBytes = 4000;
 
 export class Engine {
   readonly machine: Machine;
@@ -59,13 +64,16 @@ export class Engine {
   private running: ScriptRun | null = null;
   /** Approximate memory of sources and loaded libraries. */
   keptBytes = 0;
+  /** The memory that the last run has counted. */
+  private memoryBytes = 0;
 
   /** `level` is the level of the cluster, on which the behaviour of scripts depends. */
   constructor(
     find: FindCommand,
     private readonly level: number,
+    private readonly budget: Budget,
   ) {
-    const machine = new Machine(level >= revisedLevel);
+    const machine = new Machine(level >= revisedLevel, budget);
     this.machine = machine;
     this.environment = environmentOf(machine, level >= redis8Level);
     this.redis = new RedisLibrary({
@@ -81,7 +89,7 @@ export class Engine {
     globals.set('pcall', plainErrors(globals.get('pcall')));
     this.guard(globals);
     // The order of the globals must not depend on whether a script has run.
-    if (level >= separateLevel) this.setArguments({ keys: [], values: [] });
+    this.releaseArguments();
     for (const table of [...this.environment.fixed, this.redis.table]) table.isFixed = true;
   }
 
@@ -113,7 +121,7 @@ export class Engine {
 
   /** @throws SyntaxFault */
   compile(...[source, ...others]: Parameters<Machine['compile']>): LuaFunction {
-    this.keptBytes += source.length * sourceCopies;
+    this.keptBytes += chunkBytes + source.length * sourceCopies;
     return this.machine.compile(source, ...others);
   }
 
@@ -123,20 +131,24 @@ export class Engine {
     return {
       steps: agreedLimits.scriptStepsMax - steps,
       bytes: agreedLimits.scriptMadeBytesMax - bytesLeft,
+      memoryBytes: this.memoryBytes,
     };
   }
 
   /** Runs `work` within the limits for scripts, and returns its first value or the error. */
   run(name: string, running: ScriptRun | null, work: () => Value): Value | Failure {
-    const { machine, redis, environment } = this;
+    const { machine, redis, environment, budget } = this;
     machine.begin({ steps: agreedLimits.scriptStepsMax, bytes: agreedLimits.scriptMadeBytesMax });
     environment.begin(running?.context.random() ?? 0);
     redis.begin();
     this.running = running;
     const places = machine.placeCount;
     const database = running?.context.database ?? 0;
+    let replyBytes = 0;
+    budget.beginScript();
     try {
       const value = work();
+      if (running !== null && budget.isLimited) replyBytes = measureResult(value, budget);
       redis.end(value);
       this.keep(running);
       return value;
@@ -149,6 +161,9 @@ export class Engine {
       return { text: `${what}${isUndone ? '; nothing was changed' : ''}${this.placeIn(name)}` };
     } finally {
       this.running = null;
+      this.memoryBytes = budget.bytes;
+      budget.endScript();
+      budget.replied(replyBytes);
       // Nothing that the script compiled itself is left.
       machine.keepPlaces(places);
       if (this.level >= separateLevel) machine.hasCoroutines = false;
@@ -162,6 +177,11 @@ export class Engine {
     if (given === null && this.level < separateLevel) return;
     this.globals.set('KEYS', given === null ? undefined : listOf(given.keys));
     this.globals.set('ARGV', given === null ? undefined : listOf(given.values));
+  }
+
+  /** Empties KEYS and ARGV, unless later functions can see them. */
+  releaseArguments(): void {
+    if (this.level >= separateLevel) this.setArguments({ keys: [], values: [], bytes: 0 });
   }
 
   /** Writes the result of run(). */

@@ -5,6 +5,7 @@
  */
 
 import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Budget } from '../bytes/budget.js';
 import { machineLimits } from '../limits.js';
 import { SyntaxFault } from '../lua/lexer.js';
 import type { Arguments } from '../lua/library/arguments.js';
@@ -18,6 +19,7 @@ import { isFlag, type ScriptFlag } from './first-line.js';
 import { FunctionIndex, type FunctionInfo } from './function-index.js';
 import type { Given } from './script-args.js';
 import type { Library, ScriptStore } from './script-store.js';
+import { sourceRefusal } from './source-size.js';
 
 interface Registered extends Omit<FunctionInfo, 'library'> {
   readonly callback: Value;
@@ -43,8 +45,6 @@ export interface ReadLibrary {
   readonly compiled: Compiled;
 }
 
-/** The most memory that a step takes: it creates a table. */
-const bytesPerStep = 48;
 const names = /^[A-Za-z0-9_]+$/;
 const chunkName = 'user_function';
 /** The error text of Redis, which it uses for libraries and functions. */
@@ -66,6 +66,7 @@ export class Functions {
 
   constructor(
     private readonly store: ScriptStore,
+    private readonly budget: Budget,
     private readonly engineNow: () => Engine,
   ) {}
 
@@ -98,7 +99,7 @@ export class Functions {
     if (this.known !== null) return this.known;
     const index = new FunctionIndex();
     for (const library of this.store.allLibraries) {
-      const read = this.load(library);
+      const read = this.reload(library);
       if (typeof read !== 'string') this.addTo(index, read);
     }
     this.known = index;
@@ -126,6 +127,8 @@ export class Functions {
   read(source: string, others = this.index): ReadLibrary | string {
     const named = nameIn(source);
     if (typeof named === 'string') return named;
+    const refusal = sourceRefusal(this.budget, source.length, () => source);
+    if (refusal !== null) return refusal;
     const read = this.load({ name: named.name, source });
     if (typeof read === 'string') return read;
     const { functions } = read.compiled.loaded!;
@@ -172,7 +175,7 @@ export class Functions {
   run({ name, library }: FunctionInfo, given: Given, running: ScriptRun, reply: ReplySink): void {
     let compiled = this.compiled.get(library.name);
     if (compiled?.loaded == null) {
-      const read = this.load(library, compiled);
+      const read = this.reload(library, compiled);
       if (typeof read === 'string') return reply.error(read);
       compiled = read.compiled;
       this.compiled.set(library.name, compiled);
@@ -185,6 +188,7 @@ export class Functions {
     const value = engine.run(name, running, () => {
       machine.bytesLeft -= cost.bytes;
       machine.took(cost.steps);
+      this.budget.allocate(cost.memoryBytes + given.bytes);
       const { callback } = functions.get(name)!;
       return first(machine.call(callback, listOf(given.keys), listOf(given.values)));
     });
@@ -193,6 +197,11 @@ export class Functions {
     machine.library = null;
     memory.restore();
     releaseChanged(compiled);
+  }
+
+  /** Loads a stored library, which must succeed even if the limits have been lowered since. */
+  private reload(library: Library, known?: Compiled): ReadLibrary | string {
+    return this.budget.withoutLimits(() => this.load(library, known));
   }
 
   /** Runs a library, which it compiles if necessary. Returns an error text if it is invalid. */
@@ -209,7 +218,7 @@ export class Functions {
       const ended = engine.run(library.name, null, () => first(main()));
       if (!isFailure(ended)) {
         const cost = engine.costOfRun();
-        engine.keptBytes += keptBytes(cost);
+        engine.keptBytes += cost.memoryBytes;
         memory.loaded();
         return { library, compiled: { engine, main, loaded: { functions, memory, cost } } };
       }
@@ -245,16 +254,11 @@ export class Functions {
   }
 }
 
-/** Upper limit for the memory that a library keeps after it was loaded with this cost. */
-function keptBytes({ steps, bytes }: Cost): number {
-  return steps * bytesPerStep + bytes;
-}
-
 /** Releases a loaded library if it cannot be restored for the next call, or takes much memory. */
 function releaseChanged(compiled: Compiled): void {
   const { memory, cost } = compiled.loaded!;
-  if (memory.isIntact && keptBytes(cost) <= machineLimits.loadedLibraryBytesMax) return;
-  compiled.engine.keptBytes -= keptBytes(cost);
+  if (memory.isIntact && cost.memoryBytes <= machineLimits.loadedLibraryBytesMax) return;
+  compiled.engine.keptBytes -= cost.memoryBytes;
   compiled.loaded = null;
 }
 

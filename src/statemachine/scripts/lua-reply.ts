@@ -3,6 +3,7 @@
 import { textOfDouble } from '../../resp/double-text.js';
 import type { ReplySink, StreamedReply } from '../../resp/reply-sink.js';
 import { textOfBytes } from '../bytes/latin1.js';
+import { sizeOfString, sizes } from '../lua/sizes.js';
 import { Table } from '../lua/table.js';
 import type { Value } from '../lua/value.js';
 
@@ -33,6 +34,8 @@ export class LuaSink implements ReplySink {
    */
   bytes = 0;
   values = 0;
+  /** What the value counts towards the memory of the script. */
+  memoryBytes = 0;
   /** The work that the command has counted by itself. */
   private workSteps = 0;
   private readonly open: Open[] = [];
@@ -41,10 +44,11 @@ export class LuaSink implements ReplySink {
   /** Minimum length of `encoded` at which it contains another complete string. */
   private encodedNeeded = 0;
 
-  /** The caller must end the script if the reply takes more than `stepsMax`. */
+  /** The caller must end the script if the reply takes more than `stepsMax` or `bytesMax`. */
   constructor(
     private readonly protocol: 2 | 3,
     private readonly stepsMax = Number.POSITIVE_INFINITY,
+    private readonly bytesMax = Number.POSITIVE_INFINITY,
   ) {}
 
   /** The steps for the work of the command and for its strings. */
@@ -57,11 +61,14 @@ export class LuaSink implements ReplySink {
    * otherwise take all memory of every node before the script ends.
    */
   private get isTooLong(): boolean {
-    return this.steps > this.stepsMax;
+    return this.steps > this.stepsMax || this.memoryBytes > this.bytesMax;
   }
 
   private put(value: Value): void {
     this.values++;
+    if (this.open.length > 0) this.memoryBytes += sizes.place;
+    if (typeof value === 'object') this.memoryBytes += sizes.table + sizes.place;
+    if (this.memoryBytes > this.bytesMax) return;
     let whole = value;
     for (;;) {
       const inner = this.open.at(-1);
@@ -78,8 +85,9 @@ export class LuaSink implements ReplySink {
   }
 
   private begin(left: number, whole: Value, take: Open['take']): void {
-    if (left === 0) this.put(whole);
-    else this.open.push({ left, take, whole });
+    if (left === 0) return this.put(whole);
+    this.memoryBytes += sizes.table + sizes.shortList;
+    if (this.memoryBytes <= this.bytesMax) this.open.push({ left, take, whole });
   }
 
   defers(): boolean {
@@ -117,11 +125,13 @@ export class LuaSink implements ReplySink {
   }
 
   bulk(bytes: Uint8Array, start: number, end: number): void {
+    if (this.memoryBytes + end - start > this.bytesMax) this.memoryBytes += end - start;
     this.text(this.isTooLong ? '' : textOfBytes(bytes, start, end));
   }
 
   text(value: string): void {
     this.bytes += value.length;
+    this.memoryBytes += sizeOfString(value.length);
     this.put(value);
   }
 
@@ -140,6 +150,7 @@ export class LuaSink implements ReplySink {
 
   map(length: number): void {
     if (this.protocol === 2) return this.array(length * 2);
+    this.memoryBytes += length * sizes.place;
     const map = new Table();
     let key: Value;
     let isKey = true;
@@ -152,6 +163,7 @@ export class LuaSink implements ReplySink {
 
   set(length: number): void {
     if (this.protocol === 2) return this.array(length);
+    this.memoryBytes += length * 2 * sizes.place;
     const set = new Table();
     this.begin(length, tableWith('set', set), (value) => set.set(value, true));
   }
@@ -196,6 +208,9 @@ export class LuaSink implements ReplySink {
 
   /** Long values and lists of keys arrive as encoded bulk strings, split at any position. */
   raw(bytes: Uint8Array): void {
+    // The pieces are copied once more when a string is complete.
+    const pendingBytes = 2 * (this.encoded.length + bytes.length);
+    if (this.memoryBytes + pendingBytes > this.bytesMax) this.memoryBytes += pendingBytes;
     if (this.isTooLong) return;
     this.encoded += textOfBytes(bytes, 0, bytes.length);
     const { encoded } = this;
@@ -224,7 +239,7 @@ export class LuaSink implements ReplySink {
 }
 
 /** Maximum depth of nested tables. Deeper ones are replaced by an error. */
-const depthMax = 200;
+export const depthMax = 200;
 
 const oneLine = (text: string) => text.replace(/[\r\n]/g, ' ');
 
@@ -282,7 +297,7 @@ function replyTable(table: Table, protocol: 2 | 3, reply: ReplySink, depth: numb
   for (let at = 1; at <= length; at++) replyValue(table.get(at), protocol, reply, depth);
 }
 
-function pairsOf(table: Table): (readonly [Value, Value])[] {
+export function pairsOf(table: Table): (readonly [Value, Value])[] {
   const pairs: (readonly [Value, Value])[] = [];
   for (let place = table.nextPlace(0); place >= 0; place = table.nextPlace(place + 1)) {
     pairs.push([table.keyAt(place), table.valueAt(place)]);

@@ -2,12 +2,14 @@
 
 import { agreedLimits } from '../../agreed-limits.js';
 import { textOfFraction } from '../../resp/double-text.js';
+import { comparedBytesPerStep } from '../bytes/budget.js';
 import { CapacityError } from '../bytes/capacity-error.js';
 import { sha1Hex } from '../bytes/sha1.js';
 import type { Arguments } from '../lua/library/arguments.js';
 import { define } from '../lua/library/library.js';
 import { type Machine, textOf } from '../lua/machine.js';
 import { textOfNumber } from '../lua/numbers.js';
+import { sizeOfString, sizes } from '../lua/sizes.js';
 import { Table } from '../lua/table.js';
 import {
   all,
@@ -84,7 +86,9 @@ export class RedisLibrary {
         // Other types count as an empty string.
         const text = textOf(given.values[0]) ?? '';
         machine.worked(text.length * 16);
-        return sha1Hex(text);
+        const sha = sha1Hex(text);
+        machine.budget.allocate(sizeOfString(sha.length));
+        return sha;
       },
       log: (given) => this.log(given),
       setresp: (given) => this.setProtocol(given),
@@ -158,7 +162,7 @@ export class RedisLibrary {
     if (running === null) {
       throw this.failure('redis.call/pcall can only be called inside a script invocation');
     }
-    const { site } = machine;
+    const { site, budget } = machine;
     let reply: Value;
     let isError = true;
     try {
@@ -171,13 +175,16 @@ export class RedisLibrary {
       }
       // A command must not be interrupted by a stack overflow, so the space is checked before.
       if (machine.stackLeft < commandStackBytes) throw machine.fault('stack overflow');
-      const sink = new LuaSink(this.protocol, this.costs?.stepsLeft);
+      budget.need(length);
+      const sink = new LuaSink(this.protocol, this.costs?.stepsLeft, budget.bytesLeft);
       const refusal = carriedOut(() => callCommand(running, commands, words, sink));
+      budget.need(sink.memoryBytes);
+      budget.called(undoMemoryOf(running));
       if (this.costs !== null) {
         if (running.effects.hasWritten) checkChanges(running);
         this.costs.called(sink, length);
       }
-      machine.making(sink.bytes);
+      machine.making(sink.bytes, machine.discardsResults ? 0 : sink.memoryBytes);
       if (this.costs === null) {
         machine.took(valueSteps * sink.values + Math.floor(sink.bytes / replyBytesPerStep));
       }
@@ -199,11 +206,13 @@ export class RedisLibrary {
     if (given.count !== 1 || typeof text !== 'string') {
       return this.failure('wrong number or type of arguments').value;
     }
+    given.machine.budget.allocate(sizes.table + sizes.place + sizeOfString(text.length));
     return tableWith('err', withCode(text));
   }
 
   private statusReply(given: Arguments): Results {
     const [text] = given.values;
+    given.machine.budget.allocate(sizes.table + sizes.place);
     if (given.count === 1 && typeof text === 'string') return tableWith('ok', text);
     return this.failure('wrong number or type of arguments').value;
   }
@@ -219,7 +228,9 @@ export class RedisLibrary {
     machine.took(logSteps);
     const running = run();
     if (running === null) return none;
-    const words = given.values.slice(1).flatMap((value) => textOf(value) ?? []);
+    const words = given.values
+      .slice(1)
+      .flatMap((value) => textOf(value)?.slice(0, logLengthMax) ?? []);
     const text = words.join(' ').slice(0, logLengthMax);
     running.host.logged(Math.trunc(level), text, running.context.isApplied);
     return none;
@@ -245,6 +256,8 @@ export class RedisLibrary {
   private checkCommand(given: Arguments): Results {
     const { commands, run } = this.parts;
     const words = this.words(given);
+    given.machine.budget.need(lengthOf(words));
+    given.machine.budget.work(lengthOf(words) / comparedBytesPerStep);
     const name = commands.nameOf(words);
     if (name === null) throw this.failure('Invalid command passed to redis.acl_check_cmd()');
     if (commands.level >= redis8Level && commands.hasWrongCount(words)) {
@@ -259,6 +272,11 @@ function lengthOf(words: readonly string[]): number {
   let length = 0;
   for (const word of words) length += word.length;
   return length;
+}
+
+/** Returns the memory of the effects that are held back until the script has ended. */
+function undoMemoryOf({ writes, effects }: ScriptRun): number {
+  return effects.heldBytes + (writes?.keyspace.isUndoable ? writes.keyspace.undoExcessBytes : 0);
 }
 
 /** @throws ScriptEnd if the script has changed so much that undoing it needs too much memory. */

@@ -5,6 +5,8 @@ import { Args } from '../../resp/args.js';
 export interface Given {
   readonly keys: readonly string[];
   readonly values: readonly string[];
+  /** What they count towards the memory of the script. */
+  readonly bytes: number;
 }
 
 const sharedBytes = 16 * 1024;

@@ -16,6 +16,10 @@ export interface Library {
 const scriptPrefix = 'script:';
 const libraryPrefix = 'function:';
 
+/** A source is in memory this many times while a snapshot is written, each with some objects. */
+const storedCopies = 8;
+const storedOverheadBytes = 2000;
+
 const escaped = (text: string) => text.replace(/\\/g, '\\\\').replace(/\n/g, '\\n');
 const unescaped = (text: string) =>
   text.replace(/\\(.)/g, (_, char) => (char === 'n' ? '\n' : char));
@@ -29,12 +33,16 @@ export class ScriptStore {
     return this.scripts.get(sha) ?? null;
   }
 
-  add(sha: string, source: string): void {
+  /** `memoryBytes` is the memory of one command, in which a snapshot must encode all scripts. */
+  add(sha: string, source: string, memoryBytes: number): void {
     if (this.scripts.has(sha)) return;
     this.scripts.set(sha, source);
     this.scriptBytes += source.length;
     for (const [oldest, { length }] of this.scripts) {
-      if (this.scriptBytes <= agreedLimits.scriptBytesMax || oldest === sha) break;
+      const fits =
+        this.scriptBytes <= agreedLimits.scriptBytesMax &&
+        this.scriptBytes * storedCopies + this.scripts.size * storedOverheadBytes <= memoryBytes;
+      if (fits || oldest === sha) break;
       this.scripts.delete(oldest);
       this.scriptBytes -= length;
     }
@@ -69,6 +77,15 @@ export class ScriptStore {
 
   library(name: string): Library | null {
     return this.libraries.get(name) ?? null;
+  }
+
+  /** Returns the memory that a snapshot needs for the libraries, if these are added. */
+  libraryBytesWith(added: readonly Library[], replacesAll: boolean): number {
+    const all = new Map(replacesAll ? [] : this.libraries);
+    for (const library of added) all.set(library.name, library);
+    let bytes = all.size * storedOverheadBytes;
+    for (const { source } of all.values()) bytes += source.length * storedCopies;
+    return bytes;
   }
 
   setLibrary(library: Library): void {

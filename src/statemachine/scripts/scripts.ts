@@ -6,6 +6,7 @@ import { assert } from '../../errors.js';
 import { firstLevel } from '../../levels.js';
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
+import type { Budget } from '../bytes/budget.js';
 import { equalBytes } from '../bytes/byte-ranges.js';
 import { latin1Bytes } from '../bytes/latin1.js';
 import { sha1Hex } from '../bytes/sha1.js';
@@ -22,6 +23,7 @@ import { isQuickScript } from './quick-scripts.js';
 import { type Given, ScriptArgs } from './script-args.js';
 import { levelOfScript } from './script-level.js';
 import { type Library, ScriptStore } from './script-store.js';
+import { sourceRefusal } from './source-size.js';
 
 /** A compiled script. It belongs to one engine. */
 export interface Script {
@@ -37,6 +39,8 @@ export interface Script {
 const chunkName = 'user_script';
 /** Number of machines among which the memory of compiled scripts is divided. */
 const enginesMax = 10;
+/** Arguments up to this size stay in their machine until its next script. */
+const keptArgumentBytes = 64 * 1024;
 
 export class Scripts implements KnownScripts {
   readonly store = new ScriptStore();
@@ -59,9 +63,13 @@ export class Scripts implements KnownScripts {
   private readonly byLength = new Map<number, Script>();
   private readonly libraryLevels = new WeakMap<Library, number>();
   private clusterLevel = firstLevel;
+  private plannedBytes = Number.POSITIVE_INFINITY;
 
-  constructor(private readonly findCommand: FindCommand) {
-    this.functions = new Functions(this.store, () => this.engine);
+  constructor(
+    private readonly findCommand: FindCommand,
+    private readonly budget: Budget,
+  ) {
+    this.functions = new Functions(this.store, budget, () => this.engine);
   }
 
   /**
@@ -74,15 +82,21 @@ export class Scripts implements KnownScripts {
     this.functions.forgetAll();
   }
 
+  /** Keeps fewer compiled scripts on small nodes. `commandBytes` is 0 if it is not known. */
+  fitInto(commandBytes: number): void {
+    this.plannedBytes = commandBytes / 4 || Number.POSITIVE_INFINITY;
+  }
+
   /** The engine for the next script that is compiled. */
   private get engine(): Engine {
     const { engines } = this;
     const newest = engines.at(-1);
-    const share = machineLimits.compiledBytesMax / enginesMax;
+    const bytesMax = Math.min(machineLimits.compiledBytesMax, this.plannedBytes);
+    const share = bytesMax / enginesMax;
     if (newest !== undefined && newest.usedBytes < share) return newest;
     const used = () => engines.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
-    while (used() > machineLimits.compiledBytesMax - share) this.releaseOldest();
-    const engine = new Engine(this.findCommand, this.clusterLevel);
+    while (used() > bytesMax - share) this.releaseOldest();
+    const engine = new Engine(this.findCommand, this.clusterLevel, this.budget);
     engines.push(engine);
     return engine;
   }
@@ -107,10 +121,12 @@ export class Scripts implements KnownScripts {
    * true, EVALSHA finds the script from now on at all nodes.
    */
   load(args: Args, at: number, keeps: boolean): Script | string {
+    const refusal = sourceRefusal(this.budget, args.length(at), () => args.text(at));
+    if (refusal !== null) return refusal;
     const script = this.sentBefore(args, at) ?? this.compile(args.text(at));
     if (typeof script === 'string') return script;
     this.byLength.set(script.source.length, script);
-    if (keeps) this.store.add(script.sha, script.source);
+    if (keeps) this.store.add(script.sha, script.source, this.budget.bytesMax);
     return script;
   }
 
@@ -203,9 +219,13 @@ export class Scripts implements KnownScripts {
     if (typeof running === 'string') return reply.error(running);
     engine.setArguments(given);
     this.isRunning = true;
-    const value = engine.run(sha, running, () => first(main()));
+    const value = engine.run(sha, running, () => {
+      this.budget.allocate(given.bytes);
+      return first(main());
+    });
     this.isRunning = false;
     engine.reply(value, reply);
+    if (given.bytes > keptArgumentBytes) engine.releaseArguments();
   }
 
   /** Runs a function for FCALL. */
@@ -244,7 +264,7 @@ export class Scripts implements KnownScripts {
     }
     const { rights, host, args } = this;
     const allowed = onlyReads ? null : writes;
-    const effects = { hasWritten: false, messages: [] };
+    const effects = { hasWritten: false, messages: [], heldBytes: 0 };
     return { name, keys, context, writes: allowed, rights, host, args, allowsFull, effects };
   }
 }

@@ -61,6 +61,7 @@ export function replyRandom(
   const { count } = places;
   const most = wanted.count < 0 ? -wanted.count : Math.min(count, wanted.count);
   const replied = count === 0 ? 0 : most;
+  if (wanted.count < 0 && !admitsPicks(keyspace, collection, replied, reply)) return;
   if (wanted.hasValues) reply.pairs(replied);
   else reply.array(replied);
   if (replied === 0) return;
@@ -70,6 +71,7 @@ export function replyRandom(
     const choose = isListed
       ? listed(distinct(context, replied, count))
       : sample(context.random(), replied, count);
+    keyspace.budget.visited(collection.count);
     const range = { from: membersFrom, count: collection.count };
     return replyItems(keyspace, tree, strings, reply, range, choose);
   }
@@ -78,6 +80,25 @@ export function replyRandom(
     tree.seekAt(place);
     replyItem(keyspace, tree, strings, reply);
   }
+}
+
+/** Steps for finding a member by its index, and what a reply adds to its bytes. */
+const pickSteps = 10;
+const pickBytes = 16;
+/** The buffer of a reply grows by copying. */
+const replyCopies = 2;
+
+/** Returns false after an error if a reply with this many average members does not fit at once. */
+export function admitsPicks(
+  { budget }: ReadContext['keyspace'],
+  { tree }: Collection,
+  picks: number,
+  reply: ReplySink,
+): boolean {
+  const bytes = picks * replyCopies * (pickBytes + Math.ceil(tree.charge / tree.size));
+  if (!budget.admits(picks * pickSteps, bytes, reply)) return false;
+  budget.replied(bytes);
+  return true;
 }
 
 function choosesByVisit({ isApplied, level }: ReadContext): boolean {

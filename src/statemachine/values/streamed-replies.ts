@@ -6,6 +6,7 @@
 import { agreedLimits } from '../../agreed-limits.js';
 import { limits } from '../../limits.js';
 import { pieceBytesOf, type ReplySink, type StreamedReply } from '../../resp/reply-sink.js';
+import type { Budget } from '../bytes/budget.js';
 import { copyBytes } from '../bytes/byte-ranges.js';
 import { latin1Bytes } from '../bytes/latin1.js';
 import type { StreamedView } from '../keyspace/keyspace-view.js';
@@ -125,15 +126,19 @@ export class LookedUp extends ReplyOfValue {
   }
 }
 
-/** Replies with an array of the keys of a database that pass the test `wants`, at most `most`. */
+/**
+ * Replies with an array of the keys of a database that pass the test `wants`, at most `most`.
+ * `refusal` is called after the last test, and may return an error to send instead.
+ */
 export function replyKeys(
   keyspace: StreamedView,
   database: number,
   wants: KeyTest,
   reply: ReplySink,
   most = Number.POSITIVE_INFINITY,
+  refusal: () => string | null = () => null,
 ): void {
-  giveKeys(new KeysReply(keyspace, database, wants, most), keyspace, reply);
+  giveKeys(new KeysReply(keyspace, database, wants, most, refusal), keyspace, reply);
 }
 
 /** Replies with the number of keys that pass the test. */
@@ -194,14 +199,19 @@ class KeysReply extends OfKeys {
   private readonly parts: Uint8Array[] = [];
   private part = new Uint8Array(1024);
   private used = 0;
+  private readonly budget: Budget;
+  private readonly bytesMax: number;
 
   constructor(
     keyspace: StreamedView,
     database: number,
     wants: KeyTest,
     private readonly most: number,
+    private readonly refusal: () => string | null,
   ) {
     super(keyspace, database, wants);
+    this.budget = keyspace.budget;
+    this.bytesMax = keyspace.budget.bytesLeft;
   }
 
   next(reply: ReplySink): boolean {
@@ -209,6 +219,11 @@ class KeysReply extends OfKeys {
       this.allFound = this.walk.step(agreedLimits.streamedPieceKeys) || this.count >= this.most;
       if (!this.allFound) return false;
       this.walk.close();
+      const error = this.heldBytes > this.bytesMax ? this.budget.refuseMemory() : this.refusal();
+      if (error !== null) {
+        reply.error(error);
+        return true;
+      }
       this.parts.push(this.part.subarray(0, this.used));
       reply.array(this.count);
     }
@@ -219,7 +234,7 @@ class KeysReply extends OfKeys {
   }
 
   protected found(bytes: Uint8Array, start: number, end: number): void {
-    if (this.count >= this.most) return;
+    if (this.count >= this.most || this.heldBytes > this.bytesMax) return;
     const header = `$${end - start}\r\n`;
     const needed = header.length + end - start + lineEnd.length;
     if (this.used + needed > this.part.length) this.nextPart(needed);

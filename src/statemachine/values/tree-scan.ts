@@ -4,7 +4,7 @@
  */
 import type { Args } from '../../resp/args.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
-import { globMatchesRange } from '../bytes/glob.js';
+import { LimitedGlob } from '../bytes/glob.js';
 import { latin1Bytes } from '../bytes/latin1.js';
 import type { ItemTree } from '../keyspace/trees/item-tree.js';
 import type { ReadContext } from '../specs/command-spec.js';
@@ -41,7 +41,7 @@ export interface ScannedTree {
  * undefined after an error reply.
  */
 export function replyScan(
-  { level }: Pick<ReadContext, 'level'>,
+  { level, keyspace }: Pick<ReadContext, 'level' | 'keyspace'>,
   args: Args,
   reply: ReplySink,
   open: () => ScannedTree | null | undefined,
@@ -59,14 +59,17 @@ export function replyScan(
     const { items, isCompact } = scanned;
     const isPaged = !isCompact && level >= pagedFromLevel;
     const bytesMax = scanBytesMax(level);
+    const glob = options.pattern && new LimitedGlob(options.pattern, keyspace.budget);
     let bytes = 0;
     const visit = () => {
       const { start, end } = scanned.tree.nodes;
-      collect(scanned, options, found);
+      collect(scanned, options, glob, found);
       bytes += end - start;
       return bytes >= bytesMax;
     };
     next = items.scan(cursor, options.count, visit, isPaged);
+    const refusal = glob?.finish() ?? null;
+    if (refusal !== null) return reply.error(refusal);
   }
   reply.array(2);
   reply.text(String(next));
@@ -77,13 +80,14 @@ export function replyScan(
 /** Adds copies of the strings of the current item, if the first one matches the pattern. */
 function collect(
   { tree, strings, numberText = String }: ScannedTree,
-  { pattern, hasValues }: ScanOptions,
+  { hasValues }: ScanOptions,
+  glob: LimitedGlob | null,
   found: Uint8Array[],
 ): void {
   const { bytes, start, end } = tree.nodes;
   if (strings.isExpired?.(bytes, start)) return;
   strings.locate(0, bytes, start, end);
-  if (pattern !== null && !globMatchesRange(pattern, bytes, strings.start, strings.end)) return;
+  if (glob !== null && !glob.matches(bytes, strings.start, strings.end)) return;
   const count = hasValues ? strings.count : 1;
   for (let nth = 0; nth < count; nth++) {
     strings.locate(nth, bytes, start, end);

@@ -2,6 +2,7 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import { collectAll } from '../../bytes/capacity-error.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
 import type {
@@ -164,8 +165,7 @@ function searchAndStore(form: SearchForm, event: string) {
     }
     const result = context.keyspace.collection(SortedSetItems);
     const found = set === null ? null : new GeoSearch(context.keyspace, set, options);
-    const steps = found?.run();
-    while (steps && !steps.next().done);
+    if (found !== null && !collectAll(found.run(), reply)) return;
     result.create();
     for (const index of found?.order ?? []) {
       const { members, distances, scores } = found!;

@@ -1,6 +1,7 @@
 /** Finds the members of a sorted set within an area, in steps, and replies with them. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
+import { Allowance } from '../../bytes/budget.js';
 import { CapacityError, capacityText, collectStep } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
@@ -15,6 +16,9 @@ import type { SearchOptions } from './search-options.js';
 
 /** Number of members whose distances are computed in one step. */
 const stepMembers = 4096;
+const distanceSteps = 20;
+/** Steps for sorting a member that was found, and for storing it. */
+const foundSteps = 30;
 /** Number of edges of a polygon that take as long as one distance. */
 const verticesPerDistance = 100;
 /** Approximate memory of a waiting reply in addition to the data that it holds. */
@@ -25,7 +29,7 @@ const foundBytes = 24;
 const detailBytes = 60;
 
 export class GeoSearch {
-  readonly members = new PackedStrings();
+  readonly members: PackedStrings;
   /** The distance from the centre in metres, and the score, of each member. */
   readonly distances: number[] = [];
   readonly scores: number[] = [];
@@ -34,12 +38,15 @@ export class GeoSearch {
   /** Number of members that may have to be read. */
   readonly candidates: number;
   private readonly cells: readonly HeldTree[];
+  private readonly allowance: Allowance;
 
   constructor(
     keyspace: StreamedView,
     set: SortedSetItems,
     private readonly options: SearchOptions,
   ) {
+    this.allowance = new Allowance(keyspace.budget, foundSteps, 3 * foundBytes);
+    this.members = new PackedStrings(this.allowance);
     const cells: HeldTree[] = [];
     let candidates = 0;
     for (const { from, end } of scoresWithin(options.area!)) {
@@ -82,6 +89,7 @@ export class GeoSearch {
     let left = inStep;
     for (const cell of this.cells) {
       for (; cell.exists() && this.members.count < most; cell.next()) {
+        this.allowance.work(distanceSteps * (1 + vertices / verticesPerDistance));
         cell.read();
         item.read(cell.bytes, cell.start, cell.end);
         const distance = distanceWithin(area!, positionOf(item.score));

@@ -31,6 +31,9 @@ import {
 const level = 4;
 const shared = { group: 'hyperloglog', level, since: '2.8.9', complexity: 'O(N)' } as const;
 
+/** Steps for one pass over all registers. */
+const mergeSteps = 1500;
+
 const wrongValue = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
 const damaged = 'INVALIDOBJ Corrupted HLL object detected';
 
@@ -86,6 +89,7 @@ function mergeAll(
   registers: Uint8Array,
   reply: ReplySink,
 ): boolean | null {
+  if (!context.keyspace.budget.admits(args.count * mergeSteps, 0, reply)) return null;
   let isDense = false;
   for (let key = 1; key < args.count; key++) {
     const value = valueIn(context, context.find(args, key), reply);
@@ -120,6 +124,7 @@ function pfmerge(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (isDense === null) return;
   const slot = context.peek(args, 1);
   const value = valueIn(context, slot, reply) ?? emptyHyperLogLog();
+  context.keyspace.budget.visited(8 * mergeSteps);
   if (isDense) value.makeDense();
   for (const [register, count] of registers.entries()) {
     if (count > 0) value.raise(register, count);

@@ -88,7 +88,7 @@ export class Call<Context extends ReadContext = ReadContext> {
     readonly args: Args,
     stepsMax: number,
   ) {
-    this.work = new Work(stepsMax + ARGUMENT_STEPS * args.count);
+    this.work = new Work(stepsMax + ARGUMENT_STEPS * args.count, context.keyspace.budget);
   }
 
   wrongArity(name: string): Refusal {

@@ -10,6 +10,8 @@ import { Regex } from './regex.js';
 
 /** Steps for each value that is kept, which limits the memory of a selection too. */
 const KEPT_STEPS = 4;
+/** Memory of a selected value, with what a command makes of it. */
+const KEPT_BYTES = 400;
 
 export const isNumber = ({ kind }: Place) => kind === 'integer' || kind === 'number';
 export const isContainer = ({ kind }: Place) => kind === 'array' || kind === 'object';
@@ -36,9 +38,12 @@ export class Selection {
       const found: Place[] = [];
       const keep = (place: Place | null) => {
         work.add(place === null ? 1 : KEPT_STEPS);
-        if (place !== null) found.push(place);
+        if (place === null) return;
+        work.keep(KEPT_BYTES);
+        found.push(place);
       };
       for (const place of places) this.apply(segments[nth]!, place, keep);
+      if (nth > 0) work.keep(-KEPT_BYTES * places.length);
       places = found;
     }
     return places;
@@ -91,7 +96,12 @@ export class Selection {
 
   private valuesOf(term: Term, current: Place): readonly Place[] {
     if (term.is === 'literal') return [term.value];
-    if (term.is === '@') return this.select(term.segments, current);
+    if (term.is === '@') {
+      const values = this.select(term.segments, current);
+      // They are garbage after one comparison.
+      if (term.segments.length > 0) this.reader.work.keep(-KEPT_BYTES * values.length);
+      return values;
+    }
     this.fromRoot ??= new Map();
     const values = this.fromRoot.get(term) ?? this.select(term.segments);
     this.fromRoot.set(term, values);

@@ -9,6 +9,9 @@ import { textOf } from './text-reply.js';
 import { Refusal } from './work.js';
 
 const VALUE_STEPS = 8;
+/** Memory of an entry of an answer, and of a copied string beside its bytes. */
+const ENTRY_BYTES = 100;
+const COPY_BYTES = 200;
 const formats = ['STRING', 'STRINGS', 'EXPAND1', 'EXPAND'] as const;
 export type Format = (typeof formats)[number];
 
@@ -38,6 +41,7 @@ export function numberAnswer({ bytes, at, tag }: Place): Answer {
 function copied(reader: Reader, bytes: Uint8Array): Uint8Array {
   reader.work.add(VALUE_STEPS);
   reader.work.addBytes(bytes.length);
+  reader.work.keep(COPY_BYTES + 3 * bytes.length);
   return bytes.slice();
 }
 
@@ -50,6 +54,7 @@ function entriesOf(reader: Reader, container: Place, answerOf: (place: Place) =>
   const answers: Answer[] = [];
   reader.forEach(container, (entry) => {
     if (entry.index < 0) answers.push(nameAnswer(reader, entry));
+    reader.work.keep(ENTRY_BYTES);
     answers.push(answerOf(entry));
   });
   return answers;

@@ -4,6 +4,8 @@
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
+import { Allowance } from '../../bytes/budget.js';
+import { refusalIn } from '../../bytes/capacity-error.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import { bulkHeader, lineEnd } from '../../values/streamed-replies.js';
@@ -41,22 +43,28 @@ const text = new ByteBuffer();
 /** Returns the length of what was written at once. */
 export function replyText(wanted: Text, reply: ReplySink): number {
   const { document, shown, layout, frame } = wanted;
-  let weight = 0;
+  const { budget } = wanted.keyspace;
+  let [weight, inlineBytes] = [0, 0];
   mapped(shown, (place) => {
     weight += place.weight;
+    inlineBytes += place.end - place.at;
     return place;
   });
+  // DUMP is never refused, because keys must be able to leave the cluster.
+  const allowance = frame === undefined ? new Allowance(budget) : null;
+  if (allowance !== null && !budget.admits(0, 3 * inlineBytes, reply)) return 0;
   // Most pages are at least half full, and most values are longer as text.
-  if (weight > 0 && reply.defers((weight * PAGE_BYTES) / 2)) return streamed(wanted, reply);
+  if (weight > 0 && reply.defers((weight * PAGE_BYTES) / 2))
+    return streamed(wanted, allowance, reply);
   const writer = new TextWriter(new Reader(document, new Work()), text.clear(), layout);
   const parts: Uint8Array[] = [];
   try {
     for (const steps = writer.write(shown); !steps.next().done; ) {
       if (writer.taken === 0 && reply.defers(text.length)) {
         text.clear();
-        return streamed(wanted, reply);
+        return streamed(wanted, allowance, reply);
       }
-      takePart(writer, text, parts);
+      takePart(writer, text, parts, allowance);
     }
   } catch (error) {
     text.clear();
@@ -79,11 +87,16 @@ export function textOf(reader: Reader, place: Place, layout: Layout): Uint8Array
 }
 
 function refuse(error: unknown, reply: ReplySink): void {
-  if (!(error instanceof Refusal)) throw error;
-  reply.error(error.message);
+  reply.error(error instanceof Refusal ? error.message : refusalIn(error));
 }
 
-function takePart(writer: TextWriter, out: ByteBuffer, parts: Uint8Array[]): void {
+function takePart(
+  writer: TextWriter,
+  out: ByteBuffer,
+  parts: Uint8Array[],
+  allowance: Allowance | null,
+): void {
+  allowance?.take(2 * out.length);
   writer.taken += out.length;
   parts.push(out.take());
 }
@@ -109,7 +122,11 @@ function mapped<From, To>(shown: Shown<From>, convert: (value: From) => To): Sho
   return new Map([...shown].map(([name, value]) => [name, mapped(value, convert) as To]));
 }
 
-function streamed({ keyspace, document, shown, layout, frame }: Text, reply: ReplySink): number {
+function streamed(
+  { keyspace, document, shown, layout, frame }: Text,
+  allowance: Allowance | null,
+  reply: ReplySink,
+): number {
   const copies = new ByteBuffer();
   let [first, end] = [Number.POSITIVE_INFINITY, 0];
   const copied = mapped(shown, ({ bytes, at, end: after, rank, weight }: Place) => {
@@ -121,7 +138,7 @@ function streamed({ keyspace, document, shown, layout, frame }: Text, reply: Rep
   if (end === 0) first = 0;
   document.tree.seekAt(first);
   const held = keyspace.holdTree(document.tree, end - first);
-  reply.late(new TextReply(held, first, places, layout, frame));
+  reply.late(new TextReply(held, first, places, layout, frame, allowance));
   return copies.length;
 }
 
@@ -139,6 +156,7 @@ class TextReply implements StreamedReply {
     private readonly shown: Shown,
     private readonly layout: Layout,
     private readonly frame: Frame | undefined,
+    private readonly allowance: Allowance | null,
   ) {}
 
   get heldBytes(): number {
@@ -191,8 +209,8 @@ class TextReply implements StreamedReply {
     const out = new ByteBuffer();
     const writer = new TextWriter(reader, out, this.layout);
     for (const steps = writer.write(this.shown); !steps.next().done; yield) {
-      takePart(writer, out, this.parts);
+      takePart(writer, out, this.parts, this.allowance);
     }
-    takePart(writer, out, this.parts);
+    takePart(writer, out, this.parts, this.allowance);
   }
 }

@@ -1,4 +1,5 @@
 /** Counts the work of one command on documents, equally on every node, and ends it at its limit. */
+import type { Budget } from '../../bytes/budget.js';
 
 /** Ends a command. The message is its error reply. */
 export class Refusal extends Error {}
@@ -12,7 +13,20 @@ export const stepsOfText = (length: number) => Math.floor(length / TEXT_BYTES_PE
 export class Work {
   steps = 0;
 
-  constructor(public stepsMax = Number.POSITIVE_INFINITY) {}
+  private keptBytes = 0;
+
+  constructor(
+    public stepsMax = Number.POSITIVE_INFINITY,
+    private readonly budget: Budget | null = null,
+  ) {}
+
+  /** Counts memory that the command holds until its end. @throws Refusal if that is too much. */
+  keep(bytes: number): void {
+    this.keptBytes += bytes;
+    const { budget } = this;
+    if (budget !== null && this.keptBytes > budget.bytesLeft)
+      throw new Refusal(budget.refuseMemory());
+  }
 
   /** @throws Refusal if the limit is exceeded. */
   add(steps: number): void {

@@ -27,6 +27,7 @@ import {
   listLevel,
   rangeOf,
   shrinking,
+  stepsOfSearch,
 } from './list-values.js';
 
 const described = { group: 'list', level: listLevel, flags: [] } as const;
@@ -125,6 +126,8 @@ function lrem(context: ApplyContext, args: Args, reply: ReplySink): void {
   changeList(context, args, reply, remove, shrinking);
 }
 
+const removalSteps = 10;
+
 /**
  * Removes the first `wanted` equal elements, the last ones if it is negative, or all if it is 0.
  * Equal elements that follow each other are removed together. Returns their number.
@@ -139,7 +142,7 @@ function removeEqual(
   const { nodes } = tree;
   const step = wanted < 0 ? -1 : 1;
   const most = Math.abs(wanted) || list.count;
-  let [removed, equal] = [0, 0];
+  let [removed, equal, compared] = [0, 0, 0];
   let index = wanted < 0 ? list.count - 1 : 0;
   tree.seekAt(index);
   while (removed + equal < most && index >= 0 && index < list.count) {
@@ -153,10 +156,12 @@ function removeEqual(
       equal = 0;
       tree.seekAt(index);
     }
+    compared++;
     index += step;
     if (step > 0) tree.next();
     else tree.previous();
   }
+  context.keyspace.budget.visited(stepsOfSearch(list, element, compared) + removalSteps * removed);
   if (equal > 0) removeRange(context, list, step > 0 ? index - equal : index + 1, equal);
   return removed + equal;
 }

@@ -5,12 +5,14 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
+import { Allowance } from '../../bytes/budget.js';
+import { refusalIn } from '../../bytes/capacity-error.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import type { ReadContext } from '../../specs/command-spec.js';
 import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
 import { sendStreamed } from '../../values/streamed-replies.js';
-import { isElement, openList } from './list-values.js';
+import { isElement, openList, stepsOfSearch } from './list-values.js';
 
 const longMax = 2n ** 63n - 1n;
 const outOfLong = `ERR value is out of range, value must between ${-longMax} and ${longMax}`;
@@ -67,8 +69,16 @@ export function lpos(context: ReadContext, args: Args, reply: ReplySink): void {
   tree.seekAt(isReversed ? count - 1 : 0);
   const held = context.keyspace.holdTree(tree, compared, isReversed);
   const element = new Uint8Array(args.view(2));
-  const search = new ElementSearch(held, element, wanted, isReversed ? count - 1 : 0);
+  const { budget } = context.keyspace;
+  const search = new ElementSearch(
+    held,
+    element,
+    wanted,
+    new Allowance(budget),
+    isReversed ? count - 1 : 0,
+  );
   sendStreamed(search, tree.charge > agreedLimits.streamedPieceBytes, reply);
+  budget.visited(stepsOfSearch(list, element, search.compared));
 }
 
 /** Approximate memory of a waiting reply in addition to the data that it holds. */
@@ -85,11 +95,13 @@ class ElementSearch implements StreamedReply {
   private readonly most: number;
   private isSearched = false;
   private sent = 0;
+  compared = 0;
 
   constructor(
     private readonly held: HeldTree,
     private readonly element: Uint8Array,
     private readonly wanted: Wanted,
+    private readonly allowance: Allowance,
     /** The index of the current element in the list. */
     private index: number,
   ) {
@@ -104,7 +116,12 @@ class ElementSearch implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { found, wanted } = this;
     if (!this.isSearched) {
-      if (!this.search()) return false;
+      try {
+        if (!this.search()) return false;
+      } catch (error) {
+        reply.error(refusalIn(error));
+        return true;
+      }
       this.isSearched = true;
       if (wanted.count !== null) reply.array(found.length);
       else if (found.length === 0) reply.nil();
@@ -125,9 +142,14 @@ class ElementSearch implements StreamedReply {
       if (isElement(this.element, held.bytes, held.start, held.end)) {
         left -= this.element.length;
         if (this.skipped > 0) this.skipped--;
-        else found.push(this.index);
+        else {
+          // The array leaves copies behind as it grows.
+          this.allowance.take(4 * indexBytes);
+          found.push(this.index);
+        }
       }
       this.index += step;
+      this.compared++;
       held.next();
     }
     return false;

@@ -1,6 +1,7 @@
 /** Helpers with which the commands for lists find, read and change them. */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import { comparedBytesPerStep } from '../../bytes/budget.js';
 import { equalBytes } from '../../bytes/byte-ranges.js';
 import { ListItems } from '../../keyspace/trees/list-items.js';
 import type { ApplyContext, ReadContext } from '../../specs/command-spec.js';
@@ -107,4 +108,9 @@ export function rangeOf(first: number, last: number, length: number): ElementRan
   const from = Math.max(0, first < 0 ? length + first : first);
   const end = Math.min(length, (last < 0 ? length + last : last) + 1);
   return from < end ? { from, count: end - from } : { from: 0, count: 0 };
+}
+
+/** Returns the most work of comparing an element with `count` of those in a list. */
+export function stepsOfSearch(list: ListItems, element: Uint8Array, count: number): number {
+  return count + Math.min(count * element.length, list.tree.charge) / comparedBytesPerStep;
 }

@@ -14,7 +14,7 @@ import {
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { listRemovals } from './list-removals.js';
-import { changeList, isElement, listLevel } from './list-values.js';
+import { changeList, isElement, listLevel, stepsOfSearch } from './list-values.js';
 
 const described = { group: 'list', level: listLevel } as const;
 
@@ -57,6 +57,9 @@ function linsert(context: ApplyContext, args: Args, reply: ReplySink): void {
   if (context.peek(args, 1) === ABSENT) return reply.integer(0);
   changeList(context, args, reply, (list) => {
     const pivot = indexOf(list, args.view(3));
+    context.keyspace.budget.visited(
+      stepsOfSearch(list, args.view(3), pivot < 0 ? list.count : pivot),
+    );
     if (pivot < 0) {
       reply.integer(-1);
       return null;

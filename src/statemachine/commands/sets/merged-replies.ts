@@ -1,10 +1,13 @@
 /** Replies of SINTER, SUNION, SDIFF and SINTERCARD for large sets, which are created in steps. */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
+import { Allowance } from '../../bytes/budget.js';
+import { collectStep } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import type { StreamedView } from '../../keyspace/keyspace-view.js';
 import type { SetItems } from '../../keyspace/trees/set-items.js';
 import type { Operation } from './set-algebra.js';
+import { stepsPerResult } from './set-algebra.js';
 import { heldMembers, memberStart, SetMerge } from './set-merge.js';
 
 /** Approximate memory of a waiting reply in addition to the data that it holds. */
@@ -15,11 +18,14 @@ export class MergedMembers implements StreamedReply {
   readonly length = 0;
   private readonly merge: SetMerge;
   private readonly steps: Generator<void, void>;
-  private readonly members = new PackedStrings();
+  private readonly members: PackedStrings;
   private isMerged = false;
   private sent = 0;
 
   constructor(keyspace: StreamedView, operation: Operation, sets: readonly (SetItems | null)[]) {
+    this.members = new PackedStrings(
+      new Allowance(keyspace.budget, stepsPerResult(operation, sets)),
+    );
     this.merge = new SetMerge(operation, sets, heldMembers(keyspace));
     this.steps = this.merge.visit((item, start, end) => {
       this.members.add(item, memberStart(item, start), end);
@@ -34,7 +40,8 @@ export class MergedMembers implements StreamedReply {
   next(reply: ReplySink): boolean {
     const { members } = this;
     if (!this.isMerged) {
-      if (!this.steps.next().done) return false;
+      const outcome = collectStep(this.steps, reply);
+      if (outcome !== 'done') return outcome === 'refused';
       this.isMerged = true;
       this.merge.close();
       reply.set(members.count);

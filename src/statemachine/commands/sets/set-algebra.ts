@@ -2,6 +2,8 @@
  * Intersections, unions and differences of small sets. Each member of the result is found by a
  * search in the other sets, so no table of the result is needed. For large sets see set-merge.ts.
  */
+
+import { comparedBytesPerStep } from '../../bytes/budget.js';
 import type { SetItems } from '../../keyspace/trees/set-items.js';
 
 export type Operation = 'inter' | 'union' | 'diff';
@@ -24,8 +26,53 @@ export function areLarge(operation: Operation, sets: readonly (SetItems | null)[
   const searches =
     operation === 'union'
       ? counts.reduce((sum, count, at) => sum + count * (at + 1), 0)
-      : counts.length * (operation === 'inter' ? Math.min(...counts) : counts[0]!);
+      : counts.length *
+        (operation === 'inter' ? counts.reduce((one, other) => Math.min(one, other)) : counts[0]!);
   return searches > searchesMax;
+}
+
+/** Memory of an open set with its position. */
+export const openSetBytes = 2000;
+/** Memory of a member of a small set, which a merge sorts first. */
+const sortedMemberBytes = 200;
+/** Steps for opening a set, and for a member of the result. */
+const openSteps = 100;
+const resultSteps = 12;
+
+interface Operand {
+  readonly count: number;
+  readonly isSorted: boolean;
+  readonly tree: { readonly charge: number };
+}
+
+/** Returns the steps for one member of the result. A union looks at all sets to find it. */
+export function stepsPerResult(operation: Operation, sets: readonly unknown[]): number {
+  return resultSteps + (operation === 'union' ? sets.filter((set) => set !== null).length / 2 : 0);
+}
+
+/** Returns the work and the memory of an operation, apart from its result (bytes/budget.ts). */
+export function demandOf(
+  operation: Operation,
+  sets: readonly (Operand | null)[],
+  isStored: boolean,
+): readonly [steps: number, bytes: number] {
+  const main = isStored ? mainPart(operation, sets) : null;
+  const held = sets.filter((set) => set !== null);
+  const sum = (of: (set: Operand) => number) =>
+    held.reduce((total, set) => (set === main ? total : total + of(set)), 0);
+  const stepsOf = (set: Operand | null) =>
+    set === null ? 0 : set.count + set.tree.charge / comparedBytesPerStep / 4;
+  let read = sum(stepsOf);
+  if (operation === 'inter')
+    read = sets.reduce((least, set) => Math.min(least, stepsOf(set)), read);
+  else if (operation === 'diff' && main === null) read = stepsOf(sets[0]!);
+  const sorted = sum((set) => (set.isSorted ? 0 : set.count));
+  // A union reads each member once. Otherwise it is searched in every set.
+  const perMember = operation === 'union' && main === null ? 2 : 2 * held.length;
+  return [
+    held.length * openSteps + sorted * resultSteps + read * perMember,
+    held.length * openSetBytes + sorted * sortedMemberBytes,
+  ];
 }
 
 /** Smaller results are not worth a copy. */

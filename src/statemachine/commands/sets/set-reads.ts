@@ -79,7 +79,7 @@ function sscan(context: ReadContext, args: Args, reply: ReplySink): void {
  */
 function combine(operation: Operation): ReadSpec['read'] {
   return (context, args, reply) => {
-    const sets = openSets(context, args, 1, args.count, reply);
+    const sets = openSets(context, args, 1, args.count, reply, operation);
     if (sets === null) return;
     if (areLarge(operation, sets)) {
       return sendStreamed(new MergedMembers(context.keyspace, operation, sets), true, reply);
@@ -119,7 +119,7 @@ function sintercard(context: ReadContext, args: Args, reply: ReplySink): void {
   }
   const limit = cardLimit(args, Number(numberOfKeys));
   if (typeof limit === 'string') return reply.error(limit);
-  const sets = openSets(context, args, 2, 2 + Number(numberOfKeys), reply);
+  const sets = openSets(context, args, 2, 2 + Number(numberOfKeys), reply, 'inter');
   if (sets === null) return;
   if (areLarge('inter', sets)) {
     return sendStreamed(new MergedCount(context.keyspace, sets, limit), true, reply);

@@ -7,6 +7,7 @@ import { SetEncoding, SetItems } from '../../keyspace/trees/set-items.js';
 import type { ReadContext } from '../../specs/command-spec.js';
 import { ofType } from '../../specs/key-access.js';
 import { openTree, type TreeKind } from '../../values/tree-access.js';
+import { demandOf, type Operation, openSetBytes } from './set-algebra.js';
 
 /** The code of the type, as stored in the keyspace. */
 export const setCode = 9;
@@ -43,8 +44,11 @@ export function openSets(
   first: number,
   end: number,
   reply: ReplySink,
+  operation: Operation,
+  isStored = false,
 ): readonly (SetItems | null)[] | null {
   const { keyspace } = context;
+  if (!keyspace.budget.admits(0, (end - first) * openSetBytes, reply)) return null;
   const sets: (SetItems | null)[] = [];
   for (let index = first; index < end; index++) {
     const slot = ofType(setCode, context, context.find(args, index), reply);
@@ -53,7 +57,7 @@ export function openSets(
     if (set !== null) keyspace.openTree(slot, set);
     sets.push(set);
   }
-  return sets;
+  return keyspace.budget.admits(...demandOf(operation, sets, isStored), reply) ? sets : null;
 }
 
 /** Adds a member and chooses the encoding as Redis does. Returns true if the member is new. */

@@ -16,9 +16,17 @@ import {
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { replyItems } from '../../values/item-replies.js';
-import { changeTree, storeTree } from '../../values/tree-access.js';
+import { admitsPicks } from '../../values/random-members.js';
+import { changeTree, handleOf, storeTree } from '../../values/tree-access.js';
 import { HashStrings } from '../hashes/hash-values.js';
-import { areLarge, mainPart, type Operation, resultOf, visitResult } from './set-algebra.js';
+import {
+  areLarge,
+  mainPart,
+  type Operation,
+  resultOf,
+  stepsPerResult,
+  visitResult,
+} from './set-algebra.js';
 import { memberStart, presentMembers, SetMerge } from './set-merge.js';
 import { addMember, growing, openSets, setCode, setLevel, shrinking } from './set-values.js';
 
@@ -85,6 +93,8 @@ function spop(context: ApplyContext, args: Args, reply: ReplySink): void {
   const count = popped(args)!;
   if (slot === ABSENT || count === 0) return isOne ? reply.nil() : reply.set(0);
   keyspace.openTree(slot, sets);
+  // The whole set is sent in pieces, but a part of it at once.
+  if (!isOne && count < sets.count && !admitsPicks(keyspace, sets, count, reply)) return;
   if (!isOne) reply.set(Math.min(count, sets.count));
   if (count >= sets.count) {
     replyItems(keyspace, sets.tree, new HashStrings(sets, 'fields'), reply);
@@ -107,14 +117,19 @@ function spop(context: ApplyContext, args: Args, reply: ReplySink): void {
 function store(operation: Operation): WriteSpec['apply'] {
   return (context, args, reply) => {
     const { keyspace } = context;
-    const sources = openSets(context, args, 2, args.count, reply);
+    const sources = openSets(context, args, 2, args.count, reply, operation, true);
     if (sources === null) return;
     const result = keyspace.collection(SetItems);
     const main = mainPart(operation, sources);
     if (main === null) result.create();
     if (main !== null) changeCopy(operation, main, sources, result);
-    else if (areLarge(operation, sources)) createMerged(operation, sources, result);
-    else {
+    else if (areLarge(operation, sources)) {
+      const steps = stepsPerResult(operation, sources);
+      createMerged(operation, sources, result, keyspace.budget.stepsLeft / steps);
+      if (!keyspace.budget.admits(result.count * steps, 0, reply)) {
+        return keyspace.dropTree(handleOf(result));
+      }
+    } else {
       visitResult(operation, sources, (...member) => {
         addMember(result, ...member);
         return true;
@@ -145,12 +160,13 @@ function createMerged(
   operation: Operation,
   sources: readonly (SetItems | null)[],
   result: SetItems,
+  countMax: number,
 ): void {
   const steps = new SetMerge(operation, sources, presentMembers).visit((item, start, end) => {
     const isLarge = result.isSorted && result.encoding === SetEncoding.hashtable;
     if (isLarge) result.addLast(item, start, end);
     else addMember(result, item, memberStart(item, start), end);
-    return true;
+    return result.count <= countMax;
   });
   while (!steps.next().done);
 }

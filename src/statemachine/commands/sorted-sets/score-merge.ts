@@ -8,6 +8,7 @@ import { compare } from '../../keyspace/trees/nodes.js';
 import { SetItems } from '../../keyspace/trees/set-items.js';
 import { readScore, SCORE_BYTES, SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
 import type { Operation } from '../sets/set-algebra.js';
+import { stepsPerResult } from '../sets/set-algebra.js';
 import {
   FewMembers,
   memberStart,
@@ -109,17 +110,20 @@ export class Source {
 }
 
 /** Opens the value of a slot, which is a set or a sorted set. */
-export function openSource(
-  keyspace: StreamedView,
-  slot: number,
-  weight: number,
-  isCounted: boolean,
-  open: OpenMembers,
-): Source {
+export function openOperand(keyspace: StreamedView, slot: number): Source['set'] {
   const { nodes } = keyspace.collection(SetItems).tree;
   const isScored = keyspace.typeOf(slot) === sortedSetCode;
   const set = isScored ? new SortedSetItems(nodes) : new SetItems(nodes);
   keyspace.openTree(slot, set);
+  return set;
+}
+
+export function openSource(
+  set: Source['set'],
+  weight: number,
+  isCounted: boolean,
+  open: OpenMembers,
+): Source {
   const members = set.isSorted ? open(set) : new FewMembers(set.sortedFields());
   return new Source(set, members, weight, isCounted);
 }
@@ -147,6 +151,10 @@ export class ScoreMerge {
 
   get heldBytes(): number {
     return this.sources.reduce((sum, source) => sum + (source?.heldBytes ?? 0), 0);
+  }
+
+  get resultSteps(): number {
+    return stepsPerResult(this.operation, this.sources);
   }
 
   /** Visits the members of the result, until `visit` returns false. */

@@ -4,6 +4,7 @@
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { ReplySink, StreamedReply } from '../../../resp/reply-sink.js';
+import { Allowance, type Budget } from '../../bytes/budget.js';
 import { collectStep } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import type { SortedSetItems, UseMember } from '../../keyspace/trees/sorted-set-items.js';
@@ -16,12 +17,18 @@ const firstCount = 64;
 const manyMembers = 1000;
 /** Approximate length of an encoded member in addition to its bytes. */
 const memberBytes = 16;
+/** Memory of the score of a member and of its place, while the members are sorted. */
+const sortingBytes = 40;
 
 export class ScoredMembers {
-  readonly members = new PackedStrings();
+  readonly members: PackedStrings;
   private scores = new Float64Array(firstCount);
   /** The numbers of the members in their order, after sort(). */
   private order: Uint32Array = new Uint32Array(0);
+
+  constructor(budget: Budget, { resultSteps }: ScoreMerge) {
+    this.members = new PackedStrings(new Allowance(budget, resultSteps, sortingBytes));
+  }
 
   get count(): number {
     return this.members.count;
@@ -94,7 +101,7 @@ const overheadBytes = 1000;
 /** The reply of ZUNION, ZINTER and ZDIFF. */
 export class MergedScores implements StreamedReply {
   readonly length = 0;
-  private readonly result = new ScoredMembers();
+  private readonly result: ScoredMembers;
   private readonly steps: Generator<void, void>;
   private isSorted = false;
   private sent = 0;
@@ -102,7 +109,9 @@ export class MergedScores implements StreamedReply {
   constructor(
     private readonly merge: ScoreMerge,
     private readonly hasScores: boolean,
+    budget: Budget,
   ) {
+    this.result = new ScoredMembers(budget, merge);
     this.steps = mergeAndSort(merge, this.result);
   }
 

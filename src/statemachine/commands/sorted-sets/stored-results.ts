@@ -2,6 +2,8 @@
 
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import { type Budget, comparedBytesPerStep } from '../../bytes/budget.js';
+import { collectAll } from '../../bytes/capacity-error.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import { SortedSetItems } from '../../keyspace/trees/sorted-set-items.js';
 import type {
@@ -17,7 +19,7 @@ import { levelOfParser, levelOfRead } from '../../specs/newer-options.js';
 import { readSpec, twoKeys, withKeyUses, writeSpec } from '../../specs/spec-helpers.js';
 import { sendStreamed } from '../../values/streamed-replies.js';
 import { storeTree } from '../../values/tree-access.js';
-import { mainPart, type Operation, resultOf } from '../sets/set-algebra.js';
+import { demandOf, mainPart, type Operation, openSetBytes, resultOf } from '../sets/set-algebra.js';
 import { heldMembers, presentMembers } from '../sets/set-merge.js';
 import { setCode } from '../sets/set-values.js';
 import { type WantedRange, wantedRange } from './member-ranges.js';
@@ -28,7 +30,7 @@ import {
   type MergeUse,
   mergeOptions,
 } from './merge-options.js';
-import { openSource, ScoreMerge, type Source } from './score-merge.js';
+import { openOperand, openSource, ScoreMerge, type Source } from './score-merge.js';
 import { MergedCount, MergedScores, mergeAndSort, ScoredMembers } from './scored-members.js';
 import {
   addMember,
@@ -40,6 +42,7 @@ import {
 
 /** Results of fewer members are created at once. */
 const fewMembers = 1000;
+const copiedMemberSteps = 12;
 
 interface OpenedSources {
   /** Null for each key that does not exist. */
@@ -74,12 +77,16 @@ function openSources(
   const level = levelOfRead(context);
   const options = mergeOptions(args, first + keyCount, keyCount, operation, use, level);
   if (typeof options === 'string') return fail(reply, options);
+  if (!keyspace.budget.admits(0, keyCount * openSetBytes, reply)) return null;
+  const sets = slots.map((slot) => (slot === ABSENT ? null : openOperand(keyspace, slot)));
+  const main = use === 'store' ? mainPart(operation, sets) : null;
+  const isCopied =
+    main !== null && isCopyable(main, options.weights[sets.indexOf(main)]!, options.isCounted);
+  if (!keyspace.budget.admits(...demandOf(operation, sets, isCopied), reply)) return null;
   // Only a reply may be created in steps, between which others write.
   const open = use === 'store' ? presentMembers : heldMembers(keyspace);
-  const sources = slots.map((slot, nth) =>
-    slot === ABSENT
-      ? null
-      : openSource(keyspace, slot, options.weights[nth]!, options.isCounted, open),
+  const sources = sets.map(
+    (set, nth) => set && openSource(set, options.weights[nth]!, options.isCounted, open),
   );
   return { sources, options };
 }
@@ -108,7 +115,7 @@ function combine(name: string, operation: Operation, use: 'reply' | 'count'): Re
     const result =
       use === 'count'
         ? new MergedCount(merge, options.limit)
-        : new MergedScores(merge, options.hasScores);
+        : new MergedScores(merge, options.hasScores, context.keyspace.budget);
     sendStreamed(result, isLong, reply);
   };
 }
@@ -119,26 +126,37 @@ function store(name: string, operation: Operation): WriteSpec['apply'] {
     const opened = openSources(context, args, reply, 2, name, operation, 'store');
     if (opened === null) return;
     const sortedSets = context.keyspace.collection(SortedSetItems);
-    createResult(operation, opened, sortedSets);
+    if (!createResult(operation, opened, sortedSets, context.keyspace.budget, reply)) return;
     storeTree(context, args, reply, 1, sortedSets, growing, name);
   };
 }
 
+/** Returns true if the members of this set keep their scores in the result. */
+function isCopyable(set: Source['set'], weight: number, isCounted: boolean): set is SortedSetItems {
+  return set instanceof SortedSetItems && weight === 1 && !isCounted;
+}
+
+/** Returns false after an error reply. */
 function createResult(
   operation: Operation,
   { sources, options: { aggregate } }: OpenedSources,
   result: SortedSetItems,
-): void {
+  budget: Budget,
+  reply: ReplySink,
+): boolean {
   const main = mainPart(operation, sources);
-  if (main?.set instanceof SortedSetItems && main.weight === 1 && !main.isCounted) {
+  if (main !== null && isCopyable(main.set, main.weight, main.isCounted)) {
     const others = sources.filter((source) => source !== main);
     result.openCopy(main.set);
-    return changeCopy(operation, new ScoreMerge('union', others, aggregate), aggregate, result);
+    changeCopy(operation, new ScoreMerge('union', others, aggregate), aggregate, result);
+    return true;
   }
-  const members = new ScoredMembers();
-  const steps = mergeAndSort(new ScoreMerge(operation, sources, aggregate), members);
-  while (!steps.next().done);
+  const merge = new ScoreMerge(operation, sources, aggregate);
+  const members = new ScoredMembers(budget, merge);
+  const steps = mergeAndSort(merge, members);
+  if (!collectAll(steps, reply)) return false;
   members.storeIn(result);
+  return true;
 }
 
 /** Adds the other sets to a copy of the largest one, or removes them from a copy of the first. */
@@ -181,6 +199,9 @@ function zrangestore(context: ApplyContext, args: Args, reply: ReplySink): void 
     const source = new SortedSetItems(keyspace.nodes);
     keyspace.openTree(slot, source);
     copyRange(source, wanted, result);
+    keyspace.budget.visited(
+      result.count * copiedMemberSteps + result.tree.charge / comparedBytesPerStep,
+    );
   }
   storeTree(context, args, reply, 1, result, growing, 'zrangestore');
 }

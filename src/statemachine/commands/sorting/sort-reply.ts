@@ -21,6 +21,8 @@ export function limited(
 
 /** Approximate memory of a string in a reply in addition to its bytes. */
 const elementBytes = 16;
+/** Memory of a value that GET has found, until it is sent. */
+const foundBytes = 64;
 
 /** The result of a SORT, which is created step by step. */
 export class Sorting {
@@ -100,6 +102,7 @@ export class Sorting {
   findValues(): string | null {
     if (!this.readsKeys || this.gets.length === 0) return null;
     const values: (ByteRange | null)[] = [];
+    const { budget } = this.context.keyspace;
     let bytes = 0;
     for (let nth = 0; nth < this.length; nth++) {
       this.visit(nth, (found) => {
@@ -107,7 +110,10 @@ export class Sorting {
         bytes += elementBytes + (found === null ? 0 : found.end - found.start);
       });
       if (bytes > agreedLimits.sortedBytesMax) return tooLarge;
+      if (2 * bytes + nth * foundBytes > this.sorted.allowance.bytesLeft)
+        return budget.refuseMemory();
     }
+    budget.replied(2 * bytes);
     this.found = values;
     return null;
   }

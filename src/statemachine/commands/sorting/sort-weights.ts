@@ -1,4 +1,6 @@
 /** What SORT compares: the elements themselves, or the values that the pattern of BY names. */
+
+import type { Allowance } from '../../bytes/budget.js';
 import { latin1Text } from '../../bytes/latin1.js';
 import { numeralBytesMax } from '../../bytes/long-double.js';
 import { parseInt64 } from '../../bytes/numbers.js';
@@ -63,10 +65,11 @@ export class NumberWeights implements Weights {
 
 /** Texts of other keys. Elements without one come first. */
 export class TextWeights implements Weights {
-  private readonly texts = new PackedStrings();
+  private readonly texts: PackedStrings;
   private readonly isMissing: Uint8Array;
 
-  constructor(count: number) {
+  constructor(count: number, allowance: Allowance) {
+    this.texts = new PackedStrings(allowance);
     this.isMissing = new Uint8Array(count);
   }
 

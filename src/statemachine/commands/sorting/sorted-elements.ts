@@ -4,7 +4,9 @@
  */
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
+import { Allowance } from '../../bytes/budget.js';
 import { ByteRange } from '../../bytes/byte-ranges.js';
+import { refusalIn } from '../../bytes/capacity-error.js';
 import { PackedStrings } from '../../bytes/packed-strings.js';
 import type { HeldTree } from '../../keyspace/trees/held-tree.js';
 import type { ReadContext } from '../../specs/command-spec.js';
@@ -21,11 +23,14 @@ export const tooLarge =
   'for the elements as they are';
 /** Memory for the order of an element, while two runs are merged. */
 const orderBytes = 8;
+/** The same with its weight. */
+export const sortingBytes = orderBytes + 8;
 /** Bytes that take as long to read as finding the next element does. */
 const stepBytes = 16;
 
 export class SortedElements {
-  readonly elements = new PackedStrings();
+  readonly allowance: Allowance;
+  readonly elements: PackedStrings;
   /** The numbers of the elements in their order. */
   order: Uint32Array = new Uint32Array(0);
   private readonly weights: Weights | null;
@@ -40,10 +45,12 @@ export class SortedElements {
     args: Args,
     private readonly options: Pick<SortOptions, 'by' | 'isSorted' | 'isAlpha' | 'isDescending'>,
   ) {
+    this.allowance = new Allowance(context.keyspace.budget, 0, sortingBytes);
+    this.elements = new PackedStrings(this.allowance);
     const { by, isSorted, isAlpha } = options;
     this.by = isSorted && by > 0 ? new KeyPattern(args.view(by)) : null;
     if (!isSorted || (isAlpha && this.by === null)) this.weights = null;
-    else this.weights = isAlpha ? new TextWeights(count) : new NumberWeights(count);
+    else this.weights = isAlpha ? new TextWeights(count, this.allowance) : new NumberWeights(count);
   }
 
   get byteLength(): number {
@@ -52,8 +59,12 @@ export class SortedElements {
 
   /** Returns an error text if an element cannot be compared. */
   *sort(): Generator<void, string | null> {
-    const error = yield* this.read();
-    if (error !== null) return error;
+    try {
+      const error = yield* this.read();
+      if (error !== null) return error;
+    } catch (error) {
+      return refusalIn(error);
+    }
     const { count } = this.elements;
     if (this.options.isSorted) this.order = yield* sortInSteps(count, this.compare());
     else this.order = Uint32Array.from({ length: count }, (_, index) => index);

@@ -73,11 +73,16 @@ function xpending(context: ReadContext, args: Args, reply: ReplySink): void {
   const opened = openGroup(context, args, reply);
   if (opened === null) return;
   const { stream, group } = opened;
-  if (range === null) return replySummary(stream, group, reply);
+  if (range === null) return replySummary(context, stream, group, reply);
   replyPending(context, args, opened, range, reply);
 }
 
-function replySummary({ groups }: StreamItems, group: Group, reply: ReplySink): void {
+function replySummary(
+  { keyspace }: ReadContext,
+  { groups }: StreamItems,
+  group: Group,
+  reply: ReplySink,
+): void {
   reply.array(4);
   reply.integer(group.pending);
   if (group.pending === 0) {
@@ -87,7 +92,9 @@ function replySummary({ groups }: StreamItems, group: Group, reply: ReplySink): 
   }
   reply.text(textOfId(groups.pendingFrom(group, 0n, 1)[0]!.id));
   reply.text(textOfId(groups.lastPending(group)));
-  const busy = groups.consumers(group).filter(({ pending }) => pending > 0);
+  const consumers = groups.consumers(group);
+  keyspace.budget.visited(consumers.length * consumerSteps);
+  const busy = consumers.filter(({ pending }) => pending > 0);
   reply.array(busy.length);
   for (const { name, pending } of busy) {
     reply.array(2);
@@ -95,6 +102,8 @@ function replySummary({ groups }: StreamItems, group: Group, reply: ReplySink): 
     reply.text(String(pending));
   }
 }
+
+const consumerSteps = 20;
 
 function replyPending(
   context: ReadContext,
@@ -129,6 +138,7 @@ function replyPending(
   };
   const wanted = { idAt: items.idAt, filter, count, names, nowMs };
   sendStreamed(new PendingReply(hold(), hold(), wanted), true, reply);
+  context.keyspace.budget.visited(names.size * consumerSteps + items.count / 4);
 }
 
 /**

@@ -18,7 +18,7 @@ import {
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { boundedRead, changeGroup, consumerFor } from './group-values.js';
-import { acknowledge, deleteEntry } from './references.js';
+import { acknowledge, deleteEntry, groupSteps } from './references.js';
 import { idAt, idsFrom, invalidId } from './stream-id-arguments.js';
 import { changeStream, growing, shrinking, streamLevel } from './stream-values.js';
 import { type DeletedIds, Deletion, deletedIdsIn } from './stream-writes.js';
@@ -161,6 +161,7 @@ function xackdel(context: ApplyContext, args: Args, reply: ReplySink): void {
   };
   const remove = (stream: StreamItems, group: Group) => {
     const all = stream.groups.all().map((each) => (each.number === group.number ? group : each));
+    context.keyspace.budget.visited(groupSteps * all.length * ids.length);
     let [acknowledged, deleted] = [0, 0];
     reply.array(ids.length);
     for (const id of ids) {

@@ -3,6 +3,7 @@
  * of them has delivered it and got an acknowledgement.
  */
 import type { Args } from '../../../resp/args.js';
+import type { Budget } from '../../bytes/budget.js';
 import type { DropNodes } from '../../keyspace/trees/item-tree.js';
 import type { Group } from '../../keyspace/trees/stream-groups.js';
 import type { StreamId } from '../../keyspace/trees/stream-ids.js';
@@ -21,6 +22,10 @@ export function referencesAt(args: Args, index: number): References | null {
   if (args.is(index, 'DELREF')) return 'delete';
   return args.is(index, 'ACKED') ? 'acked' : null;
 }
+
+/** Steps for finding an entry, and for looking it up in one group. */
+const entrySteps = 60;
+export const groupSteps = 20;
 
 function isReferenced({ groups }: StreamItems, all: readonly Group[], id: StreamId): boolean {
   return all.some((group) => id > group.lastId || groups.findPending(group, id) !== null);
@@ -71,7 +76,12 @@ export function forgetBetween(
  * Does the same as StreamItems.trim(), but leaves out entries that are still referenced. After the
  * first one of these, it removes a limited number at once.
  */
-export function trimAcknowledged(stream: StreamItems, options: Trim, drop: DropNodes): number {
+export function trimAcknowledged(
+  stream: StreamItems,
+  options: Trim,
+  drop: DropNodes,
+  budget: Budget,
+): number {
   const { minId, maxLength = 0, most } = options;
   const { groups } = stream;
   const all = groups.all();
@@ -92,6 +102,7 @@ export function trimAcknowledged(stream: StreamItems, options: Trim, drop: DropN
   }
   const removedMax = Math.min(wanted, removed + entriesMax);
   for (let id = stream.firstId; removed < removedMax && id > 0n && id < end; ) {
+    budget.visited(entrySteps + groupSteps * all.length);
     const [next = 0n] = stream.ids(id + 1n, 1);
     if (!isReferenced(stream, all, id)) {
       stream.delete(id);

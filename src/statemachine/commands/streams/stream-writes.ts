@@ -23,7 +23,7 @@ import {
   writeSpec,
 } from '../../specs/spec-helpers.js';
 import { duplicateOf, remember } from './producers.js';
-import { deleteEntry, type References, referencesAt } from './references.js';
+import { deleteEntry, groupSteps, type References, referencesAt } from './references.js';
 import { idAt, idsFrom, invalidId, type NewId, newIdAt } from './stream-id-arguments.js';
 import {
   changeStream,
@@ -163,6 +163,7 @@ function xdelex(context: ApplyContext, args: Args, reply: ReplySink): void {
   }
   changeStream(context, args, reply, shrinking, (stream) => {
     const all = stream.groups.all();
+    context.keyspace.budget.visited(groupSteps * all.length * ids.length);
     const outcomes = ids.map((id) => deleteEntry(stream, all, id, references));
     reply.array(ids.length);
     for (const outcome of outcomes) {

@@ -7,7 +7,13 @@ import type { StreamItems } from '../../keyspace/trees/stream-items.js';
 import type { ApplyContext } from '../../specs/command-spec.js';
 import { newerLevel } from '../../specs/newer-options.js';
 import { integerAt, notAnInteger, syntaxError } from '../../specs/spec-helpers.js';
-import { forgetBetween, type References, referencesAt, trimAcknowledged } from './references.js';
+import {
+  forgetBetween,
+  groupSteps,
+  type References,
+  referencesAt,
+  trimAcknowledged,
+} from './references.js';
 import { idAt, invalidId, newIdAt } from './stream-id-arguments.js';
 
 /** With `~` and without LIMIT, no more entries are removed at once, as in Redis. */
@@ -132,7 +138,9 @@ export function trim(context: ApplyContext, stream: StreamItems, options: TrimOp
   const { minId, maxLength, references } = options;
   if (minId === undefined && maxLength === undefined) return 0;
   const drop: DropNodes = (...part) => context.keyspace.dropNodes(...part);
-  if (references === 'acked') return trimAcknowledged(stream, options, drop);
+  const { budget } = context.keyspace;
+  if (references !== 'keep') budget.visited(groupSteps * stream.groups.count);
+  if (references === 'acked') return trimAcknowledged(stream, options, drop, budget);
   const first = references === 'delete' ? stream.firstId : 0n;
   // As in Redis, only entries whose references are kept are removed in whole blocks.
   const isCoarse = options.isCoarse && references === 'keep';

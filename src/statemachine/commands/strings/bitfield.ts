@@ -178,7 +178,9 @@ class Fields {
     private slot: number,
     writes: readonly Field[],
   ) {
-    this.first = Math.floor(Math.min(...writes.map(({ offset }) => offset)) / 8);
+    this.first = Math.floor(
+      writes.reduce((least, { offset }) => Math.min(least, offset), Number.POSITIVE_INFINITY) / 8,
+    );
     this.bytes = bytesTo(writes);
     this.grows = this.bytes > (slot === ABSENT ? 0 : context.keyspace.valueLength(slot));
     if (this.grows) this.makeWritable();

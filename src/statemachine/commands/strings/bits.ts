@@ -3,6 +3,7 @@
 import { agreedLimits } from '../../../agreed-limits.js';
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
+import { comparedBytesPerStep } from '../../bytes/budget.js';
 import { parseInt64 } from '../../bytes/numbers.js';
 import { ABSENT } from '../../keyspace/keyspace-view.js';
 import type { ApplyContext, KeyspaceSpec, ReadContext } from '../../specs/command-spec.js';
@@ -134,13 +135,17 @@ function replyLookedUp(
 ): void {
   const from = bits.first >>> 3;
   const end = (bits.last >>> 3) + 1;
+  let readBytes = 0;
   const readPart = (part: Uint8Array, at: number) => {
     const before = at * 8;
     const last = Math.min(bits.last - before, part.length * 8 - 1);
-    return look(part, Math.max(0, bits.first - before), last, before);
+    const found = look(part, Math.max(0, bits.first - before), last, before);
+    readBytes += found === null ? part.length : (found - before) / 8;
+    return found;
   };
   const late = new LookedUp(context.keyspace.holdValue(slot), from, end, readPart, otherwise);
   sendStreamed(late, end - from > agreedLimits.streamedPieceBytes, reply);
+  context.keyspace.budget.visited(readBytes / comparedBytesPerStep);
 }
 
 /** Parses start, end and unit from argument 3 on, each of which may be missing. */
@@ -217,6 +222,8 @@ function bitOp(context: ApplyContext, args: Args, reply: ReplySink): void {
     slots.push(slot);
     if (slot !== ABSENT) length = Math.max(length, keyspace.valueLength(slot));
   }
+  const steps = ((1 + slots.length) * length) / comparedBytesPerStep;
+  if (!keyspace.budget.admits(steps, Math.min(1 + slots.length, 4) * length, reply)) return;
   if (length > 0) {
     const result = combined(context, operation, slots, length);
     const put = context.put(args, 2, result, 0);

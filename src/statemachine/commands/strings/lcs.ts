@@ -167,6 +167,10 @@ function lcs(context: ReadContext, args: Args, reply: ReplySink): void {
   const lengths = slots.map((slot) => (slot === ABSENT ? 0 : keyspace.valueLength(slot)));
   // Redis needs four bytes for each pair, so it refuses longer strings.
   if ((lengths[0]! + 1) * (lengths[1]! + 1) * 4 > stringBytesMax) return reply.error(tooMuchMemory);
+  const [height, width] = [lengths[0]! + 1, lengths[1]! + 1];
+  const bytes = Math.ceil((height * width) / 8) + height + columnBytes * width;
+  if (!keyspace.budget.admits((height * (width + 8)) / cellsPerStep, bytes, reply)) return;
+  keyspace.budget.replied(bytes);
   const copied = (slot: number) =>
     slot === ABSENT ? new Uint8Array(0) : copyValue(keyspace, slot);
   const table = new LcsTable(copied(slots[0]!), copied(slots[1]!));
@@ -174,6 +178,9 @@ function lcs(context: ReadContext, args: Args, reply: ReplySink): void {
   sendStreamed(new LcsReply(table, options), isLong, reply);
 }
 
+const cellsPerStep = 8;
+/** A byte of the second string, and its cells in two rows. */
+const columnBytes = 9;
 /** About one ms of work. */
 const cellsAtOnce = 256 * 1024;
 

@@ -50,8 +50,11 @@ export function valueIs(
   return equalBytes(value, keyspace.valueStart(slot), args.bytes, args.start(index), length);
 }
 
+const hashedBytesPerStep = 16;
+
 /** Returns the digest of a value in the format of DIGEST. */
 export function digestOfValue({ keyspace }: ReadContext, slot: number): string {
   const start = keyspace.valueStart(slot);
+  keyspace.budget.visited(keyspace.valueLength(slot) / hashedBytesPerStep);
   return xxh3Hex(keyspace.valueBuffer(slot).subarray(start, start + keyspace.valueLength(slot)));
 }

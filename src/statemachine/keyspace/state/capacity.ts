@@ -148,6 +148,11 @@ export class Capacity {
     return Math.max(0, Math.floor(this.memoryBytesMax - this.memoryBytes));
   }
 
+  /** What is free without the gaps and the deleted values, which are still in memory. */
+  get untouchedMemoryBytes(): number {
+    return Math.max(0, this.memoryBytesMax - this.unfreedMemoryBytes - this.blocks.holeBytes);
+  }
+
   private get isMemoryFull(): boolean {
     return this.memoryBytes > this.memoryBytesMax;
   }

@@ -1,5 +1,5 @@
 /** The arguments of a library function, with the checks of Lua. */
-import { type Machine, numberOf, textOf } from '../machine.js';
+import { type Machine, textOf } from '../machine.js';
 import { Table } from '../table.js';
 import { type LuaError, type LuaFunction, typeName, type Value } from '../value.js';
 
@@ -39,7 +39,7 @@ export class Arguments {
     const value = this.values[at - 1];
     if (typeof value === 'number') return value;
     if (value === undefined && otherwise !== undefined) return otherwise;
-    const number = numberOf(value);
+    const number = this.machine.toNumber(value);
     if (number === null) throw this.wrong(at, 'number');
     return number;
   }

@@ -1,6 +1,7 @@
 /** The functions of Lua that do not belong to a library. */
 import { SyntaxFault } from '../lexer.js';
-import { type Machine, numberOf, textOf } from '../machine.js';
+import { type Machine, textOf } from '../machine.js';
+import { sizeOfSource, sizeOfString, sizes } from '../sizes.js';
 import { Table } from '../table.js';
 import {
   all,
@@ -67,8 +68,9 @@ const wordMax = 2n ** 64n - 1n;
 
 function toNumber(given: Arguments): Results {
   const base = given.int32(2, 10);
-  if (base === 10) return numberOf(given.any(1)) ?? undefined;
+  if (base === 10) return given.machine.toNumber(given.any(1)) ?? undefined;
   const text = given.string(1).toLowerCase();
+  given.machine.budget.work(text.length);
   if (base < 2 || base > 36) throw given.fault(2, 'base out of range');
   const [, sign, written] = wholeNumeral.exec(text.split('\0', 1)[0]!)!;
   const digits = base === 16 ? written!.replace(/^0x(?=[0-9a-f])/, '') : written!;
@@ -111,9 +113,11 @@ export function guarded(
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
     machine.steps -= caughtSteps;
+    const { value } = error;
+    machine.budget.allocate(typeof value === 'string' ? sizeOfString(value.length) : sizes.table);
     machine.stackLeft = stackLeft;
     machine.site = site;
-    return [false, ...all(caught(error.value))];
+    return [false, ...all(caught(value))];
   }
 }
 
@@ -161,8 +165,14 @@ function errorFunctions(machine: Machine): Functions {
 /** Functions that access tables without their metamethods, and those for metatables. */
 function rawFunctions(machine: Machine): Functions {
   return {
-    rawget: (given) => given.table(1).get(given.any(2)),
-    rawequal: (given) => given.any(1) === given.any(2),
+    rawget: (given) => {
+      machine.comparing(given.values[1]);
+      return given.table(1).get(given.any(2));
+    },
+    rawequal: (given) => {
+      machine.comparing(given.values[1]);
+      return given.any(1) === given.any(2);
+    },
     rawset: (given) => {
       machine.putRaw(given.table(1), given.any(2), given.any(3));
       return given.values[0];
@@ -181,7 +191,7 @@ function walkFunctions(machine: Machine, globals: Table): Functions {
     const table = new Arguments(machine, values).table(1);
     const from = table.placeAfter(values[1]);
     if (from < 0) throw machine.fault("invalid key to 'next'");
-    const place = table.nextPlace(from);
+    const place = machine.nextPlace(table, from);
     return place < 0 ? undefined : [table.keyAt(place), table.valueAt(place)];
   });
   machine.next = next;
@@ -202,6 +212,7 @@ function loadText(machine: Machine, globals: Table, source: string, name: string
   const chunk = chunkName(named, nameBytes.running);
   machine.took(loadSteps + 10 * source.length);
   machine.takeRoom(loadBytes);
+  machine.budget.allocate(sizeOfSource(source));
   if (source.startsWith('\x1b')) return [undefined, `${chunk}: bad header in precompiled chunk`];
   try {
     return machine.compile(source, chunk, globals);

@@ -1,6 +1,7 @@
 /** The library `coroutine`. */
 import { Coroutine } from '../coroutine.js';
 import type { Machine } from '../machine.js';
+import { sizes } from '../sizes.js';
 import type { Table } from '../table.js';
 import {
   LuaError,
@@ -29,6 +30,7 @@ function create(given: Arguments): Coroutine {
     throw given.fault(1, 'Lua function expected');
   }
   machine.took(createSteps);
+  machine.budget.allocate(sizes.routine);
   machine.hasCoroutines = true;
   return new Coroutine(main);
 }
@@ -51,6 +53,7 @@ function resume(machine: Machine, coroutine: Coroutine, given: readonly Value[])
   try {
     const results = coroutine.resume(given);
     coroutine.heldBytes = stackLeft - resumeBytes - machine.stackLeft;
+    machine.budget.allocate(Math.max(0, coroutine.heldBytes - heldBytes));
     return results;
   } catch (error) {
     coroutine.status = 'dead';

@@ -1,8 +1,10 @@
 /** The function string.format, with the output of printf in C. */
 import { fixed, general, scientific } from '../numbers.js';
+import { sizes } from '../sizes.js';
 import type { Results } from '../value.js';
 import type { Arguments } from './arguments.js';
 import { wholeOf, wholeUnsignedOf } from './binary.js';
+import { GrowingText } from './growing-text.js';
 
 const item = /%([-+ #0]*)(\d*)(?:\.(\d*))?([\s\S])?/g;
 const repeatable = '-+ #0';
@@ -77,13 +79,15 @@ const quotes: Readonly<Record<string, string>> = {
   '\0': '\\000',
 };
 
-function quoted(text: string): string {
-  return `"${text.replace(/["\\\n\r\0]/g, (char) => quotes[char]!)}"`;
+function escaped(text: string): string {
+  return text.replace(/["\\\n\r\0]/g, (char) => quotes[char]!);
 }
 
 export function format(given: Arguments): Results {
   const { machine } = given;
   let at = 1;
+  const growing = new GrowingText(machine.budget);
+  machine.budget.need(given.string(1).length * sizes.place);
   const made = given.string(1).replace(item, (...found: readonly (string | undefined)[]) => {
     const [all = '', flags = '', width = '', precision, kind] = found;
     if (all === '%%') return '%';
@@ -119,10 +123,10 @@ export function format(given: Arguments): Results {
       case 'G':
         return real(given.number(at), kind, shape);
       case 'q':
-        return quoted(given.string(at));
+        return `"${growing.addChanged(given.string(at), escaped)}"`;
       case 's': {
         const text = given.string(at);
-        if (shape.precision === null && text.length >= wholeTextMin) return text;
+        if (shape.precision === null && text.length >= wholeTextMin) return growing.add(text);
         // As in C, the text ends at a zero byte.
         const shown = text.split('\0', 1)[0]!;
         return padded(shown.slice(0, shape.precision ?? shown.length), '', shape, false);

@@ -1,6 +1,7 @@
 /** The parser of cjson.decode(), which accepts more than JSON allows. */
 import type { Machine } from '../machine.js';
 import { numeralAt } from '../numbers.js';
+import { sizes } from '../sizes.js';
 import { Table } from '../table.js';
 import { Opaque, type Value } from '../value.js';
 
@@ -158,6 +159,7 @@ export class JsonReader {
       const made = this.escaped();
       if (made === null) return;
       parts.push(made);
+      machine.budget.need(parts.length * sizes.place);
     }
     this.at++;
     machine.making(this.at - start);
@@ -212,6 +214,7 @@ export class JsonReader {
       throw machine.fault(`Found too many nested data structures (${depth}) ${where}`);
     }
     if (depth * levelBytes > machine.stackLeft) throw machine.fault('stack overflow');
+    machine.budget.allocate(sizes.table);
     const table = new Table();
     this.next();
     if (kind === 'T_OBJ_BEGIN') this.fillObject(table, depth);
@@ -227,7 +230,7 @@ export class JsonReader {
       this.next();
       if (!this.is('T_COLON')) throw this.unexpected('colon');
       this.next();
-      table.set(key, this.value(depth + 1));
+      this.machine.budget.allocate(table.set(key, this.value(depth + 1)));
       this.next();
       if (this.is('T_OBJ_END')) return;
       if (!this.is('T_COMMA')) throw this.unexpected('comma or object end');
@@ -239,12 +242,12 @@ export class JsonReader {
     if (this.settings.marksArrays) {
       this.machine.took(valueSteps);
       table.meta = new Table();
-      table.meta.set(arrayMark, true);
+      this.machine.budget.allocate(sizes.table + table.meta.set(arrayMark, true));
       table.meta.isFixed = true;
     }
     if (this.is('T_ARR_END')) return;
     for (;;) {
-      table.list.push(this.value(depth + 1));
+      this.machine.budget.allocate(table.append(this.value(depth + 1)));
       this.next();
       if (this.is('T_ARR_END')) return;
       if (!this.is('T_COMMA')) throw this.unexpected('comma or array end');

@@ -1,9 +1,11 @@
 /** The library `cjson` as in Redis. */
 import type { Machine } from '../machine.js';
 import { textOfNumber } from '../numbers.js';
+import { sizes } from '../sizes.js';
 import { Table } from '../table.js';
 import { typeName, type Value } from '../value.js';
 import type { Arguments } from './arguments.js';
+import { GrowingText } from './growing-text.js';
 import { arrayMark, JsonReader, jsonNull, levelBytes } from './json-reader.js';
 import { type Functions, libraryOf } from './library.js';
 
@@ -22,10 +24,10 @@ const escapes: Readonly<Record<string, string>> = {
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are escaped.
 const escaped = /["\\/\u0000-\u001f\u007f]/g;
 
-function quoted(text: string): string {
+function withEscapes(text: string): string {
   const write = (char: string) =>
     escapes[char] ?? `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return `"${text.replace(escaped, write)}"`;
+  return text.replace(escaped, write);
 }
 
 /** The settings that a script can change. They are reset after the script. */
@@ -53,19 +55,27 @@ export class JsonSettings {
 }
 
 class Encoder {
+  private readonly growing: GrowingText;
+
   constructor(
     private readonly machine: Machine,
     private readonly settings: JsonSettings,
     private readonly hasArrayMarks: boolean,
-  ) {}
+  ) {
+    this.growing = new GrowingText(machine.budget);
+  }
+
+  private quoted(text: string): string {
+    return `"${this.growing.addChanged(text, withEscapes)}"`;
+  }
 
   encode(value: Value, depth = 0): string {
     const { machine } = this;
     if (--machine.steps < 0) machine.end();
     if (value === undefined || value === jsonNull) return 'null';
     if (typeof value === 'boolean') return String(value);
-    if (typeof value === 'string') return quoted(value);
-    if (typeof value === 'number') return this.number(value);
+    if (typeof value === 'string') return this.quoted(value);
+    if (typeof value === 'number') return this.growing.add(this.number(value));
     if (value instanceof Table) return this.table(value, depth + 1);
     throw this.refusal(value, 'type not supported');
   }
@@ -87,6 +97,8 @@ class Encoder {
       throw this.machine.fault(`Cannot serialise, excessive nesting (${depth})`);
     }
     if (depth * levelBytes > this.machine.stackLeft) throw this.machine.fault('stack overflow');
+    this.machine.budget.work(table.placeCount);
+    this.growing.add('{}');
     const isMarked = this.isMarked(table, depth);
     const length = isMarked ? table.length : this.lengthOfList(table);
     const parts: string[] = [];
@@ -114,7 +126,7 @@ class Encoder {
   }
 
   private key(key: Value): string {
-    if (typeof key === 'string') return quoted(key);
+    if (typeof key === 'string') return this.quoted(key);
     if (typeof key === 'number') return `"${this.number(key)}"`;
     throw this.refusal(key, 'table key must be a number or string');
   }
@@ -246,6 +258,7 @@ export function jsonLibrary(
     ...settingFunctions(settings, hasArrayMarks),
     new: () => {
       machine.took(librarySteps);
+      machine.budget.allocate(Object.keys(functions).length * sizes.routine);
       return jsonLibrary(machine, new JsonSettings(), hasArrayMarks);
     },
   };

@@ -1,9 +1,11 @@
 /** The library `cmsgpack`, which encodes values as MessagePack. */
 import type { Machine } from '../machine.js';
+import { sizes } from '../sizes.js';
 import { Table } from '../table.js';
 import type { Results, Value } from '../value.js';
 import type { Arguments } from './arguments.js';
 import { floatAt, floatBytes, integerAt, integerBytes } from './binary.js';
+import { GrowingText } from './growing-text.js';
 import type { Functions } from './library.js';
 
 const depthMax = 16;
@@ -55,10 +57,10 @@ function isList(table: Table): boolean {
   return most === count;
 }
 
-function packed(machine: Machine, value: Value, depth: number): string {
+function packed(machine: Machine, growing: GrowingText, value: Value, depth: number): string {
   if (--machine.steps < 0) machine.end();
   if (typeof value === 'boolean') return byte(value ? 0xc3 : 0xc2);
-  if (typeof value === 'number') return packedNumber(value);
+  if (typeof value === 'number') return growing.add(packedNumber(value));
   if (typeof value === 'string') {
     const head = headed(value.length, [
       [31, 0xa0, 0],
@@ -66,16 +68,17 @@ function packed(machine: Machine, value: Value, depth: number): string {
       [0xffff, 0xda, 2],
       [0xffffffff, 0xdb, 4],
     ]);
-    return head + value;
+    return growing.add(head + value);
   }
   // Values without an encoding, and tables that are nested too deeply, become nil.
   if (!(value instanceof Table) || depth === depthMax) return byte(0xc0);
   const parts: string[] = [];
+  machine.budget.work(value.placeCount);
   const list = isList(value);
   let count = 0;
   for (let place = value.nextPlace(0); place >= 0; place = value.nextPlace(place + 1)) {
-    if (!list) parts.push(packed(machine, value.keyAt(place), depth + 1));
-    parts.push(packed(machine, value.valueAt(place), depth + 1));
+    if (!list) parts.push(packed(machine, growing, value.keyAt(place), depth + 1));
+    parts.push(packed(machine, growing, value.valueAt(place), depth + 1));
     count++;
   }
   const [short, head] = list ? [0x90, 0xdc] : [0x80, 0xde];
@@ -84,7 +87,7 @@ function packed(machine: Machine, value: Value, depth: number): string {
     [0xffff, head, 2],
     [0xffffffff, head + 1, 4],
   ] as const;
-  return headed(count, forms) + parts.join('');
+  return growing.add(headed(count, forms)) + parts.join('');
 }
 
 class Unpacker {
@@ -141,12 +144,16 @@ class Unpacker {
   }
 
   private list(length: number, depth: number): Table {
+    this.machine.budget.allocate(sizes.table);
     const table = new Table();
-    for (let at = 0; at < length; at++) table.list.push(this.value(depth + 1));
+    for (let at = 0; at < length; at++) {
+      this.machine.budget.allocate(table.append(this.value(depth + 1)));
+    }
     return table;
   }
 
   private map(length: number, depth: number): Table {
+    this.machine.budget.allocate(sizes.table);
     const table = new Table();
     for (let left = length; left > 0; left--) {
       const key = this.value(depth + 1);
@@ -170,6 +177,7 @@ function unpacked(given: Arguments, limit: number | null, offset: number): Resul
   const values: Value[] = [];
   while (reader.at < text.length && (limit === null || values.length < limit)) {
     values.push(reader.value());
+    given.machine.budget.need(values.length * sizes.place);
   }
   if (limit === null) return values;
   return [reader.at >= text.length ? -1 : reader.at, ...values];
@@ -178,7 +186,8 @@ function unpacked(given: Arguments, limit: number | null, offset: number): Resul
 export const packFunctions: Functions = {
   pack: (given) => {
     if (given.count === 0) throw given.fault(0, 'MessagePack pack needs input.');
-    const text = given.values.map((value) => packed(given.machine, value, 0)).join('');
+    const growing = new GrowingText(given.machine.budget);
+    const text = given.values.map((value) => packed(given.machine, growing, value, 0)).join('');
     given.machine.making(text.length);
     return text;
   },

@@ -1,7 +1,10 @@
 /** The library `string`. */
+
+import { latin1Bytes, latin1Text, mapPieces } from '../../bytes/latin1.js';
 import type { Machine } from '../machine.js';
 import { textOf } from '../machine.js';
 import { Matcher } from '../patterns.js';
+import { sizeOfString, sizes } from '../sizes.js';
 import { Table } from '../table.js';
 import { first, native, type Results, typeName, type Value } from '../value.js';
 import type { Arguments } from './arguments.js';
@@ -27,6 +30,7 @@ function byte(given: Arguments): Results {
   const end = Math.min(text.length, place(given.integer(3, from), text.length));
   const codes: number[] = [];
   given.machine.worked(Math.max(0, end - start) * 16);
+  given.machine.budget.need((end - start) * sizes.place);
   for (let at = start; at <= end; at++) codes.push(text.charCodeAt(at - 1));
   return codes;
 }
@@ -37,6 +41,7 @@ function char(given: Arguments): Results {
     if (code < 0 || code > 255) throw given.fault(at + 1, 'invalid value');
     return code;
   });
+  given.machine.budget.allocate(sizeOfString(codes.length));
   return codes.map((code) => String.fromCharCode(code)).join('');
 }
 
@@ -76,6 +81,7 @@ function find(given: Arguments, isFind: boolean): Results {
 function eachMatch(given: Arguments): Results {
   const [text, pattern] = [given.string(1), given.string(2)];
   given.machine.library?.createdIterator();
+  given.machine.budget.allocate(sizes.routine);
   let from = 0;
   return native(() => {
     const matcher = new Matcher(given.machine, text, pattern);
@@ -103,12 +109,20 @@ function replacementOf(given: Arguments): Replace {
   }
   const text = textOf(by);
   if (text === null) throw given.fault(3, 'string/function/table expected');
-  return (matcher, start, end) =>
-    text.replace(/%([\s\S])?/g, (_, char: string | undefined) => {
+  if (!text.includes('%')) return () => text;
+  return (matcher, start, end) => {
+    let bytes = text.length * sizes.string;
+    machine.budget.need(bytes);
+    machine.budget.work(text.length);
+    return text.replace(/%([\s\S])?/g, (_, char: string | undefined) => {
       if (char === undefined || !/\d/.test(char)) return char ?? '\0';
       const whole = matcher.whole(start, end);
-      return char === '0' ? whole : textOf(matcher.captured(Number(char) - 1, start, end))!;
+      const part = char === '0' ? whole : textOf(matcher.captured(Number(char) - 1, start, end))!;
+      bytes += part.length;
+      machine.budget.need(bytes);
+      return part;
     });
+  };
 }
 
 function substitute(given: Arguments): Results {
@@ -120,6 +134,9 @@ function substitute(given: Arguments): Results {
   const matcher = new Matcher(machine, text, pattern);
   const parts: string[] = [];
   let at = 0;
+  // The text before this position is in `parts`.
+  let done = 0;
+  let { length } = text;
   let count = 0;
   while (count < most) {
     const end = matcher.match(at, isAnchored ? 1 : 0);
@@ -131,22 +148,31 @@ function substitute(given: Arguments): Results {
       if (part === null) {
         throw machine.fault(`invalid replacement value (a ${typeName(value)})`);
       }
-      machine.making(part.length);
+      machine.making(part.length, 0);
+      if (at > done) parts.push(text.slice(done, at));
       parts.push(part);
+      done = end;
+      length += part.length - (end - at);
+      machine.budget.need(length + parts.length * sizes.place);
     }
     if (end > at) at = end;
-    else if (at < text.length) parts.push(text[at++]!);
+    else if (at < text.length) at++;
     else break;
     if (isAnchored) break;
   }
-  parts.push(text.slice(at));
+  parts.push(text.slice(done));
+  if (count > 0) machine.budget.allocate(sizeOfString(length));
   return [parts.join(''), count];
 }
+
+const lower = (text: string) => text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+const upper = (text: string) => text.replace(/[a-z]+/g, (letters) => letters.toUpperCase());
 
 export function stringFunctions(machine: Machine): Functions {
   const copied = (change: (text: string) => string) => (given: Arguments) => {
     const text = given.string(1);
     machine.making(text.length);
+    machine.budget.need(text.length);
     return change(text);
   };
   return {
@@ -155,9 +181,9 @@ export function stringFunctions(machine: Machine): Functions {
     byte,
     char,
     rep: repeated,
-    lower: copied((text) => text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase())),
-    upper: copied((text) => text.replace(/[a-z]+/g, (letters) => letters.toUpperCase())),
-    reverse: copied((text) => [...text].reverse().join('')),
+    lower: copied((text) => mapPieces(text, lower)),
+    upper: copied((text) => mapPieces(text, upper)),
+    reverse: copied((text) => latin1Text(latin1Bytes(text).reverse())),
     format,
     find: (given) => find(given, true),
     match: (given) => find(given, false),

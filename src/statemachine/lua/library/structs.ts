@@ -1,4 +1,6 @@
 /** The library `struct`, which encodes values as the bytes of a C structure. */
+
+import { sizes as luaSizes, sizeOfString } from '../sizes.js';
 import type { Results, Value } from '../value.js';
 import type { Arguments } from './arguments.js';
 import { floatAt, floatBytes, integerAt, integerBytes } from './binary.js';
@@ -24,7 +26,10 @@ class Format {
   constructor(
     private readonly given: Arguments,
     private readonly text: string,
-  ) {}
+  ) {
+    given.machine.budget.work(text.length);
+    given.machine.budget.need(text.length * luaSizes.place);
+  }
 
   private number(otherwise: number): number {
     const digits = /^\d*/.exec(this.text.slice(this.at))![0];
@@ -92,8 +97,11 @@ function pack(given: Arguments): Results {
     } else if (kind === 'f' || kind === 'd') {
       text += floatBytes(given.number(at), size as 4 | 8, littleEndian);
     } else text += integerBytes(given.number(at), size, littleEndian);
-    given.machine.making(text.length);
+    given.machine.making(text.length, 0);
   }
+  given.machine.budget.allocate(
+    sizeOfString(text.length) + given.string(1).length * luaSizes.string,
+  );
   return text;
 }
 

@@ -1,5 +1,6 @@
 /** The library `table`. */
 import { type Machine, textOf } from '../machine.js';
+import { sizes } from '../sizes.js';
 import type { Table } from '../table.js';
 import { first, none, type Results, typeName, type Value } from '../value.js';
 import type { Arguments } from './arguments.js';
@@ -90,10 +91,12 @@ function sort(given: Arguments): Results {
     }
     const [left, right] = [typeof a, typeof b];
     const isPlain = left === right && (left === 'number' || left === 'string');
+    machine.comparing(a);
     return isPlain ? (a as number) < (b as number) : machine.isLess(a, b, -1);
   };
   // merged() is recursive.
   machine.takeRoom(halvingBytes * Math.ceil(Math.log2(table.length + 1)));
+  machine.budget.need(table.length * sizes.place);
   const values = Array.from({ length: table.length }, (_, at) => table.get(at + 1));
   for (const [at, value] of merged(values, isLess).entries()) machine.putRaw(table, at + 1, value);
   return none;
@@ -102,15 +105,16 @@ function sort(given: Arguments): Results {
 /** Calls the function for each element until it returns a value. */
 function forEach(machine: Machine, table: Table, run: Value, onlyList: boolean): Results {
   const last = onlyList ? table.length : Number.POSITIVE_INFINITY;
-  for (let place = table.nextPlace(0); place >= 0 && place < last; ) {
+  for (let place = machine.nextPlace(table, 0); place >= 0 && place < last; ) {
     const answer = first(machine.call(run, table.keyAt(place), table.valueAt(place)));
     if (answer !== undefined) return answer;
-    place = table.nextPlace(place + 1);
+    place = machine.nextPlace(table, place + 1);
   }
   return none;
 }
 
-function greatest(table: Table): number {
+function greatest(machine: Machine, table: Table): number {
+  machine.budget.work(table.placeCount);
   let most = 0;
   for (let place = table.nextPlace(0); place >= 0; place = table.nextPlace(place + 1)) {
     const key = table.keyAt(place);
@@ -125,7 +129,7 @@ export function tableFunctions(machine: Machine): Functions {
     insert,
     remove,
     sort,
-    maxn: (given) => greatest(given.table(1)),
+    maxn: (given) => greatest(machine, given.table(1)),
     getn: (given) => given.table(1).length,
     foreach: (given) => forEach(machine, given.table(1), given.function(2), false),
     foreachi: (given) => forEach(machine, given.table(1), given.function(2), true),

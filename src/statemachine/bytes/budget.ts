@@ -1,0 +1,186 @@
+/**
+ * The work and the temporary memory that one command or script may take. Both are counted from the
+ * command and the state alone, so every node refuses the same ones. What is counted decides results
+ * of logged commands, and so changes only with a new level.
+ */
+
+import type { ReplySink } from '../../resp/reply-sink.js';
+import { CapacityError } from './capacity-error.js';
+
+/** From this level on (levels.ts), the shared settings below limit each command. */
+export const budgetLevel = 9;
+export const workLimitSetting = 'command-work-limit';
+export const memoryLimitSetting = 'command-memory-limit';
+/** What `command-memory-limit auto` stands for. The leader logs it (node/memory). */
+export const plannedMemorySetting = 'memory-per-command';
+
+/** A step takes about 50 ns: one member is visited, or this many bytes are compared in a loop. */
+export const comparedBytesPerStep = 32;
+/** The same for bytes that the processor copies or compares in blocks. */
+export const copiedBytesPerStep = 128;
+
+const unlimited = Number.POSITIVE_INFINITY;
+
+export class Budget {
+  stepsMax = unlimited;
+  bytesMax = unlimited;
+  /** What the running script has counted. Both are 0 outside of scripts. */
+  private steps = 0;
+  bytes = 0;
+  private undoBytes = 0;
+  private isInScript = false;
+  /** The error of a command that was refused, with which its script must end. */
+  private refused: string | null = null;
+  private isInTransaction = false;
+  /** Size of the counted replies of the running transaction, which are sent when it has ended. */
+  private replyBytes = 0;
+
+  /** A limit of 0 means none. */
+  limit(steps: number, bytes: number): void {
+    this.stepsMax = steps || unlimited;
+    this.bytesMax = bytes || unlimited;
+  }
+
+  /** For work that was accepted earlier, and that each node repeats at a time of its own. */
+  withoutLimits<T>(run: () => T): T {
+    const { stepsMax, bytesMax } = this;
+    this.limit(0, 0);
+    try {
+      return run();
+    } finally {
+      this.limit(stepsMax, bytesMax);
+    }
+  }
+
+  get isLimited(): boolean {
+    return this.stepsMax !== unlimited || this.bytesMax !== unlimited;
+  }
+
+  get stepsLeft(): number {
+    return this.stepsMax - this.steps;
+  }
+
+  get bytesLeft(): number {
+    return this.bytesMax - this.bytes - this.undoBytes - this.replyBytes;
+  }
+
+  // Commands must not be interrupted, so none of their methods throws.
+
+  /** Call before a command changes anything. Returns its error if it does not fit, or null. */
+  refusal(steps: number, bytes: number): string | null {
+    if (bytes > this.bytesLeft) return this.refuseMemory();
+    if (steps > this.stepsLeft) return this.refuseWork();
+    this.visited(steps);
+    return null;
+  }
+
+  /** Does the same, but sends the error. Returns true if the command may run. */
+  admits(steps: number, bytes: number, reply: Pick<ReplySink, 'error'>): boolean {
+    const refusal = this.refusal(steps, bytes);
+    if (refusal !== null) reply.error(refusal);
+    return refusal === null;
+  }
+
+  /** Counts work that the size of the data bounds. Only a script can repeat it without an end. */
+  visited(steps: number): void {
+    if (this.isInScript) this.steps += Math.floor(steps);
+  }
+
+  /** Counts a reply that is written at once. */
+  replied(bytes: number): void {
+    if (this.isInTransaction && !this.isInScript) this.replyBytes += bytes;
+  }
+
+  /** Returns the error for a command that needs more than `bytesLeft`. */
+  refuseMemory(): string {
+    return this.refuse('OOM', `memory than ${memoryLimitSetting} allows (${this.bytesMax} bytes)`);
+  }
+
+  /** Returns the error for a command that needs more than `stepsLeft`. */
+  refuseWork(): string {
+    return this.refuse('ERR', `work than ${workLimitSetting} allows (${this.stepsMax} steps)`);
+  }
+
+  private refuse(code: string, what: string): string {
+    const subject = this.isInScript ? 'script' : 'command';
+    this.refused = `${code} the ${subject} needs more ${what}: split it, or raise the limit`;
+    return this.refused;
+  }
+
+  beginTransaction(): void {
+    this.isInTransaction = true;
+  }
+
+  endTransaction(): void {
+    this.isInTransaction = false;
+    this.replyBytes = 0;
+  }
+
+  // The methods for scripts throw a CapacityError at a limit, which scripts cannot catch.
+
+  beginScript(): void {
+    this.isInScript = true;
+    this.refused = null;
+  }
+
+  endScript(): void {
+    this.isInScript = false;
+    this.steps = 0;
+    this.bytes = 0;
+    this.undoBytes = 0;
+  }
+
+  work(steps: number): void {
+    this.steps += Math.floor(steps);
+    if (this.steps > this.stepsMax) throw new CapacityError(this.refuseWork());
+  }
+
+  /** Counts memory that the script may keep until its end. */
+  allocate(bytes: number): void {
+    this.need(bytes);
+    this.bytes += bytes;
+  }
+
+  /** Checks memory that is garbage after the current operation. */
+  need(bytes: number): void {
+    if (bytes > this.bytesLeft) throw new CapacityError(this.refuseMemory());
+  }
+
+  /** Call after each command of a script, with the memory that it now takes to undo the script. */
+  called(undoBytes: number): void {
+    if (this.refused !== null) throw new CapacityError(this.refused);
+    this.undoBytes = undoBytes;
+    this.need(0);
+    this.work(0);
+  }
+}
+
+/** The budget of a result whose size shows only while it is collected, perhaps in later steps. */
+export class Allowance {
+  bytesLeft: number;
+  private stepsLeft: number;
+
+  /** Each member takes these steps, and this memory in addition to what take() is given. */
+  constructor(
+    private readonly budget: Budget,
+    private readonly memberSteps = 0,
+    private readonly memberBytes = 0,
+  ) {
+    this.bytesLeft = budget.bytesLeft;
+    this.stepsLeft = budget.stepsLeft;
+  }
+
+  /** Counts one member. @throws CapacityError */
+  take(bytes: number): void {
+    this.bytesLeft -= bytes + this.memberBytes;
+    if (this.bytesLeft < 0) throw new CapacityError(this.budget.refuseMemory());
+    this.work(this.memberSteps);
+  }
+
+  /** @throws CapacityError */
+  work(steps: number): void {
+    this.stepsLeft -= steps;
+    if (this.stepsLeft < 0) throw new CapacityError(this.budget.refuseWork());
+    this.budget.visited(steps);
+  }
+}

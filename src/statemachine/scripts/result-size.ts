@@ -1,0 +1,50 @@
+/**
+ * Measures the reply of a script before its changes are final. A table may contain another one many
+ * times, so a few steps can build a result that no memory holds.
+ */
+import type { Budget } from '../bytes/budget.js';
+import { Table } from '../lua/table.js';
+import type { Value } from '../lua/value.js';
+import { depthMax, pairsOf } from './lua-reply.js';
+
+/** Approximate length of a number in a reply, or of what a reply adds to a string. */
+const elementBytes = 16;
+/** The buffer of a reply grows by copying. */
+const replyCopies = 2;
+/** The fields whose strings replyValue() may send. */
+const textFields = ['err', 'ok', 'big_number'];
+
+/** Returns the memory of the reply. @throws CapacityError if it does not fit. */
+export function measureResult(value: Value, budget: Budget): number {
+  const before = budget.bytes;
+  count(value, budget, 0);
+  return budget.bytes - before;
+}
+
+function count(value: Value, budget: Budget, depth: number): void {
+  budget.allocate(replyCopies * (elementBytes + (typeof value === 'string' ? value.length : 0)));
+  if (!(value instanceof Table) || depth >= depthMax) return;
+  budget.work(1 + value.list.length);
+  if (value.hasPairs) countFields(value, budget, depth + 1);
+  for (const element of value.list) {
+    if (element === undefined) return;
+    count(element, budget, depth + 1);
+  }
+}
+
+function countFields(table: Table, budget: Budget, depth: number): void {
+  for (const name of textFields) {
+    const text = table.get(name);
+    if (typeof text === 'string') count(text, budget, depth);
+  }
+  const verbatim = table.get('verbatim_string');
+  if (verbatim instanceof Table) count(verbatim.get('string'), budget, depthMax);
+  const map = table.get('map');
+  const members = map instanceof Table ? map : table.get('set');
+  if (!(members instanceof Table)) return;
+  budget.work(members.placeCount);
+  for (const [key, value] of pairsOf(members)) {
+    count(key, budget, depth);
+    if (members === map) count(value, budget, depth);
+  }
+}
