@@ -20,6 +20,7 @@ export const ApplicationKind = {
   forwardBatchRefused: 13,
   clockQuestion: 14,
   clockAnswer: 15,
+  health: 16,
 } as const;
 
 export const newestApplicationKind = Math.max(...Object.values(ApplicationKind));
@@ -97,6 +98,31 @@ export function decodeClockAnswer(reader: ByteReader): ClockAnswer {
   const unixMs = reader.integer();
   const logMs = reader.integer(-1);
   return { askedMs, unixMs, logMs: logMs < 0 ? null : logMs };
+}
+
+const ailments = [null, 'hung-disk', 'slow-disk', 'pauses'] as const;
+
+export function encodeHealth(health: ReturnType<typeof decodeHealth>): Uint8Array {
+  const message = begin('health');
+  message.u8(ailments.indexOf(health.ailment));
+  message.flag(health.isStuck);
+  message.flag(health.isResting);
+  message.integer(health.diskMs);
+  message.integer(health.worstDiskMs);
+  message.u8(health.pausedPercent);
+  return message.take();
+}
+
+/** An ailment that only a later release knows counts as none. */
+export function decodeHealth(reader: ByteReader) {
+  return {
+    ailment: ailments[reader.u8()] ?? null,
+    isStuck: reader.flag(),
+    isResting: reader.flag(),
+    diskMs: reader.integer(),
+    worstDiskMs: reader.integer(),
+    pausedPercent: reader.u8(),
+  };
 }
 
 export interface Published {

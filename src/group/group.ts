@@ -15,7 +15,7 @@ import type { FeatureState } from '../statemachine/state-machine.js';
 import type { LatencyHistogram } from './latency-histogram.js';
 import type { UncertainWrites } from './leadership-history.js';
 import type { LogReport } from './log-report.js';
-import type { LeaseReport, MemberStatus, MemoryFacts } from './node-reports.js';
+import type { LeaseReport, MemberStatus, MemoryFacts, NodeHealth } from './node-reports.js';
 
 /** Is notified of the reads of a client that uses CLIENT TRACKING, to register the keys. */
 export interface ReadTracker {
@@ -166,6 +166,8 @@ export interface ClusterNode extends NodeAddress {
   readonly hasNoCluster?: boolean;
   readonly self: boolean;
   readonly connected: boolean;
+  /** What the node has reported last. Absent for the nodes of other shards. */
+  readonly health?: NodeHealth;
   /**
    * Unix time in milliseconds when the connection to this node ended; null if it is open or was
    * never opened.
@@ -426,9 +428,21 @@ export interface GroupHooks {
   readonly readTracker: ReadTracker | null;
 }
 
+/** Whether this node can serve its clients (node/health). */
+export interface OwnHealth {
+  /** See NodeHealth. Commands that need the log are refused as `overloaded`. */
+  readonly isStuck: boolean;
+  /** True while this follower is so far behind its leader that its reads fail. */
+  readonly isLagging: boolean;
+  /** True while entries have waited for seconds and none is applied, whichever disk hangs. */
+  readonly isStalled: boolean;
+  readonly own: NodeHealth;
+}
+
 /** The replicated keyspace, as the server and the features use it. */
 export interface Group extends Operations, Applied, Leadership {
   readonly hooks: GroupHooks;
+  readonly health: OwnHealth;
 }
 
 /** The names of the shared settings that hold users begin with this. */

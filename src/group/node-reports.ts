@@ -3,6 +3,28 @@
  * imports nothing, because the console, which runs in browsers, uses them too.
  */
 
+/**
+ * What makes a node sick: a write to its disk does not end, or its disk is far slower than those of
+ * a majority, or its process is paused far more.
+ */
+export type Ailment = 'hung-disk' | 'slow-disk' | 'pauses';
+
+/** The present condition of the disk and the process of a node. */
+export interface NodeHealth {
+  /** Null if the node is healthy. */
+  readonly ailment: Ailment | null;
+  /** True from a hang of its disk until it has caught up. It sends clients away meanwhile. */
+  readonly isStuck: boolean;
+  /** True for some time after it has given up the leadership because it was sick. */
+  readonly isResting: boolean;
+  /** The usual duration of recent writes to its log. */
+  readonly diskMs: number;
+  /** The longest write of the last seconds, also if it has not ended. */
+  readonly worstDiskMs: number;
+  /** The share of the last 20 seconds in which its process was paused. */
+  readonly pausedPercent: number;
+}
+
 /** Why the leader changed. */
 export type LeaderReason =
   /** The cluster was created. */
@@ -10,10 +32,10 @@ export type LeaderReason =
   /** The previous leader had sent nothing for `ms`. */
   | { readonly kind: 'silent'; readonly node: string; readonly ms: number }
   /**
-   * The previous leader transferred the leadership, because it was stopped or an operator requested
-   * it.
+   * The previous leader transferred the leadership, because it was stopped, an operator requested
+   * it, or it had the `ailment`.
    */
-  | { readonly kind: 'handed-over'; readonly node: string }
+  | { readonly kind: 'handed-over'; readonly node: string; readonly ailment?: Ailment }
   /** The leader lost its connection to the majority and was elected again. */
   | { readonly kind: 'cut-off'; readonly node: string }
   /** The nodes had just started and found no leader. */

@@ -73,6 +73,11 @@ export function replicaNodes(group: GroupView): readonly ClusterNode[] {
   return group.nodes().filter((node) => node.id !== leader?.id);
 }
 
+/** Returns whether clients can be sent to the node. */
+export function canServe({ self, connected, health }: ClusterNode): boolean {
+  return (self || connected) && health?.isStuck !== true;
+}
+
 export function selfNode(group: GroupView): ClusterNode | null {
   return group.nodes().find((node) => node.self) ?? null;
 }

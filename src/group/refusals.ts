@@ -17,6 +17,9 @@ export const noAuth = 'NOAUTH Authentication required.';
 /** The error for commands that were checked with other users than those that the leader knows. */
 export const usersChanging = 'TRYAGAIN users are being changed; the command was not executed';
 
+export const stuckError =
+  'TRYAGAIN the disk of this node does not keep up; the command was not executed: use another node';
+
 export const loadingError = 'LOADING tgcache is loading the dataset in memory';
 
 /**

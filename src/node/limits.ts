@@ -137,6 +137,8 @@ export const nodeLimits = {
   sparePagesMs: 2000,
   /** The log in memory shrinks to this size when an idle node releases its buffers. */
   idleLogWindowBytes: 512 * KiB,
+  /** Interval in which a node compares its disk and its process with those of the others. */
+  healthPeriodMs: 1000,
 } as const;
 
 assert(nodeLimits.inflightBytesMax >= nodeLimits.appendBytesMax, 'a window must hold one append');

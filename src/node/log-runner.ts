@@ -19,6 +19,7 @@ import { WallCorrection } from './consensus/wall-correction.js';
 import { nodeLimits } from './limits.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
 import type { Spares } from './members/spares.js';
+import { StepAside } from './members/step-aside.js';
 import { CapacityRecorder } from './memory/capacity-recorder.js';
 import type { NodeParts } from './node-parts.js';
 import { Applier } from './operations/applier.js';
@@ -51,6 +52,8 @@ export interface LogRunnerOptions {
   readonly reconciler: MemberReconciler;
   readonly spares: Pick<Spares, 'reconcile'>;
   readonly level: ClusterLevel;
+  /** Returns the nodes with which this leader has contact. */
+  readonly reachable: (core: RaftCore) => ReadonlySet<NodeId>;
   /** Asks the other members; see server/other-nodes.ts. */
   readonly askOthers: (about: string) => Promise<ReadonlyMap<NodeId, unknown>>;
   /** See RaftDriverOptions. */
@@ -83,6 +86,7 @@ export class LogRunner {
   private readonly correction: WallCorrection;
   private readonly touches: Touches;
   private readonly recorder: LeadershipRecorder;
+  private readonly stepAside: StepAside;
   private readonly capacity: CapacityRecorder;
   private readonly arrivals = new Arrivals();
   private ticks = 0;
@@ -91,7 +95,7 @@ export class LogRunner {
 
   constructor(private readonly options: LogRunnerOptions) {
     const { recovered, parts, clock, logClock, logStore, transport, groupId } = options;
-    const { state, consensus, queue, sharedSettings } = parts;
+    const { state, consensus, queue } = parts;
     const { log } = recovered;
     const replayThrough = log.beforeIndex + log.entries.length;
     const loadedThrough = Math.min(log.hardState.commit, replayThrough);
@@ -101,6 +105,7 @@ export class LogRunner {
       logStore,
       transport: { send: (to, messages) => transport.send(to, this.knownTo(to, messages)) },
       clock,
+      disk: parts.health.disk,
       applier: this.makeApplier(replayThrough, loadedThrough),
       arrivals,
       configuration: log.snapshot?.configuration ?? emptyConfiguration,
@@ -114,6 +119,7 @@ export class LogRunner {
     this.snapshotter = this.makeSnapshotter();
     this.capacity = new CapacityRecorder({ ...parts, level: options.level });
     this.installer = this.makeInstaller();
+    this.stepAside = this.makeStepAside();
     this.pulse = new Pulse({ state, consensus, queue, now: () => logClock.now() });
     this.correction = new WallCorrection({ state, consensus, clock, wallMs: options.wallMs });
     this.touches = new Touches({
@@ -126,14 +132,7 @@ export class LogRunner {
     });
     this.logRisesOfLevel();
     parts.lost.afterTerm = log.hardState.term;
-    this.recorder = new LeadershipRecorder({
-      state,
-      sharedSettings,
-      clock,
-      isFirst: () => this.settingsProposed,
-      ownUncertain: () => parts.report.uncertainWrites(),
-      othersUncertain: () => options.askOthers('lost-writes'),
-    });
+    this.recorder = this.makeRecorder();
     parts.snapshotter = this.snapshotter;
     state.onTouch = this.touches.note;
     state.replace(recovered.machine);
@@ -176,10 +175,32 @@ export class LogRunner {
     });
   }
 
+  private makeRecorder(): LeadershipRecorder {
+    const { parts, clock, askOthers } = this.options;
+    const { state, sharedSettings, health } = parts;
+    return new LeadershipRecorder({
+      state,
+      sharedSettings,
+      clock,
+      health,
+      isFirst: () => this.settingsProposed,
+      ownUncertain: () => parts.report.uncertainWrites(),
+      othersUncertain: () => askOthers('lost-writes'),
+    });
+  }
+
+  private makeStepAside(): StepAside {
+    const { driver, options } = this;
+    const { health, holds: operations } = options.parts;
+    const reachable = () => options.reachable(driver.core);
+    return new StepAside({ ...options, driver, health, operations, reachable });
+  }
+
   private makeInstaller(): SnapshotInstaller {
     const { driver, snapshotter, arrivals, options } = this;
-    const { state } = options.parts;
-    return new SnapshotInstaller({ ...options, state, driver, snapshotter, arrivals });
+    const { state, health } = options.parts;
+    const { disk } = health;
+    return new SnapshotInstaller({ ...options, state, disk, driver, snapshotter, arrivals });
   }
 
   private makeApplier(replayThrough: LogIndex, loadedThrough: LogIndex): Applier {
@@ -216,6 +237,8 @@ export class LogRunner {
     this.driver.tick();
     this.pulse.tick();
     group.tick();
+    parts.health.tick(this.driver.core);
+    if (parts.health.isStuck) parts.sent.giveUp();
     // While other nodes may be busy with a long entry, their silence does not count.
     if (!this.driver.core.peersMayBeBusy) sharedSettings.changes.tick();
     received.resume();
@@ -223,6 +246,7 @@ export class LogRunner {
     this.writeFirstSettings();
     this.ticks++;
     if (this.ticks % checkTicks === 0) {
+      this.stepAside.check();
       this.changeMembers();
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
       this.recorder.check(this.driver.core);
@@ -250,8 +274,10 @@ export class LogRunner {
 
   /** Number of ticks until the next one that has more to do than count, if nothing else happens. */
   nextWork(): number {
-    if (!this.options.parts.isCalm) return 1;
-    return Math.min(this.driver.core.nextWork, this.pulse.nextWork());
+    const { health, isCalm } = this.options.parts;
+    const ticksMax = health.nextWork();
+    if (!isCalm) return 1;
+    return Math.min(ticksMax, this.driver.core.nextWork, this.pulse.nextWork());
   }
 
   step(from: NodeId, messages: readonly Message[]): void {
@@ -382,7 +408,7 @@ const emptyConfiguration: Configuration = { voters: [], outgoing: [], learners: 
 function raftConfig(options: LogRunnerOptions) {
   const { id, incarnation, groupId, electionTicks, heartbeatTicks, random } = options;
   const { clock, logClock, clockStarter } = options;
-  const { consensus, state } = options.parts;
+  const { consensus, state, health } = options.parts;
   return {
     id,
     incarnation,
@@ -394,7 +420,7 @@ function raftConfig(options: LogRunnerOptions) {
       logClock.isRunning
         ? Math.max(logClock.now(), consensus.lastStampMs, state.machine.nowMs)
         : Number.MAX_SAFE_INTEGER,
-    mayLead: () => clockStarter.mayLead(),
+    mayLead: () => clockStarter.mayLead() && health.mayLead,
     electionTicks,
     heartbeatTicks,
     random,

@@ -182,8 +182,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   private makeMembership(): MemberChanges {
     const { reconciler, view, spares, clock } = this;
-    const { holds: operations } = this.parts;
+    const { holds: operations, health } = this.parts;
     return new MemberChanges({
+      health,
       reconciler,
       view,
       operations,
@@ -237,6 +238,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       recorded: () => shared(spareNodesSetting),
       record: (text) => parts.sharedSettings.propose([[spareNodesSetting, text]]),
       reachable: (core) => view.reachable(core),
+      hangs: (id) =>
+        (id === this.config.id ? parts.health : parts.health.of(id)).ailment === 'hung-disk',
       zoneOf: (id) => view.zone(id),
     });
   }
@@ -392,6 +395,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       clockStarter,
       logger: hooks.logger,
       signal: parts.signal,
+      health: parts.health,
       entryMemory: parts.entryMemory,
       runner: () => this.runner,
       onPeerBeforeLog: (peer) => this.logOpener!.peerUp(peer),
@@ -432,8 +436,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     if (driver !== null) {
       await this.giveUpLeases(driver);
       const reachable = (id: string) => reconciler.isReachable(driver.core.configuration, id);
-      const { holds: operations } = this.parts;
-      await handOver({ driver, operations, clock, reachable, withinMs: handOverMs });
+      const { holds: operations, health } = this.parts;
+      await handOver({ driver, health, operations, clock, reachable, withinMs: handOverMs });
     }
     await this.server.stop(drainMs);
     this.ticker.stop();
@@ -497,6 +501,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       reconciler: this.reconciler,
       spares: this.spares,
       level: this.level,
+      reachable: (core) => this.view.reachable(core),
       askOthers: (about) => this.questions.askAll(about),
       electionTicks: electionTicksOf(config),
       heartbeatTicks: Math.max(1, Math.round(settings.number('heartbeat-interval-ms') / tickMs)),

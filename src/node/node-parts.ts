@@ -12,6 +12,7 @@ import { AppliedState } from './consensus/applied-state.js';
 import { ChangeSignal } from './consensus/change-signal.js';
 import { Consensus } from './consensus/consensus.js';
 import { LogWatch } from './consensus/log-watch.js';
+import { Health } from './health/health.js';
 import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
 import { NodeMemory } from './memory/node-memory.js';
@@ -81,6 +82,7 @@ export class NodeParts {
   readonly readTime: ReadTime;
   readonly leaseReads: LeaseReads;
   readonly freshness: Freshness;
+  readonly health: Health;
   readonly holds: Holds;
   readonly executor: ReadExecutor;
   readonly queue: OperationQueue;
@@ -106,12 +108,14 @@ export class NodeParts {
     this.consensus = consensus;
     this.logWatch = new LogWatch({ clock, consensus, state });
     this.readTime = new ReadTime({ state, consensus, clock, logClock });
-    this.leaseReads = new LeaseReads({ state, consensus, clock, readTime: this.readTime });
     this.freshness = new Freshness({
       clock,
       contact: () => consensus.core?.contact ?? null,
       lastApplied: () => consensus.core?.lastApplied ?? 0,
     });
+    this.health = this.makeHealth();
+    const { readTime, health } = this;
+    this.leaseReads = new LeaseReads({ state, consensus, clock, readTime, health });
     this.holds = new Holds({
       clock,
       isIdle: () => this.queue.isEmpty && this.sharedSettings.isIdle,
@@ -149,6 +153,18 @@ export class NodeParts {
 
   private ticksOf(count: number, setting: 'election-timeout-ms' | 'heartbeat-interval-ms'): number {
     return (count * this.options.settings.number(setting)) / tickMs;
+  }
+
+  private makeHealth(): Health {
+    const { clock, settings, sendApplication: send } = this.options;
+    return new Health({
+      clock,
+      send,
+      freshness: this.freshness,
+      electionTimeoutMs: settings.number('election-timeout-ms'),
+      isWritingSnapshot: () => (this.snapshotter?.info().currentMs ?? -1) >= 0,
+      onChange: () => this.signal.changed(),
+    });
   }
 
   private makeSent(): SentBatches {
@@ -213,6 +229,7 @@ export class NodeParts {
       view,
       level,
       leaseReads: this.leaseReads,
+      health: this.health,
       state,
       consensus,
       signal,

@@ -8,6 +8,7 @@ import type { Clock, PeerHello, TransportHandler } from '../ports.js';
 import type { Message } from '../raft/messages.js';
 import type { GroupId, NodeId, SnapshotMeta, Term } from '../raft/types.js';
 import type { ChangeSignal } from './consensus/change-signal.js';
+import type { Health } from './health/health.js';
 import type { LogRunner } from './log-runner.js';
 import type { Broadcast } from './members/broadcast.js';
 import type { ClusterView } from './members/cluster-view.js';
@@ -29,6 +30,7 @@ export interface PeerEventsOptions {
   readonly questions: Questions;
   readonly wallClocks: WallClocks;
   readonly clockStarter: ClockStarter;
+  readonly health: Health;
   readonly signal: ChangeSignal;
   readonly server: Pick<ClientServer, 'deliver'>;
   /** Returns null until the node has a log. */
@@ -67,6 +69,7 @@ export class PeerEvents implements TransportHandler {
     options.questions.peerUp(peer.nodeId);
     options.wallClocks.peerUp(peer.nodeId);
     options.clockStarter.peerUp(peer);
+    options.health.peerUp(peer);
     if (runner === null) options.onPeerBeforeLog(peer);
     else runner.peerUp();
     options.signal.changed();
@@ -78,6 +81,7 @@ export class PeerEvents implements TransportHandler {
     reconciler.peerDown(peer);
     wallClocks.peerDown(peer);
     this.options.clockStarter.peerDown(peer);
+    this.options.health.peerDown(peer);
     broadcast.exchange.peerDown(peer);
     questions.peerDown(peer);
     this.runner?.peerDown(peer);
@@ -114,6 +118,8 @@ export class PeerEvents implements TransportHandler {
         return clockStarter.receivedQuestion(from, reader);
       case ApplicationKind.clockAnswer:
         return clockStarter.receivedAnswer(from, reader);
+      case ApplicationKind.health:
+        return this.options.health.received(from, reader);
       default:
         this.runner?.application(from, kind, reader);
     }

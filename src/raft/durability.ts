@@ -16,6 +16,9 @@ import type { Entry, HardState, LogIndex, NodeId, Term } from './types.js';
 const noEntries: readonly Entry[] = [];
 const noMessages: readonly Message[] = [];
 
+/** While a disk hangs, the oldest messages above this number are lost, as in a network. */
+const heldMessagesMax = 4096;
+
 interface InFlight {
   readonly seq: number;
   readonly hardState: HardState | null;
@@ -85,7 +88,7 @@ export class Durability {
    * later than necessary.
    */
   hold(message: Message): void {
-    this.held.push(message);
+    if (this.held.push(message) > heldMessagesMax) this.held.shift();
   }
 
   get idle(): boolean {

@@ -11,7 +11,7 @@
  */
 
 import type { ClusterNode, Group } from '../group/group.js';
-import { type GroupView, nodeOfShard, redisShardId, withTls } from '../group/nodes.js';
+import { canServe, type GroupView, nodeOfShard, redisShardId, withTls } from '../group/nodes.js';
 import {
   HASH_SLOTS,
   highestEpoch,
@@ -148,7 +148,7 @@ function masterOf(master: ClusterNode, of: Shard['slots']): Shard {
 function spread(members: readonly ClusterNode[], leader: ClusterNode): readonly Shard[] {
   const voters = members.filter(({ role }) => role !== 'learner');
   const learners = members.filter(({ role }) => role === 'learner');
-  const reached = voters.filter(isReachable);
+  const reached = voters.filter(canServe);
   const serving = 2 * reached.length > voters.length ? reached : voters;
   const first = (at: number) => Math.floor((at * HASH_SLOTS) / serving.length);
   return voters.map((node) => {
@@ -156,8 +156,4 @@ function spread(members: readonly ClusterNode[], leader: ClusterNode): readonly 
     const shard = masterOf(node, at < 0 ? [] : [[first(at), first(at + 1) - 1]]);
     return node === leader ? { ...shard, replicas: learners } : shard;
   });
-}
-
-export function isReachable(node: ClusterNode): boolean {
-  return node.self || node.connected;
 }

@@ -7,7 +7,7 @@
 import { TgError } from '../errors.js';
 import type { Group, Refusal, SessionReadSpec } from '../group/group.js';
 import { seenBy } from '../group/nodes.js';
-import { noAuth, refusalText } from '../group/refusals.js';
+import { noAuth, refusalText, stuckError } from '../group/refusals.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
@@ -252,10 +252,21 @@ export class Dispatcher {
       if (this.parts.monitors.any) this.parts.monitors.notify(client, spec, args);
       return null;
     }
+    if (refusal === 'overloaded' && this.parts.group.health.isStuck)
+      return this.sendAway(client, spec);
     if (this.mayWait(client, refusal)) return 'wait';
     client.undoExecution();
     this.parts.usage.rejected(spec);
     return this.replyError(client, this.textOf(refusal, client, spec, args));
+  }
+
+  /** Closes the connection after the error, so that the client looks for another node. */
+  private sendAway(client: Client, spec: AnySpec): null {
+    client.undoExecution();
+    this.parts.usage.rejected(spec);
+    client.replyError(stuckError);
+    client.finish();
+    return null;
   }
 
   /** Runs a command that waits for elements. It also waits while there is no leader. */
@@ -265,6 +276,7 @@ export class Dispatcher {
     spec: WriteSpec,
     args: Args,
   ): Stall | null {
+    if (this.parts.group.health.isStuck) return this.sendAway(client, spec);
     const refusal = this.parts.group.writeRefusal(spec, args, client);
     if (refusal === null || transientRefusals.has(refusal)) {
       return this.runLocal(client, writes.blocking(spec), args);

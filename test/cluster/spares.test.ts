@@ -1,6 +1,6 @@
 /** A spare replaces a lost member while clients write, and the member returns as a spare. */
 import { beforeAll, expect, it } from 'vitest';
-import { type Cluster, startCluster, waitFor } from '../harness/scenario/index.js';
+import { type Cluster, startCluster, until, waitFor } from '../harness/scenario/index.js';
 import { Writers } from './writers.js';
 
 let cluster: Cluster;
@@ -42,4 +42,12 @@ it('a spare replaces a lost leader, which becomes a spare when it returns', asyn
   expect(await writers.missing()).toEqual([]);
   await cluster.equalDigest();
   expect((await lost.info('raft')).get('state')).toBe('learner');
+});
+
+it('a spare replaces a member whose disk stays hung', async () => {
+  const stuck = cluster.node('n2');
+  stuck.disk.hold();
+  await cluster.leader.command('SET', 'a', 1);
+  await until(() => !cluster.leader.sim.core!.configuration.voters.includes('n2'));
+  expect(cluster.leader.log.map(({ text }) => text).join()).toContain('n2 has been stuck for');
 });

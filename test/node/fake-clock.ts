@@ -7,6 +7,7 @@ export class FakeClock implements Clock {
   /** Time that the monotonic clock did not count, as during a suspend. */
   suspended = 0;
   isBusy = false;
+  cpuMs = () => 0;
   private queue: (() => void)[] = [];
 
   wallMs(): number {

@@ -1,6 +1,8 @@
 /** What this shard tells the others about its nodes and users. */
+
 import { createHash } from 'node:crypto';
 import { type SettingPairs, userPrefix } from '../../group/group.js';
+import { canServe } from '../../group/nodes.js';
 import { storedRules, userNameOf } from '../../server/acl/user-settings.js';
 import type { Server } from '../../server/server.js';
 import {
@@ -59,7 +61,7 @@ export class OwnFacts {
     const nodes = group.nodes().map((node): ShardNode => {
       const { id, host, port, peerPort, httpAddress, zone } = node;
       const tls = node.tls ? { host: node.tls.host, port: node.tls.port } : null;
-      const connected = node.self || node.connected;
+      const connected = canServe(node);
       const facts = { id, host, port, tls, peerPort, httpAddress, zone, connected };
       return node.self && silent.length > 0 ? { ...facts, silent } : facts;
     });

@@ -6,6 +6,7 @@
 
 import type { Group } from '../../group/group.js';
 import { LogWriter } from '../../group/log-writer.js';
+import { canServe } from '../../group/nodes.js';
 import type { Clock } from '../../ports.js';
 import type { SettingsAccess } from '../../settings/settings-access.js';
 import { nodeOfProcess, settleSpec } from '../../statemachine/api/waiting.js';
@@ -30,7 +31,7 @@ export class LostNodes {
   isReady = false;
   private readying: Promise<boolean> | null = null;
   private readonly writer: LogWriter;
-  /** The ids of the nodes without a connection. */
+  /** The ids of the nodes without a connection, or that are stuck. */
   private absent: readonly string[] = [];
   /** Monotonic time at which the node of a process was first found to be absent. */
   private readonly absentSince = new Map<string, number>();
@@ -83,12 +84,12 @@ export class LostNodes {
     for (const owner of absentSince.keys()) if (!owners.has(owner)) absentSince.delete(owner);
     if (owners.size === 0 && absent.length === 0) return false;
     const nodes = group.nodes();
-    this.absent = nodes.filter(({ connected }) => !connected).map(({ id }) => id);
+    this.absent = nodes.filter((node) => !node.self && !canServe(node)).map(({ id }) => id);
     const nowMs = clock.monotonicMs();
     const lostMs = lostElections * Number(settings.redisValue('election-timeout-ms'));
     for (const owner of owners) {
       const id = nodeOfProcess(owner);
-      if (id === nodeId || nodes.some((node) => node.id === id && node.connected)) {
+      if (id === nodeId || nodes.some((node) => node.id === id && canServe(node))) {
         absentSince.delete(owner);
       } else if (!absentSince.has(owner)) absentSince.set(owner, nowMs);
       else if (nowMs - absentSince.get(owner)! > lostMs) this.giveUp(owner);

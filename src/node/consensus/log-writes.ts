@@ -2,14 +2,19 @@
  * Log writes of the core in progress. Writes that only append may run concurrently, any other one
  * runs alone. While a received snapshot replaces the log, new writes wait.
  */
+
 import { assert } from '../../errors.js';
 import { limits } from '../../limits.js';
 import type { Clock, LogStore } from '../../ports.js';
 import type { LogWrite } from '../../raft/effects.js';
+import type { DiskWatch } from '../health/disk-watch.js';
 
 export interface LogWritesOptions {
   readonly logStore: Pick<LogStore, 'write'>;
-  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly clock: Pick<Clock, 'monotonicMs' | 'promptly'>;
+  readonly disk: Pick<DiskWatch, 'begin' | 'end'>;
+  /** Counts missed ticks, by which the disk is measured. */
+  readonly wake: () => void;
   /** Called in order when a write is durable, with the monotonic time at which it began. */
   readonly onWritten: (write: LogWrite, begunMs: number) => void;
   readonly onFailed: (error: unknown) => void;
@@ -36,12 +41,17 @@ export class LogWrites {
     assert(this.inFlight === 0 || joins, 'a log write that must be alone is not');
     this.inFlight++;
     this.isAlone = !write.appends;
-    const { logStore, clock, onWritten, onFailed } = this.options;
+    const { logStore, clock, disk, wake, onWritten, onFailed } = this.options;
     const begunMs = clock.monotonicMs();
+    const begun = disk.begin();
     logStore.write(write).then(
       () => {
         this.end();
-        onWritten(write, begunMs);
+        clock.promptly(() => {
+          wake();
+          disk.end(begun, write.sync);
+          onWritten(write, begunMs);
+        });
       },
       (error: unknown) => {
         this.end();

@@ -6,6 +6,7 @@
  * Invariants: messages that depend on a log write are sent after that write and all earlier ones. A
  * storage error stops the node and is never retried.
  */
+
 import { storageFault, TgError } from '../../errors.js';
 import type { Clock, LogStore, Transport } from '../../ports.js';
 import type { Effects, LogWrite, ReadReady, RoleChange } from '../../raft/effects.js';
@@ -19,6 +20,7 @@ import type {
   SnapshotMeta,
   Term,
 } from '../../raft/types.js';
+import type { DiskWatch } from '../health/disk-watch.js';
 import { nodeLimits } from '../limits.js';
 import type { Arrivals } from '../time/arrivals.js';
 import { tickMs } from '../time/ticker.js';
@@ -55,6 +57,7 @@ export interface RaftDriverOptions {
   readonly logStore: LogStore;
   readonly transport: Pick<Transport, 'send'>;
   readonly clock: Clock;
+  readonly disk: DiskWatch;
   readonly applier: EntryApplier;
   /** Records when entries arrive at this node. */
   readonly arrivals: Arrivals;
@@ -109,7 +112,9 @@ export class RaftDriver {
     this.writes = new LogWrites({
       logStore: options.logStore,
       clock: options.clock,
-      onWritten: (write, begunMs) => options.clock.promptly(() => this.written(write, begunMs)),
+      disk: options.disk,
+      wake: options.wake,
+      onWritten: (write, begunMs) => this.written(write, begunMs),
       onFailed: (error) => this.fail(storageFault(error, 'the log could not be written')),
     });
   }
@@ -263,7 +268,7 @@ export class RaftDriver {
     try {
       const verdict = this.core.snapshotReceived(from, term, meta);
       if (verdict.action === 'ignore') return false;
-      if (!verdict.keepsLog) await this.options.logStore.reset(meta);
+      if (!verdict.keepsLog) await this.options.disk.during(this.options.logStore.reset(meta));
       this.dropCommitted();
       return true;
     } catch (error) {

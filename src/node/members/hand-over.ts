@@ -1,11 +1,14 @@
 /**
- * Leadership transfer (dissertation 3.10) on SIGTERM (requirement 59) and when an operator removes
- * the leader. Only a connected voter can be the target. If there is none, nothing is waited for.
+ * Leadership transfer (dissertation 3.10) on SIGTERM (requirement 59), when an operator removes the
+ * leader, and when it is sick. Only a connected voter can be the target. If there is none, nothing
+ * is waited for.
  */
+
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { NodeId } from '../../raft/types.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
+import type { Health } from '../health/health.js';
 import { until } from '../time/until.js';
 import { type Holdable, whileHeld } from './hold.js';
 
@@ -13,6 +16,7 @@ export interface HandOverOptions {
   readonly driver: RaftDriver;
   readonly operations: Holdable;
   readonly clock: Clock;
+  readonly health: Pick<Health, 'rankOf' | 'isStalled'>;
   /**
    * Returns true if the node is connected and uses the data directory that the configuration names.
    */
@@ -22,11 +26,12 @@ export interface HandOverOptions {
 
 /** Resolves when another node has taken over, when no node can, or after the maximum time. */
 export async function handOver(options: HandOverOptions): Promise<void> {
-  const { driver, clock, operations, reachable, withinMs } = options;
+  const { driver, clock, operations, reachable, health, withinMs } = options;
   const { core } = driver;
   if (driver.stopped || core.role !== 'leader') return;
-  if (core.transferTarget === null && transferTargetOf(core, reachable) === null) return;
-  await whileHeld({ operations, clock, idleWithinMs: withinMs / 2 }, async () => {
+  if (core.transferTarget === null && transferTargetOf(core, reachable, health) === null) return;
+  const idleWithinMs = health.isStalled ? 0 : withinMs / 2;
+  await whileHeld({ operations, clock, idleWithinMs }, async () => {
     await until(clock, withinMs, () => isOver(options));
     // By then the new leader is known, so that clients can be redirected to it.
     await until(clock, withinMs, () => driver.stopped || core.leader !== null);
@@ -37,10 +42,10 @@ export async function handOver(options: HandOverOptions): Promise<void> {
  * Requests a transfer to the next target unless one is in progress. Returns true when there is
  * nothing more to wait for.
  */
-function isOver({ driver, reachable }: HandOverOptions): boolean {
+function isOver({ driver, reachable, health }: HandOverOptions): boolean {
   const { core } = driver;
   if (driver.stopped || core.role !== 'leader') return true;
-  const target = core.transferTarget ?? transferTargetOf(core, reachable);
+  const target = core.transferTarget ?? transferTargetOf(core, reachable, health);
   // A disconnected target will not answer. The other voters start an election when this node has
   // stopped.
   if (target === null || !reachable(target)) return true;
@@ -48,14 +53,18 @@ function isOver({ driver, reachable }: HandOverOptions): boolean {
   return false;
 }
 
-/** Returns the reachable voter with the newest log, or null if there is none. */
+/** Returns the healthiest reachable voter with the newest log, or null if there is none. */
 export function transferTargetOf(
   core: RaftCore,
   reachable: (id: NodeId) => boolean,
+  health: Pick<Health, 'rankOf'>,
 ): NodeId | null {
   const { configuration, peers } = core.status();
   const fit = peers.filter(
     (peer) => peer.recentlyActive && configuration.voters.includes(peer.id) && reachable(peer.id),
   );
-  return fit.sort((a, b) => b.matchIndex - a.matchIndex)[0]?.id ?? null;
+  const [best] = fit
+    .filter(({ id }) => Number.isFinite(health.rankOf(id)))
+    .sort((a, b) => health.rankOf(a.id) - health.rankOf(b.id) || b.matchIndex - a.matchIndex);
+  return best?.id ?? null;
 }

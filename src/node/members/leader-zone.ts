@@ -1,8 +1,8 @@
 /**
  * Keeps the leader in the zone that the setting `leader-zone` names, which is best the one with
  * most writers. Any node may lead when that zone is down. The leadership returns when a node of the
- * zone has been connected and up to date for a while, so a node that often restarts changes
- * nothing.
+ * zone has been connected, healthy and up to date for a while, so a node that often restarts
+ * changes nothing.
  */
 
 import type { ClusterNode, Group } from '../../group/group.js';
@@ -22,6 +22,9 @@ export const leaderZoneCheckMs = 2000;
 const steadyMs = 10_000;
 /** A node that lacks more entries is not up to date. */
 const lagMax = 1000;
+
+const isHealthy = ({ health }: ClusterNode) =>
+  !(health?.ailment || health?.isStuck || health?.isResting);
 
 export class LeaderZone {
   /** Since when each node of the zone is fit to lead. */
@@ -45,6 +48,7 @@ export class LeaderZone {
       node.zone === zone &&
       node.role === 'follower' &&
       node.connected &&
+      isHealthy(node) &&
       self.offset - node.offset <= lagMax;
     const fit = nodes.filter(isFit).map(({ id }) => [id, this.fitSince.get(id) ?? nowMs] as const);
     this.fitSince = new Map(fit);

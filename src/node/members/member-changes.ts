@@ -17,6 +17,7 @@ import type { RaftCore } from '../../raft/raft.js';
 import type { Configuration, Member } from '../../raft/types.js';
 import { parseMember } from '../../settings/node-config.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
+import type { Health } from '../health/health.js';
 import { until } from '../time/until.js';
 import type { ClusterView } from './cluster-view.js';
 import {
@@ -40,6 +41,7 @@ export interface MemberChangesOptions {
   readonly operations: Holdable;
   readonly spares: Pick<Spares, 'recorded' | 'mark' | 'forget'>;
   readonly clock: Clock;
+  readonly health: Pick<Health, 'rankOf' | 'isStalled'>;
 }
 
 interface Plan {
@@ -135,14 +137,14 @@ export class MemberChanges implements Membership {
   }
 
   async remove(id: string): Promise<MemberOutcome> {
-    const { driver, operations, clock } = this.options;
+    const { driver, clock } = this.options;
     const { core } = this;
     const leads = core?.role === 'leader' && core.id === id;
     if (leads && isPlan(this.removal(core, id))) {
       // Transfers leadership first, so that clients have a new leader at once. That leader then
       // removes this node.
       const reachable = (peer: string) => this.options.view.reachable(core).has(peer);
-      await handOver({ driver: driver()!, operations, clock, reachable, withinMs: transferMs });
+      await handOver({ ...this.options, driver: driver()!, reachable, withinMs: transferMs });
       await until(clock, transferMs, () => core.leader !== null);
     }
     const outcome = await this.change((leader) => this.removal(leader, id));
@@ -157,7 +159,8 @@ export class MemberChanges implements Membership {
     const core = this.core!;
     if (to === core.id) return done(`${to} leads`);
     const reachable = (peer: string) => this.options.view.reachable(core).has(peer);
-    const target = to ?? transferTargetOf(core, reachable);
+    const { operations, clock, health } = this.options;
+    const target = to ?? transferTargetOf(core, reachable, health);
     if (target === null) return failed('ERR no other voter is reachable');
     if (memberOf(core.configuration, target) === undefined) {
       return failed(`ERR ${target} is not a member`);
@@ -167,10 +170,11 @@ export class MemberChanges implements Membership {
       const code = this.options.view.isConnected(target) ? 'TRYAGAIN' : 'ERR';
       return failed(`${code} ${target} is not reachable`);
     }
-    const { operations, clock } = this.options;
-    return whileHeld({ operations, clock, idleWithinMs: transferMs / 2 }, () =>
-      this.transferTo(core, target),
-    );
+    if (!Number.isFinite(health.rankOf(target))) {
+      return failed(`ERR the disk of ${target} does not keep up: choose another node`);
+    }
+    const idleWithinMs = health.isStalled ? 0 : transferMs / 2;
+    return whileHeld({ operations, clock, idleWithinMs }, () => this.transferTo(core, target));
   }
 
   private async transferTo(core: RaftCore, target: string): Promise<MemberOutcome> {

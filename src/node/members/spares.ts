@@ -32,6 +32,8 @@ export interface SparesOptions {
   readonly record: (text: string) => Promise<unknown>;
   readonly reconciler: Pick<MemberReconciler, 'isCaughtUp' | 'isStartedAsSpare'>;
   readonly reachable: (core: RaftCore) => ReadonlySet<NodeId>;
+  /** Returns true for a node that answers, but cannot store entries. It counts as away. */
+  readonly hangs: (id: NodeId) => boolean;
   readonly zoneOf: (id: NodeId) => string | null;
   readonly logger: Pick<Logger, 'warn'>;
 }
@@ -123,9 +125,10 @@ export class Spares {
     if (replacement === null) return null;
     const { lost, spare } = replacement;
     const seconds = Math.round(this.awayMs.get(lost)! / 1000);
+    const state = this.options.hangs(lost) ? 'stuck' : 'unreachable';
     this.options.logger.warn(
       { lost, spare },
-      `${lost} has been unreachable for ${seconds} s: the spare ${spare} replaces it`,
+      `${lost} has been ${state} for ${seconds} s: the spare ${spare} replaces it`,
     );
     return replaced(configuration, lost, spare);
   }
@@ -147,14 +150,15 @@ export class Spares {
     const passedMs = Math.min(nowMs - this.checkedMs, countedMsMax);
     this.checkedMs = nowMs;
     const away = peers
-      .filter(({ id, recentlyActive }) => !recentlyActive && isReplaceable(configuration, id))
+      .filter(({ id, recentlyActive }) => !recentlyActive || this.options.hangs(id))
+      .filter(({ id }) => isReplaceable(configuration, id))
       .map(({ id }) => id);
     for (const id of this.awayMs.keys()) if (!away.includes(id)) this.awayMs.delete(id);
     for (const id of away) this.awayMs.set(id, (this.awayMs.get(id) ?? 0) + passedMs);
   }
 
   private replacementIn(core: RaftCore, configuration: Configuration): Replacement | null {
-    const { replaceAfterMs, electionTimeoutMs, reachable } = this.options;
+    const { replaceAfterMs, electionTimeoutMs, reachable, hangs } = this.options;
     const afterMs = replaceAfterMs();
     if (afterMs === 0) return null;
     const minMs = Math.max(afterMs, electionsMin * electionTimeoutMs);
@@ -162,7 +166,7 @@ export class Spares {
       .filter(([, awayMs]) => awayMs >= minMs)
       .sort(([, a], [, b]) => b - a)[0] ?? [null];
     if (lost === null) return null;
-    const answering = reachable(core);
+    const answering = new Set([...reachable(core)].filter((id) => !hangs(id)));
     const spare = this.spareFor(lost, configuration, answering);
     if (spare === null || !keepsQuorum(configuration, answering)) return null;
     const next = replaced(configuration, lost, spare);

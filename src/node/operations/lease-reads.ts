@@ -13,11 +13,13 @@ import type { Args } from '../../resp/args.js';
 import type { KeyspaceSpec } from '../../statemachine/api/specs.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
+import type { Health } from '../health/health.js';
 import { clockJumpMs } from '../time/elapsed-time.js';
 import type { ReadTime } from './read-time.js';
 import { UnappliedKeys } from './unapplied-keys.js';
 
 export interface LeaseReadsOptions {
+  readonly health: Pick<Health, 'ailment'>;
   readonly state: AppliedState;
   readonly consensus: Pick<Consensus, 'core' | 'driver'>;
   readonly readTime: Pick<ReadTime, 'isPresentAt'>;
@@ -96,6 +98,9 @@ export class LeaseReads {
 
   private ask(nowMs: number): void {
     if (nowMs - this.askedMs < askedAgainShare * agreedLimits.leaseMs) return;
+    // All writes would wait for a sick follower.
+    if (this.options.health.ailment !== null && this.options.consensus.core!.role !== 'leader')
+      return;
     this.options.consensus.driver!.act((core) => core.requestLease());
     // This is not earlier than the time that the core has put into the request.
     this.askedMs = this.options.clock.elapsedMs();

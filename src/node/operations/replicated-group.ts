@@ -21,6 +21,7 @@ import type { FeatureState } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { ChangeSignal } from '../consensus/change-signal.js';
 import type { Consensus } from '../consensus/consensus.js';
+import type { Health } from '../health/health.js';
 import type { ClusterView } from '../members/cluster-view.js';
 import type { Holds } from '../members/hold.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
@@ -47,6 +48,7 @@ export interface ReplicatedGroupOptions {
   readonly holds: Pick<Holds, 'isActive'>;
   readonly hooks: Hooks;
   readonly freshness: Freshness;
+  readonly health: Health;
   readonly view: ClusterView;
   readonly level: ClusterLevel;
   readonly users: Pick<CurrentUsers, 'mark' | 'known'>;
@@ -61,6 +63,7 @@ const runningScripts: readonly string[] = ['eval', 'evalsha', 'fcall'];
 
 export class ReplicatedGroup implements Group {
   readonly hooks: Hooks;
+  readonly health: Health;
   private readonly admission: Admission;
   private readonly facts: CurrentReadFacts;
   private readonly afterPause: PauseGuard;
@@ -73,6 +76,7 @@ export class ReplicatedGroup implements Group {
   constructor(private readonly options: ReplicatedGroupOptions) {
     const { clock, settings, state, consensus, signal, level, hooks, queue, reads } = options;
     this.hooks = hooks;
+    this.health = options.health;
     this.followerWrites = settings.watch('follower-writes');
     this.pauseMsMax = settings.number('election-timeout-ms') / 2;
     this.afterPause = new PauseGuard({
@@ -123,6 +127,7 @@ export class ReplicatedGroup implements Group {
   /** Returns null if this node can add the write to its log now. */
   private admit(origin: Origin, spec: KeyspaceSpec, args: Args): Refusal | null {
     this.options.reads.readBatch.run();
+    if (this.health.isStuck) return 'overloaded';
     const refusal = this.admission.write(spec, args, origin.database);
     if (refusal !== null) return refusal;
     // If the whole cluster works at the newest level, no command can need a higher one.
@@ -167,6 +172,7 @@ export class ReplicatedGroup implements Group {
         return null;
       case 'when-applied':
       case 'when-confirmed':
+        if (this.health.isStuck) return 'overloaded';
         reads.push(origin, spec, args, path === 'when-applied');
         return null;
       default:
@@ -273,8 +279,10 @@ export class ReplicatedGroup implements Group {
   }
 
   nodes(): readonly ClusterNode[] {
-    const { consensus, view } = this.options;
-    return view.nodes(consensus.core);
+    const { consensus, view, health } = this.options;
+    return view
+      .nodes(consensus.core)
+      .map((node) => ({ ...node, health: node.self ? health.own : health.of(node.id) }));
   }
 
   onChange(run: () => void): void {

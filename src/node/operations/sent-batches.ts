@@ -350,14 +350,18 @@ export class SentBatches {
   tick(isPatient: boolean): void {
     if (this.isEmpty) return;
     if (!isPatient || this.options.state.receivedBytes !== null) this.waitedTicks++;
-    if (this.waitedTicks > this.options.patienceTicks) {
-      this.failReadsBeforeSent();
-      return this.failAll();
-    }
+    if (this.waitedTicks > this.options.patienceTicks) return this.giveUp();
     if (this.isInDoubt && this.hasSent) this.sendProbe();
     const sent = this.batches.filter(({ message }) => message > 0);
     if (sent.length > 0 && sent.every(({ isRefused }) => isRefused)) this.sendAgain(0);
     this.send();
+  }
+
+  /** Fails all batches, because this node will not learn their outcome in time. */
+  giveUp(): void {
+    if (this.isEmpty) return;
+    this.failReadsBeforeSent();
+    this.failAll();
   }
 
   private sendProbe(): void {

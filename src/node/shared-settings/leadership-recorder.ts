@@ -11,16 +11,18 @@ import {
   leadershipHistorySetting,
   parseLeadershipHistory,
 } from '../../group/leadership-history.js';
-import type { LeaderReason, LeaderTerm, Vote } from '../../group/node-reports.js';
+import type { LeaderReason, LeaderTerm, NodeHealth, Vote } from '../../group/node-reports.js';
 import type { Clock } from '../../ports.js';
 import type { RaftCore } from '../../raft/raft.js';
 import type { ElectionStatus, NodeId } from '../../raft/types.js';
 import type { AppliedState } from '../consensus/applied-state.js';
+import type { Health } from '../health/health.js';
 import { nodeLimits } from '../limits.js';
 import { tickMs } from '../time/ticker.js';
 import type { ReplicatedSettings } from './replicated-settings.js';
 
 export interface LeadershipRecorderOptions {
+  readonly health: Pick<Health, 'of'>;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly state: Pick<AppliedState, 'machine'>;
   readonly sharedSettings: Pick<ReplicatedSettings, 'propose'>;
@@ -38,6 +40,8 @@ export class LeadershipRecorder {
   private checksLeft = 0;
   private since = 0;
   private answers: ReadonlyMap<NodeId, unknown> = new Map();
+  /** The health of the previous leader, which may recover while the record is completed. */
+  private previous: NodeHealth | null = null;
   private written = '';
   private isWriting = false;
 
@@ -52,6 +56,7 @@ export class LeadershipRecorder {
     this.since = this.options.clock.wallMs();
     this.answers = new Map();
     this.written = '';
+    this.previous = null;
     this.askOthers();
   }
 
@@ -125,12 +130,13 @@ export class LeadershipRecorder {
   }
 
   /**
-   * Returns how long the previous leader held operations before the election, in which its clients
-   * waited too.
+   * Returns how long the previous leader held operations before the election, or waited for its
+   * disk. Its clients waited too.
    */
   private heldBy(node: NodeId): number | null {
     const { heldMs } = (this.answers.get(node) ?? {}) as Partial<UncertainWrites>;
-    return typeof heldMs === 'number' ? Math.round(heldMs) : null;
+    const hungMs = this.previous?.ailment === 'hung-disk' ? this.previous.worstDiskMs : 0;
+    return typeof heldMs === 'number' ? Math.round(heldMs + hungMs) : null;
   }
 
   private allAnswers({ id }: RaftCore): ReadonlyMap<NodeId, unknown> {
@@ -146,7 +152,11 @@ export class LeadershipRecorder {
     if (election === null) return { kind: 'unknown' };
     const { before: node, silentTicks, isHandOver } = election;
     if (node === null || silentTicks === null) return { kind: 'restarted' };
-    if (isHandOver) return { kind: 'handed-over', node };
+    if (isHandOver) {
+      this.previous ??= this.options.health.of(node);
+      const { ailment } = this.previous;
+      return { kind: 'handed-over', node, ...(ailment && { ailment }) };
+    }
     if (node === self) return { kind: 'cut-off', node };
     return { kind: 'silent', node, ms: silentTicks * tickMs };
   }

@@ -11,11 +11,13 @@ import type { NodeId, SnapshotMeta, Term } from '../../raft/types.js';
 import { type StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { RaftDriver } from '../consensus/raft-driver.js';
+import type { DiskWatch } from '../health/disk-watch.js';
 import type { Arrivals } from '../time/arrivals.js';
 import { finishRestore, restoreMachine } from './recovery.js';
 import type { Snapshotter } from './snapshotter.js';
 
 export interface SnapshotInstallerOptions {
+  readonly disk: Pick<DiskWatch, 'during'>;
   readonly state: AppliedState;
   readonly driver: RaftDriver;
   readonly snapshotter: Snapshotter;
@@ -48,8 +50,8 @@ export class SnapshotInstaller {
   }
 
   private async store(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { state, driver, snapshotStore } = this.options;
-    const writer = await snapshotStore.stage(meta, 0, state.machine.level);
+    const { state, driver, snapshotStore, disk } = this.options;
+    const writer = await disk.during(snapshotStore.stage(meta, 0, state.machine.level));
     const checker = new StateMachineRestorer('check');
     let bytes = 0;
     try {
@@ -57,10 +59,10 @@ export class SnapshotInstaller {
         bytes += chunk.length;
         state.receivedBytes = bytes;
         checker.chunk(chunk);
-        await writer.write(chunk);
+        await disk.during(writer.write(chunk));
       }
       finishRestore(checker, meta);
-      await writer.commit();
+      await disk.during(writer.commit());
     } catch (error) {
       // A snapshot that cannot be installed may be requested again. But a failing disk stops the
       // node, and so does a format that only a newer version knows, because the same snapshot would

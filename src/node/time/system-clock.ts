@@ -71,6 +71,11 @@ export class SystemClock implements Clock {
     };
   }
 
+  cpuMs(): number {
+    const { user, system } = process.cpuUsage();
+    return (user + system) / 1000;
+  }
+
   get isBusy(): boolean {
     return this.load.isHigh;
   }

@@ -25,7 +25,7 @@ export interface TickerOptions {
 }
 
 /** Maximum sleep, because ticks also check for changes that cause no event. */
-const sleepTicksMax = 25;
+export const sleepTicksMax = 25;
 
 export class Ticker {
   private isOn = false;

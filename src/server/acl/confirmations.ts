@@ -1,7 +1,7 @@
 /**
  * Confirms logins against users that are as current as a linearizable read: this node asks the
  * leader for the commit index and applies the log up to it. If that is not possible, the users
- * known here decide, so that operators can log in while there is no majority.
+ * known here decide, so that operators can log in while there is no majority or a disk hangs.
  */
 
 import type { Group } from '../../group/group.js';
@@ -11,9 +11,12 @@ import type { AclClient } from './acl-client.js';
 import type { Login } from './login.js';
 
 interface ConfirmationsParts {
-  readonly group: Pick<Group, 'leader' | 'catchUp'>;
-  readonly clock: Pick<Clock, 'after'>;
+  readonly group: Pick<Group, 'leader' | 'catchUp' | 'health'>;
+  readonly clock: Pick<Clock, 'every'>;
 }
+
+/** Interval in which a login that waits checks whether the log has stalled. */
+const stallCheckMs = 100;
 
 export class Confirmations {
   /**
@@ -31,16 +34,26 @@ export class Confirmations {
   async ask(): Promise<boolean> {
     const { group } = this.parts;
     const isLeaderless = group.leader() === null;
-    if (isLeaderless && this.isCutOff) return false;
-    const caughtUp = group.catchUp();
-    const isSure = await (isLeaderless ? Promise.race([caughtUp, this.timeout()]) : caughtUp);
+    if ((isLeaderless && this.isCutOff) || group.health.isStalled) return false;
+    const isSure = await this.catchUp(isLeaderless ? limits.waitMsMax : Number.POSITIVE_INFINITY);
     this.isCutOff = !isSure;
     return isSure;
   }
 
-  private timeout(): Promise<false> {
+  /** Like Group.catchUp(), but gives up after `msMax`, or when the log stalls. */
+  private catchUp(msMax: number): Promise<boolean> {
+    const { group, clock } = this.parts;
     return new Promise((resolve) => {
-      this.parts.clock.after(limits.waitMsMax, () => resolve(false));
+      let waitedMs = 0;
+      const end = (isSure: boolean) => {
+        cancel();
+        resolve(isSure);
+      };
+      const cancel = clock.every(stallCheckMs, () => {
+        waitedMs += stallCheckMs;
+        if (waitedMs >= msMax || group.health.isStalled) end(false);
+      });
+      void group.catchUp().then(end);
     });
   }
 

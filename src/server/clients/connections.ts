@@ -2,6 +2,7 @@
  * Accepts the connections of all listeners within `maxclients`, and creates and closes their
  * clients. It does not use sockets, so clients of all listeners are served alike.
  */
+import type { Group } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { LiveSettings } from '../live-settings.js';
 import type { PeriodicChecks } from '../periodic-checks.js';
@@ -36,6 +37,7 @@ interface ClientState {
 export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
   readonly clients: Map<number, Client>;
   readonly live: LiveSettings;
+  readonly group: ClientParts['group'] & Pick<Group, 'health'>;
   readonly acl: ClientParts['acl'] & {
     readonly defaultIsOpen: boolean;
     letInNobody(client: Client): void;
@@ -126,7 +128,23 @@ export class Connections {
   /** Called periodically. */
   check(): void {
     if (this.parts.live.idleMsMax > 0) this.closeIdle();
+    if (this.parts.group.health.isStalled) this.closeStalled();
     for (const listener of this.listeners) listener.check();
+  }
+
+  /**
+   * Closes the blocked clients of a stuck node, so that they wait at another one. A client that has
+   * closed its side may still read its replies, so it is closed only if connections get scarce.
+   */
+  private closeStalled(): void {
+    const { clients, group, live } = this.parts;
+    const isScarce = 2 * clients.size >= live.maxclients;
+    for (const client of [...clients.values()]) {
+      const isBlocked = client.session.blocked !== null;
+      const waits = client.isWaitingForNode || client.stall === 'busy';
+      if ((isBlocked && group.health.isStuck) || (client.hasLeft && waits && isScarce))
+        client.close();
+    }
   }
 
   private closeIdle(): void {

@@ -2,6 +2,7 @@
 
 import type { ClusterNode, Group, GroupReport } from '../../group/group.js';
 import {
+  canServe,
   type GroupView,
   leaderNode,
   redisNodeId,
@@ -13,7 +14,7 @@ import type { Args } from '../../resp/args.js';
 import { type FieldValue, fieldsOf, writeValue } from '../../resp/reply-fields.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import { countSlots, HASH_SLOTS, slotOf } from '../../statemachine/api/shards.js';
-import { type ClusterMap, isReachable, type Shard } from '../cluster-map.js';
+import type { ClusterMap, Shard } from '../cluster-map.js';
 import type { Extensions } from '../extensions.js';
 import type { LiveSettings } from '../live-settings.js';
 import { container, type LocalSpec, local } from '../local-spec.js';
@@ -173,7 +174,7 @@ function nodeLine(parts: ClusterCommandParts, node: ClusterNode, shard: Shard): 
   const leads = node === master;
   const flags = [node.self ? 'myself' : '', leads ? 'master' : 'slave'];
   if (parts.clusterMap.hasFailed(node, shard)) flags.push('fail');
-  else if (!isReachable(node)) flags.push('fail?');
+  else if (!canServe(node)) flags.push('fail?');
   const fields = [
     redisNodeId(node.id),
     `${node.host}:${node.port}@${node.peerPort}`,
@@ -182,7 +183,7 @@ function nodeLine(parts: ClusterCommandParts, node: ClusterNode, shard: Shard): 
     0,
     0,
     epoch(parts, shard),
-    isReachable(node) ? 'connected' : 'disconnected',
+    canServe(node) ? 'connected' : 'disconnected',
   ];
   const ranges = slots.map(([first, last]) => (first === last ? first : `${first}-${last}`));
   return [...fields, ...(leads ? ranges : [])].join(' ');
@@ -232,7 +233,7 @@ function shards(parts: ClusterCommandParts, seen: GroupView, reply: ReplySink): 
 /** Returns online, loading or fail, as in Redis. */
 function health(parts: ClusterCommandParts, node: ClusterNode, shard: Shard): string {
   if (node.self && isLoading(parts)) return 'loading';
-  return isReachable(node) && !parts.clusterMap.hasFailed(node, shard) ? 'online' : 'fail';
+  return canServe(node) && !parts.clusterMap.hasFailed(node, shard) ? 'online' : 'fail';
 }
 
 function shardNode(parts: ClusterCommandParts, node: ClusterNode, shard: Shard): FieldValue {
@@ -263,7 +264,7 @@ function slotMap(parts: MapParts, seen: GroupView, reply: ReplySink): void {
   if (served.length === 0) return reply.error(parts.clusterMap.refusal ?? noLeader(parts.group));
   const rows = served.map(({ master, range, replicas }) => [
     ...range,
-    ...[master, ...replicas.filter(isReachable)].map(({ host, port, id, zone }) => [
+    ...[master, ...replicas.filter(canServe)].map(({ host, port, id, zone }) => [
       ...[host, port, redisNodeId(id)],
       // As in Valkey 9.1, clients choose near nodes by this.
       fieldsOf({ 'availability-zone': zone ?? undefined }),

@@ -5,6 +5,7 @@
 
 import type { ClusterNode, Group } from '../../group/group.js';
 import {
+  canServe,
   type GroupView,
   leaderNode,
   redisNodeId,
@@ -153,7 +154,7 @@ function description(
   group: GroupView,
   name = `${node.host}:${node.port}`,
 ): FieldValue {
-  const flags = node.self || node.connected ? kind : `${kind},s_down,disconnected`;
+  const flags = canServe(node) ? kind : `${kind},s_down,disconnected`;
   return fieldsOf({
     name,
     ip: node.host,

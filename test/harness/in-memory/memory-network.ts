@@ -51,6 +51,9 @@ export class MemoryNetwork {
   /** Pairs with a connection -> its number. */
   readonly #connections = new Map<string, number>();
   readonly #cuts = new Set<string>();
+  readonly #lookUpMs = new Map<NodeId, number>();
+  /** Pairs whose connection waits for a look-up -> the time at which it ends. */
+  readonly #lookUps = new Map<string, number>();
   #waiting: Waiting[] = [];
   #count = 0;
   #connectAtMs = Number.NEGATIVE_INFINITY;
@@ -72,6 +75,11 @@ export class MemoryNetwork {
 
   heal(from: NodeId, to: NodeId): void {
     this.#cuts.delete(path(from, to));
+  }
+
+  /** Each new connection of this node waits for this long, as for a slow look-up of a name. */
+  delayConnections(node: NodeId, ms: number): void {
+    this.#lookUpMs.set(node, ms);
   }
 
   healAll(): void {
@@ -197,12 +205,22 @@ export class MemoryNetwork {
     return made;
   }
 
+  #isLookingUp(one: NodeId, other: NodeId): boolean {
+    const now = this.#options.now?.() ?? 0;
+    const ms = this.#lookUpMs.get(one) ?? this.#lookUpMs.get(other) ?? 0;
+    const endMs = this.#lookUps.get(pair(one, other)) ?? now + ms;
+    if (now < endMs) this.#lookUps.set(pair(one, other), endMs);
+    else this.#lookUps.delete(pair(one, other));
+    return now < endMs;
+  }
+
   /** A connection needs both directions, and one side that wants it. */
   #connect(one: NodeId, other: NodeId): boolean {
     const [a, b] = [this.#nodes.get(one), this.#nodes.get(other)];
     if (a?.handler == null || b?.handler == null || this.connected(one, other)) return false;
     if (!a.wants(other) && !b.wants(one)) return false;
     if (this.#cuts.has(path(one, other)) || this.#cuts.has(path(other, one))) return false;
+    if (this.#isLookingUp(one, other)) return false;
     const [helloOfA, helloOfB] = [a.handler.hello(), b.handler.hello()];
     if (a.handler.admit(helloOfB) !== null) return false;
     if (b.handler.admit(helloOfA) !== null) return false;

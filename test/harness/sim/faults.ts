@@ -26,6 +26,7 @@ export const crashKinds = [
 export const faultKinds = [
   ...crashKinds,
   'slow-disk',
+  'hung-disk',
   'pause',
   'pause-leader',
   'freeze-leader',
@@ -167,6 +168,8 @@ export class Nemesis {
         return this.fill(node, fault);
       case 'slow-disk':
         return this.slowDown(node, fault);
+      case 'hung-disk':
+        return this.hang(fault.amount % 2 === 0 ? leader : node, fault);
       case 'pause':
         return this.pause(node, fault);
       case 'pause-leader':
@@ -284,6 +287,12 @@ export class Nemesis {
       if (!node.up) node.start();
       else node.disk.memory.failAt = Number.POSITIVE_INFINITY;
     });
+  }
+
+  private hang({ disk }: SimNode, { forMs }: Fault): void {
+    disk.hold();
+    this.covered.diskFaults++;
+    this.later(forMs + 200, () => disk.release());
   }
 
   private slowDown(node: SimNode, fault: Fault): void {

@@ -261,6 +261,7 @@ function limitsOf(random: Random): Record<string, number> {
     pacedBytesMin: 1000,
     ...{ pagedEntryBytesMin: 1, entryPageBytes: 1000, entryPoisonBytes: 1000, entryPagesMax: 50 },
     ...(random(2) === 0 ? { ...tinyPages, compactionStepsMax: pick(100, 20_000, 200_000) } : {}),
+    healthPeriodMs: pick(20, nodeLimits.healthPeriodMs),
   };
 }
 

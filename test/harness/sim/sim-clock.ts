@@ -21,6 +21,8 @@ export interface IterationHost {
   suspendedMs: number;
   /** The part of it that no other clock of the machine has counted either. */
   lostMs: number;
+  /** The time in ms for which work has kept the process busy. */
+  readonly workedMs: number;
   after(delayMs: number, run: () => void): void;
   /** Called after work that may have settled a promise. */
   settled(): void;
@@ -60,6 +62,7 @@ export class SimClock implements Clock {
       if (ended) return;
       this.endOfIteration(() => {
         if (!ended) run();
+        this.host.settled();
       });
       // Several periods that end during a pause count as one.
       due = Math.max(due + period, this.host.now + period / 2);
@@ -83,6 +86,10 @@ export class SimClock implements Clock {
     return () => {
       ended = true;
     };
+  }
+
+  cpuMs(): number {
+    return this.host.workedMs;
   }
 
   /** Every other second, so that each simulation contains both. */

@@ -40,6 +40,8 @@ export class SimDisk {
   snapshots = 0;
   /** The maximum delay of an operation in ms. */
   delayMs = 1;
+  /** The time in ms that each operation takes in addition. */
+  delayMinMs = 0;
   /** The time in ms that the next start needs to read the log, as with gigabytes of data. */
   nextLoadMs = 0;
   /** False if synced writes are only passed to the operating system (`durability os`). */
@@ -166,7 +168,7 @@ export class SimDisk {
   }
 
   private delay(): number {
-    return (this.random(1000) / 1000) * this.delayMs;
+    return this.delayMinMs + (this.random(1000) / 1000) * this.delayMs;
   }
 
   private step(): void {

@@ -103,6 +103,7 @@ export class SimNode {
   wallOffsetMs = 0;
   suspendedMs = 0;
   lostMs = 0;
+  workedMs = 0;
   /** True if the disk is full. The process cannot run then. */
   diskFull = false;
   /** The level of the running version (src/levels.ts). */
@@ -139,6 +140,7 @@ export class SimNode {
   /** Makes the present work take this long, in one event loop iteration. */
   works(ms: number): void {
     this.busyUntil = this.now + ms;
+    this.workedMs += ms;
     this.paused = true;
     const { life } = this;
     this.options.scheduler.at(this.busyUntil, () => {

@@ -1,6 +1,8 @@
 /** What run.js and soak.js can simulate: one cluster, links, job queues, outages, or budgets. */
+
 import { linkedProfileOf } from './linked/linked-profile.js';
 import { simulateLinks } from './linked/linked-simulation.js';
+import { livenessProfileOf, simulateLiveness } from './liveness/liveness-simulation.js';
 import { outageProfileOf, simulateOutages } from './outages.js';
 import { budgetProfileOf, type Profile, profileOf, searchProfileOf } from './profile.js';
 import { queueProfileOf, simulateQueues } from './queues/queue-simulation.js';
@@ -115,6 +117,15 @@ const workersWithLeases: Simulator = {
   run: (seed, without) => simulateQueues(seed, without, queueProfileOf(seed, ['lease-all'])),
 };
 
+export function lastingFaults(leases: boolean): Simulator {
+  const profileOf = (seed: number) => livenessProfileOf(seed, leases ? ['lease-all'] : undefined);
+  return {
+    option: leases ? ' --liveness --leases' : ' --liveness',
+    profileOf,
+    run: (seed, without) => simulateLiveness(seed, without, profileOf(seed)),
+  };
+}
+
 function searching(leases: boolean): Simulator {
   const profileOf = (seed: number) =>
     leases ? withLeases(searchProfileOf(seed)) : searchProfileOf(seed);
@@ -135,13 +146,15 @@ export function simulatorFor({
   full = false,
   shared = false,
   searches = false,
+  liveness = false,
   leases = false,
 }): Simulator {
-  if ([links, queues, outages, budgets, shards, searches].filter(Boolean).length > 1)
+  if ([links, queues, outages, budgets, shards, searches, liveness].filter(Boolean).length > 1)
     throw new Error(
-      '--links, --queues, --outages, --budgets, --shards and --searches are different ' +
-        'simulators: choose one',
+      '--links, --queues, --outages, --budgets, --shards, --searches and --liveness ' +
+        'are different simulators: choose one',
     );
+  if (liveness) return lastingFaults(leases);
   if (searches) return searching(leases);
   if (full && (!shards || leases)) throw new Error('--full needs --shards, without --leases');
   if (shared && (!shards || leases || full)) throw new Error('--shared needs --shards alone');

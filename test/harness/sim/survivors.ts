@@ -52,6 +52,7 @@ export function keepUp(survivors: readonly SimNode[], scheduler: Scheduler): voi
     node.disk.crashAfterSteps = Number.POSITIVE_INFINITY;
     node.disk.syncFailsIn = Number.POSITIVE_INFINITY;
     node.disk.delayMs = 3;
+    node.disk.release();
     node.resume();
     node.start();
   }

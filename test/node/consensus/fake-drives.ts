@@ -1,6 +1,8 @@
 /** A RaftDriver whose disk, snapshots and peers are controlled by a test. */
+
 import type { TgError } from '../../../src/errors.js';
 import { type EntryApplier, RaftDriver } from '../../../src/node/consensus/raft-driver.js';
+import { DiskWatch } from '../../../src/node/health/disk-watch.js';
 import { Arrivals } from '../../../src/node/time/arrivals.js';
 import type { LogStore, Transport } from '../../../src/ports.js';
 import type { LogWrite } from '../../../src/raft/effects.js';
@@ -59,6 +61,7 @@ export class DriverWorld {
       close: async () => {},
     };
     this.driver = new RaftDriver({
+      disk: new DiskWatch(),
       core: new RaftCore(configFor('n1', changes), restored),
       logStore: this.logStore,
       transport: this.transport,

@@ -22,6 +22,7 @@ function leader(
     isConnected: (id: string) => connected.includes(id),
   };
   return new MemberChanges({
+    health: { rankOf: () => 0, isStalled: false },
     driver: () => ({ core, schedule: () => {} }) as unknown as RaftDriver,
     reconciler: { decline: () => {} } as unknown as MemberReconciler,
     view: view as unknown as ClusterView,

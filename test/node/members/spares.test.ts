@@ -47,6 +47,7 @@ beforeEach(() => {
   replaceAfter = replaceAfterMs;
   lead(['n1', 'n2', 'n3'], ['n4']);
   spares = new Spares({
+    hangs: () => false,
     clock,
     clusterId: () => 'this',
     replaceAfterMs: () => replaceAfter,

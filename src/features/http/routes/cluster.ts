@@ -1,6 +1,7 @@
 /** Shows the cluster as this node sees it, and the members that are closest to a location. */
 
 import type { ClusterNode } from '../../../group/group.js';
+import { canServe } from '../../../group/nodes.js';
 import { formatHostPort } from '../../../net/host-port.js';
 import type { Server } from '../../../server/server.js';
 import { version } from '../../../version.js';
@@ -69,7 +70,7 @@ function giveClosest(exchange: Exchange): void {
   const { named, response, server } = exchange;
   const here: Place = [degreesIn(String(named.lat), 90), degreesIn(String(named.lon), 180)];
   const rows: ClosestMember[] = server.group.nodes().flatMap((node) => {
-    if (!node.connected) return [];
+    if (!canServe(node)) return [];
     const { id, zone, location, clientAddress, httpAddress } = memberOf(node);
     const place = location?.split(',').map(Number) as Place | undefined;
     const km = place === undefined ? null : Math.round(distanceKm(here, place) * 10) / 10;

@@ -18,8 +18,13 @@ function checksOf({
     ['loaded', report.loadingInfo() === null],
     ['leader-known', group.leader() !== null],
     // The node has applied everything that the leader knew to be committed at some time after the
-    // start.
-    ['caught-up', sharedSettings.settingsKnown === 'current'],
+    // start, and has not fallen far behind since.
+    [
+      'caught-up',
+      sharedSettings.settingsKnown === 'current' &&
+        !group.health.isLagging &&
+        !group.health.isStuck,
+    ],
   ];
 }
 

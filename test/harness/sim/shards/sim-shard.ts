@@ -9,12 +9,22 @@ import { stream } from '../profile.js';
 import { SimNode } from '../sim-node.js';
 import { keepUp, leaveBroken } from '../survivors.js';
 import type { Wires } from '../wires.js';
-import type { ShardsProfile } from './shards-profile.js';
 
 const digestEvery = 40;
 const matchEvery = 997;
 /** One entry may store moved values and replace them, so that no check sees them as keys. */
 const unseenBytes = 32 * 1024;
+
+interface ShardPlans {
+  readonly seed: number;
+  readonly snapshotBytes: number;
+  readonly loss: number;
+  readonly shards: readonly {
+    readonly size: number;
+    readonly settings: Readonly<Record<string, string>>;
+    readonly wallOffsetMs: number;
+  }[];
+}
 
 export class SimShard {
   readonly name: string;
@@ -32,12 +42,12 @@ export class SimShard {
   private readonly supervised: SimNode[] = [];
   private newestIndex = 0;
   private readonly machines = new WeakSet<object>();
-  private readonly links: Links;
+  readonly links: Links;
   private readonly invariants: Invariants;
 
   constructor(
     private readonly number: number,
-    private readonly profile: ShardsProfile,
+    private readonly profile: ShardPlans,
     private readonly wires: Wires,
     private readonly onChange: (shard: SimShard, before: ShardState | null) => void,
     private readonly onSettings: (shard: SimShard) => void,

@@ -1,0 +1,85 @@
+/**
+ * Measures how long this node waits for its disk. The time is counted in ticks, which are skipped
+ * while the process is busy or paused. So a high load does not look like a slow disk.
+ */
+import { tickMs } from '../time/ticker.js';
+
+/** Number of periods with writes by which the disk is judged. */
+const samplesMax = 8;
+/** Number of periods after which a sample no longer describes the present. */
+const samplePeriodsMax = 120;
+/** Number of periods for which the longest write is remembered. */
+const worstPeriods = 3;
+
+interface Sample {
+  readonly period: number;
+  readonly meanMs: number;
+  readonly worstMs: number;
+}
+
+export class DiskWatch {
+  /** The time for which writes have been in flight without the end of any. */
+  waitedMs = 0;
+  private nowMs = 0;
+  private inFlight = 0;
+  private period = 0;
+  private current = { count: 0, totalMs: 0, worstMs: 0 };
+  private samples: readonly Sample[] = [];
+
+  tick(): void {
+    this.nowMs += tickMs;
+    if (this.inFlight > 0) this.waitedMs += tickMs;
+  }
+
+  /** Returns the value to pass to end(). */
+  begin(): number {
+    this.inFlight++;
+    return this.nowMs;
+  }
+
+  /** `isSample` is true for the writes that all nodes make alike, so that they can be compared. */
+  end(begun: number, isSample: boolean): void {
+    this.inFlight--;
+    this.waitedMs = 0;
+    if (!isSample) return;
+    const { current } = this;
+    current.count++;
+    current.totalMs += this.nowMs - begun;
+    current.worstMs = Math.max(current.worstMs, this.nowMs - begun);
+  }
+
+  /** Watches a write that is no sample, because it may hang too. */
+  during<T>(write: Promise<T>): Promise<T> {
+    const begun = this.begin();
+    return write.finally(() => this.end(begun, false));
+  }
+
+  endPeriod(): void {
+    const period = ++this.period;
+    const { count, totalMs, worstMs } = this.current;
+    const kept = this.samples.filter((sample) => period - sample.period < samplePeriodsMax);
+    if (count > 0) kept.push({ period, meanMs: Math.round(totalMs / count), worstMs });
+    this.samples = kept.slice(-samplesMax);
+    this.current = { count: 0, totalMs: 0, worstMs: 0 };
+  }
+
+  /** The median duration of recent writes. */
+  get usualMs(): number {
+    return this.sortedMs[this.samples.length >> 1] ?? 0;
+  }
+
+  /** The duration that writes have had at least, in all recent periods but one. */
+  get lastingMs(): number {
+    return this.samples.length < samplesMax ? 0 : this.sortedMs[1]!;
+  }
+
+  /** The longest write of the last moments, also if it has not ended. */
+  get worstMs(): number {
+    const recent = this.samples.filter(({ period }) => this.period - period < worstPeriods);
+    return Math.max(this.waitedMs, this.current.worstMs, ...recent.map(({ worstMs }) => worstMs));
+  }
+
+  private get sortedMs(): readonly number[] {
+    return this.samples.map(({ meanMs }) => meanMs).sort((a, b) => a - b);
+  }
+}

@@ -1,0 +1,234 @@
+/**
+ * Judges whether this node is sick, by comparing its disk and its process with those of the other
+ * voters, and exchanges the results with them. What all nodes suffer alike is no fault of one.
+ */
+import { ApplicationKind, decodeHealth, encodeHealth } from '../../codec/application.js';
+import type { ByteReader } from '../../codec/byte-cursor.js';
+import type { OwnHealth } from '../../group/group.js';
+import type { Ailment, NodeHealth } from '../../group/node-reports.js';
+import type { Clock, PeerHello } from '../../ports.js';
+import type { RaftCore } from '../../raft/raft.js';
+import type { NodeId } from '../../raft/types.js';
+import { nodeLimits } from '../limits.js';
+import { sleepTicksMax, tickMs } from '../time/ticker.js';
+import { DiskWatch } from './disk-watch.js';
+import { PauseWatch } from './pause-watch.js';
+
+export interface HealthOptions {
+  readonly clock: Pick<Clock, 'monotonicMs' | 'cpuMs'>;
+  readonly electionTimeoutMs: number;
+  readonly freshness: { readonly freshAtMs: number; isWithin(ms: number): boolean };
+  readonly isWritingSnapshot: () => boolean;
+  /** Returns false if the message was certainly not sent. */
+  readonly send: (to: NodeId, payload: Uint8Array) => boolean;
+  /** Called when the node becomes stuck, and when it serves again. */
+  readonly onChange: () => void;
+}
+
+/** A node is sick if it is slower than a majority by this factor, and above the minimums below. */
+const slowFactor = 4;
+const slowDiskMsMin = 50;
+/** A snapshot slows the disk of a healthy node too. */
+const slowDiskMsMinWithSnapshot = 250;
+const pausedPercentMin = 10;
+
+// These times are multiples of the election timeout, or of the period if that is longer.
+/** A write hangs after this time. */
+const hangTimeouts = 2;
+/** A hang of this time is no burst, so the node is stuck even if the others are too. */
+const longHangTimeouts = 30;
+/** A follower that lags by this time fails its reads, which wait for three timeouts. */
+const lagTimeouts = 5;
+
+/** Number of election timeouts without a leader in which each healthy node starts an election. */
+const yieldTimeouts = 2;
+
+/** Maximum sleep of a node whose log grows, so that it notices short pauses. */
+const activeSleepTicks = 5;
+
+/** Nodes of earlier releases report nothing, and count as healthy. */
+const unknown: NodeHealth = {
+  ...{ ailment: null, isStuck: false, isResting: false },
+  ...{ diskMs: 0, worstDiskMs: 0, pausedPercent: 0 },
+};
+
+export class Health implements OwnHealth {
+  readonly disk = new DiskWatch();
+  isStuck = false;
+  isLagging = false;
+  /** True while the disk hangs and a majority continues without it. */
+  isLeftBehind = false;
+  /** Monotonic time until which this node does not want the leadership back. */
+  restsUntilMs = Number.NEGATIVE_INFINITY;
+  private slowness: Ailment | null = null;
+  private readonly pauses: PauseWatch;
+  private readonly timeoutMs: number;
+  /** The last report of each member, also if it is disconnected. */
+  private readonly reports = new Map<NodeId, NodeHealth>();
+  /** The connected peers that understand reports, with the last one that they were sent. */
+  private readonly sent = new Map<NodeId, Uint8Array | null>();
+  private period = { endMs: 0, lastIndex: 0, wasActive: false };
+  private sleepTicks = sleepTicksMax;
+  private seen = { applied: 0, freshAtMs: 0 };
+  // These count ticks, so that a pause of this process or a slow entry adds nothing.
+  private behindMs = 0;
+  private stalledMs = 0;
+  private staleMs = 0;
+  private leaderlessMs = 0;
+  /** Number of periods in which the samples of the disk may still show the last snapshot. */
+  private snapshotPeriods = 0;
+
+  constructor(private readonly options: HealthOptions) {
+    this.pauses = new PauseWatch(options.clock);
+    this.timeoutMs = Math.max(options.electionTimeoutMs, nodeLimits.healthPeriodMs);
+  }
+
+  private get hangMs(): number {
+    return hangTimeouts * this.timeoutMs;
+  }
+
+  get ailment(): Ailment | null {
+    return this.disk.waitedMs >= this.hangMs ? 'hung-disk' : this.slowness;
+  }
+
+  get isStalled(): boolean {
+    return this.isStuck || this.stalledMs >= this.hangMs;
+  }
+
+  /** False while a sick node leaves an election to the others. */
+  get mayLead(): boolean {
+    const yieldMs = yieldTimeouts * this.options.electionTimeoutMs;
+    return this.ailment === null || this.leaderlessMs >= yieldMs;
+  }
+
+  get own(): NodeHealth {
+    const { ailment, isStuck, disk, pauses } = this;
+    const isResting = this.options.clock.monotonicMs() < this.restsUntilMs;
+    return {
+      ...{ ailment, isStuck, isResting },
+      ...{ diskMs: disk.usualMs, worstDiskMs: disk.worstMs, pausedPercent: pauses.percent },
+    };
+  }
+
+  /** Returns what another node has reported last. */
+  of(peer: NodeId): NodeHealth {
+    return this.reports.get(peer) ?? unknown;
+  }
+
+  /** Returns how fit another node is to lead: 0 if fully, and more the less it is. */
+  rankOf(peer: NodeId): number {
+    const { ailment, isStuck, isResting } = this.of(peer);
+    if (isStuck || ailment === 'hung-disk') return Number.POSITIVE_INFINITY;
+    return ailment === null ? Number(isResting) : 2;
+  }
+
+  /** Returns the maximum number of ticks for which the node may sleep from now on. */
+  nextWork(): number {
+    this.sleepTicks = this.period.wasActive ? activeSleepTicks : sleepTicksMax;
+    return this.sleepTicks;
+  }
+
+  tick(core: RaftCore): void {
+    const { ailment, isStuck } = this;
+    this.disk.tick();
+    this.pauses.tick(this.sleepTicks * tickMs);
+    this.count(core);
+    this.judgeService(core);
+    const isPeriodOver = this.options.clock.monotonicMs() >= this.period.endMs;
+    if (isPeriodOver) this.endPeriod(core);
+    if (isPeriodOver || ailment !== this.ailment || isStuck !== this.isStuck) this.report();
+    if (isStuck !== this.isStuck) this.options.onChange();
+  }
+
+  private count({ contact, stableIndex, lastApplied, lastLogIndex, role }: RaftCore): void {
+    const { seen } = this;
+    const { freshAtMs } = this.options.freshness;
+    const isBehind = contact === null || contact.committed > stableIndex;
+    this.behindMs = isBehind ? Math.min(this.behindMs + tickMs, this.disk.waitedMs) : 0;
+    const isStalled = lastApplied === seen.applied && lastApplied < lastLogIndex;
+    this.stalledMs = isStalled ? this.stalledMs + tickMs : 0;
+    const isStale = freshAtMs === seen.freshAtMs && contact !== null && role !== 'leader';
+    this.staleMs = isStale ? this.staleMs + tickMs : 0;
+    if (contact !== null) this.leaderlessMs = 0;
+    else this.leaderlessMs += tickMs;
+    seen.applied = lastApplied;
+    seen.freshAtMs = freshAtMs;
+  }
+
+  private judgeService(core: RaftCore): void {
+    const { hangMs, timeoutMs } = this;
+    const { waitedMs } = this.disk;
+    this.isLeftBehind =
+      this.behindMs >= hangMs &&
+      isMajority(core, (id) => hangTimeouts * this.of(id).worstDiskMs <= waitedMs);
+    // Both end only when the node has caught up, so that a single write brings no clients back.
+    const mayEnd = (this.isStuck || this.isLagging) && waitedMs < hangMs;
+    if (mayEnd && (core.role === 'leader' || this.options.freshness.isWithin(hangMs))) {
+      this.isStuck = false;
+      this.isLagging = false;
+    }
+    this.isStuck ||= this.isLeftBehind || waitedMs >= longHangTimeouts * timeoutMs;
+    this.isLagging ||= this.staleMs >= lagTimeouts * timeoutMs;
+  }
+
+  private endPeriod(core: RaftCore): void {
+    const { clock, isWritingSnapshot } = this.options;
+    this.period = {
+      endMs: clock.monotonicMs() + nodeLimits.healthPeriodMs,
+      lastIndex: core.lastLogIndex,
+      wasActive: core.lastLogIndex !== this.period.lastIndex,
+    };
+    this.disk.endPeriod();
+    this.snapshotPeriods = isWritingSnapshot() ? 4 : Math.max(0, this.snapshotPeriods - 1);
+    this.slowness = this.judgeSpeed(core);
+    for (const id of this.reports.keys()) {
+      const isMember = core.configuration.members.some((member) => member.id === id);
+      if (!isMember && !this.sent.has(id)) this.reports.delete(id);
+    }
+  }
+
+  /**
+   * A node becomes sick by what has lasted, while the others count with their present values. So
+   * none is first when all become slow together.
+   */
+  private judgeSpeed(core: RaftCore): Ailment | null {
+    const { disk, pauses, slowness, reports } = this;
+    const isFarAbove = (own: number, name: 'diskMs' | 'pausedPercent') =>
+      isMajority(core, (id) => reports.has(id) && slowFactor * this.of(id)[name] <= own);
+    const percent = pauses.lastingPercent;
+    if (percent >= pausedPercentMin && isFarAbove(percent, 'pausedPercent')) return 'pauses';
+    const wasSlow = slowness === 'slow-disk';
+    const ms = wasSlow ? disk.usualMs : disk.lastingMs;
+    const msMin = this.snapshotPeriods > 0 && !wasSlow ? slowDiskMsMinWithSnapshot : slowDiskMsMin;
+    return ms >= msMin && isFarAbove(ms, 'diskMs') ? 'slow-disk' : null;
+  }
+
+  /** Sends the report to the peers that do not have it, so an idle cluster sends none. */
+  private report(): void {
+    const payload = encodeHealth(this.own);
+    for (const [peer, before] of this.sent) {
+      if (before !== null && Buffer.compare(before, payload) === 0) continue;
+      this.sent.set(peer, this.options.send(peer, payload) ? payload : null);
+    }
+  }
+
+  /** @throws TgError PROTOCOL if the message is damaged. */
+  received(from: NodeId, reader: ByteReader): void {
+    this.reports.set(from, decodeHealth(reader));
+  }
+
+  peerUp({ nodeId, messageKinds }: Pick<PeerHello, 'nodeId' | 'messageKinds'>): void {
+    if (messageKinds >= ApplicationKind.health) this.sent.set(nodeId, null);
+    else this.reports.delete(nodeId);
+  }
+
+  peerDown(peer: NodeId): void {
+    this.sent.delete(peer);
+  }
+}
+
+/** Returns whether the other voters for which this holds are a majority without this node. */
+export function isMajority(core: RaftCore, holds: (peer: NodeId) => boolean): boolean {
+  const { voters } = core.configuration;
+  return 2 * voters.filter((id) => id !== core.id && holds(id)).length > voters.length;
+}
