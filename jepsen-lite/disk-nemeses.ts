@@ -1,5 +1,7 @@
-/** Nemeses of disks: full disks, write errors, and the loss of data that was not synced. */
+/** Nemeses of disks: full and hung disks, write errors, and the loss of unsynced data. */
+
 import { type FaultTargets, hold, minority, type Nemesis } from './nemesis.js';
+import { hangMs, type SlowDisks } from './slow-disks.js';
 
 const impossible = ({ disks }: FaultTargets) => (disks === null ? 'no disk for each node' : null);
 
@@ -58,4 +60,31 @@ const powerLoss: Nemesis = {
   run: losePowerEverywhere,
 };
 
-export const diskNemeses: readonly Nemesis[] = [full, leaderFull, errors, powerLoss];
+function hung(
+  name: string,
+  hits: Nemesis['hits'],
+  victims: (harm: FaultTargets) => Promise<readonly string[]>,
+): Nemesis {
+  return {
+    name,
+    hits,
+    impossible: ({ slowDisks }) => (typeof slowDisks === 'string' ? slowDisks : null),
+    run: async (harm) => {
+      for (const id of await victims(harm)) {
+        harm.cluster.onDisturbed(id);
+        (harm.slowDisks as SlowDisks).delay(id, hangMs);
+      }
+      await hold(harm);
+    },
+  };
+}
+
+export const diskNemeses: readonly Nemesis[] = [
+  full,
+  leaderFull,
+  errors,
+  powerLoss,
+  hung('hung-disk', 'minority', async (harm) => minority(harm)),
+  hung('hung-disk-leader', 'minority', async ({ cluster }) => [await cluster.leader()]),
+  hung('hung-disk-all', 'majority', async ({ cluster }) => cluster.ids),
+];

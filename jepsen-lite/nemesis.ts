@@ -1,4 +1,5 @@
 /** The interface of nemeses. They only cause faults, and `healAll` heals all of them. */
+
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Prng } from '../src/statemachine/api/bytes.js';
@@ -6,6 +7,7 @@ import { pause } from './client.js';
 import type { Disks } from './disks.js';
 import type { Links } from './links.js';
 import type { NodeCluster } from './node-cluster.js';
+import type { SlowDisks } from './slow-disks.js';
 
 export interface FaultTargets {
   readonly cluster: NodeCluster;
@@ -15,6 +17,8 @@ export interface FaultTargets {
   readonly clocks: Clocks;
   /** The disks of the nodes. Null if this machine does not support them. */
   readonly disks: Disks | null;
+  /** A text says why writes cannot be delayed. */
+  readonly slowDisks: SlowDisks | string;
   /** Descriptions of nodes that ended unexpectedly. */
   readonly surprises: string[];
   readonly random: Prng;
@@ -71,10 +75,11 @@ export function hold({ holdMs }: FaultTargets): Promise<void> {
 
 /** Restores all links, clocks and disks, and starts all nodes. */
 export async function healAll(harm: FaultTargets): Promise<void> {
-  const { cluster, links, clocks, disks } = harm;
+  const { cluster, links, clocks, disks, slowDisks } = harm;
   links.heal();
   for (const id of cluster.ids) {
     clocks.set(id, 0);
+    if (typeof slowDisks !== 'string') slowDisks.delay(id, 0);
     if (cluster.isRunning(id)) cluster.resume(id);
     if (await disks?.heal(id, () => cluster.kill(id))) cluster.wipe(id);
     if (!cluster.isRunning(id)) cluster.restart(id);

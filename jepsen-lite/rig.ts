@@ -1,4 +1,5 @@
 /** A cluster together with all targets of faults: links, clocks and disks. */
+
 import { mkdirSync, rmSync } from 'node:fs';
 import type { Prng } from '../src/statemachine/api/bytes.js';
 import { freePorts } from '../src/testing/ports.js';
@@ -9,6 +10,7 @@ import { Clocks, type FaultTargets } from './nemesis.js';
 import { compiled, NodeCluster } from './node-cluster.js';
 import type { NodeClusterOptions } from './places.js';
 import { Relay } from './relay.js';
+import { SlowDisks } from './slow-disks.js';
 
 /** How the links between the nodes are controlled. */
 export type Network = 'relays' | 'namespaces';
@@ -22,6 +24,8 @@ export interface RigOptions {
   readonly network: Network;
   /** True to give each node a disk of its own, if this machine supports it. */
   readonly disks: boolean;
+  /** True if the writes of nodes will be delayed. */
+  readonly slowDisks?: boolean;
   readonly random: Prng;
   readonly holdMs: number;
 }
@@ -89,10 +93,12 @@ export async function startRig(options: RigOptions): Promise<Rig> {
   const network = await wires(ids, options);
   const made = options.disks ? Disks.make(dir, ids) : null;
   const disks = made instanceof Disks ? made : null;
+  const slowDisks = options.slowDisks ? SlowDisks.make(dir) : 'slow disks were not asked for';
   const clocks = new Clocks(dir);
   for (const id of ids) clocks.set(id, 0);
   const env = (at: number) => ({
     NODE_OPTIONS: `--import ${compiled('jepsen-lite/skewed-clock.js')}`,
+    ...(typeof slowDisks === 'string' ? {} : slowDisks.env(ids[at]!)),
     SKEW_FILE: clocks.file(ids[at]!),
   });
   const surprises: string[] = [];
@@ -108,7 +114,8 @@ export async function startRig(options: RigOptions): Promise<Rig> {
     const cluster = await NodeCluster.start(own);
     for (const id of ids.slice(nodes)) await cluster.spare(id);
     network.links.onDisturbed = (id) => cluster.onDisturbed(id);
-    const harm = { cluster, links: network.links, clocks, disks, surprises, random, holdMs };
+    const { links } = network;
+    const harm = { cluster, links, clocks, disks, slowDisks, surprises, random, holdMs };
     const stop = async (clean: boolean) => {
       await cluster.killAll();
       await remove();

@@ -121,7 +121,7 @@ export class Run {
     // Half of the clusters take snapshots continuously.
     const settings = (round >> 1) % 2 === 0 ? [] : ['snapshot-threshold-bytes=64kb'];
     const set = [...kind.settings, ...settings];
-    const disks = this.options.nemeses.some(({ name }) => /disk|power/.test(name));
+    const disks = this.options.nemeses.some(({ name }) => /^disk|power/.test(name));
     const { networks } = this.options;
     const hasShards = kind.name === 'shards';
     // A node in a namespace cannot reach the other shard.
@@ -129,6 +129,7 @@ export class Run {
     const spares = this.options.nemeses.includes(churn) ? membersMax - nodes : 0;
     const rig = await startRig({
       ...{ dir, nodes, spares, set, network, disks, holdMs },
+      slowDisks: this.options.nemeses.some(({ name }) => name.startsWith('hung-disk')),
       random: this.random,
     });
     if (rig.noNamespaces !== null) this.options.say(`no namespaces: ${rig.noNamespaces}`);
@@ -158,7 +159,7 @@ export class Run {
 
   private skipWithoutDisks(reason: string): void {
     for (const { name } of this.options.nemeses) {
-      if (/disk|power/.test(name) && !this.skipped.has(name)) {
+      if (/^disk|power/.test(name) && !this.skipped.has(name)) {
         this.skipped.set(name, reason);
         this.options.say(`${name}: skipped, ${reason}`);
       }

@@ -1,8 +1,10 @@
 /** Three servers of each system with one interface, so that all get the same faults and client. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { Redis } from 'ioredis';
 import { startCluster } from '../peers/cluster.js';
 import { leaderOf, startEtcd } from '../peers/etcd.js';
-import { ask } from '../peers/process.js';
+import { ask, type Runner } from '../peers/process.js';
 import { appendfsyncAlways } from '../peers/redis.js';
 import { startWithSentinels } from '../peers/sentinel.js';
 import type { Fault, System } from './results.js';
@@ -24,6 +26,11 @@ export interface Connection {
 export interface Servers {
   /** The client port of the first leader. */
   readonly port: number;
+  readonly leader: Runner;
+  /** The client port of a follower, or null if followers take no writes. */
+  readonly followerPort: number | null;
+  /** Delays each sync of the first leader, if it was started as `sick`. The result ends that. */
+  delayDisk(ms: number): Promise<() => void>;
   connect(port: number): Connection;
   /** Causes the fault at the first leader. */
   strike(): void;
@@ -32,10 +39,14 @@ export interface Servers {
   stop(): Promise<void>;
 }
 
-export const starters: Readonly<Record<System, (fault: Fault) => Promise<Servers>>> = {
+export const starters: Readonly<Record<System, (fault: Fault | 'sick') => Promise<Servers>>> = {
   tgcache: async (fault) => {
     const relayed = fault === 'cut' ? ({ relayed: true } as const) : {};
-    const { nodes, ports, links, stop } = await startCluster({ name: 'tgcache', ...relayed });
+    const { nodes, ports, links, slowDisks, stop } = await startCluster({
+      name: 'tgcache',
+      slowDisks: fault === 'sick',
+      ...relayed,
+    });
     const leader = nodes.find(({ port }) => port === ports[0])!;
     const others = nodes.filter((node) => node !== leader);
     const otherIds = others.map(({ id }) => id);
@@ -43,6 +54,12 @@ export const starters: Readonly<Record<System, (fault: Fault) => Promise<Servers
     return {
       port: leader.port,
       connect: connectResp,
+      leader: leader.runner,
+      followerPort: otherPorts.at(-1)!,
+      delayDisk: async (ms) => {
+        slowDisks!.delay(leader.id, ms);
+        return () => slowDisks!.delay(leader.id, 0);
+      },
       strike: () =>
         fault === 'kill' ? leader.runner.signal('SIGKILL') : links.split([leader.id], otherIds),
       successor: () => otherMaster(otherPorts, leader.port),
@@ -54,6 +71,9 @@ export const starters: Readonly<Record<System, (fault: Fault) => Promise<Servers
     const group = await startWithSentinels(options);
     return {
       port: group.primary.port,
+      leader: group.primary.runner,
+      followerPort: null,
+      delayDisk: (ms) => delaySyncs(group.primary.runner, ms),
       connect: connectResp,
       strike: () => (fault === 'kill' ? group.primary.runner.signal('SIGKILL') : group.cutOff()),
       successor: () => otherMaster(group.sentinelPorts, group.monitoredPort),
@@ -61,19 +81,32 @@ export const starters: Readonly<Record<System, (fault: Fault) => Promise<Servers
     };
   },
   etcd: async (fault) => {
-    if (fault !== 'kill') throw new Error('the members of etcd have no relays to cut');
+    if (fault === 'cut') throw new Error('the members of etcd have no relays to cut');
     const { members, ports, stop } = await startEtcd('etcd');
     const leader = members.find(({ port }) => port === ports[0])!;
     const otherPorts = members.filter((member) => member !== leader).map(({ port }) => port);
     return {
       port: leader.port,
       connect: connectEtcd,
+      leader: leader.runner,
+      followerPort: otherPorts.at(-1)!,
+      delayDisk: (ms) => delaySyncs(leader.runner, ms),
       strike: () => leader.runner.signal('SIGKILL'),
       successor: () => leaderOf(otherPorts),
       stop,
     };
   },
 };
+
+/** Uses strace, because etcd does not call the C library. */
+async function delaySyncs({ pid }: Runner, ms: number): Promise<() => void> {
+  const calls = 'fsync,fdatasync';
+  const rules = ['-e', `trace=${calls}`, '-e', `inject=${calls}:delay_enter=${ms}ms`];
+  const strace = spawn('strace', ['-f', '-o', '/dev/null', ...rules, '-p', String(pid)]);
+  const said = String(await once(strace.stderr, 'data'));
+  if (!said.includes('attached')) throw new Error(`the disk cannot be delayed: ${said}`);
+  return () => void strace.kill('SIGKILL');
+}
 
 /** Asks for the master as the clients of Sentinel do. Nodes of tgcache answer that too. */
 async function otherMaster(ports: readonly number[], oldPort: number): Promise<number | null> {

@@ -1,9 +1,11 @@
 /** A tgcache cluster on free ports. */
+
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { childrenOf } from '../../jepsen-lite/child-processes.js';
 import { Links } from '../../jepsen-lite/links.js';
 import { Relay } from '../../jepsen-lite/relay.js';
+import { SlowDisks } from '../../jepsen-lite/slow-disks.js';
 import { Prng } from '../../src/statemachine/api/bytes.js';
 import { ask, freePort, type Peer, Runner, until } from './process.js';
 
@@ -25,6 +27,8 @@ export interface Cluster extends Peer {
   leaderPort(): Promise<number>;
   /** Rules of the links between the nodes; without effect unless they are relayed. */
   readonly links: Links;
+  /** Null unless the options ask for it. */
+  readonly slowDisks: SlowDisks | null;
 }
 
 export interface ClusterOptions {
@@ -45,6 +49,8 @@ export interface ClusterOptions {
   readonly dist?: string;
   /** The nodes call each other through relays, which can cut links (Cluster.links). */
   readonly relayed?: true;
+  /** True if the writes of nodes will be delayed (Cluster.slowDisks). */
+  readonly slowDisks?: boolean;
 }
 
 /** The ports of a node; 0 if it does not have one. */
@@ -86,6 +92,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     ]);
     return { id, port: client, httpPort: web, tlsPort: secure, runner };
   });
+  const slowDisks = options.slowDisks ? slowDisksOf(nodes) : null;
   for (const { runner } of nodes) runner.start();
   const leaderPort = () => findLeader(nodes);
   const leader = await leaderPort();
@@ -97,11 +104,19 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     nodes,
     leaderPort,
     links,
+    slowDisks,
     stop: async () => {
       await Promise.all(nodes.map(({ runner }) => runner.remove()));
       await Promise.all(relays.map((relay) => relay.close()));
     },
   };
+}
+
+function slowDisksOf(nodes: readonly BenchNode[]): SlowDisks {
+  const disks = SlowDisks.make(nodes[0]!.runner.dir);
+  if (typeof disks === 'string') throw new Error(disks);
+  for (const { id, runner } of nodes) runner.env = disks.env(id);
+  return disks;
 }
 
 function findLeader(nodes: readonly BenchNode[]): Promise<number> {

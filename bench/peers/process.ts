@@ -86,6 +86,8 @@ export class Runner {
   constructor(
     private readonly command: string,
     private readonly args: (dir: string) => readonly string[],
+    /** Further variables of its environment. */
+    public env: Readonly<Record<string, string>> = {},
   ) {
     this.dir = mkdtempSync(path.join(tmpdir(), 'bench-'));
     runners.add(this);
@@ -96,7 +98,11 @@ export class Runner {
   }
 
   start(): void {
-    this.child = spawn(this.command, [...this.args(this.dir)], { stdio: 'ignore', cwd: this.dir });
+    this.child = spawn(this.command, [...this.args(this.dir)], {
+      stdio: 'ignore',
+      cwd: this.dir,
+      env: { ...process.env, ...this.env },
+    });
     this.child.on('error', () => {});
   }
 

@@ -1,9 +1,12 @@
 /** The command line of the benchmarks of failovers and starts. */
+
 import type { Command } from 'commander';
 import { benchFailover } from './failover.js';
 import { benchFullCache } from './full-cache.js';
 import { benchOverload } from './overload.js';
 import { benchRestart } from './restart.js';
+import { benchSickLeaders } from './sick-leader.js';
+import { benchSteady } from './steady.js';
 
 export function addRecoveryCommands(program: Command): void {
   program
@@ -11,9 +14,17 @@ export function addRecoveryCommands(program: Command): void {
     .description('from the fault of a leader to the next acknowledged write')
     .option('--rounds <n>', 'times per kind of fault', '20')
     .option('--only <text>', 'faults whose name holds this text', '')
-    .action(({ rounds, only }: { rounds: string; only: string }) =>
-      benchFailover(Number(rounds), only),
-    );
+    .option('--sick-rounds <n>', 'times per kind of sick leader', Number, 1)
+    .action(async (options: { rounds: string; sickRounds: number; only: string }) => {
+      await benchFailover(Number(options.rounds), options.only);
+      await benchSickLeaders(options.sickRounds, options.only);
+    });
+  program
+    .command('steady')
+    .description('a full load with snapshots: fails if the leader changes')
+    .option('--minutes <n>', 'duration', Number, 10)
+    .option('--disk-ms <n>', 'delay of each synced write at all nodes', Number, 0)
+    .action(benchSteady);
   program
     .command('restart')
     .description('all nodes killed at once: until they serve again')
