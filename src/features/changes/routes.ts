@@ -10,6 +10,7 @@ import type { Clock } from '../../ports.js';
 import { internalError } from '../../server/faults.js';
 import { valueTypes } from '../../statemachine/api/values.js';
 import { type Exchange, sendNoContent } from '../http/exchange.js';
+import { atIssuer, ownLabel, withoutLabel } from '../http/forwarding/positions.js';
 import { busy, HttpError } from '../http/http-error.js';
 import { encodePart } from '../http/percent.js';
 import type { Route } from '../http/route.js';
@@ -63,6 +64,8 @@ class EventStream implements ChangeConsumer {
     private readonly feed: ChangeFeed,
     private readonly clock: Pick<Clock, 'after' | 'every'>,
     private readonly newest: number | null,
+    /** Returns what follows the position in an id. */
+    private readonly label: () => string,
   ) {}
 
   /**
@@ -96,7 +99,7 @@ class EventStream implements ChangeConsumer {
    */
   private sendPosition(id = this.feed.positionOf(this.reader!)): void {
     if (this.kept.length > 0 || this.response.writableNeedDrain) return;
-    this.response.write(`id: ${id}\n\n`);
+    this.response.write(`id: ${id}${this.label()}\n\n`);
   }
 
   get isFull(): boolean {
@@ -120,7 +123,7 @@ class EventStream implements ChangeConsumer {
   private send(changes: readonly Change[], skipped: number): void {
     const part: ChangesPart = { changes: changes.map(shown), skipped };
     const id = this.feed.positionOf(this.reader!);
-    this.response.write(`id: ${id}\ndata: ${JSON.stringify(part)}\n\n`);
+    this.response.write(`id: ${id}${this.label()}\ndata: ${JSON.stringify(part)}\n\n`);
   }
 
   end(why: Ending): void {
@@ -148,16 +151,16 @@ function refusalOf(why: NoReader): HttpError {
 }
 
 function positionFault(text: string): string | null {
-  const isValid = positionIn(text) !== null;
+  const isValid = positionIn(withoutLabel(text)) !== null;
   return isValid ? null : 'after must be the id of an event, or the index of a log entry';
 }
 
-function positionOf({ query, request }: Exchange): Position | null {
+function lastIdIn({ query, request }: Exchange): string | null {
   const text = query.text('after') ?? request.headers['last-event-id'];
   if (text === undefined) return null;
   const error = positionFault(String(text));
   if (error !== null) throw new HttpError(400, error);
-  return positionIn(String(text));
+  return String(text);
 }
 
 function wantedIn({ query }: Exchange): Wanted {
@@ -176,10 +179,14 @@ interface Parts {
 async function giveChanges(exchange: Exchange<Parts>): Promise<void> {
   const { caller, request, response, server } = exchange;
   const changes = exchange.parts.feed;
-  const [wanted, after] = [wantedIn(exchange), positionOf(exchange)];
+  const [wanted, id] = [wantedIn(exchange), lastIdIn(exchange)];
+  if (await atIssuer(exchange, id, 410)) return;
+  const after = id === null ? null : positionIn(withoutLabel(id));
   // A HEAD request would wait forever, because it gets no events.
   if (request.method === 'HEAD') return sendNoContent(response);
-  const stream = new EventStream(response, changes, server.clock, wanted.newest);
+  const stream = new EventStream(response, changes, server.clock, wanted.newest, () =>
+    ownLabel(exchange),
+  );
   const over = new Promise<void>((resolve) => {
     response.once('close', resolve);
     caller.onClose = resolve;

@@ -11,6 +11,7 @@ import { type Reply, ReplyReader } from '../../resp/reply.js';
 import { ReplyBuffer } from '../../resp/reply-buffer.js';
 import type { Client, ClientLink, Endpoints } from '../../server/clients/client.js';
 import type { Server } from '../../server/server.js';
+import { ForwardedSocket } from './forwarding/forwarded-socket.js';
 import { failedClient } from './http-error.js';
 import { httpLimits } from './limits.js';
 import { RequestMemory } from './request-memory.js';
@@ -42,7 +43,7 @@ type CallerEnds = Endpoints & Partial<Pick<Socket, 'writableLength' | 'writableN
 /** The parts of the server that a caller uses. */
 export type CallerParts = Pick<
   Server,
-  'connections' | 'streamedReplies' | 'live' | 'budget' | 'group'
+  'connections' | 'streamedReplies' | 'live' | 'budget' | 'group' | 'clock'
 >;
 
 export class Caller implements ClientLink {
@@ -55,6 +56,8 @@ export class Caller implements ClientLink {
   readonly goesToLeader = true;
   readonly endsWithLogin = true;
   private readonly certificateUsers: CertificateUsers;
+  /** Null unless another shard has forwarded the request. */
+  private readonly forwarded: ForwardedSocket | null;
   isOfConsole = false;
   readonly hasInputRoom = false;
   readonly inputBytes = 0;
@@ -74,7 +77,11 @@ export class Caller implements ClientLink {
     private readonly ends: CallerEnds,
   ) {
     this.certificateUsers = certificateUsers(ends);
-    this.memory = new RequestMemory(server.budget.input, this, server.group);
+    this.forwarded = ends instanceof ForwardedSocket ? ends : null;
+    const { input, ofShards, passingOn } = server.budget;
+    const pool =
+      this.forwarded === null ? input : this.forwarded.sender.isRouted ? ofShards : passingOn;
+    this.memory = new RequestMemory(pool, this, server.group);
     this.client = server.connections.admit(this, ends);
     this.piece.allowedBytes = server.budget.unreadBytesMax;
   }
@@ -129,7 +136,15 @@ export class Caller implements ClientLink {
   next(): void {
     while (this.commands.length > 0 && this.client.isReady && this.reserve()) {
       this.client.run(this.commands.shift()!);
+      if (this.forwarded !== null && this.client.lastSpec?.flags.includes('blocking')) {
+        this.forwarded.askForReceipt();
+      }
     }
+  }
+
+  whenSent(done: (isSent: boolean) => void): void {
+    if (this.forwarded === null) done(true);
+    else void this.forwarded.delivered(this.server.clock).then(done);
   }
 
   send(): void {

@@ -24,6 +24,8 @@ export const httpLimits = {
   commandReplyBytesMax: 2 * MiB,
   /** Maximum size of one piece of the answer to a request that another shard has forwarded. */
   forwardedPieceBytes: 256 * KiB,
+  /** A popped element counts as delivered if its client waits this long for further replies. */
+  undeliveredMsMax: 1000,
   /** Maximum number of shards that a request tries while they answer MOVED. */
   forwardTriesMax: 20,
 } as const;

@@ -59,13 +59,16 @@ export const shardLimits = {
   clockDifferenceMsMax: 1000,
   /** Maximum size of the published messages that wait for one shard. Further ones are dropped. */
   relayedBytesMax: 8 * MiB,
-  /** Maximum number of HTTP requests that a node has forwarded at once. Each has a connection. */
+  /** Maximum number of HTTP requests that wait for one shard, and for a silent one. */
   forwardedRequestsMax: 1000,
-  /** Maximum number of these connections that are kept for later requests, and for how long. */
+  forwardedToSilentMax: 100,
+  /** Maximum number of their connections that are kept for later requests, and for how long. */
   idleForwardingConnectionsMax: 128,
   idleForwardingMsMax: 10_000,
   /** A node that runs a forwarded request replies at this interval. Below `shardWriteMs`. */
   forwardedPulseMs: 1000,
+  /** A popped element returns without a receipt in this time. Its sender drops it after half. */
+  receiptMsMax: 10_000,
   /** A check ends at a node if it is not renewed for this time. */
   checkLeaseMs: 30_000,
   /** Maximum number of checks at once, and of the findings and programs of each at one node. */

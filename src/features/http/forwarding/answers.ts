@@ -1,5 +1,7 @@
 /** Sends one request to another shard as the user of an exchange, and reads the answer. */
+
 import type { Exchange } from '../exchange.js';
+import { delivered, onAnswerEnd } from './delivery.js';
 import { senderOf } from './forwarded-socket.js';
 import { proofOf } from './logins.js';
 import { NoAnswer, type OtherShards, type Sender } from './other-shards.js';
@@ -10,6 +12,8 @@ export interface Outgoing {
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
   readonly isRouted: boolean;
+  /** True if it has a command that waits for elements. */
+  readonly mayBlock?: boolean;
 }
 
 export interface Answer {
@@ -33,7 +37,7 @@ export async function askShard(
   exchange: Exchange,
   shards: OtherShards,
   shard: string,
-  { method, url, headers, body, isRouted }: Outgoing,
+  { method, url, headers, body, isRouted, mayBlock = false }: Outgoing,
 ): Promise<Answer> {
   const { client } = exchange.caller;
   // With a login that has ended, nothing shows any more how the user has logged in.
@@ -41,15 +45,19 @@ export async function askShard(
   const fields = Object.entries({ ...headers, 'content-length': body.length });
   const lines = [`${method} ${url} HTTP/1.0`, ...fields.map((field) => field.join(': '))];
   const pieces = shards.send(shard, {
-    sender: senderFor(exchange, isRouted),
+    sender: { ...senderFor(exchange, isRouted), sendsReceipt: true },
     bytes: [Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), body],
     // With the parameter `shard`, status 503 may be the error of a script that has written.
     mayRepeat: isRouted || method === 'GET',
     isWanted() {
       client.markActive();
       // A change is awaited also after CLIENT KILL or a logout, so that its outcome is known.
-      return !exchange.request.socket.destroyed && !(method === 'GET' && client.closed);
+      return (
+        !exchange.request.socket.destroyed && !((method === 'GET' || mayBlock) && client.closed)
+      );
     },
+    onLeft: (run) => onAnswerEnd(exchange, run),
+    delivered: () => delivered(exchange),
   });
   let first = Buffer.alloc(0);
   while (!first.includes('\r\n\r\n')) {

@@ -28,6 +28,7 @@ interface Unit {
   readonly names: readonly string[];
   readonly isTransaction: boolean;
   readonly isRead: boolean;
+  readonly mayBlock?: boolean;
   /** Negative if it has no slot, or several. */
   readonly slot: number;
   readonly isForAll: boolean;
@@ -113,6 +114,7 @@ export class RoutedCommands {
       names: [spec === null ? '' : command.text(0)],
       isTransaction: false,
       isRead: spec?.flags.includes('readonly') === true,
+      mayBlock: spec?.flags.includes('blocking') === true,
       slot: spec === null ? -1 : shards.slotOf(spec, command),
       isForAll: spec !== null && !this.exchange.namesShard && forAllShards.has(fullName(spec)),
     };
@@ -174,6 +176,7 @@ export class RoutedCommands {
   private async there(shards: OtherShards, shard: string, units: readonly Unit[]) {
     const { exchange } = this;
     const commands = units.flatMap((unit) => unit.commands);
+    const mayBlock = units.some((unit) => unit.mayBlock);
     const token = exchange.request.headers['upstash-sync-token'];
     const query = `db=${exchange.caller.client.database}&transaction=${units[0]!.isTransaction}`;
     const replies: Reply[] = [];
@@ -188,6 +191,7 @@ export class RoutedCommands {
         headers: token === undefined ? {} : { 'upstash-sync-token': String(token) },
         body: encodeCommands(commands.map(wordsOf)),
         isRouted: true,
+        mayBlock,
       });
       if (answer.status !== 200) {
         const error = new Error(await errorIn(answer, shard));
@@ -200,6 +204,8 @@ export class RoutedCommands {
       }
       return replies;
     } catch (error) {
+      // The owner gets no receipt, so it takes its elements back.
+      if (mayBlock) replies.length = 0;
       const rest = units.slice(replies.length);
       return [...replies, ...rest.map(({ isRead }) => new Error(failureText(error, isRead)))];
     }

@@ -2,7 +2,9 @@
  * Stands for the connection of a request that another shard has forwarded. The HTTP listener serves
  * it like any other, so all routes, limits and permissions apply.
  */
+
 import { Duplex } from 'node:stream';
+import type { Clock } from '../../../ports.js';
 import { httpLimits } from '../limits.js';
 import type { Sender } from './other-shards.js';
 
@@ -13,6 +15,12 @@ export class ForwardedSocket extends Duplex {
   onChange: () => void = () => {};
   /** True when the whole answer is written. A socket that closes before that has cut it off. */
   isComplete = false;
+  /** True if the answer may have an element that returns to its key unless it is delivered. */
+  awaitsReceipt = false;
+  /** Called with whether the client of the sender has got the answer. The first call counts. */
+  settle: (isDelivered: boolean) => void = () => {};
+  private readonly receipt: Promise<boolean>;
+  private hasWritten = false;
   private written: Buffer[] = [];
   private writtenBytes = 0;
   private resumeWriting: (() => void) | null = null;
@@ -24,8 +32,28 @@ export class ForwardedSocket extends Duplex {
     super();
     this.remoteAddress = sender.address;
     this.remotePort = sender.port;
+    this.receipt = new Promise((resolve) => {
+      this.settle = resolve;
+    });
     for (const piece of request) this.push(piece);
     this.once('close', () => this.onChange());
+  }
+
+  /** Call it before the answer ends. */
+  askForReceipt(): void {
+    this.awaitsReceipt = this.sender.sendsReceipt === true;
+  }
+
+  /** Resolves to whether the replies so far have reached the client of the sender. */
+  delivered(clock: Pick<Clock, 'after'>): Promise<boolean> {
+    if (!this.awaitsReceipt) return Promise.resolve(true);
+    return new Promise((resolve) => {
+      // Later commands of a pipeline may block for ever, and slots cannot move meanwhile.
+      const cancel = clock.after(httpLimits.undeliveredMsMax, () => {
+        if (!this.hasWritten) resolve(!this.destroyed);
+      });
+      void this.receipt.then(resolve).finally(cancel);
+    });
   }
 
   get hasNews(): boolean {
@@ -62,6 +90,7 @@ export class ForwardedSocket extends Duplex {
   override _read(): void {}
 
   override _write(bytes: Buffer, _encoding: string, done: () => void): void {
+    this.hasWritten = true;
     this.writtenBytes += bytes.length;
     const isFull = this.writtenBytes >= httpLimits.forwardedPieceBytes;
     // The writer may use its buffer again after `done`.

@@ -25,6 +25,8 @@ export const senderShape = z.object({
   port: z.number(),
   /** True if the request goes there because of its keys. It is then not passed on again. */
   isRouted: z.boolean(),
+  /** True if the sender can confirm that its client has got an answer. Release 0.7.0 cannot. */
+  sendsReceipt: z.boolean().optional(),
 });
 
 export type Sender = z.infer<typeof senderShape>;
@@ -37,6 +39,10 @@ export interface ForwardedRequest {
   readonly mayRepeat: boolean;
   /** Asked periodically. False ends the request. */
   isWanted(): boolean;
+  /** Calls `run` when the client has left, unless the returned function was called before. */
+  onLeft(run: () => void): () => void;
+  /** Resolves to whether the client has got the answer. Otherwise a popped element returns. */
+  delivered(): Promise<boolean>;
 }
 
 /** The other shard has not answered to the end. The message names it, and has no code. */

@@ -48,6 +48,7 @@ export async function select({ caller, query }: Exchange): Promise<void> {
 /** Writes a value that is too long for one piece to the response, as it is read. */
 class ValueToResponse implements PieceTaker {
   isBegun = false;
+  private isDiscarded = false;
   /** Bytes of the value that are still to be written. */
   private left = 0;
   /** Null until the headers are known. */
@@ -65,11 +66,19 @@ class ValueToResponse implements PieceTaker {
     this.goOn();
   }
 
+  /** Lets the value pass unsent, which would otherwise block all later commands of its client. */
+  discard(): void {
+    this.isDiscarded = true;
+    this.goOn();
+  }
+
   get isFull(): boolean {
+    if (this.isDiscarded) return false;
     return this.headers === null || this.response.writableNeedDrain;
   }
 
   take(pieces: readonly Buffer[]): void {
+    if (this.isDiscarded) return;
     for (const piece of pieces) this.write(this.isBegun ? piece : this.afterLength(piece));
   }
 
@@ -138,8 +147,9 @@ async function getKey(exchange: Exchange): Promise<void> {
     // A user who may run only GET does not get the TTL.
     ttlMs = Number(nullIfDenied(await ttl) ?? -1);
   } catch (error) {
-    // A long value would wait for its headers forever, and block all later commands of this client.
-    caller.client.close();
+    // The client stays open, because after MOVED the request continues at another shard.
+    pieces.discard();
+    await Promise.all([ttl, early]);
     throw error;
   }
   if (version) headers.etag = tagOf(version);

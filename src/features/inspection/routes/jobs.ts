@@ -7,6 +7,7 @@ import { commandOf, commandOfAll } from '../../../resp/words.js';
 import { collect } from '../../http/all-nodes.js';
 import { Caller } from '../../http/caller.js';
 import { type Exchange, parseJsonObject, sendJson, sendNoContent } from '../../http/exchange.js';
+import { ownLabel, refuseForeign, withoutLabel } from '../../http/forwarding/positions.js';
 import { busy, errorOfReply, HttpError } from '../../http/http-error.js';
 import { decodePart, encodePart } from '../../http/percent.js';
 import { checkRight } from '../../http/request-checks.js';
@@ -48,7 +49,7 @@ async function countKeys(exchange: Exchange<Parts>): Promise<void> {
       soonGone,
       usedMost,
       notExportable,
-      until: until ?? momentNow(server.group.keyspace()),
+      until: (until ?? momentNow(server.group.keyspace())) + ownLabel(exchange),
     },
     samples: samples.map(encodePart),
   };
@@ -106,7 +107,8 @@ async function beginJob(exchange: Exchange<Parts>): Promise<void> {
   // Everything that was counted at another node must be applied here too.
   await catchUp(caller);
   const keyspace = server.group.keyspace();
-  const changes = changesAt(until ?? momentNow(keyspace), keyspace);
+  refuseForeign(exchange, until ?? null, 409);
+  const changes = changesAt(withoutLabel(until ?? momentNow(keyspace)), keyspace);
   if (changes === null) throw new HttpError(409, 'the count is too old: count again');
   if (parts.jobs.isFull) throw busy('this node is running too many jobs');
   const worker = workerFor(exchange);
@@ -261,7 +263,7 @@ export const jobRoutes: readonly Route<Parts>[] = [
     body: { type: 'application/json', schema: order },
     answers: {
       201: 'The job has started.',
-      409: 'Not started: the moment that `until` names is too long ago.',
+      409: 'Not started: the moment that `until` names is too long ago, or of another shard.',
       ...conditionFailed,
     },
     handle: beginJob,

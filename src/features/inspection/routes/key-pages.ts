@@ -8,6 +8,7 @@ import { invalidCursor, parseCursor } from '../../../statemachine/api/values.js'
 import { ask } from '../../http/ask.js';
 import type { Caller } from '../../http/caller.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
+import { atIssuer, ownLabel, withoutLabel } from '../../http/forwarding/positions.js';
 import { busy, HttpError } from '../../http/http-error.js';
 import { jsonOfRows, sendJsonPieces } from '../../http/long-json.js';
 import { decodePart, encodePart } from '../../http/percent.js';
@@ -29,9 +30,12 @@ const slotsPerKey = 10;
 async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
   const { query, response, server } = exchange;
   const count = query.number('count') ?? 100;
+  const given = query.text('cursor');
+  if (await atIssuer(exchange, given, 400)) return;
+  const cursor = given && withoutLabel(given);
   await select(exchange);
-  if (query.has('order')) return listInOrder(exchange, count);
-  const from = parseCursor(query.text('cursor') ?? '0');
+  if (query.has('order')) return listInOrder(exchange, count, cursor);
+  const from = parseCursor(cursor ?? '0');
   if (from === null) throw new HttpError(400, invalidCursor);
   const rows = new KeyRows(exchange);
   const visit: KeyVisitor = (keyspace, slot) => {
@@ -42,7 +46,9 @@ async function listKeys(exchange: Exchange<ScanParts>): Promise<void> {
   await server.group.untilKeys();
   const keyspace = server.group.keyspace();
   scan.step(keyspace, count * slotsPerKey);
-  const page: Omit<KeyPage, 'keys'> = { cursor: scan.isWhole ? null : String(scan.slot) };
+  const page: Omit<KeyPage, 'keys'> = {
+    cursor: scan.isWhole ? null : scan.slot + ownLabel(exchange),
+  };
   await sendJsonPieces(response, server.clock, jsonOfRows('keys', rows.all, page));
 }
 
@@ -117,10 +123,14 @@ function rowAt(cursor: string | null): Ranked | null {
   };
 }
 
-async function listInOrder(exchange: Exchange<ScanParts>, count: number): Promise<void> {
+async function listInOrder(
+  exchange: Exchange<ScanParts>,
+  count: number,
+  after: string | null,
+): Promise<void> {
   const { caller, query, response, server } = exchange;
   const order = query.choice('order', orders)!;
-  const first = new TopKeys(order, count, rowAt(query.text('cursor')));
+  const first = new TopKeys(order, count, rowAt(after));
   const begun = await runKeyScan(exchange, (keyspace, slot) => first.add(keyspace, slot));
   if (begun === null) return;
   await server.group.untilKeys();
@@ -133,7 +143,7 @@ async function listInOrder(exchange: Exchange<ScanParts>, count: number): Promis
     if (isStillAt(keyspace, found[shown]!, caller.client.database)) rows.add(keyspace, slot);
   }
   const page: Omit<OrderedKeyPage, 'keys'> = {
-    cursor: first.behind > shown ? cursorOf(found[shown - 1]!) : null,
+    cursor: first.behind > shown ? cursorOf(found[shown - 1]!) + ownLabel(exchange) : null,
     found: first.found,
     looked: begun.looked,
   };

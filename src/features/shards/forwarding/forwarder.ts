@@ -14,6 +14,7 @@ import {
   type ShardState,
   shardOf,
   sharesUsers,
+  silentShards,
 } from '../../../statemachine/api/shards.js';
 import {
   type ForwardedRequest,
@@ -48,7 +49,8 @@ const unavailable = Buffer.from('HTTP/1.1 503');
 export class Forwarder implements OtherShards {
   private idle: Idle[] = [];
   private readonly busy = new Map<PeerConnection, ForwardedRequest>();
-  private requests = 0;
+  /** The number of running requests, by the id of their shard. */
+  private readonly requests = new Map<string, number>();
   private lastState: ShardState | null = null;
   private stoppedAtMs: number | null = null;
 
@@ -98,13 +100,15 @@ export class Forwarder implements OtherShards {
   }
 
   async *send(name: string, request: ForwardedRequest): AsyncGenerator<Buffer> {
-    if (this.requests >= shardLimits.forwardedRequestsMax) {
-      throw new NoAnswer('too many requests of this node wait for other shards', false);
+    const shard = this.members().find((each) => each.name === name);
+    if (shard === undefined) throw new NoAnswer(`the shard ${name} was removed`, false);
+    const count = this.requests.get(shard.id) ?? 0;
+    const isSilent = silentShards(this.state).includes(shard.id);
+    if (count >= (isSilent ? shardLimits.forwardedToSilentMax : shardLimits.forwardedRequestsMax)) {
+      throw new NoAnswer(`too many requests of this node wait for the shard ${name}`, false);
     }
-    this.requests++;
+    this.requests.set(shard.id, count + 1);
     try {
-      const shard = this.members().find((each) => each.name === name);
-      if (shard === undefined) throw new NoAnswer(`the shard ${name} was removed`, false);
       const kept = this.takeIdle(shard);
       if (kept !== null && (yield* this.exchange(shard, kept, request, request.mayRepeat))) return;
       const connection = await this.peers.connect(shard).catch((error) => {
@@ -112,7 +116,7 @@ export class Forwarder implements OtherShards {
       });
       yield* this.exchange(shard, connection, request, false);
     } finally {
-      this.requests--;
+      this.requests.set(shard.id, this.requests.get(shard.id)! - 1);
     }
   }
 
@@ -136,9 +140,12 @@ export class Forwarder implements OtherShards {
     const pieces = request.bytes.flatMap(piecesOf);
     let words: Word[] = ['HTTP', 'SEND', jsonText(request.sender), ...pieces];
     let [isFirst, isHealthy, isWhole] = [true, true, false];
+    let delivered: Promise<boolean> | null = null;
     this.busy.set(connection, request);
+    const stopWatching = request.onLeft(() => connection.close());
     try {
       while (!isWhole) {
+        const askedMs = this.clock.elapsedMs();
         const reply = await connection.call(words).catch((error) => {
           // The other connections to this shard probably lead to the same node.
           this.closeIdle((idle) => idle.shard === shard.id);
@@ -154,17 +161,38 @@ export class Forwarder implements OtherShards {
           if (mayRetry && unavailable.equals(bytes.subarray(0, unavailable.length))) return false;
         }
         isFirst &&= bytes.length === 0;
-        [isWhole, words] = [reply[0] === Piece.last, ['HTTP', 'READ', '']];
+        words = ['HTTP', 'READ', ''];
+        if (reply[0] === Piece.lastBeforeReceipt) {
+          this.checkDelivery(shard, request, askedMs);
+          delivered = request.delivered();
+        }
         if (bytes.length > 0) yield bytes;
+        // The reader may have waited for memory.
+        if (delivered !== null) this.checkDelivery(shard, request, askedMs);
+        isWhole = reply[0] !== Piece.more;
       }
       return true;
     } finally {
+      stopWatching();
       this.busy.delete(connection);
-      const isKept = isWhole && isHealthy && this.stoppedAtMs === null;
-      if (isKept && this.idle.length < shardLimits.idleForwardingConnectionsMax) {
-        this.idle.push({ shard: shard.id, connection, sinceMs: this.clock.monotonicMs() });
-      } else connection.close();
+      const release = (isUsable: boolean) => this.release(shard, connection, isUsable && isHealthy);
+      if (isWhole && delivered !== null) void sendReceipt(connection, delivered).then(release);
+      else release(isWhole);
     }
+  }
+
+  /** Throws unless a popped element may still be passed to the client. */
+  private checkDelivery({ name }: Shard, request: ForwardedRequest, askedMs: number): void {
+    if (!request.isWanted()) throw new NoAnswer('the node has closed the client', true);
+    if (this.clock.elapsedMs() - askedMs <= shardLimits.receiptMsMax / 2) return;
+    throw new NoAnswer(`the answer of the shard ${name} came too late`, true);
+  }
+
+  private release({ id }: Shard, connection: PeerConnection, isUsable: boolean): void {
+    const hasSpace = this.idle.length < shardLimits.idleForwardingConnectionsMax;
+    if (isUsable && hasSpace && this.stoppedAtMs === null) {
+      this.idle.push({ shard: id, connection, sinceMs: this.clock.monotonicMs() });
+    } else connection.close();
   }
 
   private closeIdle(isUnwanted: (idle: Idle) => boolean): void {
@@ -188,6 +216,12 @@ export class Forwarder implements OtherShards {
     this.stoppedAtMs = this.clock.monotonicMs();
     this.closeIdle(() => true);
   }
+}
+
+/** Returns false if the connection must be closed, which says that nothing was delivered. */
+async function sendReceipt(connection: PeerConnection, delivered: Promise<boolean>) {
+  if (!(await delivered)) return false;
+  return !((await connection.call(['HTTP', 'DONE', '']).catch(expected)) instanceof Error);
 }
 
 /** Returns whether the beginning of an answer says that its node cannot serve. */

@@ -24,7 +24,10 @@ export function createForwarding({ server, machine, config, use }: FeatureHost, 
   return {
     receiver,
     otherShards: () => (forwardsHttp(log.state) ? forwarder.current() : null),
-    check: () => forwarder.check(),
+    check() {
+      forwarder.check();
+      receiver.check();
+    },
     forget: (client: Client) => receiver.forget(client),
     stop: () => forwarder.stop(),
   };

@@ -1,7 +1,8 @@
 /**
  * TGCACHE SHARD-PEER HTTP, the other end of forwarder.ts. SEND has a whole request, and READ asks
  * for more of its answer. Each reply has a piece of the answer. It comes within a second, and may
- * be empty, so that the sender can tell a slow request from a dead node.
+ * be empty, so that the sender can tell a slow request from a dead node. DONE is the receipt for
+ * an answer that may have a popped element. Without it, the element returns to its key.
  */
 import type { Args } from '../../../resp/args.js';
 import type { ReplySink } from '../../../resp/reply-sink.js';
@@ -17,10 +18,12 @@ import { shardLimits } from '../limits.js';
 import type { ShardLog } from '../shard-log.js';
 
 /** The first byte of a reply. */
-export const Piece = { more: 0, last: 1, cut: 2 } as const;
+export const Piece = { more: 0, last: 1, cut: 2, lastBeforeReceipt: 3 } as const;
 
 export class Receiver {
   private readonly sockets = new Map<Client, ForwardedSocket>();
+  /** Monotonic time of the last reply to each sender that must now send READ or DONE. */
+  private readonly repliedAtMs = new Map<Client, number>();
 
   constructor(
     private readonly clock: Server['clock'],
@@ -40,13 +43,27 @@ export class Receiver {
       const request = Array.from({ length: args.count - 5 }, (_, at) =>
         Buffer.from(args.view(at + 5)),
       );
+      // The request reserves memory itself, and must not wait for that of this command.
+      client.memory.releaseCommand();
       this.forget(client);
       this.sockets.set(client, new ForwardedSocket(data, request));
       this.serve(this.sockets.get(client)!);
     }
     const socket = this.sockets.get(client);
     if (socket === undefined) return reply.error('ERR no request is running');
-    return this.replyWithPiece(client, socket);
+    this.repliedAtMs.delete(client);
+    if (!args.is(3, 'DONE')) return this.replyWithPiece(client, socket);
+    socket.settle(true);
+    this.forget(client);
+    return reply.ok();
+  }
+
+  /** Call it periodically. It ends the blocking commands of senders that hang. */
+  check(): void {
+    for (const [client, atMs] of this.repliedAtMs) {
+      const isLate = this.clock.monotonicMs() - atMs > shardLimits.receiptMsMax;
+      if (isLate && this.sockets.get(client)?.awaitsReceipt) client.close();
+    }
   }
 
   private replyWithPiece(client: Client, socket: ForwardedSocket): Promise<void> {
@@ -60,9 +77,11 @@ export class Receiver {
       await new Promise<void>((resolve) => clock.nextIteration(resolve));
       const isOver = socket.destroyed;
       const pieces = socket.takeAnswer();
-      const end = socket.isComplete ? Piece.last : Piece.cut;
+      const last = socket.awaitsReceipt ? Piece.lastBeforeReceipt : Piece.last;
+      const end = socket.isComplete ? last : Piece.cut;
       const kind = isOver && socket.isDrained ? end : Piece.more;
-      if (kind !== Piece.more) this.forget(client);
+      if (kind === Piece.last || kind === Piece.cut) this.forget(client);
+      else if (!client.closed) this.repliedAtMs.set(client, clock.monotonicMs());
       const bytes = Buffer.concat([Buffer.of(kind), ...pieces]);
       client.reply.bulk(bytes, 0, bytes.length);
     });
@@ -70,6 +89,8 @@ export class Receiver {
 
   forget(client: Client): void {
     this.sockets.get(client)?.destroy();
+    this.sockets.get(client)?.settle(false);
     this.sockets.delete(client);
+    this.repliedAtMs.delete(client);
   }
 }

@@ -14,7 +14,7 @@ import type { PeerConnections } from './peer-connections.js';
 import { type Answers, peerRules } from './questions.js';
 
 interface PeerCommandParts
-  extends Pick<Server, 'acl' | 'dispatcher' | 'pubsub' | 'group' | 'sharedSettings'> {
+  extends Pick<Server, 'acl' | 'budget' | 'dispatcher' | 'pubsub' | 'group' | 'sharedSettings'> {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
   readonly answers: Answers;
@@ -83,6 +83,7 @@ export class PeerCommands {
     session.begin(this.login);
     session.confirmed();
     session.goesToLeader = true;
+    client.memory.useInput(this.parts.budget.ofShards);
     // A node without a leader refuses, so that the other shard tries the next one.
     return replyLater(client, async () => (await log.current()).id);
   }

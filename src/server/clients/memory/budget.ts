@@ -29,15 +29,23 @@ export interface BudgetParts extends EvictionParts {
 
 export class ClientsBudget {
   readonly input: Pool;
+  /**
+   * The input from other shards: requests that this node may pass on again, and all else. A request
+   * keeps its memory while it waits for the next node, so one pool for all could deadlock.
+   */
+  readonly passingOn: Pool;
+  readonly ofShards: Pool;
+  private readonly inputs: readonly Pool[];
   readonly output: Pool;
   readonly pushes = new PushMemory(() => this.eviction.pushesGrew());
   readonly eviction: ClientEviction;
 
   constructor(private readonly parts: BudgetParts) {
     const soon = (run: () => void) => parts.clock.endOfIteration(run);
-    this.input = new Pool(budgetLimits.commandTurnChecksMax, soon, (bytes) =>
-      this.waitsForSnapshot(bytes),
-    );
+    const inputPool = () =>
+      new Pool(budgetLimits.commandTurnChecksMax, soon, (bytes) => this.waitsForSnapshot(bytes));
+    [this.input, this.passingOn, this.ofShards] = [inputPool(), inputPool(), inputPool()];
+    this.inputs = [this.input, this.passingOn, this.ofShards];
     this.output = new Pool(budgetLimits.backlogTurnChecksMax, soon);
     this.eviction = new ClientEviction(parts, this);
   }
@@ -60,13 +68,14 @@ export class ClientsBudget {
 
   /** Memory that is used or reserved. */
   get usedBytes(): number {
-    const { input, output, pushes } = this;
-    return input.used + output.used + pushes.bytes + this.parts.group.forwardedBytes;
+    const { inputs, output, pushes } = this;
+    const pooled = inputs.reduce((sum, { used }) => sum + used, output.used);
+    return pooled + pushes.bytes + this.parts.group.forwardedBytes;
   }
 
   /** Number of clients whose input is not read until there is memory for it. */
   get waitingCount(): number {
-    return this.input.waitingCount + this.output.waitingCount;
+    return this.inputs.reduce((sum, pool) => sum + pool.waitingCount, this.output.waitingCount);
   }
 
   /** The clients that hold most, if that is more than any client may. */
@@ -86,10 +95,12 @@ export class ClientsBudget {
   check(): void {
     for (const client of this.parts.clients.values()) client.checkMemory();
     this.eviction.check();
-    for (const account of this.input.stalled()) {
-      if (this.eviction.closeStalled(account)) this.input.release(account);
+    for (const pool of this.inputs) {
+      for (const account of pool.stalled()) {
+        if (this.eviction.closeStalled(account)) pool.release(account);
+      }
+      pool.check();
     }
-    this.input.check();
     this.output.check();
   }
 
@@ -102,7 +113,11 @@ export class ClientsBudget {
     const input = group.isLeader
       ? half - group.forwardedBytes
       : half / Math.max(1, group.nodes().length - 1);
-    this.input.resize(Math.min(Math.ceil(Math.max(least, input)), this.parts.live.inputBytesMax));
+    const all = Math.min(Math.ceil(Math.max(least, input)), this.parts.live.inputBytesMax);
+    const quarter = Math.ceil(all / 4);
+    this.passingOn.resize(quarter);
+    this.ofShards.resize(2 * quarter);
+    this.input.resize(Math.max(quarter, all - this.passingOn.used - this.ofShards.used));
     this.output.resize(Math.ceil(Math.max(least, half)));
   }
 

@@ -60,11 +60,19 @@ export class ClientMemory {
   unreadChecks = 0;
 
   constructor(
-    private readonly pools: Pools,
+    private pools: Pools,
     owner: AccountOwner,
   ) {
     this.input = new Account(owner);
     this.output = new Account(owner);
+  }
+
+  /** Takes the memory for commands from another pool from now on. */
+  useInput(input: Pool): void {
+    this.pools.input.release(this.input);
+    this.pools.input.charge(this.input, 0);
+    this.pools = { input, output: this.pools.output };
+    this.charge();
   }
 
   /** Size of the commands that have run and are not answered. It may be up to twice too high. */

@@ -1,0 +1,55 @@
+/**
+ * Event ids, cursors and the moments of counts mean something only in the shard that gave them out,
+ * and a load balancer may choose another one for the next request. So they end with a label.
+ */
+import type { Exchange } from '../exchange.js';
+import { HttpError } from '../http-error.js';
+import { atChosenShard } from './requests.js';
+
+/** Members below this level would refuse a position with a label (levels.ts). */
+const labelsLevel = 9;
+const labelForm = /@[0-9a-f]{8}$/;
+
+const labelOf = ({ id }: { readonly id: string }) => `@${id.slice(0, 8)}`;
+
+/** Returns what this node appends to a position. It is empty until there is a second shard. */
+export function ownLabel({ server: { group } }: Exchange): string {
+  const { state } = group.state.shards;
+  const isAlone = state === null || state.shards.length === 1;
+  return isAlone || group.level < labelsLevel ? '' : labelOf(state);
+}
+
+export function withoutLabel(position: string): string {
+  return position.replace(labelForm, '');
+}
+
+/** Returns null unless another shard gave out the position. Its name is null if it is gone. */
+function issuerOf({ server }: Exchange, position: string | null) {
+  const label = labelForm.exec(position ?? '')?.[0];
+  const { state } = server.group.state.shards;
+  if (label === undefined || (state !== null && label === labelOf(state))) return null;
+  const shard = state?.shards.find((each) => labelOf(each) === label && !each.isRemoved);
+  return { name: shard?.name ?? null };
+}
+
+/** Throws HttpError with this status if another shard gave out the position. */
+export function refuseForeign(exchange: Exchange, position: string | null, status: number): void {
+  const issuer = issuerOf(exchange, position);
+  if (issuer === null) return;
+  const where =
+    issuer.name === null ? 'an unknown shard:' : `the shard ${issuer.name}: ask that one, or`;
+  throw new HttpError(status, `${position} belongs to ${where} begin again`);
+}
+
+/** Returns true if the shard of the position has answered. Otherwise it acts as refuseForeign(). */
+export async function atIssuer(
+  exchange: Exchange,
+  position: string | null,
+  status: number,
+): Promise<boolean> {
+  const name = issuerOf(exchange, position)?.name;
+  if (name && exchange.shards !== null && !exchange.namesShard)
+    return atChosenShard(exchange, name);
+  refuseForeign(exchange, position, status);
+  return false;
+}
