@@ -10,9 +10,8 @@ import { sizeText } from '../src/admin/operator.js';
 import { readBackup } from '../src/admin/restore/restore.js';
 import { isFolder } from '../src/admin/shard-backup/backup-folder.js';
 import { shardNameAt } from '../src/admin/shards/one-shard.js';
-import { checkBackupTarget } from '../src/storage/backup-file.js';
 import { nodesOf } from './connection-options.js';
-import { checkOutput, inputOf, outputOf } from './data-files.js';
+import { checkOutputFile, inputOf, outputOf } from './data-files.js';
 import { describeState } from './describe-state.js';
 import { checkShardBackup } from './shard-backup.js';
 import { say, terminal } from './terminal.js';
@@ -40,8 +39,7 @@ export async function check(file: string): Promise<void> {
 }
 
 export async function backup(file: string, options: NodesOptions): Promise<void> {
-  if (file === '-') checkOutput();
-  else await checkBackupTarget(file);
+  await checkOutputFile(file);
   await takeBackup(nodesOf(options), outputOf(file), terminal());
   const shard = await shardNameAt(nodesOf(options));
   if (shard !== null)

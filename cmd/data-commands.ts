@@ -1,12 +1,14 @@
 /**
- * Defines the commands `backup`, `restore` and `recover`. Their code is loaded only when they run,
- * because it includes much of a node.
+ * Defines the commands `backup`, `log`, `restore` and `recover`. Their code is loaded only when
+ * they run, because it includes much of a node.
  */
 
 import { type Command, Option } from 'commander';
 import type { NodesOptions } from '../src/admin/local-cluster/named-nodes.js';
 import { type JsonOptions, withNodes, withNodesAndJson } from './connection-options.js';
+import type { HistoryOptions } from './history.js';
 import type { OfflineOptions } from './offline-node.js';
+import { wholeNumber } from './option-values.js';
 import type { RestoreOptions } from './restore.js';
 import { settingOption } from './settings-help.js';
 import { addVerbs, type Verb } from './verbs.js';
@@ -31,7 +33,7 @@ Use it only if so many nodes are lost for good that the others have no leader. S
 If several nodes survived, use the one with the newest log: the command shows how far a log goes
 before it asks. Delete the directories of the other former members before they start again.`;
 
-const backupVerbs: readonly Verb<NodesOptions>[] = [
+const backupVerbs: readonly Verb<NodesOptions & HistoryOptions>[] = [
   {
     name: 'create',
     about: 'write a backup of a running cluster',
@@ -47,6 +49,17 @@ const backupVerbs: readonly Verb<NodesOptions>[] = [
     options: [],
     run: async (file) => (await import('./backup.js')).check(file),
   },
+  {
+    name: 'extract',
+    about: 'write a backup of an earlier moment from the directory of a stopped node',
+    argument: ['FILE', 'the file to write; - for standard output'],
+    options: [
+      withNodeFiles,
+      (verb) =>
+        verb.option('--before <INDEX|TIME>', "the first entry to leave out; see 'log list'"),
+    ],
+    run: async (file, options) => (await import('./history.js')).extract(file, options),
+  },
 ];
 
 export function addDataCommands(program: Command): void {
@@ -56,6 +69,13 @@ export function addDataCommands(program: Command): void {
     verbFor: (file, { check }: { check?: true }) =>
       file === undefined ? null : [check ? 'check' : 'create', file],
   });
+  const log = program.command('log').description('inspect the Raft log of a stopped node');
+  withNodeFiles(log.command('list').description('show its commands and keys, without values'))
+    .option('--command <PATTERN>', 'only these commands, such as flush*')
+    .option('--key <PATTERN>', 'only commands that name such a key')
+    .option('--from <INDEX>', 'begin at this entry', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--json', 'print a line of JSON for each command')
+    .action(async (options: HistoryOptions) => (await import('./history.js')).list(options));
   withNodeFiles(program.command('restore').description('make a new cluster from a backup'))
     .argument('<FILE>', "a backup, or the folder of 'shard backup'; - for standard input")
     .option('--id <ID>', 'id of the node')

@@ -3,7 +3,7 @@
 import { createReadStream, statSync } from 'node:fs';
 import { CommandError } from '../src/admin/command-error.js';
 import type { Input, Output } from '../src/admin/operator.js';
-import { writeBackupFile } from '../src/storage/backup-file.js';
+import { checkBackupTarget, writeBackupFile } from '../src/storage/backup-file.js';
 
 export function inputOf(file: string): Input {
   if (file === '-') return { name: 'standard input', open: () => process.stdin, size: () => null };
@@ -30,6 +30,10 @@ export function outputOf(file: string): Output {
 export function checkOutput(): void {
   if (!process.stdout.isTTY) return;
   throw new CommandError('standard output is a terminal: name a file, or use a pipe', 2);
+}
+
+export async function checkOutputFile(file: string): Promise<void> {
+  return file === '-' ? checkOutput() : checkBackupTarget(file);
 }
 
 /** Waits until the reader of standard output has taken the piece. */

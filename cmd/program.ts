@@ -7,7 +7,7 @@
  */
 import { Command, CommanderError } from 'commander';
 import { CommandError } from '../src/admin/command-error.js';
-import { TgError } from '../src/errors.js';
+import { adviceForEntry, EntryError, TgError } from '../src/errors.js';
 import { formatHostPort } from '../src/net/host-port.js';
 import { isSettingName } from '../src/settings/known-names.js';
 import { addStartCommand } from './start.js';
@@ -76,6 +76,10 @@ function report(error: unknown): number {
   if (error instanceof CommandError) {
     say(error.message);
     return error.exitCode;
+  }
+  if (error instanceof EntryError) {
+    say(`${error.message}. This is a bug: ${adviceForEntry(error.index)}`);
+    return 1;
   }
   // All others have a cause that the operator can do something about.
   if (error instanceof TgError && error.code !== 'INVARIANT') {

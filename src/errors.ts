@@ -119,3 +119,22 @@ function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof Error ? reasonOf(error.cause) : error.message;
 }
+
+/** A bug has thrown an exception while this entry of the log was applied. */
+export class EntryError extends TgError {
+  constructor(
+    readonly index: number,
+    message: string,
+    options: ErrorOptions,
+  ) {
+    super('INVARIANT', message, options);
+  }
+}
+
+/** Says how to get past an entry that stops all nodes. `dataDir` must be quoted for a shell. */
+export function adviceForEntry(index: number, dataDir = 'DIR'): string {
+  return (
+    `save the data from before it with 'tgcache-node backup extract FILE --data-dir ${dataDir} ` +
+    `--before ${index}', and restore that backup`
+  );
+}

@@ -33,6 +33,10 @@ export interface LogStore {
   accept?(): Promise<void>;
   /** Reports the level of the cluster. No older release needs to open this log any more. */
   useLevel?(level: number): void;
+  /** The slow entry during which the previous process died, or 0. Read it before any is applied. */
+  readonly applying?: LogIndex;
+  /** Records that this slow entry is being applied, or with 0 that it is done. */
+  recordApplying?(index: LogIndex): void;
   /** The store no longer refers to entries up to this index, once their write has ended. */
   readonly copiedThrough: LogIndex;
   /**
@@ -99,6 +103,30 @@ export interface SnapshotWriter {
   /** Makes the snapshot durable and visible. Older snapshots may be deleted afterwards. */
   commit(): Promise<void>;
   abort(): Promise<void>;
+}
+
+/** An entry of the log, and its Unix time in ms. */
+export interface LogMoment {
+  readonly index: LogIndex;
+  readonly unixMs: number;
+}
+
+/** A snapshot at `from`, and the entries after it up to `through`, which removed most keys. */
+export interface UndoSpan {
+  readonly from: LogMoment;
+  readonly through: LogMoment;
+}
+
+/** Keeps the data from before a flush, after newer snapshots have replaced it. */
+export interface UndoStore {
+  /** Returns the complete spans, the oldest first. */
+  list(): Promise<UndoSpan[]>;
+  /** Resolves when the span is durable. If it rejects, nothing of it is left. */
+  write(span: UndoSpan, pieces: AsyncIterable<Uint8Array>): Promise<void>;
+  read(span: UndoSpan, fromByte?: number): AsyncIterable<Uint8Array>;
+  /** Deletes all other spans, and what a crash has left. Do not call it during a write. */
+  keepOnly(spans: readonly UndoSpan[]): Promise<void>;
+  freeBytes(): Promise<number>;
 }
 
 /** Memory for received messages, which is used again when the log is done with their entries. */

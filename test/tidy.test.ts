@@ -137,7 +137,8 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   // It works on the data directory of a node that does not run.
   'src/admin/restore/': [
     ...['src/admin/restore/', 'src/node/', 'src/group/', 'src/statemachine/', 'src/storage/'],
-    ...['src/transport/', 'src/net/', 'src/resp/', 'src/settings/', 'node:crypto', ...shared],
+    ...['src/transport/', 'src/net/', 'src/resp/', 'src/settings/', 'node:crypto', 'zod'],
+    ...shared,
   ],
   'src/move/': [
     ...['src/move/', 'src/admin/', 'src/client/feed-entries', 'src/statemachine/', 'src/net/'],

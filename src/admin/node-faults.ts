@@ -1,5 +1,11 @@
 /** Tells an operator why a node stops, and what to do about it. */
-import { type DiskTrouble, diskTrouble, type TgError } from '../errors.js';
+import {
+  adviceForEntry,
+  type DiskTrouble,
+  diskTrouble,
+  EntryError,
+  type TgError,
+} from '../errors.js';
 import type { NodeConfig } from '../settings/node-config.js';
 import { CommandError } from './command-error.js';
 import { quoted } from './own-command.js';
@@ -26,6 +32,12 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
           `here, this is damage. ${afterDamage({ ...config, dataDir })}`,
       );
     case 'INVARIANT':
+      if (error instanceof EntryError) {
+        return say(
+          `This is a bug: keep the log and ${dataDir} for the report. If the other nodes serve, ` +
+            `replace this one. If all stop at this entry, ${adviceForEntry(error.index, dataDir)}.`,
+        );
+      }
       return say(`This is a bug: keep the log and ${dataDir} for the report, then start it again.`);
     case 'REMOVED':
       return new CommandError(

@@ -85,6 +85,7 @@ export function createClientServer(
         { what, error: (error instanceof Error && error.stack) || String(error) },
         faultLogText,
       ),
+    onNotice: (fields, text) => logger.info(fields, text),
     onWarning: (fields, text) => logger.warn(fields, text),
     onScriptLog: (level, text) => logger[scriptLogLevels[level]!]({ by: 'script' }, text),
   });

@@ -74,6 +74,8 @@ export interface Origin {
    * those that had to wait must not run.
    */
   readonly isGone?: boolean;
+  /** Names the client and its user in the log of the node. */
+  readonly logFields?: object;
   /**
    * Called when pending operations fail because the leader was lost. Later operations may still
    * succeed.
@@ -195,6 +197,8 @@ export interface SnapshotInfo {
   /** Number of writes since the last snapshot that changed a key. */
   readonly changes: number;
   readonly failed: boolean;
+  /** The last entry of the oldest state that can be extracted, or null without a log. */
+  readonly earliest: { readonly index: number; readonly unixMs: number } | null;
 }
 
 /** A backup that is being read. */
@@ -542,6 +546,8 @@ export interface GroupReport {
    * null if another snapshot is being written, or if there is no state yet.
    */
   takeSnapshot(): Promise<boolean> | null;
+  /** Deletes the data from before flushes. Resolves to false if that has failed. */
+  dropUndo(): Promise<boolean>;
   /**
    * Opens a backup of everything that was applied here before the call. Resolves to null if no
    * snapshot could be written.

@@ -82,6 +82,17 @@ export const nodeLimits = {
   quietSnapshotBytesPerMs: 1 * KiB,
   /** These checks also replace a snapshot if a new one is smaller by a third, and by this size. */
   shrunkSnapshotBytesMin: 16 * MiB,
+  /**
+   * Slow entries make a snapshot due after this time, and after a ms for each such part of the
+   * state. That is about twenty times what the snapshot costs.
+   */
+  slowLogMsMin: 1000,
+  slowLogBytesPerMs: 10 * KiB,
+  /** Maximum number of copies from before flushes. */
+  undoSpansMax: 4,
+  /** They leave this much disk space besides that for a snapshot, as checked at this interval. */
+  undoSpareBytes: 256 * MiB,
+  undoCheckMs: 500,
   /** Number of newest entries whose commit times are recorded. */
   logNotesMax: 4096,
   /**

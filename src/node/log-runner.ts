@@ -14,7 +14,9 @@ import type { RoleChange } from '../raft/effects.js';
 import type { Message } from '../raft/messages.js';
 import { RaftCore } from '../raft/raft.js';
 import type { Configuration, GroupId, LogIndex, NodeId, Term } from '../raft/types.js';
+import { KeyLosses } from './consensus/key-losses.js';
 import { RaftDriver } from './consensus/raft-driver.js';
+import { SlowEntries } from './consensus/slow-entries.js';
 import { WallCorrection } from './consensus/wall-correction.js';
 import { nodeLimits } from './limits.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
@@ -31,11 +33,13 @@ import { LeadershipRecorder } from './shared-settings/leadership-recorder.js';
 import type { Recovered } from './snapshots/recovery.js';
 import { SnapshotInstaller } from './snapshots/snapshot-installer.js';
 import { Snapshotter } from './snapshots/snapshotter.js';
+import { UndoKeeper, type UndoKeeperOptions } from './snapshots/undo-keeper.js';
 import { Arrivals } from './time/arrivals.js';
 import type { ClockStarter } from './time/clock-starter.js';
 import type { LogClock } from './time/log-clock.js';
 
-export interface LogRunnerOptions {
+export interface LogRunnerOptions
+  extends Pick<UndoKeeperOptions, 'undoStore' | 'undoWindowMs' | 'clusterId'> {
   readonly id: NodeId;
   readonly incarnation: string;
   readonly groupId: GroupId;
@@ -82,6 +86,8 @@ export class LogRunner {
   readonly driver: RaftDriver;
   readonly installer: SnapshotInstaller;
   private readonly snapshotter: Snapshotter;
+  private readonly undo: UndoKeeper;
+  private readonly slowEntries: SlowEntries;
   private readonly pulse: Pulse;
   private readonly correction: WallCorrection;
   private readonly touches: Touches;
@@ -100,6 +106,8 @@ export class LogRunner {
     const replayThrough = log.beforeIndex + log.entries.length;
     const loadedThrough = Math.min(log.hardState.commit, replayThrough);
     const { arrivals } = this;
+    this.undo = new UndoKeeper({ ...options, state });
+    this.slowEntries = new SlowEntries(options);
     this.driver = new RaftDriver({
       core: new RaftCore(raftConfig(options), log),
       logStore,
@@ -159,6 +167,8 @@ export class LogRunner {
       driver: this.driver,
       logStore,
       snapshotStore: options.snapshotStore,
+      undo: this.undo,
+      slowMs: () => this.slowEntries.totalMs,
       transport,
       clock,
       openView: () => state.machine.openSnapshot(),
@@ -197,10 +207,10 @@ export class LogRunner {
   }
 
   private makeInstaller(): SnapshotInstaller {
-    const { driver, snapshotter, arrivals, options } = this;
+    const { driver, snapshotter, undo, arrivals, options } = this;
     const { state, health } = options.parts;
     const { disk } = health;
-    return new SnapshotInstaller({ ...options, state, disk, driver, snapshotter, arrivals });
+    return new SnapshotInstaller({ ...options, state, disk, driver, snapshotter, undo, arrivals });
   }
 
   private makeApplier(replayThrough: LogIndex, loadedThrough: LogIndex): Applier {
@@ -221,6 +231,14 @@ export class LogRunner {
       clockStarter,
       clock: this.options.clock,
       arrivals: this.arrivals,
+      slowEntries: this.slowEntries,
+      keyLosses: new KeyLosses({
+        replayThrough,
+        state,
+        hooks,
+        logger: this.options.logger,
+        onMostLost: (index) => this.undo.mostKeysLost(index),
+      }),
       onApplied: (index, bytes, hasLongValues) => {
         this.snapshotter.applied(index, bytes, hasLongValues);
         this.releaseEntries();
@@ -323,7 +341,7 @@ export class LogRunner {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.snapshotter.stop(), this.driver.stop()]);
+    await Promise.all([this.snapshotter.stop(), this.undo.stop(), this.driver.stop()]);
   }
 
   private roleChanged(change: RoleChange): void {

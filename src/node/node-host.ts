@@ -507,6 +507,9 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       heartbeatTicks: Math.max(1, Math.round(settings.number('heartbeat-interval-ms') / tickMs)),
       random: this.random,
       levelOf: (peer) => this.view.level(peer),
+      undoStore: this.directory.undoStore(),
+      undoWindowMs: () => 1000 * settings.number('undo-window'),
+      clusterId: () => this.directory.identity.clusterId,
       snapshotThresholdBytes: () => settings.number('snapshot-threshold-bytes'),
       servesLocalReads: () =>
         settings.get('read-consistency') === 'local' || settings.get('replica-reads') === 'local',

@@ -63,6 +63,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     | 'openDatabases'
     | 'logStore'
     | 'snapshotStore'
+    | 'undoStore'
     | 'setClusterId'
     | 'leasePromiseMs'
     | 'endLeasePromise'

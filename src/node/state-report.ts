@@ -217,6 +217,10 @@ export class StateReport implements GroupReport {
     return this.options.snapshotter()?.takeNow() ?? null;
   }
 
+  async dropUndo(): Promise<boolean> {
+    return this.options.snapshotter()?.dropUndo() ?? true;
+  }
+
   async openBackup(): Promise<OpenBackup | null> {
     const { self, clock } = this.options;
     const snapshotter = this.options.snapshotter();

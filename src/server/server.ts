@@ -82,6 +82,8 @@ export interface ServerOptions {
   readonly onFault: (what: string, error: unknown) => void;
   /** Writes a warning for the operator to the log. */
   readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
+  /** Writes what an operator has done into the log of the node. */
+  readonly onNotice: (fields: object, text: string) => void;
   /** Writes a log message of a script, with the level given to redis.log(). */
   readonly onScriptLog: (level: number, text: string) => void;
 }

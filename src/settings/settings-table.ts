@@ -668,6 +668,12 @@ const serverRows: readonly Row[] = [
     doc: 'Directory in which this node writes backups regularly; empty means none.',
   },
   {
+    name: 'undo-window',
+    default: '3600',
+    schema: time('s', 0, secondsMax),
+    doc: 'Seconds for which the data from before a flush stays on the disk; 0 keeps no copy.',
+  },
+  {
     name: 'backup-interval',
     default: '86400',
     schema: time('s', 1, secondsMax),

@@ -46,7 +46,7 @@ export async function* encodeBackup(
   yield Buffer.concat([partOf(new Uint8Array(0)), partOf(seal([hash.digest('hex')]))]);
 }
 
-function partOf(bytes: Uint8Array): Buffer {
+export function partOf(bytes: Uint8Array): Buffer {
   const part = Buffer.allocUnsafe(partHeadBytes + bytes.length);
   part.writeUInt32LE(bytes.length, 0);
   part.writeUInt32LE(crc32(bytes), 4);
@@ -101,7 +101,8 @@ export class BackupReader {
     this.digest = digest as string;
   }
 
-  private async part(): Promise<Uint8Array> {
+  /** Reads the bytes that were passed to partOf(). */
+  async part(): Promise<Uint8Array> {
     const at = this.position;
     const damaged = () => this.wrong(`is damaged after byte ${at}`);
     const head = await this.take(partHeadBytes);

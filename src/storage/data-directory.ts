@@ -4,6 +4,7 @@
  * databases `log` and `snapshots`. With the layout `files` it also has `snapshot-<group>-<number>`.
  * `snapshot-<group>-spool` may exist while a snapshot is written. The folder `changes` exists if
  * other clusters copy keys from here, and the file `backup-place` if the node writes backups.
+ * The folder `undo` has the data from before a recent flush (undo-files.ts).
  * While its contents are being replaced, it also contains the mark of rebuild.ts. Only one process
  * can use it at a time, and the directory of another node is refused.
  */
@@ -12,7 +13,7 @@ import { utimes } from 'node:fs';
 import { mkdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { assert, TgError, writeFailed } from '../errors.js';
-import type { LogStore, SnapshotStore } from '../ports.js';
+import type { LogStore, SnapshotStore, UndoStore } from '../ports.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { DurableIndex } from './durable-index.js';
 import { exists } from './files.js';
@@ -25,6 +26,7 @@ import { type OnChecked, tableBytes } from './leveldb-tables.js';
 import { makePrivate } from './private-directory.js';
 import { ownContents, refuseUnfinished, refuseWithoutSpaceForCopy } from './rebuild.js';
 import { readSealedFile } from './sealed-file.js';
+import { UndoFiles } from './undo-files.js';
 
 export interface DataDirectoryOptions {
   readonly nodeId: NodeId;
@@ -183,6 +185,10 @@ export class DataDirectory {
 
   snapshotStore(group: GroupId): Promise<SnapshotStore> {
     return LevelDbSnapshotStore.open(this.opened.snapshots, group, this.fsync, this.layout);
+  }
+
+  undoStore(): UndoStore {
+    return new UndoFiles(this.dir);
   }
 
   /**

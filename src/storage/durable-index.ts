@@ -2,7 +2,7 @@
  * Records outside LevelDB up to which entry the log is durable, so that the next start notices if
  * the end of the log was lost. Also records the commit index, as a hint for the next start. In
  * LevelDB each such record would make new tables overlap all old ones, which would then be merged
- * again.
+ * again. A second hint names the slow entry that is being applied.
  *
  * The file has two slots, which are written alternately and without a sync. After a crash of the
  * process they are exact, and after a power failure they are a lower bound. Therefore a decrease is
@@ -17,15 +17,18 @@ import type { LogIndex } from '../raft/types.js';
 const indexAt = 8;
 const slotSumAt = 16;
 const slotBytes = 20;
-/** The layout of the hint after the slots: commit f64, and its CRC-32 u32. */
+/** The layout of each hint after the slots: index f64, and its CRC-32 u32. */
 const hintAt = 2 * slotBytes;
 const hintSumAt = 8;
 const hintBytes = 12;
+const applyingAt = hintAt + hintBytes;
 
 export class DurableIndex {
   #sequence = 0;
   #index = 0;
   #commit = 0;
+  #applying = 0;
+  readonly #hint = Buffer.alloc(hintBytes);
   readonly #slot = Buffer.alloc(slotBytes);
 
   private constructor(
@@ -63,11 +66,25 @@ export class DurableIndex {
    */
   recordCommit(commit: LogIndex, sync = false): void {
     if (this.fresh) return;
-    const hint = Buffer.alloc(hintBytes);
     this.#commit = Math.min(commit, this.#index);
-    hint.writeDoubleLE(this.#commit, 0);
-    hint.writeUInt32LE(crc32(hint.subarray(0, hintSumAt)), hintSumAt);
-    this.write(hint, hintAt, sync);
+    this.writeHint(this.#commit, hintAt, sync);
+  }
+
+  get applying(): LogIndex {
+    return this.#applying;
+  }
+
+  /** Skips an entry that is not durable here: the disk may hang, and would block this thread. */
+  recordApplying(index: LogIndex): void {
+    if (index > this.#index || index === this.#applying) return;
+    this.#applying = index;
+    this.writeHint(index, applyingAt, false);
+  }
+
+  private writeHint(index: LogIndex, at: number, sync: boolean): void {
+    this.#hint.writeDoubleLE(index, 0);
+    this.#hint.writeUInt32LE(crc32(this.#hint.subarray(0, hintSumAt)), hintSumAt);
+    this.write(this.#hint, at, sync);
   }
 
   /** Records that the entries up to `index` are durable. Never decreases the index. */
@@ -113,7 +130,7 @@ export class DurableIndex {
   private load(): void {
     const size = fstatSync(this.fd).size;
     if (size === 0) return;
-    const bytes = Buffer.alloc(hintAt + hintBytes);
+    const bytes = Buffer.alloc(applyingAt + hintBytes);
     readSync(this.fd, bytes, 0, bytes.length, 0);
     let sound = 0;
     for (const at of [0, slotBytes]) {
@@ -125,19 +142,14 @@ export class DurableIndex {
       this.#sequence = sequence;
       this.#index = bytes.readDoubleLE(at + indexAt);
     }
-    this.loadCommit(bytes);
+    this.#commit = readHint(bytes, hintAt);
+    this.#applying = readHint(bytes, applyingAt);
     // A crash during a write can damage one slot. After the first record the other slot is still
     // empty.
     const onlyFirst = sound === 1 && this.#sequence === 1;
     if (sound === 0 || (sound === 1 && !onlyFirst && !this.tornSlotIsNewer(bytes))) {
       throw new TgError('CORRUPT', `${this.file} is damaged`);
     }
-  }
-
-  /** Without a valid hint the start is only slower. */
-  private loadCommit(bytes: Buffer): void {
-    if (!isSound(bytes, hintAt, hintSumAt)) return;
-    this.#commit = bytes.readDoubleLE(hintAt);
   }
 
   /**
@@ -149,6 +161,11 @@ export class DurableIndex {
     const blank = bytes.subarray(other, other + slotBytes).every((byte) => byte === 0);
     return blank || bytes.readDoubleLE(other) >= this.#sequence;
   }
+}
+
+/** A start works without the hints, so a damaged one counts as 0. */
+function readHint(bytes: Buffer, at: number): LogIndex {
+  return isSound(bytes, at, hintSumAt) ? bytes.readDoubleLE(at) : 0;
 }
 
 /** Checks the checksum that follows the `length` bytes at `at`. */

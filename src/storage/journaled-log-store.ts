@@ -130,6 +130,14 @@ export class JournaledLogStore implements LogStore {
     this.mayFlush = this.isBuffer && this.options.fsync && level >= flushLevel;
   }
 
+  get applying(): LogIndex {
+    return this.options.durableIndex.applying;
+  }
+
+  recordApplying(index: LogIndex): void {
+    this.options.durableIndex.recordApplying(index);
+  }
+
   get copiedThrough(): LogIndex {
     return this.isBuffer ? this.log.last : Number.POSITIVE_INFINITY;
   }

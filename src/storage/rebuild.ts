@@ -23,8 +23,8 @@ const spareBytes = 64 * 1024 * 1024;
 
 const markOf = (dir: string) => path.join(dir, 'unfinished');
 /** The names of all files and databases of a node, without those that users add. */
-const ownNames =
-  /^((identity|lease|(durable|journal|outline)-\d+)(\.new)?|log|changes|snapshot(s|-\d+-\d+))$/;
+const ownFiles = /(identity|lease|(durable|journal|outline)-\d+)(\.new)?|snapshot-\d+-\d+/;
+const ownNames = new RegExp(`^(${ownFiles.source}|log|snapshots|changes|undo)$`);
 
 /** Returns the rebuild that was begun and not completed, or null. */
 export async function unfinishedRebuild(dir: string): Promise<Rebuild | null> {
@@ -109,7 +109,7 @@ export async function refuseRunning(dir: string): Promise<void> {
   // A node sometimes closes one of its databases for a moment.
   for (const name of ['log', 'snapshots'].filter((each) => names.includes(each))) {
     if (await isLocked(path.join(dir, name))) {
-      throw new TgError('DIRECTORY_LOCKED', `another process uses ${dir}`);
+      throw new TgError('DIRECTORY_LOCKED', `another process uses ${dir}: stop the node first`);
     }
   }
 }

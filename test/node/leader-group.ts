@@ -3,7 +3,9 @@
  */
 
 import { newestLevel } from '../../src/levels.js';
+import { KeyLosses } from '../../src/node/consensus/key-losses.js';
 import type { RaftDriver } from '../../src/node/consensus/raft-driver.js';
+import { SlowEntries } from '../../src/node/consensus/slow-entries.js';
 import { ClusterView } from '../../src/node/members/cluster-view.js';
 import { NodeParts } from '../../src/node/node-parts.js';
 import { Applier, type ApplierOptions } from '../../src/node/operations/applier.js';
@@ -70,12 +72,15 @@ export function leaderGroup(
   parts.consensus.driver = driver as unknown as RaftDriver;
   parts.state.replace(new StateMachine(undefined, 0, firstSettings));
   parts.state.loading = false;
+  const logger = { info: () => {}, warn: () => {} };
   const applier = new Applier({
     isHeld: () => false,
     ...parts,
     logClock,
     clockStarter: { isLeaderOlder: false },
     clock,
+    slowEntries: new SlowEntries({ clock, logStore: {}, logger }),
+    keyLosses: new KeyLosses({ ...parts, logger, replayThrough: 0, onMostLost: () => {} }),
     arrivals: new Arrivals(),
     onApplied: more.onApplied ?? (() => {}),
     replayThrough: 0,

@@ -1,4 +1,4 @@
-/** Opens real data directories for a restore or a recovery while no node runs on them. */
+/** Opens real data directories for the commands that work while no node runs on them. */
 
 import { TgError } from '../../errors.js';
 import { formatHostPort } from '../../net/host-port.js';
@@ -17,6 +17,7 @@ import {
   refuseUnfinished,
   unfinishedRebuild,
 } from '../../storage/rebuild.js';
+import type { History } from './history.js';
 import { type LoneTransport, livingMembers } from './living-members.js';
 import { groupId, type RestoredDirectory } from './restore.js';
 import { readSurvivor, recoverIn, type Survivor } from './survivor.js';
@@ -101,9 +102,7 @@ export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
     const found = await readSurvivor(log, snapshots);
     // An interrupted recovery may have replaced the members in the log.
     const survivor = { ...found, members: unfinished?.members ?? found.members };
-    if (survivor.members.length === 0) {
-      throw new TgError('BAD_CONFIG', `${dataDir} never belonged to a cluster: there is no data`);
-    }
+    if (survivor.members.length === 0) throw noData(dataDir);
     const peerAddress = formatHostPort(config.peerAdvertise);
     return {
       ...survivor,
@@ -114,5 +113,27 @@ export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
   } catch (error) {
     await close();
     throw error;
+  }
+}
+
+function noData(dataDir: string): TgError {
+  return new TgError('BAD_CONFIG', `${dataDir} never belonged to a cluster: there is no data`);
+}
+
+/** Locks the directory while `read` runs. @throws TgError DIRECTORY_LOCKED if its node runs. */
+export async function withHistory(
+  { id: node, dataDir }: Pick<NodeConfig, 'id' | 'dataDir'>,
+  read: (history: History) => Promise<void>,
+): Promise<void> {
+  await refuseRunning(dataDir);
+  const directory = await DataDirectory.open(dataDir, { nodeId: node, durability: 'fsync' });
+  try {
+    const { clusterId } = directory.identity;
+    if (clusterId === null) throw noData(dataDir);
+    const log = directory.logStore(groupId);
+    const snapshots = await directory.snapshotStore(groupId);
+    await read({ node, clusterId, log, snapshots, undo: directory.undoStore() });
+  } finally {
+    await directory.close();
   }
 }

@@ -3,11 +3,12 @@
  * entries that the node has in its log, because each may have been acknowledged.
  */
 
+import { entryFailure } from '../../node/consensus/entry-failure.js';
 import { Loading } from '../../node/consensus/loading.js';
-import { nodeLimits } from '../../node/limits.js';
 import { inspect } from '../../node/snapshots/recovery.js';
+import { readLog } from '../../node/snapshots/stored-log.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';
-import type { LogIndex, Member, RestoredLog } from '../../raft/types.js';
+import type { Entry, LogIndex, Member, RestoredLog } from '../../raft/types.js';
 import { nullSink } from '../../resp/reply-sink.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { Rebuild } from '../../storage/rebuild.js';
@@ -34,17 +35,20 @@ export async function applyLog(
   log: Pick<LogStore, 'read'>,
   through: LogIndex,
 ): Promise<void> {
-  while (machine.appliedIndex < through) {
-    for (const entry of await log.read(machine.appliedIndex + 1, nodeLimits.appendBytesMax)) {
-      if (entry.index > through) return;
-      if (entry.kind !== 'command') {
-        machine.skipEntry(entry.index);
-        continue;
-      }
-      const commands = machine.beginEntry(entry.index, entry.data);
-      for (let nth = 0; nth < commands; nth++) machine.applyNext(nullSink);
-      machine.endEntry();
-    }
+  for await (const entries of readLog(log, machine.appliedIndex + 1, through)) {
+    for (const entry of entries) applyEntry(machine, entry);
+  }
+}
+
+/** @throws EntryError */
+export function applyEntry(machine: StateMachine, { index, kind, data }: Entry): void {
+  if (kind !== 'command') return machine.skipEntry(index);
+  try {
+    const commands = machine.beginEntry(index, data);
+    for (let nth = 0; nth < commands; nth++) machine.applyNext(nullSink);
+    machine.endEntry();
+  } catch (error) {
+    throw entryFailure(index, machine, error);
   }
 }
 

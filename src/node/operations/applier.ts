@@ -13,8 +13,11 @@ import type { Entry, LogIndex } from '../../raft/types.js';
 import { nullSink } from '../../resp/reply-sink.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
+import { entryFailure } from '../consensus/entry-failure.js';
+import type { KeyLosses } from '../consensus/key-losses.js';
 import type { LogWatch } from '../consensus/log-watch.js';
 import type { EntryApplier } from '../consensus/raft-driver.js';
+import type { SlowEntries } from '../consensus/slow-entries.js';
 import { nodeLimits } from '../limits.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
 import type { Arrivals } from '../time/arrivals.js';
@@ -44,6 +47,8 @@ export interface ApplierOptions {
   readonly logClock: LogClock;
   readonly clockStarter: Pick<ClockStarter, 'isLeaderOlder'>;
   readonly logWatch: Pick<LogWatch, 'committed' | 'applied'>;
+  readonly slowEntries: SlowEntries;
+  readonly keyLosses: KeyLosses;
   readonly arrivals: Pick<Arrivals, 'take'>;
   /** Called with the size of each applied entry in the log, and whether it has long values. */
   readonly onApplied: (index: LogIndex, bytes: number, hasLongValues: boolean) => void;
@@ -82,10 +87,10 @@ export class Applier implements EntryApplier {
     const { longValueBytesMin, longValueBytesPerMsMin } = nodeLimits;
     const bytes = entry.data.length;
     const begunMs = bytes < longValueBytesMin ? 0 : clock.monotonicMs();
-    let work = 0;
-    if (entry.kind !== 'command') state.machine.skipEntry(entry.index);
-    else if (this.options.isHeld() || !state.machine.prepare(entry.data)) return null;
-    else work = this.applyCommands(entry);
+    let work: number | null = 0;
+    if (entry.kind === 'command') work = this.applyPayload(entry);
+    else state.machine.skipEntry(entry.index);
+    if (work === null) return null;
     if (state.loading) state.loadingProgress.took(bytes);
     this.observeTime(entry);
     // Documents and the payloads of RESTORE are long too, but take far more time than a copy.
@@ -94,6 +99,21 @@ export class Applier implements EntryApplier {
       bytes >= longValueBytesPerMsMin * (clock.monotonicMs() - begunMs);
     this.options.onApplied(entry.index, bytes + entryOverheadBytes, hasLongValues);
     return work;
+  }
+
+  private applyPayload(entry: Entry): number | null {
+    const { state, slowEntries, keyLosses, isHeld } = this.options;
+    try {
+      if (isHeld() || !state.machine.prepare(entry.data)) return null;
+      slowEntries.beginEntry(entry);
+      keyLosses.beginEntry(entry);
+      const work = this.applyCommands(entry);
+      keyLosses.endEntry();
+      slowEntries.endEntry();
+      return work;
+    } catch (error) {
+      throw entryFailure(entry.index, state.machine, error);
+    }
   }
 
   /** Returns the amount of work. */
@@ -109,11 +129,11 @@ export class Applier implements EntryApplier {
     for (; batch !== null; batch = queue.takeBatch(index, term)) {
       assert(at <= batch.first, 'two batches overlap in their entry');
       assert(batch.first + batch.commands <= commands, 'a batch has more commands than its entry');
-      for (; at < batch.first; at++) machine.applyNext(nullSink);
+      for (; at < batch.first; at++) this.applyNext(null);
       queue.walk(batch, this.applyNext);
       at += batch.commands;
     }
-    for (; at < commands; at++) machine.applyNext(nullSink);
+    for (; at < commands; at++) this.applyNext(null);
     machine.endEntry();
     sharedSettings.check();
     return commands + machine.maintenanceWork - maintenanceBefore;
@@ -124,12 +144,13 @@ export class Applier implements EntryApplier {
    * another node.
    */
   private readonly applyNext = (origin: Origin | null): void => {
-    const { state, hooks } = this.options;
+    const { state, hooks, slowEntries } = this.options;
     const { machine } = state;
-    if (origin === null) return machine.applyNext(nullSink);
+    const spec = machine.nextCommand();
+    slowEntries.beginCommand(spec, machine.commandArgs.count);
+    if (origin === null) return machine.apply(spec, nullSink);
     const { meter } = hooks;
     hooks.applyingOrigin = origin;
-    const spec = machine.nextCommand();
     const begun = meter === null ? 0 : meter.begin(spec, machine.commandArgs);
     machine.apply(spec, origin.reply, origin.tracker);
     meter?.end(origin, spec, machine.commandArgs, begun);

@@ -15,6 +15,7 @@ import type { DiskWatch } from '../health/disk-watch.js';
 import type { Arrivals } from '../time/arrivals.js';
 import { finishRestore, restoreMachine } from './recovery.js';
 import type { Snapshotter } from './snapshotter.js';
+import type { UndoKeeper } from './undo-keeper.js';
 
 export interface SnapshotInstallerOptions {
   readonly disk: Pick<DiskWatch, 'during'>;
@@ -24,6 +25,7 @@ export interface SnapshotInstallerOptions {
   readonly snapshotStore: SnapshotStore;
   readonly arrivals: Arrivals;
   readonly clock: Pick<Clock, 'nextIteration' | 'monotonicMs'>;
+  readonly undo: Pick<UndoKeeper, 'stage'>;
   readonly logger: Pick<Logger, 'info'>;
   /** Returns true if clients may read old data here, which then stays until the new is loaded. */
   readonly servesLocalReads: () => boolean;
@@ -50,8 +52,8 @@ export class SnapshotInstaller {
   }
 
   private async store(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { state, driver, snapshotStore, disk } = this.options;
-    const writer = await disk.during(snapshotStore.stage(meta, 0, state.machine.level));
+    const { state, driver, undo, disk } = this.options;
+    const writer = await disk.during(undo.stage(meta, 0, state.machine.level));
     const checker = new StateMachineRestorer('check');
     let bytes = 0;
     try {

@@ -15,12 +15,16 @@ import type { RaftDriver } from '../consensus/raft-driver.js';
 import { nodeLimits } from '../limits.js';
 import { SnapshotScheduler } from './snapshot-scheduler.js';
 import { SpooledView } from './spooled-view.js';
+import type { UndoKeeper } from './undo-keeper.js';
 
 export interface SnapshotterOptions {
   readonly groupId: GroupId;
   readonly driver: RaftDriver;
   readonly logStore: LogStore;
   readonly snapshotStore: SnapshotStore;
+  readonly undo: Pick<UndoKeeper, 'stage' | 'copiedBytes' | 'earliest' | 'drop'>;
+  /** Returns the time that slow entries have taken, which never decreases. */
+  readonly slowMs: () => number;
   readonly transport: Transport;
   readonly clock: Clock;
   /** Opens a view of the state at the newest applied index. */
@@ -57,6 +61,7 @@ export const noSnapshots: SnapshotInfo = {
   changes: 0,
   failed: false,
   isOvertaken: false,
+  earliest: null,
 };
 
 /** A snapshot that stays on the disk while it is read. */
@@ -82,6 +87,8 @@ export class Snapshotter {
   /** The part of the log since the last snapshot that consists of long values. */
   private longValueBytes = 0;
   private bytesAtSnapshot = 0;
+  private slowMsAtSnapshot = 0;
+  private copiedAtSnapshot = 0;
   private lastSnapshotBytes: number;
   /** The part of it that is the keyspace, or all of it if the snapshot was not written here. */
   private lastKeyspaceBytes: number;
@@ -117,7 +124,8 @@ export class Snapshotter {
     this.lastKeyspaceBytes = loadedBytes;
     this.scheduler = new SnapshotScheduler({
       clock,
-      logBytes: () => (options.isLoading() ? 0 : this.weightedLogBytes),
+      logBytes: () =>
+        options.isLoading() ? 0 : Math.max(this.weightedLogBytes, this.slowLogBytes),
       due: () => this.due,
       place: () => this.place(),
       stateBytes,
@@ -142,6 +150,7 @@ export class Snapshotter {
       taken: this.snapshotsTaken,
       changes: this.options.changes() - this.changesAtSnapshot,
       failed: this.lastFailed,
+      earliest: this.options.undo.earliest,
       isOvertaken: this.saving && this.appliedBytes - this.bytesAtSnapshot > this.leadBytesMax,
     };
   }
@@ -155,7 +164,8 @@ export class Snapshotter {
   private get leadBytesMax(): number {
     const { maxmemory } = this.options.keyspace();
     if (maxmemory === 0) return Number.POSITIVE_INFINITY;
-    return Math.max(maxmemory / 2, this.due) + this.writtenBytes * nodeLimits.snapshotLeadShare;
+    const doneBytes = this.writtenBytes + this.options.undo.copiedBytes - this.copiedAtSnapshot;
+    return Math.max(maxmemory / 2, this.due) + doneBytes * nodeLimits.snapshotLeadShare;
   }
 
   /**
@@ -187,9 +197,15 @@ export class Snapshotter {
   installed(bytes: number): void {
     this.lastSnapshotBytes = bytes;
     this.lastKeyspaceBytes = bytes;
+    this.resetCounts();
+    this.changesAtSnapshot = this.options.changes();
+  }
+
+  private resetCounts(): void {
     this.bytesAtSnapshot = this.appliedBytes;
     this.longValueBytes = 0;
-    this.changesAtSnapshot = this.options.changes();
+    this.slowMsAtSnapshot = this.options.slowMs();
+    this.copiedAtSnapshot = this.options.undo.copiedBytes;
   }
 
   /** Size of the log at which a snapshot is due. At least half the size of the last snapshot. */
@@ -203,6 +219,15 @@ export class Snapshotter {
     const most = Math.min(2 * this.lastSnapshotBytes, uncountedLogBytesMax);
     const uncounted = Math.min(most, this.longValueBytes * (1 - longValueWeight));
     return this.appliedBytes - this.bytesAtSnapshot - uncounted;
+  }
+
+  /** The size of a log that needs a snapshot as much as the slow entries since the last one do. */
+  private get slowLogBytes(): number {
+    const { slowMs, stateBytes } = this.options;
+    const ms = slowMs() - this.slowMsAtSnapshot;
+    if (ms < nodeLimits.slowLogMsMin) return 0;
+    const dueMs = Math.max(nodeLimits.slowLogMsMin, stateBytes() / nodeLimits.slowLogBytesPerMs);
+    return this.due * (ms / dueMs);
   }
 
   /** A backup that waits for long must not let the log fill the disk. */
@@ -253,6 +278,11 @@ export class Snapshotter {
     return null;
   }
 
+  /** See UndoKeeper.drop(). */
+  dropUndo(): Promise<boolean> {
+    return this.options.undo.drop();
+  }
+
   get isSaving(): boolean {
     return this.saving;
   }
@@ -293,8 +323,7 @@ export class Snapshotter {
     this.writtenBytes = 0;
     this.isOverdue = isOverdue;
     this.savingSinceMs = this.options.clock.monotonicMs();
-    this.bytesAtSnapshot = this.appliedBytes;
-    this.longValueBytes = 0;
+    this.resetCounts();
     // Waits for the end of this iteration, so that the view has the state of exactly one index.
     return new Promise((resolve) => {
       this.options.clock.endOfIteration(() => {
@@ -316,7 +345,7 @@ export class Snapshotter {
   }
 
   private async save(): Promise<void> {
-    const { driver, snapshotStore, clock } = this.options;
+    const { driver, undo, clock } = this.options;
     const meta = driver.snapshotMeta();
     const isOutdated = () => meta.lastIncludedIndex < this.receivedIndex;
     if (isOutdated()) return this.succeeded();
@@ -326,7 +355,7 @@ export class Snapshotter {
     const keyspaceBytes = this.options.keyspace().snapshotBytes;
     try {
       const { stateBytes, level } = this.options;
-      const writer = await snapshotStore.stage(meta, stateBytes(), level());
+      const writer = await undo.stage(meta, stateBytes(), level());
       try {
         for await (const chunk of view.chunks()) {
           if (this.stopped) return await writer.abort();

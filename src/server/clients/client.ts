@@ -212,6 +212,10 @@ export class Client implements Origin, Subscriber {
     return this.session.user;
   }
 
+  get logFields() {
+    return { user: this.user.name, client: this.address, clientName: this.session.name };
+  }
+
   get sender(): number {
     const { user, name } = this.session;
     const { sentAs } = this;

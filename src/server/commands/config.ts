@@ -46,6 +46,7 @@ export interface ConfigCommandParts {
   readonly stats: ServerStats;
   readonly usage: UsageMeter;
   readonly clock: Clock;
+  readonly onNotice: (fields: object, text: string) => void;
 }
 
 const shared = {
@@ -255,6 +256,11 @@ async function share(
     revert(parts, changes);
     return client.reply.error(error);
   }
+  const before = (name: string) =>
+    parts.sharedSettings.clusterSetting(name) ?? changes.find((each) => each.name === name)!.before;
+  const described = [...values].map(([name, value]) =>
+    name === 'requirepass' ? name : `${name} from '${before(name)}' to '${value}'`,
+  );
   const outcome = await acl.change(client, args, () =>
     [...values].flatMap(([name, value]): SettingPairs => {
       if (name === password?.name) return acl.settingsForPassword(bytesOfSetting(password.value));
@@ -263,6 +269,10 @@ async function share(
     }),
   );
   if (outcome !== null && !isUncertain(outcome)) revert(parts, changes);
+  else {
+    const verb = outcome === null ? 'has changed' : 'may have changed';
+    parts.onNotice(client.logFields, `CONFIG SET ${verb} ${described.join(', ')}`);
+  }
   if (outcome === null && password !== undefined) {
     settings.set(password.name, password.value);
     parts.live.refresh();

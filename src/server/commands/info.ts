@@ -390,7 +390,7 @@ function loading({ report, clock }: InfoCommandParts): Fields {
  */
 function persistence(parts: InfoCommandParts): Fields {
   const { report } = parts;
-  const { lastMs, currentMs, taken, changes, failed } = report.snapshotInfo();
+  const { lastMs, currentMs, taken, changes, failed, earliest } = report.snapshotInfo();
   const seconds = (ms: number) => (ms < 0 ? -1 : Math.floor(ms / 1000));
   return [
     ['loading', isLoading(parts) ? 1 : 0],
@@ -422,6 +422,8 @@ function persistence(parts: InfoCommandParts): Fields {
     ['module_fork_in_progress', 0],
     ['module_fork_last_cow_size', 0],
     ['storage', parts.settings.redisValue('storage') ?? ''],
+    ['extract_earliest_index', earliest === null ? -1 : earliest.index + 1],
+    ['extract_earliest_time', earliest === null ? -1 : Math.floor(earliest.unixMs / 1000) + 1],
     // 0 means that the file system does not report it.
     ['disk_free_bytes', parts.machineUsage.disk?.freeBytes ?? 0],
     ['disk_total_bytes', parts.machineUsage.disk?.totalBytes ?? 0],

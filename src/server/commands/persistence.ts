@@ -90,8 +90,10 @@ function save(
 ): Outcome {
   const taken = parts.report.takeSnapshot();
   if (taken === null) return reply.error(refusal(parts, args, 'Background save'));
-  return taken.then((isSaved) => {
-    if (isSaved) client.reply.ok();
+  return Promise.all([taken, parts.report.dropUndo()]).then(([isSaved, isDropped]) => {
+    if (isSaved && isDropped) client.reply.ok();
+    else if (isSaved)
+      client.reply.error('ERR flushed keys could not be deleted: see the log of this node');
     else client.reply.error('ERR the snapshot could not be written: see the log of this node');
   });
 }

@@ -5,6 +5,7 @@ export {
   batchRoomBytes,
   databaseOf,
   decodeSettings,
+  decodeWallClock,
   encodeLevel,
   encodePulse,
   encodeSettings,
@@ -19,6 +20,7 @@ export {
   stampPlace,
 } from '../entries/batch-format.js';
 export { decodeTouches, encodeTouches, TouchCollector } from '../entries/touches.js';
+export { type LoggedCommand, listCommands, shownName } from '../machine/entry-contents.js';
 export {
   indexBytesSetting,
   indexNameOf,

@@ -2,6 +2,7 @@
 export {
   type AclCategory,
   attemptLevel,
+  fewArguments,
   fullName,
   isAlwaysQuick,
   type KeySpec,

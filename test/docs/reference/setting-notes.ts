@@ -40,6 +40,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
   'notify-keyspace-events':
     '`CONFIG SET` changes [all nodes](../compatibility.md#keyspace-notifications).',
   'cluster-secret': 'It has 16 to 512 characters.',
+  'undo-window': 'See [Undo a mistake](../undo.md).',
   'backup-dir': 'See [Backups](../backups.md).',
   'queue-stuck-ms':
     'Only [queues](../queues.md) with jobs count. Set it above the time of your longest job.',

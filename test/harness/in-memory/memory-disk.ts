@@ -4,6 +4,7 @@
  */
 import { TgError } from '../../../src/errors.js';
 import type { Entry, HardState, LogIndex, SnapshotMeta, Term } from '../../../src/raft/types.js';
+import { MemoryUndoStore } from './memory-undo-store.js';
 
 export interface DiskState {
   hardState: HardState;
@@ -15,6 +16,7 @@ export interface DiskState {
 }
 
 export class MemoryDisk {
+  readonly undo = new MemoryUndoStore();
   /** What a reader sees now. */
   state: DiskState = emptyState();
   /** What a crash leaves. */

@@ -377,6 +377,7 @@ export class SimNode {
       openDatabases: async () => {},
       logStore: () => new SimLogStore(disk, life),
       snapshotStore: async () => new SimSnapshotStore(disk, life),
+      undoStore: () => disk.memory.undo,
       setClusterId: (clusterId) =>
         disk.submit('identity', life, async () => {
           disk.clusterId = clusterId;

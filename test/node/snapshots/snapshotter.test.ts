@@ -24,6 +24,8 @@ class World extends DriverWorld {
   loading = false;
 
   changes = 0;
+  slowMs = 0;
+  stateBytes = 0;
   maxmemory = 0;
   snapshotBytes = 0;
   copiesBytesMax = 64 * mib;
@@ -42,10 +44,17 @@ class World extends DriverWorld {
       driver: this.driver,
       logStore: this.logStore,
       snapshotStore: this.store,
+      undo: {
+        stage: (meta) => this.store.stage(meta),
+        copiedBytes: 0,
+        earliest: { index: 0, unixMs: 0 },
+        drop: async () => true,
+      },
+      slowMs: () => this.slowMs,
       transport: this.transport,
       clock: this.clock,
       openView: () => this.openView(),
-      stateBytes: () => 0,
+      stateBytes: () => this.stateBytes,
       keyspace: () => ({
         snapshotBytes: this.snapshotBytes,
         workOwed: false,
@@ -270,4 +279,18 @@ it('a snapshot is overtaken after half of maxmemory, until it is written', async
   world.clock.turn();
   await taken;
   expect(isOvertakenWith(199)).toBe(false);
+});
+
+it.each([
+  [0, 1000],
+  [100 * mib, 10_240],
+])('with a state of %i bytes, slow entries make a snapshot due after %i ms', (bytes, dueMs) => {
+  const world = new World();
+  world.stateBytes = bytes;
+  const isDueAfter = (ms: number) => {
+    world.slowMs = ms;
+    world.snapshotter.applied(1, 100, false);
+    return world.snapshotter.isSaving;
+  };
+  expect([isDueAfter(dueMs - 1), isDueAfter(dueMs)]).toEqual([false, true]);
 });

@@ -1,0 +1,30 @@
+/** Implements `log list` and `backup extract`, which read the directory of a stopped node. */
+import { withHistory } from '../src/admin/restore/data-directories.js';
+import { extractBackup, parseBefore } from '../src/admin/restore/extract.js';
+import { formatRow, type LogFilter, listLog } from '../src/admin/restore/log-list.js';
+import { checkOutputFile, outputOf } from './data-files.js';
+import { type OfflineOptions, offlineConfig } from './offline-node.js';
+import { say } from './terminal.js';
+
+export type HistoryOptions = OfflineOptions & LogFilter & { before?: string; json?: true };
+
+export async function list(options: HistoryOptions): Promise<void> {
+  const format = options.json ? JSON.stringify : formatRow;
+  await withHistory(await offlineConfig(options, 'the directory of a node'), async (history) => {
+    for await (const rows of listLog(history, options, say)) {
+      const text = rows.map((row) => `${format(row)}\n`).join('');
+      // A reader such as head may have left.
+      if (await new Promise((done) => process.stdout.write(text, done))) return;
+    }
+  });
+}
+
+export async function extract(file: string, options: HistoryOptions): Promise<void> {
+  const before = parseBefore(options.before);
+  await checkOutputFile(file);
+  await withHistory(await offlineConfig(options, 'the directory of a node'), async (history) => {
+    const { pieces, notes } = await extractBackup(history, before);
+    await outputOf(file).write(pieces);
+    for (const note of notes) say(note);
+  });
+}

@@ -1,0 +1,97 @@
+/** Makes a backup of an earlier moment from the directory of a stopped node. */
+import { z } from 'zod';
+import { TgError } from '../../errors.js';
+import type { LogMoment, UndoSpan } from '../../ports.js';
+import type { StateMachine } from '../../statemachine/state-machine.js';
+import { encodeBackup } from '../../storage/backup-format.js';
+import { version } from '../../version.js';
+import { type History, openCurrent, openKept } from './history.js';
+import { applyEntry } from './survivor.js';
+
+/** The backup ends before the first entry whose index or time is at least `value`. */
+export interface Before {
+  readonly by: keyof LogMoment;
+  readonly value: number;
+}
+
+export interface Extracted {
+  readonly pieces: AsyncIterable<Uint8Array>;
+  /** What the operator should know about the backup. */
+  readonly notes: readonly string[];
+}
+
+const refuse = (text: string) => new TgError('BAD_CONFIG', `--before: ${text}`);
+const timeText = (unixMs: number) => new Date(unixMs).toISOString();
+
+/** A time needs its zone, because a guess could be wrong by hours. @throws TgError BAD_CONFIG */
+export function parseBefore(given = ''): Before {
+  const text = given.trim().toUpperCase().replace(' ', 'T');
+  if (/^[1-9]\d{0,14}$/.test(text)) return { by: 'index', value: Number(text) };
+  const time = text.replace(/(T\d\d:\d\d)(?!:)/, '$1:00').replace(/ ?([+-]\d\d):?(\d\d)$/, '$1:$2');
+  const isTime = z.iso.datetime({ offset: true }).safeParse(time).success;
+  if (isTime) return { by: 'unixMs', value: Date.parse(time) };
+  throw refuse('give the index of an entry, or a time with its zone, such as 2026-01-31T14:05:00Z');
+}
+
+/** @throws TgError BAD_CONFIG if the directory does not have that moment, EntryError */
+export async function extractBackup(history: History, { by, value }: Before): Promise<Extracted> {
+  const spans = await history.undo.list();
+  const span = spans.find(({ from, through }) => from[by] < value && value <= through[by]);
+  const replay = await (span === undefined ? openCurrent(history) : openKept(history, span));
+  const { machine, commit } = replay;
+  const base = momentOf(machine);
+  if (base[by] >= value) throw refuse(describeReach(spans, base));
+  let { term } = replay;
+  let isReached = false;
+  for await (const { entry, unixMs } of replay.entries) {
+    if (entry.index <= base.index) continue;
+    isReached = (by === 'index' ? entry.index : (unixMs ?? 0)) >= value;
+    if (isReached) break;
+    applyEntry(machine, entry);
+    term = entry.term;
+  }
+  const { index, unixMs } = momentOf(machine);
+  const end = `entry ${index} of ${timeText(unixMs)}`;
+  if (!isReached && (by !== 'index' || value > index + 1)) {
+    throw refuse(
+      `the log of this node ends with ${end}, and other nodes may have later ones. ` +
+        `For all of it, use --before ${index + 1}`,
+    );
+  }
+  if (!machine.settingsInitialised) throw refuse('the cluster had not begun at that moment');
+  const notes = [`The backup has ${machine.keyspace.size} keys, and ends with ${end}`];
+  if (index > commit) {
+    notes.push(
+      `It includes the entries from ${commit + 1} on, which this node did not know to be ` +
+        'committed. Their writes may have been acknowledged, or may have failed',
+    );
+  }
+  let bytes = 0;
+  for await (const chunk of chunksOf(machine)) bytes += chunk.length;
+  const { node, clusterId } = history;
+  const head = { index, term, clusterId, node, version, takenAtMs: unixMs, bytes };
+  return { notes, pieces: encodeBackup(head, chunksOf(machine)) };
+}
+
+function momentOf({ appliedIndex, keyspace }: StateMachine): LogMoment {
+  return { index: appliedIndex, unixMs: Math.floor(keyspace.unixMs) };
+}
+
+function describeReach(spans: readonly UndoSpan[], base: LogMoment): string {
+  const after = ({ index, unixMs }: LogMoment) =>
+    index === 0 ? 'from the beginning' : `from ${index + 1} (after ${timeText(unixMs)})`;
+  const kept = spans.map(
+    ({ from, through }) => `${after(from)} to ${through.index} (${timeText(through.unixMs)})`,
+  );
+  const ranges = [...kept, `${after(base)} on`].join(', and ');
+  return `the log no longer reaches that moment. This node has those ${ranges}. Try another node`;
+}
+
+async function* chunksOf(machine: StateMachine): AsyncGenerator<Uint8Array> {
+  const view = machine.openSnapshot();
+  try {
+    for (let chunk = view.next(); chunk !== null; chunk = view.next()) yield chunk;
+  } finally {
+    view.close();
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * Reads the past of a stopped node without changing it: its snapshot with the log, and the copies
+ * that it has kept from before flushes.
+ */
+import { Loading } from '../../node/consensus/loading.js';
+import { inspect } from '../../node/snapshots/recovery.js';
+import { readLog } from '../../node/snapshots/stored-log.js';
+import type { UndoSpan, UndoStore } from '../../ports.js';
+import type { Entry, LogIndex, Term } from '../../raft/types.js';
+import { decodeWallClock, PayloadKind, PayloadReader } from '../../statemachine/api/entries.js';
+import { StateMachine } from '../../statemachine/state-machine.js';
+import { openUndo } from '../../storage/undo-files.js';
+import type { OpenStores } from './new-cluster.js';
+import { readBackup } from './restore.js';
+
+export interface History extends Pick<OpenStores, 'log' | 'snapshots'> {
+  readonly undo: UndoStore;
+  readonly node: string;
+  readonly clusterId: string;
+}
+
+export interface TimedEntry {
+  readonly entry: Entry;
+  /** Null for the entries of Raft itself, which have no time. */
+  readonly unixMs: number | null;
+}
+
+/** A state, and consecutive entries that begin no later than directly after it. */
+export interface Replay {
+  readonly machine: StateMachine;
+  readonly term: Term;
+  readonly entries: AsyncIterable<TimedEntry>;
+  /** The node did not know whether the entries after this one are committed. */
+  readonly commit: LogIndex;
+}
+
+export async function openCurrent({ log, snapshots }: History): Promise<Replay> {
+  const { log: found, machine, replacing } = await inspect(log, snapshots, new Loading(Date.now()));
+  const last = replacing === null ? found.beforeIndex + found.entries.length : 0;
+  return {
+    machine,
+    term: (replacing ?? found.snapshot)?.lastIncludedTerm ?? 0,
+    entries: addTimes(readLog(log, found.firstIndex, last), machine.keyspace.wallAheadMs),
+    // A node applies only committed entries.
+    commit: Math.max(found.hardState.commit, machine.appliedIndex),
+  };
+}
+
+export async function openKept({ undo }: History, span: UndoSpan): Promise<Replay> {
+  const after = { entries: readKeptEntries(undo, span), commit: span.through.index };
+  if (span.from.index === 0) return { ...after, machine: new StateMachine(), term: 0 };
+  const file = await openUndo(undo, span);
+  const { machine, head } = await readBackup(file.name, file.backup());
+  return { ...after, machine, term: head.term };
+}
+
+export async function* readKeptEntries(
+  undo: UndoStore,
+  span: UndoSpan,
+): AsyncGenerator<TimedEntry> {
+  const file = await openUndo(undo, span);
+  yield* addTimes(file.entries(), file.wallAheadMs);
+}
+
+async function* addTimes(
+  batches: AsyncIterable<readonly Entry[]>,
+  firstAheadMs: number,
+): AsyncGenerator<TimedEntry> {
+  const reader = new PayloadReader();
+  let aheadMs = firstAheadMs;
+  const timeOf = ({ kind, data }: Entry) => {
+    if (kind !== 'command') return null;
+    reader.open(data);
+    if (reader.kind === PayloadKind.wallClock) aheadMs = decodeWallClock(reader.rest());
+    return Math.floor(reader.stampMs + aheadMs);
+  };
+  for await (const entries of batches) {
+    for (const entry of entries) yield { entry, unixMs: timeOf(entry) };
+  }
+}

@@ -1,0 +1,75 @@
+/** Notices the entries that remove many keys at once, as a mistake of an operator does. */
+import type { Origin } from '../../group/group.js';
+import type { Logger } from '../../log.js';
+import type { Entry, LogIndex } from '../../raft/types.js';
+import { isSettings } from '../../statemachine/api/entries.js';
+import type { AppliedState } from './applied-state.js';
+
+export interface KeyLossesOptions {
+  readonly state: Pick<AppliedState, 'machine' | 'onReplaced'>;
+  readonly hooks: { readonly applyingOrigin: Origin | null };
+  /** The entries up to this one are from before this start, and are not logged again. */
+  readonly replayThrough: LogIndex;
+  readonly logger: Pick<Logger, 'info' | 'warn'>;
+  /** Called during an entry that removes at least half of the keys, or will evict them. */
+  readonly onMostLost: (index: LogIndex) => void;
+}
+
+export class KeyLosses {
+  private index: LogIndex = 0;
+  /** Null unless the current entry changes settings. */
+  private fittingBefore: number | null = null;
+  /** A script may flush in a loop, so each client is logged once for an entry. */
+  private loggedOrigin: Origin | null | undefined;
+
+  constructor(private readonly options: KeyLossesOptions) {
+    const { state } = options;
+    state.onReplaced(() => {
+      state.machine.keyspace.beforeFlush = this.beforeFlush;
+    });
+  }
+
+  beginEntry({ index, data }: Entry): void {
+    this.index = index;
+    this.loggedOrigin = undefined;
+    this.fittingBefore = isSettings(data) ? this.fittingShare() : null;
+  }
+
+  /** `database` is null for FLUSHALL. */
+  private readonly beforeFlush = (database: number | null): void => {
+    const { index } = this;
+    const { state, hooks, logger, onMostLost } = this.options;
+    const { keyspace } = state.machine;
+    const keys = database === null ? keyspace.size : keyspace.sizeOf(database);
+    if (keys === 0) return;
+    if (2 * keys >= keyspace.size) onMostLost(index);
+    if (index <= this.options.replayThrough || hooks.applyingOrigin === this.loggedOrigin) return;
+    this.loggedOrigin = hooks.applyingOrigin;
+    const what = database === null ? 'FLUSHALL' : `FLUSHDB of database ${database}`;
+    logger.info({ index, keys, ...this.loggedOrigin?.logFields }, `${what} removes all keys`);
+  };
+
+  endEntry(): void {
+    const { index, fittingBefore } = this;
+    if (fittingBefore === null) return;
+    const fitting = this.fittingShare();
+    // The keys that this entry has evicted for the old limit can only have raised the share.
+    if (fitting > 1 / 2 || fitting >= fittingBefore) return;
+    const { state, logger, onMostLost } = this.options;
+    onMostLost(index);
+    if (index <= this.options.replayThrough) return;
+    const { maxmemory, maxkeys, usedBytes, size: keys } = state.machine.keyspace;
+    logger.warn(
+      { index, maxmemory, usedBytes, maxkeys, keys },
+      'most keys no longer fit maxmemory or maxkeys, and are evicted. If that is a mistake, ' +
+        `raise the limit now: 'tgcache-node backup extract --before ${index}' gets them back`,
+    );
+  }
+
+  /** Returns the part of the keys that the limits leave in the cache. */
+  private fittingShare(): number {
+    const { maxmemory, maxkeys, usedBytes, size, policy } = this.options.state.machine.keyspace;
+    if (policy === 'noeviction' || size === 0) return 1;
+    return Math.min(1, maxmemory / usedBytes || 1, maxkeys / size || 1);
+  }
+}

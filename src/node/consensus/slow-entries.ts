@@ -1,0 +1,63 @@
+/**
+ * Watches the entries whose work can be far larger than their size. Their time makes a snapshot
+ * due. They can also end the process without an exception, so the next start names the one that was
+ * being applied.
+ */
+import { adviceForEntry } from '../../errors.js';
+import type { Logger } from '../../log.js';
+import type { Clock, LogStore } from '../../ports.js';
+import type { Entry, LogIndex } from '../../raft/types.js';
+import { listCommands } from '../../statemachine/api/entries.js';
+import { fewArguments, isAlwaysQuick, type KeyspaceSpec } from '../../statemachine/api/specs.js';
+
+export interface SlowEntriesOptions {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly logStore: Pick<LogStore, 'applying' | 'recordApplying'>;
+  readonly logger: Pick<Logger, 'warn'>;
+}
+
+export class SlowEntries {
+  /** The time that such entries have taken since this process started. */
+  totalMs = 0;
+  private readonly diedAt: LogIndex;
+  private index: LogIndex = 0;
+  /** Null unless the current entry has a command that may be slow. */
+  private begunMs: number | null = null;
+  private readonly isQuickByOpcode: boolean[] = [];
+
+  constructor(private readonly options: SlowEntriesOptions) {
+    this.diedAt = options.logStore.applying ?? 0;
+  }
+
+  beginEntry({ index, data }: Entry): void {
+    this.index = index;
+    if (index !== this.diedAt) return;
+    const names = [...new Set(listCommands(data).map(({ command }) => command))].join(', ');
+    this.options.logger.warn(
+      { index },
+      `the last process of this node ended within entry ${index} (${names}), which is now ` +
+        `applied again. If that stops or blocks all nodes, ${adviceForEntry(index)}`,
+    );
+  }
+
+  /** `count` is the number of arguments. */
+  beginCommand(spec: KeyspaceSpec, count: number): void {
+    if (this.begunMs !== null) return;
+    this.isQuickByOpcode[spec.opcode] ??= isAlwaysQuick(spec, 1);
+    if (this.isQuickByOpcode[spec.opcode] && count <= fewArguments) return;
+    this.record(this.index);
+    this.begunMs = this.options.clock.monotonicMs();
+  }
+
+  endEntry(): void {
+    if (this.begunMs === null) return;
+    this.totalMs += this.options.clock.monotonicMs() - this.begunMs;
+    this.begunMs = null;
+    this.record(0);
+  }
+
+  /** The entries before the one of the last death have been applied once, and leave its mark. */
+  private record(applying: LogIndex): void {
+    if (this.index >= this.diedAt) this.options.logStore.recordApplying?.(applying);
+  }
+}

@@ -1,0 +1,194 @@
+/**
+ * Keeps what `backup extract` needs to undo an entry that has removed most keys. Until the next
+ * snapshot, the last one and the log have all of it, and a restart finds the entry again. So they
+ * are copied only when a snapshot is about to replace them. No failure here stops the node.
+ */
+import type { Logger } from '../../log.js';
+import type {
+  Clock,
+  LogMoment,
+  LogStore,
+  SnapshotStore,
+  SnapshotWriter,
+  UndoSpan,
+  UndoStore,
+} from '../../ports.js';
+import type { LogIndex, SnapshotMeta } from '../../raft/types.js';
+import { encodeBackup } from '../../storage/backup-format.js';
+import { encodeUndo } from '../../storage/undo-files.js';
+import { version } from '../../version.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import { nodeLimits } from '../limits.js';
+import { readLog } from './stored-log.js';
+
+export interface UndoKeeperOptions {
+  readonly id: string;
+  readonly clusterId: () => string | null;
+  readonly state: Pick<AppliedState, 'machine' | 'onReplaced'>;
+  readonly logStore: Pick<LogStore, 'read'>;
+  readonly snapshotStore: SnapshotStore;
+  readonly undoStore: UndoStore;
+  readonly clock: Pick<Clock, 'wallMs' | 'every'>;
+  readonly logger: Pick<Logger, 'info' | 'warn'>;
+  readonly undoWindowMs: () => number;
+}
+
+export class UndoKeeper {
+  /** Size of all copies since this process started. */
+  copiedBytes = 0;
+  private spans: readonly UndoSpan[] = [];
+  /** The moment of the newest snapshot. */
+  private base = { index: 0, unixMs: 0, wallAheadMs: 0 };
+  /** The newest entry that has removed most keys, until it is copied. */
+  private loss: LogMoment | null = null;
+  /** The work on the store runs one step after the other. */
+  private work: Promise<void> = Promise.resolve();
+  private steps = 0;
+  private endChecks: (() => void) | null = null;
+  private isStopped = false;
+
+  constructor(private readonly options: UndoKeeperOptions) {
+    options.state.onReplaced(() => {
+      this.base = this.present;
+    });
+    void this.enqueue(async () => this.keep(await options.undoStore.list()));
+  }
+
+  /** The oldest state that can be extracted is the one after this entry. */
+  get earliest(): LogMoment {
+    return this.spans[0]?.from ?? this.base;
+  }
+
+  mostKeysLost(index: LogIndex): void {
+    this.loss = { index, unixMs: this.present.unixMs };
+  }
+
+  /** Like SnapshotStore.stage(), but the commit waits until what it replaces is copied. */
+  async stage(meta: SnapshotMeta, aboutBytes: number, level: number): Promise<SnapshotWriter> {
+    const { present } = this;
+    const index = meta.lastIncludedIndex;
+    const pruned = this.enqueue(() => this.prune());
+    this.takeLoss(index);
+    await pruned;
+    const writer = await this.options.snapshotStore.stage(meta, aboutBytes, level);
+    const commit = async () => {
+      // Entries are still applied while a snapshot of the leader arrives.
+      this.takeLoss(index);
+      await this.work;
+      if (this.isStopped) throw new Error('the node has stopped');
+      await writer.commit();
+      if (present.index === index && index > this.base.index) this.base = present;
+    };
+    return { write: (chunk) => writer.write(chunk), commit, abort: () => writer.abort() };
+  }
+
+  /** Deletes all copies. Resolves to false if that has failed. */
+  async drop(): Promise<boolean> {
+    this.loss = null;
+    await this.enqueue(() => this.keep([]));
+    return this.spans.length === 0;
+  }
+
+  stop(): Promise<void> {
+    this.isStopped = true;
+    this.endChecks?.();
+    return this.work;
+  }
+
+  private get present() {
+    const { appliedIndex: index, keyspace } = this.options.state.machine;
+    return { index, unixMs: Math.floor(keyspace.unixMs), wallAheadMs: keyspace.wallAheadMs };
+  }
+
+  private enqueue(step: () => Promise<void>): Promise<void> {
+    this.steps++;
+    this.work = this.work
+      .then(step)
+      .catch((error: unknown) => {
+        const text = 'the data for undoing a flush could not be kept or deleted';
+        if (!this.isStopped) this.options.logger.warn({ error: String(error) }, text);
+      })
+      .finally(() => this.steps--);
+    return this.work;
+  }
+
+  /** Starts the copy if a snapshot at this index would replace what it needs. */
+  private takeLoss(index: LogIndex): void {
+    const { loss } = this;
+    if (loss === null || loss.index > index) return;
+    this.loss = null;
+    if (this.isRecent(loss)) void this.enqueue(() => this.copy(loss));
+  }
+
+  private isRecent({ unixMs }: LogMoment): boolean {
+    return Math.max(0, this.options.clock.wallMs() - unixMs) < this.options.undoWindowMs();
+  }
+
+  private async copy(through: LogMoment): Promise<void> {
+    const { undoStore, snapshotStore, logStore, logger, id: node } = this.options;
+    // The last process may have died between the copy and its snapshot.
+    if (this.spans.some((span) => span.through.index === through.index)) return;
+    const meta = await snapshotStore.latest();
+    const { index, unixMs, wallAheadMs } = this.base;
+    if ((meta?.lastIncludedIndex ?? 0) !== index) throw new Error('its snapshot was replaced');
+    const bytes = meta === null ? 0 : await snapshotStore.byteLength(meta);
+    await this.checkSpace(bytes);
+    const about = { node, version, clusterId: this.options.clusterId()!, takenAtMs: unixMs };
+    const backup =
+      meta &&
+      encodeBackup(
+        { ...about, index, term: meta.lastIncludedTerm, bytes },
+        snapshotStore.read(meta, true),
+      );
+    const span = { from: { index, unixMs }, through };
+    const entries = readLog(logStore, index + 1, through.index);
+    await undoStore.write(span, this.watch(encodeUndo(wallAheadMs, entries, backup)));
+    // If flushes repeat, the first ones have removed the keys that are missed.
+    await this.keep([...this.spans.slice(0, nodeLimits.undoSpansMax - 1), span]);
+    logger.info({ index: through.index }, 'keeps the data from before this entry for undo-window');
+  }
+
+  private async *watch(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const piece of pieces) {
+      if (this.isStopped) throw new Error('the node has stopped');
+      await this.checkSpace(piece.length);
+      yield piece;
+      this.copiedBytes += piece.length;
+    }
+  }
+
+  private async checkSpace(bytes: number): Promise<void> {
+    if (!(await this.hasSpace(bytes))) throw new Error('the disk has too little free space');
+  }
+
+  /** The next snapshot, its spool and the log come first. */
+  private async hasSpace(bytes: number): Promise<boolean> {
+    const { undoStore, state } = this.options;
+    const reserved = 2 * state.machine.keyspace.usedBytes + nodeLimits.undoSpareBytes;
+    return (await undoStore.freeBytes()) >= bytes + reserved;
+  }
+
+  private async prune(): Promise<void> {
+    const recent = this.spans.filter(({ through }) => this.isRecent(through));
+    if (recent.length < this.spans.length) await this.keep(recent);
+    while (this.spans.length > 0 && !(await this.hasSpace(0))) {
+      const { index } = this.spans[0]!.through;
+      await this.keep(this.spans.slice(1));
+      this.options.logger.warn(
+        { index },
+        'this entry can no longer be undone: the disk is filling',
+      );
+    }
+  }
+
+  private async keep(spans: readonly UndoSpan[]): Promise<void> {
+    await this.options.undoStore.keepOnly(spans);
+    this.spans = spans;
+    this.endChecks?.();
+    this.endChecks = null;
+    if (spans.length === 0 || this.isStopped) return;
+    this.endChecks = this.options.clock.every(nodeLimits.undoCheckMs, () => {
+      if (this.steps === 0) void this.enqueue(() => this.prune());
+    });
+  }
+}

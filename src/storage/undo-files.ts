@@ -1,0 +1,103 @@
+/**
+ * The folder `undo` of a data directory. Each file has a description, log entries, an empty part,
+ * and then a backup of the state before these entries (backup-format.ts). Its name says what it
+ * covers, so a node never reads it, and damage in it cannot stop one.
+ */
+import { createReadStream } from 'node:fs';
+import { mkdir, readdir, rm } from 'node:fs/promises';
+import path from 'node:path';
+import { decodeEntry, encodeEntry } from '../codec/log-record.js';
+import { seal, unseal } from '../codec/sealed.js';
+import { MiB } from '../limits.js';
+import type { UndoSpan, UndoStore } from '../ports.js';
+import type { Entry } from '../raft/types.js';
+import { writeBackupFile } from './backup-file.js';
+import { BackupReader, partOf } from './backup-format.js';
+import { exists, freeBytes, syncDirectory } from './files.js';
+
+const nameOf = ({ from, through }: UndoSpan) =>
+  [from.index, through.index, from.unixMs, through.unixMs].join('-');
+
+export class UndoFiles implements UndoStore {
+  private readonly folder: string;
+
+  constructor(private readonly dataDir: string) {
+    this.folder = path.join(dataDir, 'undo');
+  }
+
+  async list(): Promise<UndoSpan[]> {
+    return (await this.names())
+      .filter((name) => /^\d+(-\d+){3}$/.test(name))
+      .map((name) => name.split('-').map(Number))
+      .map(([from, through, fromMs, throughMs]) => ({
+        from: { index: from!, unixMs: fromMs! },
+        through: { index: through!, unixMs: throughMs! },
+      }))
+      .sort((a, b) => a.through.index - b.through.index);
+  }
+
+  async write(span: UndoSpan, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+    await mkdir(this.folder, { recursive: true });
+    await syncDirectory(this.dataDir);
+    await writeBackupFile(path.join(this.folder, nameOf(span)), pieces);
+  }
+
+  read(span: UndoSpan, start = 0): AsyncIterable<Uint8Array> {
+    return createReadStream(path.join(this.folder, nameOf(span)), { start, highWaterMark: MiB });
+  }
+
+  async keepOnly(spans: readonly UndoSpan[]): Promise<void> {
+    const kept = spans.map(nameOf);
+    for (const name of await this.names()) {
+      if (!kept.includes(name)) await rm(path.join(this.folder, name), { force: true });
+    }
+  }
+
+  freeBytes(): Promise<number> {
+    return freeBytes(this.dataDir);
+  }
+
+  /** Leaves out what users have put into the folder. */
+  private async names(): Promise<string[]> {
+    const all = (await exists(this.folder)) ? await readdir(this.folder) : [];
+    return all.filter((name) => /^\d+(-\d+){3}(\.\d+\.part)?$/.test(name));
+  }
+}
+
+/**
+ * `wallAheadMs` is that of the keyspace in the backup, and turns time stamps into Unix times.
+ * `backup` is null if the entries begin with the first one of the log.
+ */
+export async function* encodeUndo(
+  wallAheadMs: number,
+  batches: AsyncIterable<readonly Entry[]>,
+  backup: AsyncIterable<Uint8Array> | null,
+): AsyncGenerator<Uint8Array> {
+  yield partOf(seal([wallAheadMs]));
+  for await (const entries of batches) {
+    const parts = entries.map((entry) => partOf(encodeEntry(entry)));
+    yield parts.length === 1 ? parts[0]! : Buffer.concat(parts);
+  }
+  yield partOf(new Uint8Array(0));
+  yield* backup ?? [];
+}
+
+/** Use either `entries` or `backup` of the result. @throws TgError CORRUPT */
+export async function openUndo(store: UndoStore, span: UndoSpan) {
+  const name = `undo/${nameOf(span)}`;
+  const reader = new BackupReader(name, store.read(span));
+  const [wallAheadMs] = unseal(await reader.part(), name) as [number];
+  return {
+    name,
+    wallAheadMs,
+    async *entries(): AsyncGenerator<readonly Entry[]> {
+      for (let part = await reader.part(); part.length > 0; part = await reader.part()) {
+        yield [decodeEntry(part, false)];
+      }
+    },
+    async *backup(): AsyncGenerator<Uint8Array> {
+      while ((await reader.part()).length > 0);
+      yield* store.read(span, reader.position);
+    },
+  };
+}
