@@ -91,7 +91,12 @@ export const levels: readonly Level[] = [
       'the memory of the smallest voter is a capacity; ' +
       'gaps in the log database after a power failure, which the journal fills',
   },
-  { level: 9, brought: 'limits on the work and the memory of scripts' },
+  {
+    level: 9,
+    brought:
+      'limits on the work and the memory of one script or command, and on stored scripts; ' +
+      'the heap of the smallest voter is logged; limits of parent cgroups count',
+  },
 ];
 
 export const firstLevel = 1;

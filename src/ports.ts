@@ -188,6 +188,10 @@ export interface MemoryLimit {
   /** True if the operator has set `memory-limit`, and false if the node has detected it. */
   readonly isSet: boolean;
   readonly ioProcesses: number;
+  /** What replaces `limitBytes` in clusters that use hard limits. Nodes below level 9 lack it. */
+  readonly hardBytes?: number;
+  /** The limit of V8's heap. Nodes below level 9 lack it. */
+  readonly heapBytes?: number;
 }
 
 export interface TransportHandler {

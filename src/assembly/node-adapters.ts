@@ -71,6 +71,6 @@ export async function realAdapters(
     directory,
     transport,
     server,
-    memoryBytes: detectMemory(),
+    detectedMemory: detectMemory(),
   };
 }

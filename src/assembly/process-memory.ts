@@ -4,14 +4,29 @@ import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'n
 import { measureMemory, runInNewContext } from 'node:vm';
 import { KiB, MiB } from '../limits.js';
 import type { Heap } from '../node/memory/garbage.js';
+import type { DetectedMemory } from '../node/memory/node-memory.js';
 import { residentBytes } from '../server/metrics/memory.js';
 import { localNodes } from '../settings/sources.js';
+import { cgroupLimit } from './cgroup-memory.js';
 
 /** Returns this node's part of the memory of its container, or else of the machine. */
-export function detectMemory(): number {
+export function detectMemory(): DetectedMemory {
   // Without a limit this is 0, undefined or about 2^64, depending on the version of Node.js.
   const ofContainer = process.constrainedMemory() || Number.POSITIVE_INFINITY;
-  return Math.floor(Math.min(ofContainer, totalmem()) / localNodes(process.env));
+  const partOf = (bytes: number) =>
+    Math.floor(Math.min(bytes, totalmem()) / localNodes(process.env));
+  return {
+    hardBytes: partOf(cgroupLimit() ?? ofContainer),
+    innermostBytes: partOf(ofContainer),
+    heapBytes: oldSpaceBytes(),
+  };
+}
+
+/** V8 reports its limit together with the space for young objects, which a flag does not lower. */
+function oldSpaceBytes(): number {
+  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
+  const given = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1];
+  return Number(given) * MiB || getHeapStatistics().heap_size_limit;
 }
 
 /** Only a node that has the process to itself may use this. */

@@ -100,7 +100,10 @@ function placeOf(hello: Place & Pick<PeerHello, 'joining'>, usesTls: boolean): s
 
 function memoryOf({ memory }: Place): string {
   if (memory === undefined) return '';
-  return `;memory=${memory.limitBytes};memoryset=${Number(memory.isSet)};io=${memory.ioProcesses}`;
+  const { limitBytes, isSet, ioProcesses, hardBytes, heapBytes } = memory;
+  const hard = hardBytes === undefined ? '' : `;hard=${hardBytes}`;
+  const heap = heapBytes === undefined ? '' : `;heap=${heapBytes}`;
+  return `;memory=${limitBytes};memoryset=${Number(isSet)};io=${ioProcesses}${hard}${heap}`;
 }
 
 interface Notes extends Place {
@@ -121,6 +124,8 @@ function readPlace(text: string | null): Notes {
     limitBytes: numberOf('memory', 0),
     isSet: numberOf('memoryset', 0) > 0,
     ioProcesses: numberOf('io', 0),
+    ...(said.has('hard') ? { hardBytes: numberOf('hard', 1) } : {}),
+    ...(said.has('heap') ? { heapBytes: numberOf('heap', 1) } : {}),
   };
   return {
     location: location === '' ? null : location!,

@@ -161,10 +161,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   private makeParts(
     sendApplication: NodePartsOptions['sendApplication'],
-    { memoryBytes }: NodeAdapters,
+    { detectedMemory }: NodeAdapters,
   ): NodeParts {
     return new NodeParts({
-      memoryBytes,
+      detectedMemory,
       self: this.config.id,
       clusterId: () => this.directory.identity.clusterId,
       clock: this.clock,
@@ -293,7 +293,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     return new PeerManager({
       config,
       identity: () => directory.identity,
-      memory: () => this.parts.memory.limit,
+      memory: () => this.parts.memory.reported,
       core: () => this.core,
       isAlive: (id) => this.core?.role === 'leader' && view.reachable(this.core).has(id),
       level: this.level,

@@ -15,7 +15,7 @@ import { LogWatch } from './consensus/log-watch.js';
 import { Health } from './health/health.js';
 import type { ClusterView } from './members/cluster-view.js';
 import { Holds } from './members/hold.js';
-import { NodeMemory } from './memory/node-memory.js';
+import { type DetectedMemory, NodeMemory } from './memory/node-memory.js';
 import { Freshness } from './operations/freshness.js';
 import { Hooks } from './operations/hooks.js';
 import { LeaseReads } from './operations/lease-reads.js';
@@ -46,7 +46,7 @@ export interface NodePartsOptions {
   readonly randomU32: () => number;
   readonly settings: Settings;
   /** See NodeAdapters. */
-  readonly memoryBytes: number;
+  readonly detectedMemory: DetectedMemory;
   readonly view: ClusterView;
   readonly level: ClusterLevel;
   /** Returns false if the message was certainly not sent. */
@@ -133,8 +133,8 @@ export class NodeParts {
     this.received = this.makeReceived();
     this.signal.watch(() => this.received.resume());
     this.sharedSettings = this.makeSharedSettings();
-    const { self, settings, view, memoryBytes: detectedBytes } = options;
-    this.memory = new NodeMemory({ self, settings, view, detectedBytes, state, consensus });
+    const { self, settings, view, detectedMemory: detected } = options;
+    this.memory = new NodeMemory({ self, settings, view, detected, state, consensus });
     this.report = this.makeReport();
   }
 

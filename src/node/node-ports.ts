@@ -13,6 +13,7 @@ import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
 import type { Questions } from './members/questions.js';
 import type { Heap } from './memory/garbage.js';
+import type { DetectedMemory } from './memory/node-memory.js';
 
 export interface NodeHooks {
   readonly logger: Logger;
@@ -52,7 +53,7 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
   readonly clock: Clock;
   readonly chance: Chance;
   /** The default of `memory-limit`: what the container or the machine has for this node. */
-  readonly memoryBytes: number;
+  readonly detectedMemory: DetectedMemory;
   /** Feature level of the build (levels.ts). */
   readonly level: number;
   /** Peers of a lower level are refused. */

@@ -26,6 +26,12 @@ const noBytes = Buffer.alloc(0);
 export class ReplyBuffer implements ReplySink {
   protocol: 2 | 3 = 2;
   allowedBytes: () => number = unlimited;
+  /** Returns the maximum size of what one reply encodes at once. */
+  replyBytesMax: () => number = unlimited;
+  /** Size of the full parts of the current reply. The owner resets it after each reply. */
+  replyBytes = 0;
+  /** True once a reply was longer. Bytes are missing then, so nothing more may be sent. */
+  hasOverflowed = false;
   /** The free part of `whole`, after everything that was taken or is in `parts`. */
   private buffer: Buffer = noBytes;
   private used = 0;
@@ -379,6 +385,12 @@ export class ReplyBuffer implements ReplySink {
 
   private widen(bytes: number, needed: number): void {
     if (this.used >= partBytes) {
+      this.replyBytes += this.used;
+      this.hasOverflowed ||= this.replyBytes > this.replyBytesMax();
+      if (this.hasOverflowed) {
+        this.clear();
+        return this.room(bytes);
+      }
       this.closePart();
       this.use(Math.max(partBytes, bytes));
       return;

@@ -356,6 +356,20 @@ const memoryRows: readonly Row[] = [
     doc: 'Bytes of keys and values above which keys are evicted; auto: what fits; 0: none.',
   },
   {
+    name: 'command-memory-limit',
+    default: 'auto',
+    schema: bytesOrAuto,
+    clusterWide: true,
+    doc: 'Memory that one script or command may take while it runs; auto: what fits; 0: no limit.',
+  },
+  {
+    name: 'command-work-limit',
+    default: '150000000',
+    schema: whole(0, 2 ** 48),
+    clusterWide: true,
+    doc: 'Steps of one script or command, each about one visited member; 0 means no limit.',
+  },
+  {
     name: 'maxkeys',
     default: '0',
     schema: whole(0, int32Max),

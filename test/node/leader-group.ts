@@ -42,7 +42,7 @@ export function leaderGroup(
   const logClock = new LogClock(clock, () => clock.wallMs());
   logClock.start(clock.wallMs());
   const parts: NodeParts = new NodeParts({
-    memoryBytes: 2 ** 40,
+    detectedMemory: { hardBytes: 2 ** 40, innermostBytes: 2 ** 40, heapBytes: 2 ** 32 },
     plainTextPeers: () => 0,
     secondSecretPeers: () => [],
     clockAheadMs: () => 0,

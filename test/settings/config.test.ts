@@ -86,6 +86,8 @@ describe('the table of settings', () => {
     expect(new Set(names).size).toBe(names.length);
     expect(settingsTable.filter((s) => s.clusterWide).map(({ name }) => name)).toEqual([
       'maxmemory',
+      'command-memory-limit',
+      'command-work-limit',
       'maxkeys',
       'maxmemory-policy',
       'keep-prefixes',

@@ -1,10 +1,15 @@
 /** Lets the leader log what the memory of the voters allows (cluster-memory.ts). */
 import type { SettingPairs } from '../../group/group.js';
-import { memoryLevel } from '../../statemachine/api/admission.js';
+import {
+  budgetLevel,
+  memoryLevel,
+  memoryLimitSetting,
+  workLimitSetting,
+} from '../../statemachine/api/admission.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterLevel } from '../shared-settings/cluster-level.js';
 import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
-import { detectsSetting, dueSettings } from './cluster-memory.js';
+import { detectsSetting, dueSettings, hardLimitsSetting, withHardLimit } from './cluster-memory.js';
 import type { NodeMemory } from './node-memory.js';
 
 export interface CapacityRecorderOptions {
@@ -21,10 +26,16 @@ export class CapacityRecorder {
   /** Completes the first settings of a new cluster, so that they limit its first write. */
   firstSettings(given: SettingPairs): SettingPairs {
     const { memory, level } = this.options;
-    const all = new Map([...given, ...memory.settingsFor(new Map(given).get('maxmemory')!)]);
+    const isCurrent = level.lowestKnown >= budgetLevel;
+    const maxmemory = memory.settingsFor(new Map(given).get('maxmemory')!, level.lowestKnown);
+    const all = new Map([...given, ...maxmemory]);
+    if (isCurrent) all.set(hardLimitsSetting, 'yes');
+    // These would begin to refuse commands when the older member is upgraded.
+    else for (const name of [workLimitSetting, memoryLimitSetting]) all.delete(name);
     if (level.lowestKnown < memoryLevel) return [...all];
     all.set(detectsSetting, 'yes');
-    return [...all, ...dueSettings(memory.voters, (name) => all.get(name) ?? null)];
+    const voters = memory.voters.map((each) => (each && isCurrent ? withHardLimit(each) : each));
+    return [...all, ...dueSettings(voters, (name) => all.get(name) ?? null, level.lowestKnown)];
   }
 
   /** Call it regularly. If a change is lost, the next call finds the same difference. */
@@ -39,7 +50,7 @@ export class CapacityRecorder {
       if (isRequested && level.reachable >= memoryLevel) consensus.raiseLevel(memoryLevel);
       return;
     }
-    const due = dueSettings(voters, memory.shared);
+    const due = dueSettings(voters, memory.shared, level.logged);
     if (due.length > 0) void sharedSettings.propose(due);
   }
 }

@@ -4,8 +4,13 @@
  */
 import type { SettingPairs } from '../../group/group.js';
 import type { MemoryLimit } from '../../ports.js';
-import { memoryCapacitySetting, memoryHeadroomSetting } from '../../statemachine/api/admission.js';
-import { autoMaxmemory, capacityBytes, headroomBytes } from './plan.js';
+import {
+  budgetLevel,
+  memoryCapacitySetting,
+  memoryHeadroomSetting,
+  plannedMemorySetting,
+} from '../../statemachine/api/admission.js';
+import { autoMaxmemory, capacityBytes, commandBytes, headroomBytes } from './plan.js';
 
 /**
  * Has the same bytes as `maxmemory` while that is `auto`. So a change at a node of an older release
@@ -14,10 +19,19 @@ import { autoMaxmemory, capacityBytes, headroomBytes } from './plan.js';
 const autoSetting = 'maxmemory-auto';
 /** Present in clusters in which detected limits have counted from the first write on. */
 export const detectsSetting = 'memory-detected';
+/**
+ * Present in clusters that began at level 9, or got `maxmemory auto` since. Others keep the limit
+ * of the innermost cgroup, which older releases detected, so that an upgrade evicts nothing.
+ */
+export const hardLimitsSetting = 'memory-hard-limits';
 
 type Shared = (name: string) => string | null;
 /** The limits of the voters. Null stands for one that has not reported its limit. */
 export type Voters = readonly (MemoryLimit | null)[];
+
+export function withHardLimit(limit: MemoryLimit): MemoryLimit {
+  return { ...limit, limitBytes: limit.hardBytes ?? limit.limitBytes };
+}
 
 export function isAuto(shared: Shared): boolean {
   return shared(autoSetting) !== null && shared(autoSetting) === shared('maxmemory');
@@ -41,12 +55,16 @@ export function maxmemorySettings(
 }
 
 /** Returns the shared settings that differ from what these voters allow. */
-export function dueSettings(voters: Voters, shared: Shared): SettingPairs {
+export function dueSettings(voters: Voters, shared: Shared, level: number): SettingPairs {
   const known = voters.filter((each) => each !== null);
   const areAllKnown = known.length === voters.length;
   const binding = known.filter((each) => isBinding(each, shared));
-  const least = (name: string, bytesOf: (limit: MemoryLimit) => number): [string, string] => {
-    const sizes = binding.map(bytesOf);
+  const least = (
+    name: string,
+    bytesOf: (limit: MemoryLimit) => number,
+    of = binding,
+  ): [string, string] => {
+    const sizes = of.map(bytesOf);
     // The voter that is away may be the smallest one.
     if (!areAllKnown && shared(name) !== null) sizes.push(Number(shared(name)));
     return [name, sizes.length === 0 ? '' : String(Math.min(...sizes))];
@@ -58,6 +76,10 @@ export function dueSettings(voters: Voters, shared: Shared): SettingPairs {
   return [
     least(memoryCapacitySetting, (each) => capacityBytes(each, maxmemory, isAuto(shared))),
     least(memoryHeadroomSetting, headroomBytes),
+    // It refuses nothing by itself, so limits that only warn count too.
+    ...(level < budgetLevel
+      ? []
+      : [least(plannedMemorySetting, (each) => commandBytes(withHardLimit(each)), known)]),
     ...(grows ? maxmemorySettings('auto', known, shared) : []),
   ].filter(([name, value]) => (shared(name) ?? '') !== value);
 }

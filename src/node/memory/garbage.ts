@@ -72,6 +72,7 @@ export class Garbage {
   private readonly load: HeavyLoad;
   private readonly youngBuffers = new BufferLimit();
   private readonly oldBuffers = new BufferLimit();
+  private readonly ofCommands = new BufferLimit();
   /** True while clients could make a busy node use the share. It must rather be slow than die. */
   private isShort = false;
   /** True while it does use the share. */
@@ -103,6 +104,18 @@ export class Garbage {
   keysReleased(bytes: number): void {
     if (bytes > shrinkBytesMin) this.clock.nextIteration(this.heap.collect);
   }
+
+  /** Called within costly commands, many of which may run between two of the regular checks. */
+  readonly checkWithinCommand = (): void => {
+    const { heap } = this;
+    const shares = this.owner.shares();
+    const isShort = heap.residentBytes() > usefulBytes(shares) + shares.unused;
+    const growthBytesMax = isShort ? shares.garbage * oldBuffersPart : Number.POSITIVE_INFINITY;
+    const used = () => heap.objectBytes() + this.bufferBytes;
+    if (!this.ofCommands.hasGrown(used(), growthBytesMax)) return;
+    heap.collect();
+    this.ofCommands.hasGrown(used(), Number.POSITIVE_INFINITY);
+  };
 
   private get bufferBytes(): number {
     return this.heap.bufferBytes() - this.owner.uncollectedBytes();

@@ -11,7 +11,10 @@ export interface GovernorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly memory: Pick<NodeMemory, 'shares' | 'warning'>;
-  readonly state: Pick<AppliedState, 'machine' | 'loading' | 'loadingProgress' | 'onKeysReleased'>;
+  readonly state: Pick<
+    AppliedState,
+    'machine' | 'loading' | 'loadingProgress' | 'onKeysReleased' | 'onReplaced'
+  >;
   /** Returns the size of the search indexes. */
   readonly derivedBytes: () => number;
   /** Null if the node shares its process, as in tests. */
@@ -47,6 +50,11 @@ export class Governor {
           keyspace().untouchedBytes + (heap.countsResizableBuffers ? keyspace().copiesBytes : 0),
       });
     state.onKeysReleased = (bytes) => this.garbage?.keysReleased(bytes);
+    const watchCommands = () => {
+      keyspace().budget.onGarbage = this.garbage?.checkWithinCommand ?? null;
+    };
+    watchCommands();
+    state.onReplaced(watchCommands);
   }
 
   tick(): void {

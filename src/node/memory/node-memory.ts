@@ -5,12 +5,23 @@ import { MiB } from '../../limits.js';
 import type { MemoryLimit } from '../../ports.js';
 import type { NodeId } from '../../raft/types.js';
 import type { Settings } from '../../settings/settings.js';
-import { memoryCapacitySetting, memoryLevel } from '../../statemachine/api/admission.js';
+import {
+  budgetLevel,
+  memoryCapacitySetting,
+  memoryLevel,
+} from '../../statemachine/api/admission.js';
 import { indexBytesSetting } from '../../statemachine/api/entries.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import type { ClusterView } from '../members/cluster-view.js';
-import { isAuto, isBinding, maxmemorySettings, type Voters } from './cluster-memory.js';
+import {
+  hardLimitsSetting,
+  isAuto,
+  isBinding,
+  maxmemorySettings,
+  type Voters,
+  withHardLimit,
+} from './cluster-memory.js';
 import {
   autoMaxmemory,
   capacityBytes,
@@ -24,11 +35,19 @@ import {
   searchesBytesMax,
 } from './plan.js';
 
+/** What the container or the machine has for this node, in bytes. */
+export interface DetectedMemory {
+  /** The lowest limit of its cgroup and of the parents of that. */
+  readonly hardBytes: number;
+  /** What releases below level 9 detect: the limit or the reservation of the innermost cgroup. */
+  readonly innermostBytes: number;
+  readonly heapBytes: number;
+}
+
 export interface NodeMemoryOptions {
   readonly self: NodeId;
   readonly settings: Settings;
-  /** The memory of the container or the machine. */
-  readonly detectedBytes: number;
+  readonly detected: DetectedMemory;
   readonly state: Pick<AppliedState, 'machine'>;
   readonly consensus: Pick<Consensus, 'core'>;
   readonly view: Pick<ClusterView, 'memory'>;
@@ -44,17 +63,34 @@ export class NodeMemory implements MemoryReport {
 
   readonly shared = (name: string) => this.options.state.machine.clusterSetting(name);
 
-  get limit(): MemoryLimit {
-    const { settings, detectedBytes } = this.options;
+  /** What this node says in its hello. */
+  get reported(): MemoryLimit {
+    const { settings, detected } = this.options;
     const set = settings.number('memory-limit');
     const ioProcesses = settings.number('io-processes');
-    return { limitBytes: set || detectedBytes, isSet: set > 0, ioProcesses };
+    return {
+      limitBytes: set || detected.innermostBytes,
+      isSet: set > 0,
+      ioProcesses,
+      hardBytes: set || detected.hardBytes,
+      heapBytes: detected.heapBytes,
+    };
+  }
+
+  get limit(): MemoryLimit {
+    return this.inForce(this.reported);
+  }
+
+  private inForce(limit: MemoryLimit): MemoryLimit {
+    return this.shared(hardLimitsSetting) === null ? limit : withHardLimit(limit);
   }
 
   get voters(): Voters {
     const { self, consensus, view } = this.options;
     const { voters = [], outgoing = [] } = consensus.core?.configuration ?? {};
-    return [...voters, ...outgoing].map((id) => (id === self ? this.limit : view.memory(id)));
+    return [...voters, ...outgoing]
+      .map((id) => (id === self ? this.reported : view.memory(id)))
+      .map((limit) => limit && this.inForce(limit));
   }
 
   get maxmemory(): number {
@@ -66,9 +102,14 @@ export class NodeMemory implements MemoryReport {
     return isAuto(this.shared);
   }
 
-  settingsFor(maxmemory: string): SettingPairs {
+  settingsFor(maxmemory: string, level = this.options.state.machine.level): SettingPairs {
     const known = this.voters.filter((each) => each !== null);
-    return maxmemorySettings(maxmemory, known.length > 0 ? known : [this.limit], this.shared);
+    const limits = known.length > 0 ? known : [this.limit];
+    if (maxmemory !== 'auto' || level < budgetLevel) {
+      return maxmemorySettings(maxmemory, limits, this.shared);
+    }
+    const settings = maxmemorySettings(maxmemory, limits.map(withHardLimit), this.shared);
+    return [...settings, [hardLimitsSetting, 'yes']];
   }
 
   /** A `maxmemory` that is no longer ample loses the larger capacity that an ample one has. */
@@ -138,6 +179,13 @@ export class NodeMemory implements MemoryReport {
   get warning(): string | null {
     const { limit, maxmemory, options } = this;
     const name = `the memory-limit of ${options.self} (${mebibytes(limit.limitBytes)})`;
+    const hard = withHardLimit(limit);
+    if (hard.limitBytes < limit.limitBytes && !isAmple(hard, maxmemory)) {
+      return (
+        `a parent cgroup allows only ${mebibytes(hard.limitBytes)}, less than ${name}: the node ` +
+        'may run out of memory. Set memory-limit to that size'
+      );
+    }
     const hasAmple = !this.isAuto && isAmple(limit, maxmemory);
     if (!hasAmple && limit.limitBytes < limitBytesMin(limit)) {
       return `${name} is too low for a busy node: give it ${mebibytes(limitBytesMin(limit))}`;

@@ -15,6 +15,9 @@ export interface Demands {
 
 const programBytes = 140 * MiB;
 const ioProcessBytes = 30 * MiB;
+/** The part of the heap for the program, its clients and the stored scripts. */
+const programHeapBytes = 80 * MiB;
+const commandBytesMin = 8 * MiB;
 /** A string takes up to this much for each byte that it counts, and a member up to the second. */
 const stringRounding = 9 / 8;
 const memberRounding = 3 / 2;
@@ -69,6 +72,19 @@ export function capacityBytes(size: Size, maxmemory: number, isAuto: boolean): n
 /** Returns the memory beside program and data, which a single large write may borrow. */
 export function headroomBytes(size: Size): number {
   return ownBytes(size) - programBytes - dataBytesMax(size);
+}
+
+/**
+ * Returns what one command or script may borrow while it runs. The rest of the headroom is for its
+ * arguments, its result and the garbage of the command before it. A script must also fit into the
+ * heap of V8, which has a limit of its own.
+ */
+export function commandBytes(size: Size & Pick<MemoryLimit, 'heapBytes'>): number {
+  const ofHeap = ((size.heapBytes ?? Number.POSITIVE_INFINITY) - programHeapBytes) / 2;
+  return Math.max(
+    commandBytesMin,
+    Math.floor(Math.min(headroomBytes(size) / 3, ofHeap) / MiB) * MiB,
+  );
 }
 
 export function planMemory(size: Size, { maxmemory, clientsBytes }: Demands): MemoryShares {

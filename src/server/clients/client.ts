@@ -98,7 +98,7 @@ export interface Endpoints {
 /** The parts of the server that a client uses. */
 export interface ClientParts {
   readonly clock: Pick<Clock, 'wallMs'>;
-  readonly group: Pick<Group, 'write' | 'read' | 'defer' | 'leader'>;
+  readonly group: Pick<Group, 'write' | 'read' | 'defer' | 'keyspace' | 'leader'>;
   readonly dispatcher: { dispatch(client: Client, args: Args): Stall | null };
   readonly clientScheduler: { flushSoon(client: Client): void };
   readonly budget: Pick<ClientsBudget, 'input' | 'output' | 'pushes' | 'unreadBytesMax'>;
@@ -195,6 +195,9 @@ export class Client implements Origin, Subscriber {
       parts.stats.noteError(text);
     };
     this.replies = new ReplyQueue(noteError, link, parts.budget);
+    if (link.takesLate) {
+      this.replies.output.replyBytesMax = () => parts.group.keyspace().budget.bytesMax;
+    }
     if (this.isEncrypted) {
       // The state machine does not know which port its client uses.
       const withTls = (error: string) => parts.extensions.router?.movedWithTls(error) ?? error;
@@ -595,6 +598,7 @@ export class Client implements Origin, Subscriber {
   }
 
   private flushSoon(): void {
+    if (this.output.hasOverflowed && !this.closed) return this.closeAtOutputLimit();
     if (this.isDirty) return;
     this.isDirty = true;
     this.parts.clientScheduler.flushSoon(this);

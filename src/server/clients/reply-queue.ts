@@ -73,6 +73,7 @@ export class ReplyQueue {
   /** Ends the reply and appends the push messages that arrived while it was written. */
   end(): void {
     this.isReplying = false;
+    this.output.replyBytes = 0;
     const held = this.heldPushes;
     if (held === null) return;
     const isCopied = this.mayCopy(held.bytes);

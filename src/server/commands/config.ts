@@ -14,6 +14,11 @@ import {
   type SettingsAccess,
   settingOfBytes,
 } from '../../settings/settings-access.js';
+import {
+  budgetLevel,
+  memoryLimitSetting,
+  workLimitSetting,
+} from '../../statemachine/api/admission.js';
 import { raiseLevelSpec } from '../../statemachine/api/commands.js';
 import { noKeys } from '../../statemachine/api/specs.js';
 import { keepSpec } from '../../statemachine/api/waiting.js';
@@ -134,11 +139,15 @@ function rewrite({ configFile, rewriteConfig }: ConfigCommandParts, reply: Reply
 const keepPrefixes = 'keep-prefixes';
 /** Members below this level look like a cluster, whatever the setting says. */
 const standaloneLevel = 6;
+/** A cluster from an older release has none of these limits until they are set. */
+const commandLimits = [memoryLimitSetting, workLimitSetting];
 
 /** Returns the current value. A shared setting has the same value at all nodes. */
 function inForce(parts: ConfigCommandParts, name: string): string | null {
   const { settings, sharedSettings } = parts;
   if (name === 'maxmemory') return String(parts.report.memory.maxmemory);
+  const isFormed = sharedSettings.clusterSetting('maxmemory-policy') !== null;
+  if (isFormed && commandLimits.includes(name)) return sharedSettings.clusterSetting(name) ?? '0';
   // Empty settings are not stored.
   if (name === keepPrefixes) return sharedSettings.clusterSetting(name) ?? '';
   const shares = settings.isClusterWide(name) ? sharedSettings.clusterSetting(name) : null;
@@ -304,11 +313,13 @@ async function olderMemberError(
   if (values.get(clusterEnabled) === 'no' && olderNodes(group, standalone, args).length > 0) {
     return refusalText('older-member', seen, standalone, args);
   }
-  const level = levelOfKeyEvents(values.get(keyEventsSetting) ?? '');
+  const limit = commandLimits.find((name) => (values.get(name) ?? '0') !== '0');
+  const level =
+    limit !== undefined ? budgetLevel : levelOfKeyEvents(values.get(keyEventsSetting) ?? '');
   if (level > group.level) {
     const raised = await new LogWriter(group, clock).write(raiseLevelSpec, [String(level)]);
-    const events = { keys: noKeys, name: keyEventsSetting, level };
-    if ('refusal' in raised) return refusalText(raised.refusal, seen, events, args);
+    const setting = { keys: noKeys, name: limit ?? keyEventsSetting, level };
+    if ('refusal' in raised) return refusalText(raised.refusal, seen, setting, args);
     if (raised.reply instanceof Error) return raised.reply.message;
   }
   if ((values.get(keepPrefixes) ?? '') === '') return null;

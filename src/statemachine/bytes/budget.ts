@@ -20,6 +20,7 @@ export const comparedBytesPerStep = 32;
 export const copiedBytesPerStep = 128;
 
 const unlimited = Number.POSITIVE_INFINITY;
+const reportedGarbageBytes = 4 * 1024 * 1024;
 
 export class Budget {
   stepsMax = unlimited;
@@ -34,6 +35,12 @@ export class Budget {
   private isInTransaction = false;
   /** Size of the counted replies of the running transaction, which are sent when it has ended. */
   private replyBytes = 0;
+  /**
+   * Called when commands may have left some MiB of garbage, because no timer runs within an entry.
+   * It has no effect on what is counted.
+   */
+  onGarbage: (() => void) | null = null;
+  private garbageBytes = 0;
 
   /** A limit of 0 means none. */
   limit(steps: number, bytes: number): void {
@@ -71,6 +78,7 @@ export class Budget {
     if (bytes > this.bytesLeft) return this.refuseMemory();
     if (steps > this.stepsLeft) return this.refuseWork();
     this.visited(steps);
+    this.noteGarbage(bytes);
     return null;
   }
 
@@ -84,6 +92,15 @@ export class Budget {
   /** Counts work that the size of the data bounds. Only a script can repeat it without an end. */
   visited(steps: number): void {
     if (this.isInScript) this.steps += Math.floor(steps);
+    this.noteGarbage(steps * comparedBytesPerStep);
+  }
+
+  /** Reports memory that will be garbage after the command. */
+  noteGarbage(bytes: number): void {
+    this.garbageBytes += bytes;
+    if (this.garbageBytes < reportedGarbageBytes) return;
+    this.garbageBytes = 0;
+    this.onGarbage?.();
   }
 
   /** Counts a reply that is written at once. */
@@ -139,6 +156,7 @@ export class Budget {
   allocate(bytes: number): void {
     this.need(bytes);
     this.bytes += bytes;
+    this.noteGarbage(bytes);
   }
 
   /** Checks memory that is garbage after the current operation. */
@@ -174,6 +192,7 @@ export class Allowance {
   take(bytes: number): void {
     this.bytesLeft -= bytes + this.memberBytes;
     if (this.bytesLeft < 0) throw new CapacityError(this.budget.refuseMemory());
+    this.budget.noteGarbage(bytes + this.memberBytes);
     this.work(this.memberSteps);
   }
 

@@ -192,6 +192,10 @@ function applyWithPages(
   const { blocks } = context.keyspace.nodes;
   blocks.pagesAllowed = blocks.openPages + Math.max(0, pages);
   const isForMemory = pages < context.keyspace.capacity.pagesToGrow;
+  // A string has been checked by its length, but large members take no pages either.
+  if (isForMemory && context.keyspace.budget.bytesMax < Number.POSITIVE_INFINITY) {
+    blocks.longBytesAllowed = pages * SLAB_PAGE_BYTES;
+  }
   try {
     spec.apply(context, args, reply);
   } catch (error) {
@@ -200,6 +204,7 @@ function applyWithPages(
     throw lacksMemory ? new CapacityError(valueTooLargeText(pages * SLAB_PAGE_BYTES)) : error;
   } finally {
     blocks.pagesAllowed = Number.POSITIVE_INFINITY;
+    blocks.longBytesAllowed = Number.POSITIVE_INFINITY;
   }
 }
 

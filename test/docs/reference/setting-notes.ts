@@ -5,6 +5,8 @@
 export const settingNotes: Readonly<Record<string, string>> = {
   'maxmemory-policy': 'See [Eviction](../eviction.md).',
   'keep-prefixes': 'See [Eviction](../eviction.md).',
+  'command-memory-limit': 'See [Limits](../limits.md#work-and-memory-of-one-command).',
+  'command-work-limit': 'After an upgrade, it and `command-memory-limit` are 0 until you set them.',
   'default-ttl': 'Protected keys are those of `keep-prefixes`.',
   'read-consistency':
     'With `lease-all` every node has a [lease](../consistency.md#leases), with `lease` only the ' +

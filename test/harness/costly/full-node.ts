@@ -7,9 +7,9 @@ import { type Command, caseOf, largeValues, times } from './cases.js';
 
 export const limitMiB = 512;
 const answerMs = 120_000;
-const casesPerStart = 20;
+const casesPerStart = 40;
 /** Endless scripts get this limit of work, so that many of them fit into one run. */
-const endlessSteps = '3000000';
+const endlessSteps = '1000000';
 const endMark = 'the-end-of-the-case';
 
 export interface Run {

@@ -92,6 +92,9 @@ class SimTransport extends MemoryTransport {
 export class SimNode {
   /** The memory that the node detects at its next start. */
   memoryBytes = 2 ** 40;
+  /** The limit of a parent cgroup. */
+  parentMemoryBytes = 2 ** 40;
+  heapBytes = 2 ** 32;
   disk: SimDisk;
   host: AssembledNode | null = null;
   parts: NodeParts | null = null;
@@ -225,7 +228,11 @@ export class SimNode {
     const logger = this.options.logger ?? silent((error) => scheduler.fail(error));
     const hooks = { logger, configFile: null, onShutdownCommand: () => this.stopGently() };
     const adapters: NodeAdapters<AssembledServer> = {
-      memoryBytes: this.memoryBytes,
+      detectedMemory: {
+        hardBytes: Math.min(this.memoryBytes, this.parentMemoryBytes),
+        innermostBytes: this.memoryBytes,
+        heapBytes: this.heapBytes,
+      },
       level: this.level,
       oldestPeer: this.oldestPeer,
       clock,

@@ -192,7 +192,7 @@ it('an upgraded cluster only warns of a detected limit, and obeys one that is se
   const cluster = await startCluster({ nodes: 1, level: 7 });
   const node = cluster.leader;
   await fill(node, 30);
-  await restart(cluster, ({ sim }) => Object.assign(sim, { level: 8, memoryBytes: 256 * MiB }));
+  await restart(cluster, ({ sim }) => Object.assign(sim, { level: 9, memoryBytes: 256 * MiB }));
   expect(node.group.level).toBe(7);
   await node.command('TGCACHE', 'RAISE-LEVEL');
   await pass(500);
@@ -203,3 +203,69 @@ it('an upgraded cluster only warns of a detected limit, and obeys one that is se
   await expect(node.command('SET', 'b', 1)).rejects.toThrow(full);
   expect(await node.command('DBSIZE')).toBe(31);
 });
+
+describe('the limits of one command', () => {
+  const script = "return #('x'):rep(3e7)";
+  const refused = /^OOM the script needs more memory than command-memory-limit/;
+
+  it('follow the smallest heap of a voter, and can be raised', async () => {
+    const cluster = await startCluster();
+    expect(await cluster.leader.command('EVAL', script, 0)).toBe(3e7);
+    cluster.node('n3').sim.heapBytes = 128 * MiB;
+    await restart(cluster);
+    for (const node of cluster.nodes) {
+      expect(node.group.keyspace().budget.bytesMax).toBe(24 * MiB);
+      await expect(node.command('EVAL', script, 0)).rejects.toThrow(refused);
+    }
+    await cluster.node('n2').command('CONFIG', 'SET', 'command-memory-limit', '40mb');
+    expect(await cluster.leader.command('EVAL', script, 0)).toBe(3e7);
+    await cluster.equalDigest();
+  });
+
+  it('close a client whose reply is too long to be written at once', async () => {
+    const node = await startNode({ 'command-memory-limit': '1mb' });
+    const client = await node.connect();
+    await client.call('SET', 'k', 'v'.repeat(500));
+    const read = (count: number) => client.call('MGET', ...new Array(count).fill('k'));
+    for (let round = 0; round < 3; round++) expect(await read(1900)).toHaveLength(1900);
+    await expect(read(9000)).rejects.toThrow(/closed/);
+    expect(await node.command('INFO', 'stats')).toContain('output_buffer_limit_disconnections:1');
+  });
+
+  it('hold in an upgraded cluster only when they are set', async () => {
+    const cluster = await startCluster({ nodes: 1, level: 8, set: () => small });
+    const node = cluster.leader;
+    await restart(cluster, ({ sim }) => Object.assign(sim, { level: 9, heapBytes: 128 * MiB }));
+    await node.command('CONFIG', 'SET', 'command-work-limit', 1000);
+    expect(node.group.level).toBe(9);
+    await pass(500);
+    expect(await node.command('CONFIG', 'GET', 'command-memory-limit')).toContain('0');
+    expect(await node.command('EVAL', script, 0)).toBe(3e7);
+    await node.command('CONFIG', 'SET', 'command-memory-limit', 'auto');
+    await expect(node.command('EVAL', script, 0)).rejects.toThrow(refused);
+  });
+});
+
+it.each([
+  [8, 1024, /a parent cgroup allows only 512 MiB/],
+  [9, 512, /^$/],
+])(
+  'a cluster that began at level %i below a parent cgroup plans with %i MiB',
+  async (level, limit, warning) => {
+    const cluster = placeCluster({ nodes: 1, level, set: () => ({ maxmemory: 'auto' }) });
+    const node = cluster.node('n1');
+    Object.assign(node.sim, { memoryBytes: 1024 * MiB, parentMemoryBytes: 512 * MiB });
+    await node.start();
+    await cluster.ready();
+    const capacity = await info(node, 'memory_capacity');
+    await restart(cluster, ({ sim }) => Object.assign(sim, { level: 9 }));
+    await node.command('TGCACHE', 'RAISE-LEVEL');
+    await pass(500);
+    expect(await maxmemoryOf(node)).toBe(auto(limit));
+    expect(await info(node, 'memory_capacity')).toBe(capacity);
+    expect(await info(node, 'memory_warning')).toMatch(warning);
+    await node.command('CONFIG', 'SET', 'maxmemory', 'auto');
+    expect(await maxmemoryOf(node)).toBe(auto(512));
+    expect(await info(node, 'memory_warning')).toBe('');
+  },
+);

@@ -16,7 +16,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
   };
   const size = { limitBytes: limit * MiB, ioProcesses: 0 };
   let faults = 0;
-  new Garbage(
+  const garbage = new Garbage(
     { every, nextIteration: (run) => run() },
     {
       residentBytes: () => now.resident * MiB,
@@ -44,7 +44,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
     for (let step = 0; step < steps; step++, now[what]++) timers.get(100)!();
     return done;
   };
-  return { grow, timers };
+  return { grow, timers, garbage, now, done };
 }
 
 const usual = { resident: 150, buffers: 0, copies: 0, young: 2, isHeavy: true, isLoading: false };
@@ -58,6 +58,15 @@ it.each([
   ['with so much that V8 would mark all the time', 8192, { young: 32 }, ['fixed']],
 ])('saves as much memory as is needed %s', (_, limit, given, expected) => {
   expect(start(limit, given).grow('buffers', 20)).toEqual(expected);
+});
+
+it.each([
+  [420, ['all']],
+  [150, []],
+])('within a command, at %i of 512 MiB, collects %j', (resident, expected) => {
+  const { garbage, now, done } = start(512, { resident });
+  for (; now.buffers < 24; now.buffers += 4) garbage.checkWithinCommand();
+  expect(done).toEqual(expected);
 });
 
 it('bounds the garbage while the log is loaded', () => {

@@ -24,6 +24,7 @@ export class Work {
   keep(bytes: number): void {
     this.keptBytes += bytes;
     const { budget } = this;
+    if (bytes > 0) budget?.noteGarbage(bytes);
     if (budget !== null && this.keptBytes > budget.bytesLeft)
       throw new Refusal(budget.refuseMemory());
   }

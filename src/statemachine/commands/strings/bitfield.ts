@@ -55,7 +55,9 @@ function fieldOperations(args: Args): FieldOperation[] | string {
     const reads = name === 'GET';
     const operand = reads ? 0 : parseInt64(args.bytes, args.start(at + 3), args.end(at + 3));
     if (operand === null) return notAnInteger;
-    found.push({ ...field, name, operand: BigInt(operand), overflow });
+    // With spread syntax, each object would take several times the time and the memory.
+    const { offset, bits, signed } = field;
+    found.push({ offset, bits, signed, name, operand: BigInt(operand), overflow });
     at += reads ? 3 : 4;
   }
   return found;

@@ -276,6 +276,7 @@ function inExactlyOne(context: ApplyContext, first: Uint8Array, slots: readonly 
 }
 
 function paddedValue(context: ApplyContext, slot: number, length: number): Uint8Array {
+  context.keyspace.budget.noteGarbage(length);
   const { keyspace } = context;
   const value = new Uint8Array(length);
   if (slot === ABSENT) return value;

@@ -61,6 +61,8 @@ export class BlockStore {
   freedBytes = 0;
   /** A write that needs more open pages is interrupted (within-capacity.ts). */
   pagesAllowed = Number.POSITIVE_INFINITY;
+  /** The same for the bytes of further separate buffers. */
+  longBytesAllowed = Number.POSITIVE_INFINITY;
 
   constructor(
     readonly pages: PagedRegion,
@@ -116,6 +118,8 @@ export class BlockStore {
    */
   allocate(length: number, growing: boolean): number {
     if (!this.isLarge(length)) return this.allocateBlock(sizeClassOf(length));
+    this.longBytesAllowed -= length;
+    if (this.longBytesAllowed < 0) throw new CapacityError(noFreePage);
     return this.allocateOwn(growing ? this.longest(length) : length);
   }
 

@@ -12,6 +12,7 @@ export class GrowingText {
   add(part: string): string {
     this.bytes += sizes.string + 2 * part.length;
     this.budget.need(this.bytes);
+    this.budget.noteGarbage(sizes.string + part.length);
     return part;
   }
 

@@ -1,0 +1,45 @@
+/**
+ * Finds the memory at which Linux kills or throttles this process. process.constrainedMemory()
+ * reads only the innermost cgroup, and with version 1 it takes a reservation for the limit.
+ */
+import { readFileSync } from 'node:fs';
+
+const root = '/sys/fs/cgroup';
+
+/** Returns the text of a file, or null if this system does not show it. */
+type Read = (file: string) => string | null;
+
+function readIfShown(file: string): string | null {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (error) {
+    const { code = '' } = error as NodeJS.ErrnoException;
+    if (['ENOENT', 'ENOTDIR', 'EACCES', 'EPERM', 'ERR_ACCESS_DENIED'].includes(code)) return null;
+    throw error;
+  }
+}
+
+/** Returns the folders from a mount point down to a group. A container shows only the first. */
+function foldersTo(mount: string, group: string): string[] {
+  const names = group.split('/').filter((name) => name !== '');
+  return [mount, ...names.map((_, at) => [mount, ...names.slice(0, at + 1)].join('/'))];
+}
+
+/** Returns the lowest limit of the process's cgroup and its parents, or null if none is shown. */
+export function cgroupLimit(read: Read = readIfShown): number | null {
+  const groups = read('/proc/self/cgroup') ?? '';
+  const ofVersion1 = /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m.exec(groups)?.[1];
+  const ofVersion2 = /^0::(.*)$/m.exec(groups)?.[1] ?? '';
+  const texts =
+    ofVersion1 === undefined
+      ? foldersTo(root, ofVersion2).flatMap((folder) => [
+          read(`${folder}/memory.max`),
+          read(`${folder}/memory.high`),
+        ])
+      : foldersTo(`${root}/memory`, ofVersion1).flatMap((folder) => [
+          read(`${folder}/memory.limit_in_bytes`),
+          /^hierarchical_memory_limit (\d+)$/m.exec(read(`${folder}/memory.stat`) ?? '')?.[1],
+        ]);
+  const sizes = texts.map(Number).filter((bytes) => bytes > 0);
+  return sizes.length === 0 ? null : Math.min(...sizes);
+}

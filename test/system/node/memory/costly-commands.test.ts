@@ -1,0 +1,14 @@
+/** No command, script or transaction takes a full node beyond its memory-limit. */
+import { expect, it } from 'vitest';
+import { runCases } from '../../../harness/costly/full-node.js';
+import { howMany } from '../../../harness/full.js';
+
+const cases = howMany(40, 1000);
+
+it('a full node survives costly cases, and starts again', { timeout: cases * 10_000 }, async () => {
+  const { faults, refused, restarts } = await runCases({ firstSeed: 1, cases });
+  expect(faults).toEqual([]);
+  expect(restarts).toBeGreaterThan(0);
+  expect(refused).toBeGreaterThan(cases / 10);
+  expect(refused).toBeLessThan(cases * 0.7);
+});
