@@ -6,7 +6,7 @@
  * file is unknown, so all later ones fail too. A record that is too long for the ring temporarily
  * extends the file, because LevelDB would copy it several times and block the node.
  */
-import { closeSync, constants, fdatasync, openSync, writev, writevSync } from 'node:fs';
+import { closeSync, constants, fdatasync, openSync, writev } from 'node:fs';
 import { decodeEntry, encodeEntry } from '../codec/log-record.js';
 import { assert, readFailed, TgError, writeFailed } from '../errors.js';
 import type { Entry, LogIndex } from '../raft/types.js';
@@ -24,7 +24,6 @@ import {
 } from './journal-record.js';
 import { storageLimits } from './limits.js';
 import type { EntrySpan } from './log-scan.js';
-import { WritePath } from './write-path.js';
 
 export interface JournalOptions {
   readonly file: string;
@@ -68,7 +67,6 @@ export class Journal {
   /** The oldest record comes first. */
   private readonly kept: Kept[] = [];
   private readonly writes: Write[] = [];
-  private readonly path = new WritePath();
   private failed: TgError | null = null;
   private mayGrow = true;
   /** Length of the ring while it contains a long record, otherwise 0. */
@@ -263,10 +261,10 @@ export class Journal {
   }
 
   /**
-   * Resolves when these entries and all earlier ones are durable. `isAwaited`: another node waits
-   * for them, and this one has nothing to do before.
+   * Resolves when these entries and all earlier ones are durable. The thread pool writes them, so
+   * that a node whose disk hangs can still say so.
    */
-  append(entries: readonly Entry[], isAwaited = false): Promise<void> {
+  append(entries: readonly Entry[]): Promise<void> {
     if (this.failed !== null) return Promise.reject(this.failed);
     const bytes = journalRecordBytes(entries);
     const at = this.placeFor(bytes);
@@ -282,10 +280,7 @@ export class Journal {
     return new Promise((resolve, reject) => {
       const write = { done: false, record, resolve, reject };
       this.writes.push(write);
-      const isAlone = this.writes.length === 1;
-      if (syncsByFlag && isAwaited && isAlone && this.path.isDirect(bytes)) {
-        this.writeDirectly(pieces, at, bytes, write);
-      } else this.start(pieces, at, bytes, write);
+      this.start(pieces, at, bytes, write);
     });
   }
 
@@ -412,24 +407,6 @@ export class Journal {
       if (!this.options.fsync || syncsByFlag) return this.ended(write);
       fdatasync(this.fd, (failure) => (failure === null ? this.ended(write) : this.fail(failure)));
     });
-  }
-
-  private writeDirectly(
-    pieces: readonly Uint8Array[],
-    at: number,
-    bytes: number,
-    write: Write,
-  ): void {
-    const begunMs = performance.now();
-    let written: number;
-    try {
-      written = writevSync(this.fd, pieces, at);
-    } catch (error) {
-      return this.fail(error as Error);
-    }
-    this.path.took(performance.now() - begunMs);
-    if (written === bytes) this.ended(write);
-    else this.start(withoutFirst(written, pieces), at + written, bytes - written, write);
   }
 
   private ended(write: Write): void {

@@ -214,14 +214,9 @@ export class JournaledLogStore implements LogStore {
     return this.outline!.covers(entries) && journal.takes(entries) && journal.hasRoom(entries);
   }
 
-  private append({
-    entries,
-    hardState,
-    afterwards,
-  }: Pick<LogWrite, 'entries' | 'hardState' | 'afterwards'>): Promise<void> {
+  private append({ entries, hardState }: Pick<LogWrite, 'entries' | 'hardState'>): Promise<void> {
     const { durableIndex } = this.options;
-    const isAwaited = afterwards.length > 0;
-    const durable = entries.length === 0 ? this.lastAppend : this.appendEntries(entries, isAwaited);
+    const durable = entries.length === 0 ? this.lastAppend : this.appendEntries(entries);
     const done = durable.then(() => {
       for (const { index } of entries.slice(-1)) durableIndex.advance(index);
       if (hardState !== null) durableIndex.recordCommit(hardState.commit);
@@ -232,10 +227,10 @@ export class JournaledLogStore implements LogStore {
     return done;
   }
 
-  private async appendEntries(entries: readonly Entry[], isAwaited: boolean): Promise<void> {
+  private async appendEntries(entries: readonly Entry[]): Promise<void> {
     const last = this.journal!.last ?? this.log.last;
     assert(entries[0]!.index === last + 1, `entry ${entries[0]!.index} after ${last}`);
-    await this.journal!.append(entries, isAwaited);
+    await this.journal!.append(entries);
   }
 
   private keepRoom(): void {
