@@ -1,10 +1,11 @@
 /** `npm run bench -- steady`: checks that neither a full load nor equal disks move the leader. */
+import type { LeaderTerm } from '../../src/group/node-reports.js';
 import { closedLoop } from '../load/closed-loop.js';
 import { makeLoad } from '../load/loads.js';
 import { infoField, startCluster } from '../peers/cluster.js';
 
 export async function benchSteady({ minutes, diskMs }: { minutes: number; diskMs: number }) {
-  const cluster = await startCluster({ name: 'tgcache', slowDisks: diskMs > 0 });
+  const cluster = await startCluster({ name: 'tgcache', http: true, slowDisks: diskMs > 0 });
   try {
     const port = await cluster.leaderPort();
     const term = await infoField(port, 'raft', 'term');
@@ -15,6 +16,11 @@ export async function benchSteady({ minutes, diskMs }: { minutes: number; diskMs
     const elections = (await infoField(port, 'raft', 'term')) - term;
     const snapshots = await infoField(port, 'persistence', 'rdb_saves');
     console.log(`${opsPerSecond.toFixed()} SET/s, ${snapshots} snapshots, ${elections} elections`);
+    const history = await fetch(
+      `http://127.0.0.1:${cluster.nodes[0]!.httpPort}/v1/cluster/leaders`,
+    );
+    const { terms } = (await history.json()) as { terms: LeaderTerm[] };
+    for (const each of terms) if (each.term > term) console.log(JSON.stringify(each.why));
     if (elections > 0) process.exitCode = 1;
   } finally {
     await cluster.stop();

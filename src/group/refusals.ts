@@ -18,7 +18,7 @@ export const noAuth = 'NOAUTH Authentication required.';
 export const usersChanging = 'TRYAGAIN users are being changed; the command was not executed';
 
 export const stuckError =
-  'TRYAGAIN the disk of this node does not keep up; the command was not executed: use another node';
+  'CLUSTERDOWN the disk of this node does not keep up: send the command to another node';
 
 export const loadingError = 'LOADING tgcache is loading the dataset in memory';
 

@@ -25,12 +25,14 @@ export interface HealthOptions {
   readonly onChange: () => void;
 }
 
-/** A node is sick if it is slower than a majority by this factor, and above the minimums below. */
-const slowFactor = 4;
+/** A node is sick if it is slower than a majority by these factors, and above these minimums. */
+const slowFactors = { diskMs: 4, pausedPercent: 8 } as const;
 const slowDiskMsMin = 50;
 /** A snapshot slows the disk of a healthy node too. */
 const slowDiskMsMinWithSnapshot = 250;
 const pausedPercentMin = 10;
+/** A write that waits for space in the journal may take as long as this many usual ones. */
+const hangWrites = 40;
 
 // These times are multiples of the election timeout, or of the period if that is longer.
 /** A write hangs after this time. */
@@ -63,6 +65,8 @@ export class Health implements OwnHealth {
   private slowness: Ailment | null = null;
   private readonly pauses: PauseWatch;
   private readonly timeoutMs: number;
+  /** The time after which a write hangs. */
+  private hangMs: number;
   /** The last report of each member, also if it is disconnected. */
   private readonly reports = new Map<NodeId, NodeHealth>();
   /** The connected peers that understand reports, with the last one that they were sent. */
@@ -81,14 +85,15 @@ export class Health implements OwnHealth {
   constructor(private readonly options: HealthOptions) {
     this.pauses = new PauseWatch(options.clock);
     this.timeoutMs = Math.max(options.electionTimeoutMs, nodeLimits.healthPeriodMs);
-  }
-
-  private get hangMs(): number {
-    return hangTimeouts * this.timeoutMs;
+    this.hangMs = hangTimeouts * this.timeoutMs;
   }
 
   get ailment(): Ailment | null {
     return this.disk.waitedMs >= this.hangMs ? 'hung-disk' : this.slowness;
+  }
+
+  get lastingDiskMs(): number {
+    return this.disk.lastingMs;
   }
 
   get isStalled(): boolean {
@@ -168,7 +173,7 @@ export class Health implements OwnHealth {
       this.isLagging = false;
     }
     this.isStuck ||= this.isLeftBehind || waitedMs >= longHangTimeouts * timeoutMs;
-    this.isLagging ||= this.staleMs >= lagTimeouts * timeoutMs;
+    this.isLagging ||= this.staleMs >= Math.max(lagTimeouts * timeoutMs, hangMs);
   }
 
   private endPeriod(core: RaftCore): void {
@@ -181,10 +186,22 @@ export class Health implements OwnHealth {
     this.disk.endPeriod();
     this.snapshotPeriods = isWritingSnapshot() ? 4 : Math.max(0, this.snapshotPeriods - 1);
     this.slowness = this.judgeSpeed(core);
+    this.hangMs = this.hangMsIn(core);
     for (const id of this.reports.keys()) {
       const isMember = core.configuration.members.some((member) => member.id === id);
       if (!isMember && !this.sent.has(id)) this.reports.delete(id);
     }
+  }
+
+  /** Where most disks are slow, it takes longer to tell a hang from a write that has much to do. */
+  private hangMsIn({ id, configuration }: RaftCore): number {
+    const { disk, timeoutMs } = this;
+    const all = configuration.voters.map((voter) =>
+      voter === id ? disk.usualMs : this.of(voter).diskMs,
+    );
+    const medianMs = all.sort((a, b) => a - b)[all.length >> 1] ?? 0;
+    const ms = Math.min(hangWrites * medianMs, (longHangTimeouts / 2) * timeoutMs);
+    return Math.max(hangTimeouts * timeoutMs, ms);
   }
 
   /**
@@ -193,8 +210,8 @@ export class Health implements OwnHealth {
    */
   private judgeSpeed(core: RaftCore): Ailment | null {
     const { disk, pauses, slowness, reports } = this;
-    const isFarAbove = (own: number, name: 'diskMs' | 'pausedPercent') =>
-      isMajority(core, (id) => reports.has(id) && slowFactor * this.of(id)[name] <= own);
+    const isFarAbove = (own: number, name: keyof typeof slowFactors) =>
+      isMajority(core, (id) => reports.has(id) && slowFactors[name] * this.of(id)[name] <= own);
     const percent = pauses.lastingPercent;
     if (percent >= pausedPercentMin && isFarAbove(percent, 'pausedPercent')) return 'pauses';
     const wasSlow = slowness === 'slow-disk';

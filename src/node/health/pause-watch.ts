@@ -11,16 +11,28 @@ import { tickMs } from '../time/ticker.js';
 const lateMsMin = 100;
 /** Maximum share of a pause in which the process has used the processor. */
 const workShareMax = 0.1;
+/**
+ * Lesser pauses make no node sick, but show that it would be no better as the leader. On a machine
+ * with too little processor time, they grow with the load of that role.
+ */
+const lesserLateMsMin = 30;
+const lesserWorkShareMax = 0.5;
 /** Number of periods for which pauses are remembered. */
 const windowPeriods = 20;
 /** Pauses last if there are at least this many, over at least this number of periods. */
 const lastingCount = 4;
 const lastingPeriods = 6;
 
+interface Pause {
+  readonly endMs: number;
+  readonly ms: number;
+  readonly isLesser: boolean;
+}
+
 export class PauseWatch {
   private tickedMs: number | null = null;
   private cpuMs = 0;
-  private pauses: { readonly endMs: number; readonly ms: number }[] = [];
+  private pauses: Pause[] = [];
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs' | 'cpuMs'>) {}
 
@@ -32,8 +44,14 @@ export class PauseWatch {
     // Missed ticks are made up for all at once.
     if (ms < tickMs / 2) return;
     const cpuMs = this.clock.cpuMs();
-    const isPause = ms > sleepMs + lateMsMin && cpuMs - this.cpuMs < workShareMax * ms;
-    if (isPause) this.pauses.push({ endMs: nowMs, ms });
+    const [lateMs, workShare] = [ms - sleepMs, (cpuMs - this.cpuMs) / ms];
+    if (lateMs > lesserLateMsMin && workShare < lesserWorkShareMax) {
+      this.pauses.push({
+        endMs: nowMs,
+        ms,
+        isLesser: lateMs <= lateMsMin || workShare >= workShareMax,
+      });
+    }
     while (this.pauses.length > 0 && nowMs - this.pauses[0]!.endMs > windowMs())
       this.pauses.shift();
     this.tickedMs = nowMs;
@@ -42,17 +60,21 @@ export class PauseWatch {
 
   /** The share of the recent time in which the process was paused, in percent. */
   get percent(): number {
-    const totalMs = this.pauses.reduce((sum, { ms }) => sum + ms, 0);
-    return Math.min(100, Math.round((100 * totalMs) / windowMs()));
+    return percentOf(this.pauses);
   }
 
-  /** The same, but 0 after single pauses or a short series of them. */
+  /** The same without lesser pauses, and 0 after single pauses or a short series of them. */
   get lastingPercent(): number {
-    const { pauses } = this;
+    const pauses = this.pauses.filter(({ isLesser }) => !isLesser);
     if (pauses.length < lastingCount) return 0;
     const spanMs = pauses.at(-1)!.endMs - pauses[0]!.endMs;
-    return spanMs < lastingPeriods * nodeLimits.healthPeriodMs ? 0 : this.percent;
+    return spanMs < lastingPeriods * nodeLimits.healthPeriodMs ? 0 : percentOf(pauses);
   }
 }
 
 const windowMs = () => windowPeriods * nodeLimits.healthPeriodMs;
+
+function percentOf(pauses: readonly Pause[]): number {
+  const totalMs = pauses.reduce((sum, { ms }) => sum + ms, 0);
+  return Math.min(100, Math.round((100 * totalMs) / windowMs()));
+}

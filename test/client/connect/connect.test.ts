@@ -281,3 +281,11 @@ describe('connect()', () => {
     await expect(refused).rejects.toThrow('WRONGPASS');
   });
 });
+
+it.each(['n1', 'n2'])('leaves %s when its disk hangs, and runs each write once', async (id) => {
+  const client = await clientOf(cluster.node(id));
+  cluster.node(id).disk.hold();
+  const fromMs = now();
+  for (let count = 1; count <= 5; count++) expect(await client.incr('n')).toBe(count);
+  expect(now() - fromMs).toBeLessThan(5000);
+});

@@ -1,4 +1,5 @@
 /** A node whose disk hangs or is slow, or whose process pauses, beside a healthy majority. */
+
 import { describe, expect, it } from 'vitest';
 import {
   leadershipHistorySetting,
@@ -6,8 +7,16 @@ import {
 } from '../../../src/group/leadership-history.js';
 import { stuckError } from '../../../src/group/refusals.js';
 import { itLong } from '../../harness/quick.js';
-import { now, pass, startCluster, startNode, until } from '../../harness/scenario/index.js';
+import {
+  now,
+  pass,
+  scenario,
+  startCluster,
+  startNode,
+  until,
+} from '../../harness/scenario/index.js';
 import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';
+import { keepPausing } from '../../harness/sim/liveness/ailments.js';
 import { sicken, writeFor } from './sicken.js';
 
 async function three(set: Record<string, string> = {}) {
@@ -68,6 +77,26 @@ describe('a leader', () => {
       expect(termOf(n1)).toBe(term);
     });
   }
+
+  itLong('stays through one long write if all disks are slow', async () => {
+    const { cluster, n1 } = await three();
+    for (const node of cluster.nodes) sicken(node, 'slow-disk');
+    await writeFor(n1, 10_000);
+    n1.disk.delayMinMs = 6000;
+    expect(await n1.command('SET', 'a', 1)).toBe('OK');
+    expect(n1.group.isLeader).toBe(true);
+  });
+
+  itLong(
+    'stays if the others lack processor time too, although their pauses are shorter',
+    async () => {
+      const { cluster, n1 } = await three();
+      for (const { sim } of cluster.nodes)
+        keepPausing(sim, scenario().scheduler, sim === n1.sim ? 250 : 90, 300);
+      await writeFor(n1, 30_000);
+      expect(n1.group.isLeader).toBe(true);
+    },
+  );
 
   itLong('stays if its own work makes it slow', async () => {
     const { n1, n2 } = await three();
@@ -151,7 +180,7 @@ describe('a follower whose disk hangs', () => {
       const client = await n2.connect();
       expect(await client.call('AUTH', 'ops', 'old')).toBe('OK');
       expect(await client.call('INFO', 'raft')).toContain('node_id:n2');
-      expect(await failure(client.call(...command))).toContain('TRYAGAIN');
+      expect(await failure(client.call(...command))).toMatch(/TRYAGAIN|CLUSTERDOWN/);
     }
     expect(await n1.command('GET', 'secret')).toBe('kept');
   });
