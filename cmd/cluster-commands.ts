@@ -4,7 +4,8 @@ import path from 'node:path';
 import type { Command } from 'commander';
 import { type LoginOptions, loginOf } from '../src/admin/client/login.js';
 import { parseConnect } from '../src/admin/client/nodes.js';
-import { leaderOf, refusalIn, statusOfMembers } from '../src/admin/client/status.js';
+import { statusOfMembers } from '../src/admin/client/status.js';
+import { judgeStatus, summaryOf, withProblems } from '../src/admin/client/verdict.js';
 import { CommandError } from '../src/admin/command-error.js';
 import {
   type NodePlace,
@@ -45,9 +46,12 @@ const nodeNames = 'n1, n2, ... or leader';
 export function addClusterCommands(program: Command): void {
   const cluster = program.command('cluster').description('a cluster of nodes on this machine');
   addStart(cluster);
-  withDir(cluster.command('status').description('show each node; exit code 1 without a leader'))
+  withDir(
+    cluster.command('status').description('show nodes and problems; exit code 1 without a leader'),
+  )
     .option('--connect <HOST:PORT,...>', 'query these nodes and all members that they know')
     .option('--json', 'as JSON')
+    .option('--check', 'exit code 1 with any problem')
     .action(showStatus);
   withDir(cluster.command('stop').description('stop all nodes'))
     .option('--wipe', 'then delete the cluster and its data')
@@ -156,6 +160,7 @@ async function restart(
 
 interface StatusOptions extends ClusterOptions {
   readonly connect?: string;
+  readonly check?: true;
   readonly json?: true;
 }
 
@@ -164,25 +169,21 @@ async function showStatus(options: StatusOptions): Promise<void> {
   const local = options.connect === undefined ? localCluster(options) : null;
   const nodes = await (local?.status() ??
     statusOfMembers(parseConnect(options.connect!), loginOf(options)));
-  const leader = leaderOf(nodes)?.node ?? null;
-  const text = options.json ? JSON.stringify({ leader, nodes }, null, 2) : statusTable(nodes);
-  print(text);
-  if (leader !== null) return;
-  local?.awake();
-  // A node that refused the connection may be the leader.
-  throw new CommandError(refusalIn(nodes) ?? 'there is no leader now');
+  const summary = summaryOf(nodes);
+  print(options.json ? JSON.stringify(summary, null, 2) : withProblems(statusTable(nodes), nodes));
+  if (summary.leader === null) local?.awake();
+  judgeStatus([summary], options.check);
 }
 
 async function showShards(options: StatusOptions): Promise<void> {
   const shards = [];
   for (const cluster of openAll(options)) {
     const nodes = await cluster.status();
-    if (!options.json) cluster.say(statusTable(nodes));
-    shards.push({ name: path.basename(cluster.dir), leader: leaderOf(nodes)?.node ?? null, nodes });
+    if (!options.json) cluster.say(withProblems(statusTable(nodes), nodes));
+    shards.push({ name: path.basename(cluster.dir), ...summaryOf(nodes) });
   }
   if (options.json) print(JSON.stringify({ shards }, null, 2));
-  const down = shards.find(({ leader }) => leader === null);
-  if (down) throw new CommandError(refusalIn(down.nodes) ?? `${down.name} has no leader now`);
+  judgeStatus(shards, options.check);
 }
 
 function localCluster(options: StatusOptions): LocalCluster {

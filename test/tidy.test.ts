@@ -132,6 +132,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/admin/': [
     ...['src/admin/', 'src/certificates/', 'src/net/', 'src/resp/', 'src/settings/'],
+    ...['src/group/findings', 'src/group/node-reports'],
     ...['src/storage/backup-format', 'src/statemachine/api/slots', 'zod', 'node:', ...shared],
   ],
   // It works on the data directory of a node that does not run.

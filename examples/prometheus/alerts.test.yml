@@ -14,15 +14,15 @@ tests:
       - { series: 'tgcache_raft_applied_index{instance="b"}', values: "0+9x120" }
       - { series: 'tgcache_raft_leader_changes_total{instance="a"}', values: "1x60 2x59" }
       - { series: 'tgcache_backup_age_seconds{instance="a"}', values: "86400x720" }
-      - { series: 'tgcache_node_backup_age_seconds{instance="a"}', values: "86400x720" }
+      - { series: 'tgcache_findings{instance="b", check="clock"}', values: "0x720" }
+      - { series: 'tgcache_findings{instance="b", check="backup"}', values: "0x720" }
+      - { series: 'tgcache_findings{instance="b", check="full-disk"}', values: "0x720" }
+      - { series: 'tgcache_findings{instance="b", check="overloaded"}', values: "0x720" }
+      - { series: 'tgcache_findings{instance="b", check="rejected-clients"}', values: "0x720" }
+      - { series: 'tgcache_findings{instance="b", check="refused-writes"}', values: "0x720" }
       - { series: 'tgcache_certificate_due', values: "0x120" }
       - { series: 'tgcache_link_connected{link="eu"}', values: "1x120" }
       - { series: 'tgcache_link_behind_seconds{link="eu"}', values: "1x120" }
-      - { series: 'tgcache_disk_free_bytes{instance="a"}', values: "50x120" }
-      - { series: 'tgcache_disk_total_bytes{instance="a"}', values: "100x120" }
-      - { series: 'tgcache_event_loop_late_seconds{instance="a"}', values: "0.01x120" }
-      - { series: 'tgcache_errors_total{code="ERR"}', values: "0+1x120" }
-      - { series: 'tgcache_rejected_connections_total{instance="a"}', values: "3x120" }
       - { series: 'tgcache_queue_stuck{instance="a", db="0", key="mail"}', values: "0x120" }
       # A burst, and a node that is cut off and sees no worker.
       - { series: 'tgcache_queue_growing{instance="a", db="0", key="mail"}', values: "0x110 1x9" }
@@ -67,20 +67,22 @@ tests:
       - { series: 'tgcache_replaced_members{instance="b"}', values: "0x60 1x60" }
       - { series: 'tgcache_raft_applied_index{instance="b"}', values: "0+9x120" }
       - { series: 'tgcache_raft_applied_index{instance="c"}', values: "0+9x30 270x90" }
-      - { series: 'tgcache_clock_ahead_seconds{instance="b"}', values: "-99x120" }
       - { series: 'tgcache_raft_leader_changes_total{instance="b"}', values: "0x60 0+1x60" }
       - { series: 'tgcache_backup_age_seconds{instance="b"}', values: "999999x720" }
-      - { series: 'tgcache_node_backup_age_seconds{instance="b"}', values: "999999x720" }
+      - { series: 'tgcache_findings{instance="b", check="clock"}', values: "1x720" }
+      - { series: 'tgcache_findings{instance="b", check="backup"}', values: "1x720" }
+      - { series: 'tgcache_findings{instance="b", check="full-disk"}', values: "1x720" }
+      - { series: 'tgcache_findings{instance="b", check="overloaded"}', values: "1x720" }
+      - { series: 'tgcache_findings{instance="b", check="rejected-clients"}', values: "1x720" }
+      - { series: 'tgcache_findings{instance="b", check="refused-writes"}', values: "1x720" }
+      - { series: 'tgcache_findings{instance="b", check="hung-disk"}', values: "1x720" }
+      - { series: 'tgcache_findings{instance="b", check="pauses"}', values: "1x720" }
+      - { series: 'tgcache_findings{instance="b", check="memory-limit"}', values: "1x720" }
       - { series: 'tgcache_certificate_due{instance="b", use="server"}', values: "1x120" }
       - { series: 'tgcache_link_connected{instance="b", link="eu"}', values: "0x120" }
-      - { series: 'tgcache_disk_free_bytes{instance="b"}', values: "10x120" }
-      - { series: 'tgcache_disk_total_bytes{instance="b"}', values: "100x120" }
       - { series: 'tgcache_raft_log_write_seconds_bucket{instance="b", le="0.064"}', values: "0+1x120" }
       - { series: 'tgcache_raft_log_write_seconds_bucket{instance="b", le="0.25"}', values: "0+9x120" }
       - { series: 'tgcache_raft_log_write_seconds_bucket{instance="b", le="+Inf"}', values: "0+9x120" }
-      - { series: 'tgcache_event_loop_late_seconds{instance="b"}', values: "0.5x120" }
-      - { series: 'tgcache_errors_total{code="OOM"}', values: "0x60 0+1x60" }
-      - { series: 'tgcache_rejected_connections_total{instance="b"}', values: "0x60 0+1x60" }
     alert_rule_test:
       - eval_time: 10m50s
         alertname: TgcacheNodeDown
@@ -115,7 +117,7 @@ tests:
       - eval_time: 19m
         alertname: TgcacheClockWrong
         exp_alerts:
-          - exp_labels: { severity: warning, instance: b }
+          - exp_labels: { severity: warning, instance: b, check: clock }
             exp_annotations:
               summary: The wall clock of b differs from those of the other nodes
               action: Correct it, and check that NTP works on this machine.
@@ -136,7 +138,7 @@ tests:
       - eval_time: 2h
         alertname: TgcacheBackupFails
         exp_alerts:
-          - exp_labels: { severity: warning, instance: b }
+          - exp_labels: { severity: warning, instance: b, check: backup }
             exp_annotations:
               summary: b has written no backup for two days
               action: Check the disk with backup-dir, and read the reason in the log of the node.
@@ -157,9 +159,9 @@ tests:
       - eval_time: 19m
         alertname: TgcacheDiskFull
         exp_alerts:
-          - exp_labels: { severity: critical, instance: b }
+          - exp_labels: { severity: critical, instance: b, check: full-disk }
             exp_annotations:
-              summary: b has 10% of its disk left
+              summary: b has less than 15% of its disk left
               action: Free some space. A node with a full disk stops.
       - eval_time: 19m
         alertname: TgcacheDiskSlow
@@ -171,7 +173,7 @@ tests:
       - eval_time: 19m
         alertname: TgcacheOverloaded
         exp_alerts:
-          - exp_labels: { severity: warning, instance: b }
+          - exp_labels: { severity: warning, instance: b, check: overloaded }
             exp_annotations:
               summary: b is overloaded
               action: Look for slow commands with SLOWLOG GET, and for other programs that use the CPU.
@@ -185,10 +187,31 @@ tests:
       - eval_time: 19m
         alertname: TgcacheClientsRejected
         exp_alerts:
-          - exp_labels: { severity: warning, instance: b }
+          - exp_labels: { severity: warning, instance: b, check: rejected-clients }
             exp_annotations:
               summary: b refuses connections
               action: Raise maxclients and the limit of open files, or find the program that connects.
+      - eval_time: 19m
+        alertname: TgcacheDiskHangs
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: b, check: hung-disk }
+            exp_annotations:
+              summary: The disk of b hangs
+              action: Check the volume and the system log, and repair or replace the disk.
+      - eval_time: 19m
+        alertname: TgcacheNodePauses
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b, check: pauses }
+            exp_annotations:
+              summary: The process of b keeps pausing
+              action: Check the machine for swapping, for stolen CPU time and for other programs.
+      - eval_time: 19m
+        alertname: TgcacheMemoryLimit
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b, check: memory-limit }
+            exp_annotations:
+              summary: b has too little memory
+              action: Give the node more memory, or lower maxmemory.
   - name: memory that stays allocated is reported, but no usual surplus and no short one
     interval: 1m
     input_series:

@@ -1,4 +1,5 @@
 # `critical`: clients are affected, or will be if one more node is lost. `warning`: look at it today.
+# `tgcache_findings` has the checks of the nodes, which the console and `cluster status` show too.
 groups:
   - name: tgcache
     rules:
@@ -33,7 +34,7 @@ groups:
           summary: "{{ $labels.instance }} is more than two minutes behind"
           action: Check its disk, its network and its log.
       - alert: TgcacheClockWrong
-        expr: abs(tgcache_clock_ahead_seconds) > 2
+        expr: tgcache_findings{check="clock"} > 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -53,7 +54,7 @@ groups:
           summary: There is no backup of the last two days
           action: Set backup-dir and backup-interval, or read in the log why none could be written.
       - alert: TgcacheBackupFails
-        expr: tgcache_node_backup_age_seconds > 2 * 86400
+        expr: tgcache_findings{check="backup"} > 0
         for: 1h
         labels: { severity: warning }
         annotations:
@@ -108,30 +109,52 @@ groups:
           summary: The shards have different functions or settings
           action: Run shard status, which names them, and then shard equalize.
       - alert: TgcacheDiskFull
-        expr: tgcache_disk_free_bytes / tgcache_disk_total_bytes < 0.15
+        expr: tgcache_findings{check="full-disk"} > 0
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left"
+          summary: "{{ $labels.instance }} has less than 15% of its disk left"
           action: Free some space. A node with a full disk stops.
       - alert: TgcacheDiskSlow
         expr: >-
-          histogram_quantile(0.99, sum by (instance, le)
+          max by (instance) (tgcache_findings{check=~"slow-disk|hung-disk"}) > 0
+          or histogram_quantile(0.99, sum by (instance, le)
           (rate(tgcache_raft_log_write_seconds_bucket[5m]))) > 0.1
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Writes to the disk of {{ $labels.instance }} take long"
           action: Find out what else uses the disk, or replace it.
+      - alert: TgcacheDiskHangs
+        expr: tgcache_findings{check="hung-disk"} > 0
+        for: 15s
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} hangs"
+          action: Check the volume and the system log, and repair or replace the disk.
+      - alert: TgcacheNodePauses
+        expr: tgcache_findings{check="pauses"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "The process of {{ $labels.instance }} keeps pausing"
+          action: Check the machine for swapping, for stolen CPU time and for other programs.
+      - alert: TgcacheMemoryLimit
+        expr: tgcache_findings{check="memory-limit"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has too little memory"
+          action: Give the node more memory, or lower maxmemory.
       - alert: TgcacheOverloaded
-        expr: tgcache_event_loop_late_seconds > 0.25
+        expr: tgcache_findings{check="overloaded"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} is overloaded"
           action: Look for slow commands with SLOWLOG GET, and for other programs that use the CPU.
       - alert: TgcacheMemoryFull
-        expr: sum(rate(tgcache_errors_total{code="OOM"}[5m])) > 0
+        expr: max by (cluster) (tgcache_findings{check=~"memory-full|refused-writes"}) > 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -168,7 +191,7 @@ groups:
           summary: Keys without a TTL are evicted while clients use queues, so jobs may be lost
           action: Set maxmemory-policy to volatile-tlru, without default-ttl and max-ttl.
       - alert: TgcacheClientsRejected
-        expr: increase(tgcache_rejected_connections_total[5m]) > 0
+        expr: tgcache_findings{check="rejected-clients"} > 0
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} refuses connections"

@@ -335,6 +335,8 @@ export interface Applied {
    * one. So check `isReleased`, except in a read, in a KeyListener, or if catchUp() just succeeded.
    */
   keyspace(): StreamedView;
+  /** True if a limit is reached and no key may be evicted. */
+  readonly isFull: boolean;
   /** Resolves when keyspace() is not released. */
   untilKeys(): Promise<void>;
   /** The state in addition to the keys. A snapshot replaces the object. */
@@ -440,6 +442,8 @@ export interface OwnHealth {
   readonly isLagging: boolean;
   /** True while entries have waited for seconds and none is applied, whichever disk hangs. */
   readonly isStalled: boolean;
+  /** The time that writes to the log have taken at least, for several seconds. */
+  readonly lastingDiskMs: number;
   readonly own: NodeHealth;
 }
 

@@ -170,6 +170,16 @@ export interface MemoryFacts {
   readonly warning: string | null;
 }
 
+/** Something that is wrong now, and that someone should repair. */
+export interface Finding {
+  /** The name of the check, such as `hung-disk`. */
+  readonly check: string;
+  /** Null if the finding concerns the whole cluster. */
+  readonly node: string | null;
+  readonly cause: string;
+  readonly remedy: string;
+}
+
 /** The state that a node reports. */
 export interface NodeFacts {
   /** Null if the node does not belong to a cluster yet. */
@@ -221,6 +231,9 @@ export interface NodeFacts {
   readonly lease?: LeaseReport;
   /** Nodes up to 0.6 do not report this field. */
   readonly memory?: MemoryFacts;
+  /** Nodes up to 0.7 do not report this field and the next one. */
+  readonly health?: NodeHealth;
+  readonly findings?: readonly Finding[];
 }
 
 /** The read leases as one node knows them. */

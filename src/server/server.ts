@@ -25,6 +25,7 @@ import { ClusterMap } from './cluster-map.js';
 import { CommandTable } from './command-table.js';
 import { withVariants } from './command-variants.js';
 import { localCommands } from './commands/local-commands.js';
+import { Diagnosis } from './diagnosis/diagnosis.js';
 import { Dispatcher } from './dispatcher.js';
 import type { Extension } from './extension.js';
 import { Extensions } from './extensions.js';
@@ -157,6 +158,7 @@ function ownChecks(server: Server): readonly (() => void)[] {
       stats.sample(clock.monotonicMs(), used, untouchedBytes);
     }),
     faults.guarded('measuring the machine', () => machineUsage.sample(clock.monotonicMs())),
+    faults.guarded('checking this node', () => server.diagnosis.log()),
     () => server.budget.check(),
     () => clientScheduler.wakeParked(),
     () => server.streamedReplies.memory.check(clock.monotonicMs()),
@@ -278,9 +280,10 @@ function createBasics(options: ServerOptions) {
 }
 
 /** What measures the clients and their commands. */
-function createMetrics(options: ServerOptions, { live, clients }: Basics) {
+function createMetrics(options: ServerOptions, { live, clients, extensions }: Basics) {
   const { group, report, clock, readDisk, onWarning } = options;
   const stats = new ServerStats(clock);
+  const machineUsage = new MachineUsage(readDisk);
   const slowLog = new SlowLog(live);
   const latency = new LatencyEvents();
   const budget = new ClientsBudget({ clock, group, report, clients, live, stats, onWarning });
@@ -292,7 +295,8 @@ function createMetrics(options: ServerOptions, { live, clients }: Basics) {
     latency,
     usage: new UsageMeter({ group, clock, live, stats, slowLog, latency }),
     answerTimes: new ResponseTimes(clock),
-    machineUsage: new MachineUsage(readDisk),
+    machineUsage,
+    diagnosis: new Diagnosis({ ...options, stats, machineUsage, extensions }),
   };
 }
 

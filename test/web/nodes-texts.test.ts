@@ -1,6 +1,6 @@
 /** The texts at the top of the page Nodes, for nodes in different states. */
+
 import { expect, it } from 'vitest';
-import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
 import type {
   ClusterNodes,
   Follower,
@@ -8,7 +8,7 @@ import type {
   NodeRow,
 } from '../../src/features/inspection/shapes/nodes.js';
 import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
-import type { LinkStatus } from '../../src/features/links/shapes/links.js';
+import { mergeFindings, remedies, unreachable } from '../../src/group/findings.js';
 import { whyNoLeader, whyNotLead } from '../../web/pages/nodes/health.js';
 import { sentenceOf } from '../../web/pages/nodes/sentence.js';
 
@@ -48,98 +48,13 @@ function cluster(
   return { node: 'n1', leader, term: 2, voters, nodes, replaced, backupAt: null };
 }
 
-const disk = (freeBytes: number) => ({ disk: { freeBytes, totalBytes: 2 ** 30 } }) as NodeFacts;
-const certificate = (leftMs: number, isDue: boolean) => {
-  const facts = { use: 'server', name: 'node', serial: '1', expiresAtMs: now + leftMs, isDue };
-  return { certificates: [facts] } as unknown as NodeFacts;
-};
-const dayMs = 86_400_000;
 const silent = { silentSince: now - 20_000, follows: null };
 const [n1, n2, n3, n4, n5] = ['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => row(id)) as NodeRow[];
 
-const link = (name: string, given: Partial<LinkStatus> = {}) =>
-  ({ name, state: 'follows', behindMs: 0, ...given }) as LinkStatus;
 const all = 'Each write reaches 2 of 3 nodes before it is answered.';
-const seeLog =
-  'If a node has stopped, for example with a full disk, the log of its process says why.';
 
-const memory = (given: Partial<Eviction>) =>
-  ({
-    policy: 'noeviction',
-    maxmemory: 100,
-    maxkeys: 0,
-    usedBytes: 100,
-    lately: {},
-    evictedWithoutTtlMsAgo: null,
-    ...given,
-  }) as Eviction;
-
-it.each<[string, string, ClusterNodes, (readonly LinkStatus[])?, (Eviction | null)?]>([
-  [
-    'Jobs may be lost: a key without a TTL was evicted 2 minutes ago.',
-    'Queue libraries store jobs in such keys. The policy volatile-tlru keeps them, unless ' +
-      `default-ttl or max-ttl is set. ${all}`,
-    cluster([n1!, n2!, n3!]),
-    [],
-    memory({ policy: 'allkeys-tlru', nextFrom: 'main', evictedWithoutTtlMsAgo: 120_000 }),
-  ],
-  [
-    'Memory is full, so writes are rejected.',
-    `The link eu is interrupted. ${all}`,
-    cluster([n1!, n2!, n3!]),
-    [link('eu', { state: 'waits' })],
-    memory({}),
-  ],
-  [
-    'Healthy: any one node can fail.',
-    all,
-    cluster([n1!, n2!, n3!]),
-    [],
-    memory({ policy: 'allkeys-tlru', nextFrom: 'main' }),
-  ],
-  [
-    'The disk of n2 is full.',
-    `The link eu is interrupted. ${all}`,
-    cluster([n1!, row('n2', { says: disk(0) }), n3!]),
-    [link('eu', { state: 'waits' })],
-  ],
-  ['Healthy: any one node can fail.', all, cluster([n1!, n2!, n3!]), [link('eu')]],
-  [
-    'The link eu is refused.',
-    all,
-    cluster([n1!, n2!, n3!]),
-    [link('eu', { state: 'waits', server: 'eu:1' })],
-  ],
-  ['The link eu is interrupted.', all, cluster([n1!, n2!, n3!]), [link('eu', { state: 'waits' })]],
-  [
-    'The link us is 5 minutes behind.',
-    `The link eu is paused. ${all}`,
-    cluster([n1!, n2!, n3!]),
-    [link('us', { behindMs: 300_000 }), link('eu', { state: 'paused' })],
-  ],
-  [
-    'The disk of n2 has only 10.0 MB left.',
-    all,
-    cluster([n1!, row('n2', { says: disk(10 * 2 ** 20) }), row('n3', { says: disk(2 ** 29) })]),
-  ],
-  [
-    'A certificate of n1 expires in 5 days.',
-    `A certificate of n2 has expired. ${all}`,
-    cluster([
-      row('n1', { says: certificate(5 * dayMs, true) }),
-      row('n2', { says: certificate(-dayMs, true) }),
-      row('n3', { says: certificate(90 * dayMs, false) }),
-    ]),
-  ],
-  [
-    'n1 has written no backup for 3 days.',
-    `The clock of n2 is 5.0 s slow. ${all}`,
-    cluster([
-      row('n1', { says: { backupAgeMs: 3 * dayMs, clockAheadMs: 100 } as NodeFacts }),
-      row('n2', { says: { backupAgeMs: dayMs, clockAheadMs: -5000 } as NodeFacts }),
-      row('n3', { says: { backupAgeMs: null } as NodeFacts }),
-    ]),
-  ],
+it.each<[string, string, ClusterNodes]>([
+  ['Healthy: any one node can fail.', all, cluster([n1!, n2!, n3!])],
   [
     'Healthy: any two nodes can fail.',
     'Each write reaches 3 of 5 nodes before it is answered.',
@@ -150,27 +65,15 @@ it.each<[string, string, ClusterNodes, (readonly LinkStatus[])?, (Eviction | nul
     'n3 has no vote until it has caught up, in about 40 s. Each write needs both n1 and n2.',
     cluster([n1!, n2!, row('n3', { role: 'learner', snapshot: 0.8 })]),
   ],
-  [
-    'n2 has been unreachable for 20 s.',
-    `The link eu is interrupted. ${seeLog} Each write needs both n1 and n3.`,
-    cluster([n1!, row('n2', silent), n3!]),
-    [link('eu', { state: 'waits' })],
-  ],
   ['Healthy, but there is only one voter.', 'With three nodes, any one can fail.', cluster([n1!])],
   [
     'No leader: writes wait.',
-    `n2 has been unreachable for 20 s. n3 has been unreachable for 20 s. ${seeLog}`,
-    cluster([n1!, row('n2', silent), row('n3', silent)], null),
-  ],
-  [
-    'n2 is unreachable.',
-    `${seeLog} Each write needs both n1 and n3.`,
-    cluster([n1!, row('n2', { ...silent, silentSince: 1 }), n3!]),
-  ],
-  [
-    'Healthy: any one node can fail.',
-    `Less than 15% of the disk of n2 is free. ${all}`,
-    cluster([n1!, row('n2', { says: disk(0.14 * 2 ** 30) }), n3!]),
+    `${remedies['no-leader']} n2 has been unreachable for 20 s. n3 is unreachable. ` +
+      remedies.unreachable,
+    {
+      ...cluster([n1!, row('n2', silent), row('n3', silent)], null),
+      findings: mergeFindings([unreachable('n2', 20_000), unreachable('n3', null)], false),
+    },
   ],
   [
     'Healthy: any one node can fail.',
@@ -182,16 +85,16 @@ it.each<[string, string, ClusterNodes, (readonly LinkStatus[])?, (Eviction | nul
     `n4 has not been started yet. ${all}`,
     cluster([n1!, n2!, n3!, row('n4', { role: 'learner', silentSince: 0 })]),
   ],
-])('%s %s', (title, more, nodes, links = [], eviction = null) => {
+])('%s %s', (title, more, nodes) => {
   const timeLeft = new Map([['n3', 40_000]]);
-  expect(sentenceOf({ cluster: nodes, links, eviction, timeLeft, now })).toEqual({ title, more });
+  expect(sentenceOf({ cluster: nodes, timeLeft, now })).toEqual({ title, more });
 });
 
 it('is not healthy with a stuck queue, and names one that grows', () => {
   const say = (state: string, counts: object) => {
     const mail = { key: 'mail', db: 0, state, length: 50, change: 9, stuckMs: 40_000, groups: [] };
     const queues = { queues: [mail], stuck: 0, growing: 0, ...counts } as unknown as QueuePage;
-    const others = { links: [], eviction: null, timeLeft: new Map(), now };
+    const others = { timeLeft: new Map(), now };
     return sentenceOf({ cluster: cluster([n1!, n2!, n3!]), queues, ...others });
   };
   expect(say('stuck', { stuck: 1 }).title).toBe(

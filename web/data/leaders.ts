@@ -10,6 +10,12 @@ import { showNote } from './notes.js';
 import { goTo } from './route.js';
 import { chooseShard, shardNames } from './shards.js';
 
+const because = {
+  'hung-disk': ', because its disk hung',
+  'slow-disk': ', because its disk was slow',
+  pauses: ', because its process kept pausing',
+} as const;
+
 export function leaderChangeReason(why: LeaderReason): string {
   switch (why.kind) {
     case 'first':
@@ -17,7 +23,7 @@ export function leaderChangeReason(why: LeaderReason): string {
     case 'silent':
       return `${why.node} did not respond for ${about(why.ms)}.`;
     case 'handed-over':
-      return `${why.node} transferred the leadership.`;
+      return `${why.node} transferred the leadership${why.ailment ? because[why.ailment] : ''}.`;
     case 'cut-off':
       return `${why.node} lost contact with a majority, and was elected again.`;
     case 'restarted':

@@ -4,7 +4,6 @@
  */
 
 import { useState } from 'preact/hooks';
-import type { Eviction } from '../../src/features/inspection/shapes/eviction.js';
 import type { Leaders } from '../../src/features/inspection/shapes/leaders.js';
 import type { ClusterNodes } from '../../src/features/inspection/shapes/nodes.js';
 import type { QueuePage } from '../../src/features/inspection/shapes/queues.js';
@@ -30,7 +29,6 @@ import { ThisCluster } from './nodes/this-cluster.js';
 const nodesMs = 1000;
 const leadersMs = 1500;
 const linksMs = 2000;
-const evictionMs = 5000;
 const queuesMs = 5000;
 
 const dialogs = { transfer: TransferLeadership, remove: RemoveNode, start: HowToStart } as const;
@@ -60,7 +58,6 @@ export function Nodes() {
   const { value: cluster, refusal } = usePolled<ClusterNodes>('v1/cluster/nodes', nodesMs);
   const { value: leaders } = usePolled<Leaders>('v1/cluster/leaders', leadersMs);
   const links = usePolled<LinksReport>('v1/links', linksMs).value?.links ?? [];
-  const memory = usePolled<Eviction>(may('info') ? 'v1/eviction?count=0' : null, evictionMs);
   const queues = usePolled<QueuePage>(may('type') ? 'v1/queues?count=10' : null, queuesMs).value;
   const isSilent = useStore(clusterNow).silentSince !== null;
   const timeLeft = useTimeLeft(cluster);
@@ -73,7 +70,7 @@ export function Nodes() {
   }
   const { title, more } = isSilent
     ? { title: 'The state of the nodes is unknown.', more: 'This is their last known state.' }
-    : sentenceOf({ cluster, links, eviction: memory.value, queues, timeLeft, now });
+    : sentenceOf({ cluster, queues, timeLeft, now });
   const terms = leaders?.terms ?? [];
   return (
     <div class="page">

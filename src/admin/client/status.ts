@@ -3,6 +3,8 @@
  * down, paused or stuck are shown as such.
  */
 
+import { finding, mergeFindings, unreachable } from '../../group/findings.js';
+import type { Finding } from '../../group/node-reports.js';
 import { formatHostPort, type HostPort, readHostPort } from '../../net/host-port.js';
 import { CommandError } from '../command-error.js';
 import { ask } from './ask.js';
@@ -49,6 +51,8 @@ export interface NodeStatus {
   readonly memory: number | null;
   /** Present if something does not fit the node's memory-limit. */
   readonly memoryWarning?: string;
+  /** Present if the node finds something wrong. */
+  readonly findings?: readonly Finding[];
   readonly clients: number | null;
   /** Progress in percent while the node loads its data at the start, otherwise null. */
   readonly loading: number | null;
@@ -61,7 +65,15 @@ export interface NodeStatus {
 /** Time limit for an answer in ms. A node on a busy machine can take longer than a second. */
 const answerMs = 2500;
 
-const sections = ['raft', 'memory', 'keyspace', 'clients', 'persistence', 'replication'];
+const sections = [
+  'raft',
+  'memory',
+  'keyspace',
+  'clients',
+  'persistence',
+  'replication',
+  'findings',
+];
 const questions = sections.map((section) => ['INFO', section]);
 
 /** The answer of one node. */
@@ -126,6 +138,9 @@ function roleIn(info: ReadonlyMap<string, string>): NodeStatus['role'] {
 
 function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeStatus {
   const number = (name: string) => Number(info.get(name) ?? 0);
+  const findings = [...info]
+    .filter(([name]) => /^finding\d+$/.test(name))
+    .map(([, text]) => JSON.parse(text) as Finding);
   return {
     node: info.get('node_id') || endpoint.id,
     address: formatHostPort(endpoint.address),
@@ -139,6 +154,7 @@ function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeSt
     keys: Number(/keys=(\d+)/.exec(info.get('db0') ?? '')?.[1] ?? 0),
     memory: number('used_memory'),
     ...(info.get('memory_warning') ? { memoryWarning: info.get('memory_warning')! } : {}),
+    ...(findings.length > 0 ? { findings } : {}),
     clients: number('connected_clients'),
     loading: info.get('loading') === '1' ? number('loading_loaded_perc') : null,
     read:
@@ -181,6 +197,23 @@ export function refusalIn(nodes: readonly NodeStatus[]): string | null {
   const refusing = nodes.find(({ refusal }) => refusal !== null);
   if (refusing === undefined) return null;
   return `the status of ${refusing.node} is not known: ${errorForPeople(refusing.refusal!)}`;
+}
+
+/** Returns what is wrong with the cluster, the most urgent first. */
+export function findingsIn(nodes: readonly NodeStatus[]): Finding[] {
+  const reported = nodes.flatMap(({ findings = [] }) => findings);
+  const unknown = nodes.flatMap(({ node, role, refusal }) => {
+    if (refusal !== null) {
+      const cause = `The status of ${node} is not known: ${errorForPeople(refusal)}.`;
+      return { ...finding('unreachable', node, cause), remedy: 'Correct that, and ask again.' };
+    }
+    return role === 'down' || role === 'paused' || role === 'no answer'
+      ? unreachable(node, null)
+      : [];
+  });
+  // A node that refuses to answer may be the leader.
+  const mayHaveLeader = leaderOf(nodes) !== null || refusalIn(nodes) !== null;
+  return mergeFindings([...reported, ...unknown], mayHaveLeader);
 }
 
 /** If several nodes claim to be the leader, the one with the highest term counts. */

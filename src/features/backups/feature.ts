@@ -1,4 +1,6 @@
 /** Backups: those that clients read from a node, and those that it writes on a schedule. */
+import { duration, finding } from '../../group/findings.js';
+import type { Finding } from '../../group/node-reports.js';
 import type { Extension, InfoFields } from '../../server/extension.js';
 import type { Server } from '../../server/server.js';
 import type { FeatureHost } from '../feature.js';
@@ -40,6 +42,7 @@ function create({ server, config, logger }: FeatureHost): BackupParts {
     info: [
       { section: 'Persistence', after: 'module_fork_last_cow_size', fields: () => info(server) },
     ],
+    findings: () => findings(server, schedule),
     checks: [() => backups.tick()],
     forget: (client) => backups.forget(client),
     openFiles: () => schedule.start(),
@@ -54,6 +57,15 @@ function info({ sharedSettings, clock }: Server): InfoFields {
     ['backup_last_time', Math.floor((lastBackup(sharedSettings)?.takenAtMs ?? 0) / 1000)],
     ['backup_age_seconds', Number.isFinite(ageMs) ? Math.floor(ageMs / 1000) : -1],
   ];
+}
+
+const backupAgeMsMax = 2 * 86_400_000;
+
+function findings({ nodeId, clock, stats }: Server, { ageMs }: BackupSchedule): Finding[] {
+  // A node that has never written a backup counts from its start.
+  const ms = ageMs === Number.POSITIVE_INFINITY ? clock.wallMs() - stats.startedAtMs : ageMs;
+  if (ms === null || ms <= backupAgeMsMax) return [];
+  return [finding('backup', nodeId, `${nodeId} has written no backup for ${duration(ms)}.`)];
 }
 
 function metrics(server: Server, schedule: BackupSchedule): Metric[] {

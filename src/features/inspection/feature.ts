@@ -2,6 +2,7 @@
  * What the console and operators see of keys, queues, clients and nodes, and the jobs that they
  * start. No command of a client depends on it.
  */
+
 import { leadersLog } from '../../group/log-report.js';
 import { sendersByNumber } from '../../server/clients/senders.js';
 import type { Extension } from '../../server/extension.js';
@@ -25,6 +26,7 @@ import { nodeFacts } from './node-facts.js';
 import { EvictedJobs } from './queues/evicted-jobs.js';
 import { queueMetrics } from './queues/queue-metrics.js';
 import { QueueWatch } from './queues/queue-watch.js';
+import { StuckQueues } from './queues/stuck-queues.js';
 import { inspectionRoutes } from './routes.js';
 
 type Parts = ReturnType<typeof createParts>;
@@ -33,7 +35,12 @@ export interface Inspection extends Extension, Parts {}
 export const inspection: HttpFeature<Inspection> = {
   create(host) {
     const parts = createParts(host);
-    return { ...parts, answers: answersOf(host, parts), checks: checksOf(host.server, parts) };
+    return {
+      ...parts,
+      answers: answersOf(host, parts),
+      checks: checksOf(host.server, parts),
+      findings: () => [...parts.evictedJobs.findings(), ...parts.stuckQueues.findings()],
+    };
   },
   routes: inspectionRoutes,
   metrics: queueMetrics,
@@ -51,6 +58,7 @@ function createParts({ server, logger, use }: FeatureHost) {
   const keyScans = new KeyScanScheduler({ group, clock, table });
   const keyUses = new KeyUses(clock, () => chance.below(2 ** 32) / 2 ** 32);
   usage.sampler = keyUses;
+  const queueWatch = new QueueWatch({ group, clock, listeners, faults });
   const onJobsEvicted = (keys: number) => logger.warn({ keys }, jobsEvicted);
   return {
     keyHistory,
@@ -58,7 +66,8 @@ function createParts({ server, logger, use }: FeatureHost) {
     keyUses,
     senderExchange: new SenderExchange({ nodeId, others, clock, senders, keyHistory }),
     jobs: new Jobs({ nodeId, group, clock, table, faults, keyScans }),
-    queueWatch: new QueueWatch({ group, clock, listeners, faults }),
+    queueWatch,
+    stuckQueues: new StuckQueues(server, queueWatch),
     evictedJobs: new EvictedJobs({ group, report, clock, onJobsEvicted }),
     metricHistory: new MetricHistory(server),
     changeTimes: new ChangeTimes({ group, report, sharedSettings, clock }),
@@ -101,6 +110,7 @@ function checksOf({ faults }: Server, parts: Parts): readonly (() => void)[] {
     faults.guarded('looking for evicted jobs', () => parts.evictedJobs.tick()),
     faults.guarded('counting the uses of keys', () => parts.keyUses.tick()),
     faults.guarded('looking for queues', () => parts.queueWatch.tick()),
+    () => parts.stuckQueues.tick(),
     faults.guarded('asking who has changed keys', () => parts.senderExchange.tick()),
   ];
 }

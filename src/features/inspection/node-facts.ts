@@ -1,8 +1,9 @@
 /** The facts that this node reports about itself for the overview of the cluster. */
 
-import type { GroupReport } from '../../group/group.js';
+import type { Group, GroupReport } from '../../group/group.js';
 import type { CertificateFacts, NodeFacts } from '../../group/node-reports.js';
 import type { Clock } from '../../ports.js';
+import type { Diagnosis } from '../../server/diagnosis/diagnosis.js';
 import type { MachineUsage } from '../../server/metrics/machine-usage.js';
 import { residentBytes } from '../../server/metrics/memory.js';
 import type { ServerStats } from '../../server/metrics/stats.js';
@@ -11,6 +12,8 @@ import { version } from '../../version.js';
 
 interface NodeFactsParts {
   readonly report: GroupReport;
+  readonly group: Pick<Group, 'health'>;
+  readonly diagnosis: Diagnosis;
   readonly stats: ServerStats;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly settings: SettingsAccess;
@@ -44,5 +47,7 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     receivedBytes: report.receivedBytes(),
     lease: report.leases(),
     memory: report.memory.facts(),
+    health: parts.group.health.own,
+    findings: parts.diagnosis.findings(),
   };
 }

@@ -1,5 +1,6 @@
-/** Shows the incoming links in INFO and in the metrics. Only the leader knows their state. */
-import type { LinkStatus } from '../../group/node-reports.js';
+/** Shows the incoming links in INFO, metrics and findings. Only the leader knows their state. */
+import { duration, finding } from '../../group/findings.js';
+import type { Finding, LinkStatus } from '../../group/node-reports.js';
 import type { InfoFields } from '../../server/extension.js';
 import { counter, gauge, type Metric, type Sample, secondsOf } from '../http/metric.js';
 
@@ -10,6 +11,17 @@ export function linkInfo(statuses: readonly LinkStatus[]): InfoFields {
     `state=${state},behind_seconds=${seconds(behindMs)},behind_entries=${behindEntries ?? -1},` +
       `keys=${keys},copies=${copies}`,
   ]);
+}
+
+const behindMsMax = 30_000;
+
+export function linkFindings({ name, state, behindMs, server }: LinkStatus): Finding[] {
+  const is = (what: string) => [finding('link', null, `The link ${name} is ${what}.`)];
+  if (state === 'waits') return is(server ? 'refused' : 'interrupted');
+  if (state === 'paused') return is('paused');
+  return state === 'follows' && (behindMs ?? 0) > behindMsMax
+    ? is(`${duration(behindMs!)} behind`)
+    : [];
 }
 
 export function linkMetrics(statuses: readonly LinkStatus[]): Metric[] {

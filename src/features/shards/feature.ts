@@ -10,7 +10,7 @@ import { Checks, checkRequest } from './check/checks.js';
 import { createForwarding, type Forwarding } from './forwarding/forwarding.js';
 import { setupOf } from './joining.js';
 import { LeaderTask } from './leader-task.js';
-import { shardMetrics } from './metrics.js';
+import { shardFindings, shardMetrics } from './metrics.js';
 import { moveCommands } from './moves/move-commands.js';
 import { Mover } from './moves/mover.js';
 import { factsAsTarget, spaceAfterEviction } from './moves/target-check.js';
@@ -110,6 +110,7 @@ function create(host: FeatureHost): ShardParts {
     },
     info: [{ section: 'raft', fields: () => (log.state === null ? [] : peers.infoFields()) }],
     checks: [check, () => checks.endAbandoned(), forwarding.check],
+    findings: () => shardFindings(log, news),
     forget: forwarding.forget,
     stop() {
       log.stop();

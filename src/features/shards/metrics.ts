@@ -1,4 +1,6 @@
 /** The metrics of a shard. Only its leader knows how moves and the other shards are doing. */
+import { finding } from '../../group/findings.js';
+import type { Finding } from '../../group/node-reports.js';
 import type { Server } from '../../server/server.js';
 import {
   countSlots,
@@ -23,6 +25,18 @@ interface Parts {
   readonly mover: Mover;
   readonly news: NewsExchange;
   readonly messages: MessageRelay;
+}
+
+function unservedSlots({ owners, isRestored, id }: ShardState, news: NewsExchange): number {
+  return countSlots((isRestored ? [id] : news.silent).flatMap((each) => slotsOf(owners, each)));
+}
+
+export function shardFindings({ asLeader }: ShardLog, news: NewsExchange): Finding[] {
+  if (asLeader === null) return [];
+  const count = unservedSlots(asLeader, news) + countSlots(asLeader.contested ?? []);
+  return count === 0
+    ? []
+    : [finding('unserved-slots', null, `No shard serves ${count} of the slots.`)];
 }
 
 export function shardMetrics(
@@ -61,9 +75,7 @@ export function shardMetrics(
       'Hash slots whose shard does not answer, has no leader, or needs a repair.',
       group.isLeader && shardName.isUnassigned
         ? [[HASH_SLOTS, { shard: live.shardName }]]
-        : of(asLeader, ({ owners, isRestored, id }) =>
-            countSlots((isRestored ? [id] : news.silent).flatMap((each) => slotsOf(owners, each))),
-          ),
+        : of(asLeader, (known) => unservedSlots(known, news)),
     ),
     gauge(
       'shard_contested_slots',

@@ -317,6 +317,11 @@ export class ReplicatedGroup implements Group {
     return this.options.state.machine.keyspace;
   }
 
+  get isFull(): boolean {
+    const { keyspace } = this.options.state.machine;
+    return !keyspace.isReleased && !keyspace.canMakeRoom();
+  }
+
   untilKeys(): Promise<void> {
     return this.options.state.untilKeys();
   }

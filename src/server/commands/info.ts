@@ -13,6 +13,7 @@ import type { Acl } from '../acl/acl.js';
 import type { Client } from '../clients/client.js';
 import type { ClientPause } from '../clients/client-pause.js';
 import type { ClientsBudget } from '../clients/memory/budget.js';
+import type { Diagnosis } from '../diagnosis/diagnosis.js';
 import type { InfoFields as Fields, InfoAddition } from '../extension.js';
 import type { Extensions } from '../extensions.js';
 import type { LiveSettings } from '../live-settings.js';
@@ -46,6 +47,7 @@ export interface InfoCommandParts {
   readonly logRewrite: LogRewrite;
   readonly machineUsage: MachineUsage;
   readonly usage: UsageMeter;
+  readonly diagnosis: Diagnosis;
   readonly pause: ClientPause;
   readonly pubsub: PubSub;
   readonly tracking: Tracking;
@@ -84,6 +86,12 @@ const ownSections: readonly Section[] = [
   section('Keyspace', keyspace),
   section('TLS', tls),
   section('Raft', ({ report }) => [...report.raftInfo(), ...leaseFields(report.leases())]),
+  section(
+    'Findings',
+    ({ diagnosis }) =>
+      diagnosis.findings().map((each, at) => [`finding${at}`, JSON.stringify(each)]),
+    false,
+  ),
 ];
 
 export function infoCommands(parts: InfoCommandParts): LocalSpec[] {

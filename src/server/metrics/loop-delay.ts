@@ -3,13 +3,24 @@
  * because a 10 ms timer would be a large part of the load of an idle node.
  */
 
-import { createHistogram } from 'node:perf_hooks';
 import type { Clock } from '../../ports.js';
 
 const sampleMs = 10;
+/** Number of seconds that count as the present. */
+const windowSeconds = 20;
+/** The event loop is often late if it has this delay in this number of those seconds. */
+const longMs = 250;
+const longSecondsMin = 5;
+
+interface Second {
+  readonly number: number;
+  readonly delaysMs: number[];
+  hasLongDelay: boolean;
+}
 
 export class LoopDelay {
-  private readonly histogram = createHistogram();
+  private seconds: Second[] = [];
+  private maxMs = 0;
   /** Stops the timer. Null while nothing is measured. */
   private cancel: (() => void) | null = null;
   private sampledAtMs = 0;
@@ -24,11 +35,19 @@ export class LoopDelay {
     this.cancel = on ? this.clock.every(sampleMs, () => this.sample()) : null;
   }
 
-  /** Delays in milliseconds since the last reset. */
+  /** Delays in ms: the percentile of the last seconds, and the maximum since the last reset. */
   get late(): { readonly p99: number; readonly max: number } {
-    const { count, max } = this.histogram;
-    if (count === 0) return { p99: 0, max: 0 };
-    return { p99: this.histogram.percentile(99) / 1e6, max: max / 1e6 };
+    const sorted = Float64Array.from(this.recent.flatMap(({ delaysMs }) => delaysMs)).sort();
+    return { p99: sorted[Math.ceil(0.99 * sorted.length) - 1] ?? 0, max: this.maxMs };
+  }
+
+  get isOftenLate(): boolean {
+    return this.recent.filter(({ hasLongDelay }) => hasLongDelay).length >= longSecondsMin;
+  }
+
+  private get recent(): readonly Second[] {
+    const first = this.clock.monotonicMs() / 1000 - windowSeconds;
+    return this.seconds.filter(({ number }) => number >= first);
   }
 
   /** Returns the longest delay since the previous call. */
@@ -39,14 +58,22 @@ export class LoopDelay {
   }
 
   reset(): void {
-    this.histogram.reset();
+    this.seconds = [];
+    this.maxMs = 0;
   }
 
   private sample(): void {
     const nowMs = this.clock.monotonicMs();
-    const lateMs = nowMs - this.sampledAtMs - sampleMs;
+    const lateMs = Math.max(0, nowMs - this.sampledAtMs - sampleMs);
     this.sampledAtMs = nowMs;
-    this.histogram.record(Math.max(1, Math.round(lateMs * 1e6)));
+    const number = Math.floor(nowMs / 1000);
+    if (this.seconds.at(-1)?.number !== number) {
+      this.seconds = [...this.recent, { number, delaysMs: [], hasLongDelay: false }];
+    }
+    const second = this.seconds.at(-1)!;
+    second.delaysMs.push(lateMs);
+    second.hasLongDelay ||= lateMs > longMs;
+    if (lateMs > this.maxMs) this.maxMs = lateMs;
     if (lateMs > this.worstMs) this.worstMs = lateMs;
   }
 }

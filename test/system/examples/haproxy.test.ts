@@ -16,9 +16,9 @@ async function startServer(port: number) {
     // HAProxy resets the connections of its checks.
     socket.on('error', () => socket.destroy());
     socket.on('data', (bytes) => {
-      if (!String(bytes).includes('PING')) socket.write(bytes);
+      if (!String(bytes).includes('GET /readyz')) socket.write(bytes);
       else if (counts.ignored > 0) counts.ignored--;
-      else socket.write('+PONG\r\n', () => counts.answered++);
+      else socket.end('HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n', () => counts.answered++);
     });
   });
   await once(server.listen(port, '127.0.0.1'), 'listening');
@@ -47,7 +47,7 @@ it('bears two slow checks, avoids dead nodes, and leaves one that hangs', async 
   const file = path.join(dir, 'haproxy.cfg');
   writeFileSync(
     file,
-    shown.replace(/:\d{4}\b/g, () => `:${ports[next++]}`),
+    shown.replace(/:\d{4}\b/g, () => `:${ports[next++]}`).replace(/ port \d+/g, ''),
   );
   // Only the last of the three nodes runs.
   const checks = await startServer(ports[3]!);

@@ -48,9 +48,7 @@ it('HAProxy accepts its configuration', () => {
   needs('haproxy');
   const page = readPage('docs/proxies.md');
   const [, whole = ''] = /```haproxy\n([\s\S]*?)```/.exec(page) ?? [];
-  const [, check = ''] = /```\n( +option tcp-check[\s\S]*?)```/.exec(page) ?? [];
-  expect(check).not.toBe('');
-  for (const text of [whole, whole.replace('  option redis-check\n', check)]) {
+  for (const text of [whole, whole.replace('/readyz', '/readyz?role=leader')]) {
     const dir = mkdtempSync(path.join(tmpdir(), 'tgcache-haproxy-'));
     const file = path.join(dir, 'haproxy.cfg');
     writeFileSync(file, text);

@@ -24,7 +24,7 @@ const ports = new Map<number, number>();
 const proxies: ChildProcess[] = [];
 
 function withFreePorts(text: string): string {
-  return text.replace(/\b[67]\d{3}\b/g, (port) => String(ports.get(Number(port))));
+  return text.replace(/\b[678]\d{3}\b/g, (port) => String(ports.get(Number(port))));
 }
 
 /** Runs a line of the page, and returns its output. */
@@ -48,7 +48,7 @@ beforeAll(async () => {
   for (const port of [6400, 6401, 6402, 6410]) ports.set(port, (await freePorts(1))[0]!);
   for (const first of [7001, 7101]) {
     const base = await freeBasePort(3);
-    for (const node of [0, 1, 2]) ports.set(first + node, base + node);
+    for (const node of [0, 1, 2, 1000, 1001, 1002]) ports.set(first + node, base + node);
   }
   mkdirSync(path.join(dir, example), { recursive: true });
   for (const name of readdirSync(path.join(root, example))) {

@@ -43,7 +43,7 @@ const fullOf = ({ isMemory }: Limit) =>
   isMemory ? 'Memory is full' : 'The maximum number of keys is reached';
 
 /** Returns why writes are rejected. Null if they are not. */
-export function whyRejected(view: Eviction): string | null {
+function whyRejected(view: Eviction): string | null {
   const limit = limitOf(view);
   if (limit === null || !isFull(limit)) return null;
   const what = fullOf(limit);

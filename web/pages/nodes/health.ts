@@ -18,6 +18,7 @@ export function healthOf({ silentSince, says, follows, snapshot }: NodeRow): Hea
   if (silentSince !== null) return silentSince === 0 ? 'new' : 'silent';
   if (snapshot !== null || (says?.loaded ?? null) !== null || follows?.needsSnapshot)
     return 'behind';
+  if (says?.health?.isStuck) return 'behind';
   const lacks = follows?.lacksEntries ?? 0;
   const isLate = (says?.standing?.behindMs ?? 0) > behindMsMin;
   return lacks > behindEntriesMin || (lacks > 0 && isLate) ? 'behind' : 'ok';

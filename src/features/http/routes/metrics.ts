@@ -5,6 +5,7 @@
 // The rest of the package takes long to load, and only collects metrics in other ways.
 
 import Registry from 'prom-client/lib/registry.js';
+import { checkNames } from '../../../group/findings.js';
 import type { KeyspaceInfo, RaftNumbers } from '../../../group/group.js';
 import { LatencyHistogram } from '../../../group/latency-histogram.js';
 import type { DiskSpace } from '../../../group/node-reports.js';
@@ -236,8 +237,25 @@ const families: readonly Family[] = [
   ),
   gauge(
     'event_loop_late_seconds',
-    'Event loop delay, 99th percentile.',
+    'Event loop delay, 99th percentile of the last 20 seconds.',
     ({ stats }) => stats.loopDelay.late.p99 / 1000,
+  ),
+  gauge('findings', 'What this node finds wrong now, by check.', ({ diagnosis }) => {
+    const found = diagnosis.findings();
+    return checkNames.map((check) => [
+      found.filter((each) => each.check === check).length,
+      { check },
+    ]);
+  }),
+  gauge(
+    'disk_longest_write_seconds',
+    'The longest write to the log in the last seconds, also if it has not ended.',
+    ({ group }) => group.health.own.worstDiskMs / 1000,
+  ),
+  gauge(
+    'process_paused_ratio',
+    'Share of the last 20 seconds in which the process was paused.',
+    ({ group }) => group.health.own.pausedPercent / 100,
   ),
   gauge('process_resident_bytes', 'Resident memory of the process.', () => residentBytes()),
   gauge('disk_free_bytes', 'Free space on the disk with the data.', disk('freeBytes')),

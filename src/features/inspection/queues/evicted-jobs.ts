@@ -3,7 +3,9 @@
  * store jobs in such keys, and no client gets an error when they are lost.
  */
 
+import { duration, finding } from '../../../group/findings.js';
 import type { Group, GroupReport } from '../../../group/group.js';
+import type { Finding } from '../../../group/node-reports.js';
 import type { Clock } from '../../../ports.js';
 
 export interface EvictedJobsParts {
@@ -16,6 +18,8 @@ export interface EvictedJobsParts {
 
 /** Minimum time between two warnings. */
 const warningMs = 600_000;
+/** Time for which an eviction is a finding. */
+const foundMs = 3_600_000;
 
 export class EvictedJobs {
   /** The count at the last check; null before the first one. */
@@ -29,6 +33,13 @@ export class EvictedJobs {
   /** Time since the last such eviction; null if there was none since this node started. */
   get msAgo(): number | null {
     return this.lastMs === null ? null : Math.round(this.parts.clock.monotonicMs() - this.lastMs);
+  }
+
+  findings(): Finding[] {
+    const { msAgo } = this;
+    if (msAgo === null || msAgo > foundMs || !this.parts.group.isLeader) return [];
+    const cause = `Jobs may be lost: a key without a TTL was evicted ${duration(msAgo)} ago.`;
+    return [finding('evicted-jobs', null, cause)];
   }
 
   /** Called periodically. Only the leader warns, as all nodes evict the same keys. */

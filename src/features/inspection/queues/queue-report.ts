@@ -146,16 +146,22 @@ export interface QueueParts {
   readonly queueWatch: QueueWatch;
 }
 
+/** Returns all queues with their states, the worst first. */
+export async function judgeQueues(server: Server, queueWatch: QueueWatch) {
+  const answers = await server.requests.askAll(waitedKeys, null, askMsMax);
+  const waiters = new Waiters(server, queueWatch, answers);
+  const judge = new Judge(server, waiters);
+  const all = [...queueWatch.all].map((queue) => judge.queue(queue)).sort(worstFirst);
+  return { all, silent: waiters.silent };
+}
+
 /** Returns rows for at most `most` queues, and as many groups. */
 export async function reportQueues(
   exchange: Exchange<QueueParts>,
   most: number,
 ): Promise<QueueReport> {
   const { server, parts } = exchange;
-  const answers = await server.requests.askAll(waitedKeys, null, askMsMax);
-  const waiters = new Waiters(server, parts.queueWatch, answers);
-  const judge = new Judge(server, waiters);
-  const all = [...parts.queueWatch.all].map((queue) => judge.queue(queue)).sort(worstFirst);
+  const { all, silent } = await judgeQueues(server, parts.queueWatch);
   const rights = new QueueRights(exchange);
   const readable = all.filter(({ watched }) => rights.maySee(watched.key));
   const shown = readable.slice(0, most);
@@ -165,7 +171,7 @@ export async function reportQueues(
   const shownGroups = new Set(visible.sort(worstFirst).slice(0, most));
   const nowMs = server.clock.wallMs();
   const rows = shown.map((queue) => queueRow(queue, shownGroups, nowMs));
-  return { all, rows, readable: readable.length, silent: waiters.silent };
+  return { all, rows, readable: readable.length, silent };
 }
 
 function trendOf({ backlog, state, stuckMs, waiting }: Judged): QueueTrend {
@@ -189,7 +195,7 @@ function groupRow(group: JudgedGroup): GroupRow {
 }
 
 /** Returns the number of queues and groups in this state. */
-export function countInState({ all }: QueueReport, state: QueueState): number {
+export function countInState({ all }: Pick<QueueReport, 'all'>, state: QueueState): number {
   let count = 0;
   for (const queue of all) {
     if (queue.state === state) count++;

@@ -1,4 +1,5 @@
 /** Shows each node in detail and the leadership history, for people who operate a cluster. */
+import { mergeFindings, unreachable } from '../../../group/findings.js';
 import type { ClusterNode } from '../../../group/group.js';
 import {
   countUncertainWrites,
@@ -6,6 +7,7 @@ import {
   parseLeadershipHistory,
 } from '../../../group/leadership-history.js';
 import type { MemberRow } from '../../../group/membership.js';
+import type { Finding } from '../../../group/node-reports.js';
 import { parseSpareNodes, spareNodesSetting } from '../../../group/spare-nodes.js';
 import { lastBackup } from '../../backups/last-backup.js';
 import { type Exchange, sendJson } from '../../http/exchange.js';
@@ -44,7 +46,15 @@ async function giveNodes({ response, server }: Exchange): Promise<void> {
     replaced: parseSpareNodes(server.sharedSettings.clusterSetting(spareNodesSetting)).replaced,
     backupAt: lastBackup(server.sharedSettings)?.takenAtMs ?? null,
   };
-  sendJson(response, 200, shape);
+  const findings = mergeFindings(findingsOf(shape.nodes, now), shape.leader !== null);
+  sendJson(response, 200, { ...shape, findings });
+}
+
+function findingsOf(nodes: readonly NodeRow[], now: number): Finding[] {
+  const silent = nodes.flatMap(({ id, silentSince: since }) =>
+    since ? unreachable(id, since === 1 ? null : now - since) : [],
+  );
+  return [...silent, ...nodes.flatMap(({ says }) => says?.findings ?? [])];
 }
 
 function newest(standings: readonly MemberStatus[]): MemberStatus | undefined {

@@ -2,11 +2,12 @@
  * The JSON of /v1/cluster/nodes: the state that each node reports, and what the leader knows about
  * it.
  */
-import type { Follower, NodeFacts, ReplacedMember } from '../../../group/node-reports.js';
+import type { Finding, Follower, NodeFacts, ReplacedMember } from '../../../group/node-reports.js';
 
 export type {
   Candidacy,
   DiskSpace,
+  Finding,
   Follower,
   MemberStatus,
   NodeFacts,
@@ -53,4 +54,6 @@ export interface ClusterNodes {
   readonly replaced: readonly ReplacedMember[];
   /** Unix time in ms of the newest backup. Null if there is none. */
   readonly backupAt: number | null;
+  /** What is wrong now, the most urgent first. Nodes up to 0.7 do not report this field. */
+  readonly findings?: readonly Finding[];
 }

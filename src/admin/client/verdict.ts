@@ -1,0 +1,38 @@
+/** What `cluster status` says of a cluster, and when it fails. */
+import type { Finding } from '../../group/node-reports.js';
+import { CommandError } from '../command-error.js';
+import { findingsIn, leaderOf, type NodeStatus, refusalIn } from './status.js';
+
+interface Summary {
+  /** Only a shard has a name. */
+  readonly name?: string;
+  readonly leader: string | null;
+  readonly nodes: readonly NodeStatus[];
+  readonly findings: readonly Finding[];
+}
+
+export function summaryOf(nodes: readonly NodeStatus[]): Summary {
+  return { leader: leaderOf(nodes)?.node ?? null, nodes, findings: findingsIn(nodes) };
+}
+
+/** Returns the table of the nodes, and below it what is wrong and what to do about it. */
+export function withProblems(table: string, nodes: readonly NodeStatus[]): string {
+  const problems = findingsIn(nodes).map(({ cause, remedy }) => `Problem: ${cause} ${remedy}`);
+  return [table, ...problems].join('\n');
+}
+
+/** @throws CommandError if a cluster has no leader or, with `isStrict`, any finding. */
+export function judgeStatus(clusters: readonly Summary[], isStrict = false): void {
+  const down = clusters.find(({ leader }) => leader === null);
+  if (down !== undefined) {
+    const text =
+      down.name === undefined ? 'there is no leader now' : `${down.name} has no leader now`;
+    // A node that refused the connection may be the leader.
+    throw new CommandError(refusalIn(down.nodes) ?? text);
+  }
+  const { length } = clusters.flatMap(({ findings }) => findings);
+  if (!isStrict || length === 0) return;
+  throw new CommandError(
+    `the check has found ${length === 1 ? 'a problem' : `${length} problems`}`,
+  );
+}

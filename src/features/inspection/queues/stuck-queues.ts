@@ -1,0 +1,44 @@
+/** Counts the stuck queues for the diagnosis. It names none, as not all users may know the keys. */
+import { finding } from '../../../group/findings.js';
+import type { Finding } from '../../../group/node-reports.js';
+import type { Server } from '../../../server/server.js';
+import { countInState, judgeQueues } from './queue-report.js';
+import type { QueueWatch } from './queue-watch.js';
+
+/** Each count asks all nodes for their workers. */
+const intervalMs = 10_000;
+
+export class StuckQueues {
+  private count = 0;
+  private dueMs: number | null = null;
+
+  constructor(
+    private readonly server: Server,
+    private readonly queueWatch: QueueWatch,
+  ) {}
+
+  /** Called periodically. */
+  tick(): void {
+    const { server, queueWatch } = this;
+    if (!server.group.isLeader || !queueWatch.mayHaveQueues) {
+      this.count = 0;
+      return;
+    }
+    const nowMs = server.clock.monotonicMs();
+    this.dueMs ??= nowMs + intervalMs;
+    if (nowMs < this.dueMs) return;
+    this.dueMs = null;
+    judgeQueues(server, queueWatch).then(
+      (report) => {
+        this.count = countInState(report, 'stuck');
+      },
+      (error: unknown) => server.faults.report('counting the stuck queues', error),
+    );
+  }
+
+  findings(): Finding[] {
+    const { count } = this;
+    const which = count === 1 ? 'A queue or group has' : `${count} queues or groups have`;
+    return count === 0 ? [] : [finding('stuck-queue', null, `${which} jobs and no worker.`)];
+  }
+}

@@ -1,0 +1,121 @@
+/** The checks that a node makes of itself, and a leader of its cluster. Features add their own. */
+import { duration, finding, unreachable } from '../../group/findings.js';
+import type { Group, GroupReport } from '../../group/group.js';
+import type { CertificateFacts, Finding } from '../../group/node-reports.js';
+import type { Clock } from '../../ports.js';
+import type { MachineUsage } from '../metrics/machine-usage.js';
+import type { ServerStats } from '../metrics/stats.js';
+
+export interface CheckedParts {
+  readonly nodeId: string;
+  readonly group: Group;
+  readonly report: GroupReport;
+  readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
+  readonly stats: ServerStats;
+  readonly machineUsage: Pick<MachineUsage, 'disk'>;
+  readonly certificates: () => readonly CertificateFacts[];
+}
+
+/** A disk of this latency is slow, even if those of the other nodes are no better. */
+const slowDiskMs = 100;
+const freeDiskPercentMin = 15;
+const clockMsMax = 2000;
+/** A follower is unreachable after this silence, although its connection is open. */
+const silentMsMax = 3000;
+
+function leadership({ nodeId, group, report }: CheckedParts): Finding[] {
+  if (report.loadingInfo() !== null)
+    return [finding('lagging', nodeId, `${nodeId} is loading its data.`)];
+  if (group.leader() === null)
+    return [finding('no-leader', nodeId, `${nodeId} has no contact to a leader.`)];
+  const { isStalled, isStuck, isLagging, own } = group.health;
+  if (own.ailment === 'hung-disk') return [];
+  if (isStuck || isLagging)
+    return [finding('lagging', nodeId, `${nodeId} is too far behind to serve clients.`)];
+  if (!isStalled || !group.isLeader) return [];
+  return [finding('stalled', null, 'Writes wait, because no majority stores them.')];
+}
+
+function followers({ group, report, clock }: CheckedParts): Finding[] {
+  if (!group.isLeader) return [];
+  const known = report.memberStatus()?.followers ?? [];
+  return group.nodes().flatMap(({ id, connected, lostAt }) => {
+    if (!connected) return unreachable(id, lostAt === null ? null : clock.wallMs() - lostAt);
+    const silentMs = known.find(({ node }) => node === id)?.heardMsAgo ?? 0;
+    return silentMs > silentMsMax ? unreachable(id, silentMs) : [];
+  });
+}
+
+function diskSpeed({ nodeId, group }: CheckedParts): Finding[] {
+  const { ailment, diskMs, worstDiskMs } = group.health.own;
+  if (ailment === 'hung-disk') {
+    const cause = `The disk of ${nodeId} hangs: a write has waited for ${duration(worstDiskMs)}.`;
+    return [finding(ailment, nodeId, cause)];
+  }
+  if (ailment !== 'slow-disk' && group.health.lastingDiskMs < slowDiskMs) return [];
+  return [
+    finding('slow-disk', nodeId, `The disk of ${nodeId} is slow: a write takes ${diskMs} ms.`),
+  ];
+}
+
+function processSpeed({ nodeId, group, stats }: CheckedParts): Finding[] {
+  const { ailment, pausedPercent } = group.health.own;
+  if (ailment === 'pauses') {
+    const cause = `The process of ${nodeId} pauses for ${pausedPercent}% of the time.`;
+    return [finding(ailment, nodeId, cause)];
+  }
+  if (!stats.loopDelay.isOftenLate) return [];
+  return [finding('overloaded', nodeId, `${nodeId} is overloaded: its event loop is often late.`)];
+}
+
+function keyspace({ group }: CheckedParts): Finding[] {
+  if (!group.isLeader || !group.isFull) return [];
+  const { maxkeys, size } = group.keyspace();
+  const what =
+    maxkeys > 0 && size >= maxkeys ? 'The maximum number of keys is reached' : 'Memory is full';
+  return [finding('memory-full', null, `${what}, and no key can be evicted: writes are refused.`)];
+}
+
+function memoryLimit({ nodeId, report }: CheckedParts): Finding[] {
+  const { warning } = report.memory.facts();
+  return warning === null
+    ? []
+    : [finding('memory-limit', nodeId, `${nodeId} has too little memory.`)];
+}
+
+function diskSpace({ nodeId, machineUsage: { disk } }: CheckedParts): Finding[] {
+  if (disk === null || disk.freeBytes * 100 >= disk.totalBytes * freeDiskPercentMin) return [];
+  const percent = Math.floor((100 * disk.freeBytes) / disk.totalBytes);
+  return [finding('full-disk', nodeId, `Only ${percent}% of the disk of ${nodeId} is free.`)];
+}
+
+function certificate({ nodeId, certificates, clock }: CheckedParts): Finding[] {
+  const due = certificates().filter(({ isDue }) => isDue);
+  if (due.length === 0) return [];
+  const leftMs = Math.min(...due.map(({ expiresAtMs }) => expiresAtMs)) - clock.wallMs();
+  const when = leftMs > 0 ? `expires in ${duration(leftMs)}` : 'has expired';
+  return [finding('certificate', nodeId, `A certificate of ${nodeId} ${when}.`)];
+}
+
+function wallClock({ nodeId, report }: CheckedParts): Finding[] {
+  const aheadMs = report.raftNumbers().clockAheadMs;
+  if (Math.abs(aheadMs) < clockMsMax) return [];
+  const how = `${duration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'fast' : 'slow'}`;
+  return [finding('clock', nodeId, `The clock of ${nodeId} is ${how}.`)];
+}
+
+const checks = [
+  leadership,
+  followers,
+  diskSpeed,
+  processSpeed,
+  keyspace,
+  memoryLimit,
+  diskSpace,
+  certificate,
+  wallClock,
+];
+
+export function runChecks(parts: CheckedParts): Finding[] {
+  return checks.flatMap((check) => check(parts));
+}

@@ -1,0 +1,90 @@
+/**
+ * What is wrong at this node now. It needs neither the disk nor another node. Findings that last
+ * are written to the log once, and again when they end.
+ */
+import { finding } from '../../group/findings.js';
+import type { Finding } from '../../group/node-reports.js';
+import type { Extensions } from '../extensions.js';
+import { type CheckedParts, runChecks } from './checks.js';
+
+interface DiagnosisParts extends CheckedParts {
+  readonly extensions: Pick<Extensions, 'all'>;
+  readonly onWarning: (fields: Record<string, unknown>, text: string) => void;
+}
+
+const intervalMs = 1000;
+/** A finding is logged after this time, so that an election or a restart causes no warning. */
+const lastingMs = 10_000;
+/** These checks have waited by themselves. */
+const loggedAtOnce: readonly string[] = ['hung-disk', 'slow-disk', 'pauses', 'stalled'];
+/** Time for which a refusal is reported. It is longer than the usual interval of scrapes. */
+const refusalMs = 60_000;
+
+/** Remembers when a counter has last risen. */
+class Rise {
+  private count = 0;
+  private atMs = Number.NEGATIVE_INFINITY;
+
+  isRecent(count: number, nowMs: number): boolean {
+    if (count > this.count) this.atMs = nowMs;
+    this.count = count;
+    return nowMs - this.atMs < refusalMs;
+  }
+}
+
+export class Diagnosis {
+  private readonly refusedWrites = new Rise();
+  private readonly rejectedClients = new Rise();
+  private readonly open = new Map<string, { readonly sinceMs: number; logged: Finding | null }>();
+  private dueMs = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly parts: DiagnosisParts) {}
+
+  findings(): readonly Finding[] {
+    const added = this.parts.extensions.all.flatMap((extension) => extension.findings?.() ?? []);
+    return [...runChecks(this.parts), ...this.refusals(), ...added];
+  }
+
+  private *refusals(): Iterable<Finding> {
+    const { nodeId, stats, clock } = this.parts;
+    const nowMs = clock.monotonicMs();
+    if (this.refusedWrites.isRecent(stats.errorsByCode.get('OOM') ?? 0, nowMs)) {
+      yield finding(
+        'refused-writes',
+        nodeId,
+        `${nodeId} has refused writes for lack of memory in the last minute.`,
+      );
+    }
+    if (this.rejectedClients.isRecent(stats.rejectedConnections, nowMs)) {
+      yield finding(
+        'rejected-clients',
+        nodeId,
+        `${nodeId} has refused connections in the last minute.`,
+      );
+    }
+  }
+
+  /** Called periodically. */
+  log(): void {
+    const { clock, onWarning, report } = this.parts;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.dueMs || report.clusterId === null || report.loadingInfo() !== null) return;
+    this.dueMs = nowMs + intervalMs;
+    const present = new Map(this.findings().map((each) => [`${each.check} ${each.node}`, each]));
+    for (const [key, { logged }] of this.open) {
+      if (present.has(key)) continue;
+      this.open.delete(key);
+      if (logged !== null) onWarning(fieldsOf(logged), `no longer found: ${logged.cause}`);
+    }
+    for (const [key, each] of present) {
+      const state = this.open.get(key) ?? { sinceMs: nowMs, logged: null };
+      this.open.set(key, state);
+      const isDue = nowMs - state.sinceMs >= lastingMs || loggedAtOnce.includes(each.check);
+      if (state.logged !== null || !isDue) continue;
+      state.logged = each;
+      onWarning(fieldsOf(each), `${each.cause} ${each.remedy}`);
+    }
+  }
+}
+
+const fieldsOf = ({ check, node }: Finding) => ({ check, about: node });

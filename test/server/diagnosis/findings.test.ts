@@ -1,0 +1,127 @@
+/** The console, INFO, the metrics and the log show the same findings, and only present ones. */
+import { readFileSync } from 'node:fs';
+import { expect, it, vi } from 'vitest';
+import { backups } from '../../../src/features/backups/feature.js';
+import { linkFindings } from '../../../src/features/links/link-metrics.js';
+import { type Check, checkNames, remedies } from '../../../src/group/findings.js';
+import type { Finding, LinkStatus } from '../../../src/group/node-reports.js';
+import { runChecks } from '../../../src/server/diagnosis/checks.js';
+import { firstInQuick } from '../../harness/quick.js';
+import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
+import type { ScenarioNode } from '../../harness/scenario/scenario-node.js';
+import { sicken, writeFor } from '../../node/health/sicken.js';
+
+const findingsAt = async (node: ScenarioNode): Promise<Finding[]> =>
+  JSON.parse((await node.http('GET', '/v1/cluster/nodes')).body.toString()).findings;
+const checksAt = async (node: ScenarioNode) =>
+  (await findingsAt(node)).map((each) => `${each.check} ${each.node}`);
+const read = (name: string) => readFileSync(new URL(`../../../${name}`, import.meta.url), 'utf8');
+
+it.each(firstInQuick(1, ['hung-disk', 'slow-disk', 'pauses'] as const))(
+  'names the node with %s everywhere',
+  async (check) => {
+    const cluster = await startCluster();
+    const [sick, other] = [cluster.node('n1'), cluster.node('n2')];
+    expect(await checksAt(other)).toEqual([]);
+    const heal = sicken(sick, check);
+    await writeFor(other, 15_000);
+    expect(await checksAt(sick)).toEqual([`${check} n1`]);
+    expect(JSON.parse((await sick.info('findings')).get('finding0')!)).toMatchObject({ check });
+    expect((await sick.http('GET', '/metrics')).body.toString()).toContain(
+      `tgcache_findings{check="${check}"} 1`,
+    );
+    heal();
+    await writeFor(other, check === 'hung-disk' ? 2000 : 25_000);
+    expect(await checksAt(other)).toEqual([]);
+    expect(sick.log.filter(({ fields }) => fields.check === check).map(({ text }) => text)).toEqual(
+      [expect.stringContaining(remedies[check]), expect.stringContaining('no longer found')],
+    );
+  },
+);
+
+it('names a wrong clock, lost nodes and a lost leader', async () => {
+  const cluster = await startCluster();
+  const { leader } = cluster;
+  cluster.node('n2').sim.wallOffsetMs -= 5000;
+  await pass(15_000);
+  expect(await findingsAt(leader)).toMatchObject([{ cause: 'The clock of n2 is 5 s slow.' }]);
+  cluster.node('n2').crash();
+  expect(await checksAt(leader)).toEqual(['unreachable n2']);
+  cluster.node('n3').crash();
+  await pass(2000);
+  expect(await checksAt(leader)).toEqual(['no-leader null', 'unreachable n2', 'unreachable n3']);
+});
+
+it('reports refused writes for a minute', async () => {
+  const node = await startNode({ maxkeys: '1', 'maxmemory-policy': 'noeviction' });
+  await node.command('SET', 'a', 1);
+  await expect(node.command('SET', 'b', 1)).rejects.toThrow('OOM');
+  expect(await checksAt(node)).toEqual(['memory-full null', 'refused-writes n1']);
+  await node.command('DEL', 'a');
+  await pass(61_000);
+  expect(await checksAt(node)).toEqual([]);
+});
+
+it('reports an overload while it lasts', async () => {
+  const node = await startNode();
+  for (let round = 0; round < 10; round++) {
+    await node.command('PING');
+    await pass(50);
+    node.sim.works(900);
+  }
+  expect(await checksAt(node)).toEqual(['overloaded n1']);
+  expect(node.server.stats.loopDelay.late.p99).toBeGreaterThan(800);
+  await writeFor(node, 21_000);
+  expect(await checksAt(node)).toEqual([]);
+  expect(node.server.stats.loopDelay.late.p99).toBeLessThan(10);
+});
+
+it('counts a queue without a worker', async () => {
+  const node = await startNode();
+  await node.command('BLPOP', 'mail', 0.5);
+  await node.command('RPUSH', 'mail', 'j1', 'j2');
+  await node.command('BLPOP', 'mail', 1);
+  await pass(node.settings.number('queue-stuck-ms') + 25_000);
+  expect(await checksAt(node)).toEqual(['stuck-queue null']);
+});
+
+it('describes disks, certificates, backups and links', async () => {
+  const node = await startNode();
+  const dayMs = 86_400_000;
+  const due = { use: 'server', name: 'n1', serial: '1', isDue: true } as const;
+  const certificates = () => [{ ...due, expiresAtMs: node.wallMs + 5 * dayMs }];
+  const machineUsage = { disk: { freeBytes: 14, totalBytes: 100 } };
+  vi.spyOn(node.use(backups).schedule, 'ageMs', 'get').mockReturnValue(3 * dayMs);
+  const links: Partial<LinkStatus>[] = [
+    {},
+    { behindMs: 300_000 },
+    { state: 'paused' },
+    { state: 'waits' },
+    { state: 'waits', server: 'eu:1' },
+  ];
+  const found = [
+    ...runChecks({ ...node.server, certificates, machineUsage }),
+    ...(await findingsAt(node)),
+    ...links.flatMap((link) =>
+      linkFindings({ name: 'eu', state: 'follows', ...link } as LinkStatus),
+    ),
+  ];
+  expect(found.map(({ cause }) => cause)).toEqual([
+    'Only 14% of the disk of n1 is free.',
+    'A certificate of n1 expires in 5 days.',
+    'n1 has written no backup for 3 days.',
+    ...['5 minutes behind', 'paused', 'interrupted', 'refused'].map(
+      (is) => `The link eu is ${is}.`,
+    ),
+  ]);
+});
+
+it('the alerts give the remedies of their checks, and the manual lists all checks', () => {
+  const alerts = [
+    ...read('examples/prometheus/alerts.yml').matchAll(/check=~?"([\w-]+)[\s\S]*?action: (.*)/g),
+  ];
+  expect(alerts.length).toBeGreaterThan(5);
+  for (const [, check, action] of alerts) expect(action).toBe(remedies[check as Check]);
+  const page = read('docs/operating.md');
+  expect(checkNames.filter((name) => !page.includes(`\`${name}\``))).toEqual([]);
+});
