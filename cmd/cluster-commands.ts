@@ -6,6 +6,7 @@ import { type LoginOptions, loginOf } from '../src/admin/client/login.js';
 import { parseConnect } from '../src/admin/client/nodes.js';
 import { statusOfMembers } from '../src/admin/client/status.js';
 import { judgeStatus, summaryOf, withProblems } from '../src/admin/client/verdict.js';
+import { verifyCluster } from '../src/admin/client/verify.js';
 import { CommandError } from '../src/admin/command-error.js';
 import {
   type NodePlace,
@@ -31,7 +32,7 @@ import {
 } from '../src/admin/local-cluster/stop-and-restart.js';
 import { defaultDir } from '../src/admin/own-command.js';
 import { startCluster } from './cluster-start.js';
-import { withLogin, withUser } from './connection-options.js';
+import { nodesOf, withLogin, withNodes, withUser } from './connection-options.js';
 import { wholeNumber } from './option-values.js';
 import { settingOption } from './settings-help.js';
 import { statusTable } from './status-table.js';
@@ -53,6 +54,9 @@ export function addClusterCommands(program: Command): void {
     .option('--json', 'as JSON')
     .option('--check', 'exit code 1 with any problem')
     .action(showStatus);
+  withNodes(cluster.command('verify'))
+    .description('compare the data of the nodes; exit code 1 unless all are found equal')
+    .action((options) => verifyCluster(nodesOf(options).find(), print));
   withDir(cluster.command('stop').description('stop all nodes'))
     .option('--wipe', 'then delete the cluster and its data')
     .action(stop);

@@ -138,3 +138,13 @@ export function adviceForEntry(index: number, dataDir = 'DIR'): string {
     `--before ${index}', and restore that backup`
   );
 }
+
+/** Returns whether the system has refused memory. V8 has no code for that, only these texts. */
+export function isFailedAllocation(error: unknown): boolean {
+  return error instanceof RangeError && /allocat|out of memory/i.test(error.message);
+}
+
+/** In the files of a running node, an unknown format is a flipped bit too. */
+export function isCorruption(error: unknown): error is TgError {
+  return error instanceof TgError && (error.code === 'CORRUPT' || error.code === 'UNKNOWN_FORMAT');
+}

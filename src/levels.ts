@@ -95,7 +95,8 @@ export const levels: readonly Level[] = [
     level: 9,
     brought:
       'limits on the work and the memory of one script or command, and on stored scripts; ' +
-      'the heap of the smallest voter is logged; limits of parent cgroups count',
+      'the heap of the smallest voter is logged; limits of parent cgroups count; ' +
+      'checks of the replicas; an unexpected exception undoes its script',
   },
 ];
 

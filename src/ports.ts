@@ -55,6 +55,10 @@ export interface LogStore {
    * the log already starts after a newer snapshot.
    */
   compact(through: LogIndex, snapshot: SnapshotMeta): Promise<void>;
+  /** Removes compacted entries from the files now, however few they are. */
+  reclaim?(): Promise<void>;
+  /** Checks what read() does not, and waits for `rest` after each file. Rejects with CORRUPT. */
+  checkFiles?(rest: (bytes: number) => Promise<void>): Promise<void>;
   /** Replaces the whole log by a received snapshot (requirement 46). */
   reset(snapshot: SnapshotMeta): Promise<void>;
   close(): Promise<void>;
@@ -83,6 +87,7 @@ export interface SnapshotStore {
    * several layouts. Rejects as stage() does; the snapshot then stays where it is.
    */
   followLayout?(level: number): Promise<void>;
+  checkFiles?: LogStore['checkFiles'];
   /** Deletes what a crash has left. Nothing is changed before this call or the first stage(). */
   accept?(): Promise<void>;
   close(): Promise<void>;
@@ -103,6 +108,14 @@ export interface SnapshotWriter {
   /** Makes the snapshot durable and visible. Older snapshots may be deleted afterwards. */
   commit(): Promise<void>;
   abort(): Promise<void>;
+}
+
+/** What a node must remember about its state across a restart. An index of 0 means never. */
+export interface Trust {
+  /** The last snapshot that it got from another node. */
+  readonly copiedIndex: LogIndex;
+  /** The last check that found it different. */
+  readonly wrongIndex: LogIndex;
 }
 
 /** An entry of the log, and its Unix time in ms. */

@@ -315,3 +315,34 @@ tests:
             exp_annotations:
               summary: The shards have different users
               action: The command shard status names the users, and shard share keeps them equal.
+  - name: a node differs, and another one is never checked
+    interval: 5m
+    input_series:
+      - series: 'tgcache_findings{instance="a", check="wrong-data"}'
+        values: 1x2
+      - series: 'tgcache_findings{instance="a", check="damaged-file"}'
+        values: 1x2
+      - series: 'tgcache_verify_unchecked_nodes{instance="a"}'
+        values: 1x170
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: TgcacheDataDiffers
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: a, check: wrong-data }
+            exp_annotations:
+              summary: a reports nodes whose data differs
+              action: Run cluster verify, and test the memory of the machine whose data has differed.
+      - eval_time: 14h
+        alertname: TgcacheDataUnchecked
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a }
+            exp_annotations:
+              summary: The data of some nodes has not been compared for a long time
+              action: Run cluster verify, which says why, and check verify-interval.
+      - eval_time: 5m
+        alertname: TgcacheFileDamaged
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, check: damaged-file }
+            exp_annotations:
+              summary: a has found a damaged file
+              action: Check the disk. Replace the node unless cluster status says that it is repaired.

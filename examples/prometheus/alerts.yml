@@ -132,6 +132,25 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} hangs"
           action: Check the volume and the system log, and repair or replace the disk.
+      - alert: TgcacheDataDiffers
+        expr: tgcache_findings{check=~"wrong-data|disputed-data|unrepaired-data"} > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reports nodes whose data differs"
+          action: Run cluster verify, and test the memory of the machine whose data has differed.
+      - alert: TgcacheFileDamaged
+        expr: tgcache_findings{check="damaged-file"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has found a damaged file"
+          action: Check the disk. Replace the node unless cluster status says that it is repaired.
+      - alert: TgcacheDataUnchecked
+        expr: tgcache_verify_unchecked_nodes > 0 or tgcache_verify_age_seconds > 86400
+        for: 13h
+        labels: { severity: warning }
+        annotations:
+          summary: The data of some nodes has not been compared for a long time
+          action: Run cluster verify, which says why, and check verify-interval.
       - alert: TgcacheNodePauses
         expr: tgcache_findings{check="pauses"} > 0
         for: 1m

@@ -4,6 +4,7 @@ import {
   type DiskTrouble,
   diskTrouble,
   EntryError,
+  isFailedAllocation,
   type TgError,
 } from '../errors.js';
 import type { NodeConfig } from '../settings/node-config.js';
@@ -32,6 +33,8 @@ export function commandErrorOf(error: TgError, config: NodeConfig): CommandError
           `here, this is damage. ${afterDamage({ ...config, dataDir })}`,
       );
     case 'INVARIANT':
+      if (isFailedAllocation(error.cause))
+        return say('The system has refused memory: give the node more, then start it again.');
       if (error instanceof EntryError) {
         return say(
           `This is a bug: keep the log and ${dataDir} for the report. If the other nodes serve, ` +

@@ -7,10 +7,12 @@ import type { NodeConfig } from '../settings/node-config.js';
 import { DataDirectory } from '../storage/data-directory.js';
 import type { AssembledServer } from './client-server.js';
 import { realAdapters } from './node-adapters.js';
+import { checkStack } from './stack.js';
 
 export type AssembledNode = NodeHost<AssembledServer>;
 
 export async function startNode(config: NodeConfig, hooks: NodeHooks): Promise<AssembledNode> {
+  checkStack();
   const { id, dataDir, settings } = config;
   const durability = settings.get('durability') === 'os' ? 'os' : 'fsync';
   const layout = wantedLayout(settings);

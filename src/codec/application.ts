@@ -100,7 +100,7 @@ export function decodeClockAnswer(reader: ByteReader): ClockAnswer {
   return { askedMs, unixMs, logMs: logMs < 0 ? null : logMs };
 }
 
-const ailments = [null, 'hung-disk', 'slow-disk', 'pauses'] as const;
+const ailments = [null, 'hung-disk', 'slow-disk', 'pauses', 'wrong-data'] as const;
 
 export function encodeHealth(health: ReturnType<typeof decodeHealth>): Uint8Array {
   const message = begin('health');

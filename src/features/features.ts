@@ -8,4 +8,5 @@ export { links } from './links/feature.js';
 export { search } from './search/feature.js';
 export { shardBackups } from './shard-backups/feature.js';
 export { shards } from './shards/feature.js';
+export { verify } from './verify/feature.js';
 export { waiting } from './waiting/feature.js';

@@ -9,6 +9,11 @@ export const remedies = {
   'no-leader':
     'Start nodes until a majority of the voters runs, and check the network between them.',
   'hung-disk': 'Check the volume and the system log, and repair or replace the disk.',
+  'disputed-data': 'Run cluster verify, and replace the nodes whose data you do not trust.',
+  'unrepaired-data': 'Replace its machine, and start the node with an empty data directory.',
+  'wrong-data': 'Run cluster verify, and test the memory of the machine whose data has differed.',
+  'damaged-file':
+    'Check the disk. Replace the node unless cluster status says that it is repaired.',
   unreachable: 'Check the machine, its network and the log of the node, and start it again.',
   stalled: 'Check the disks of the voters, and the network between them.',
   'unserved-slots': 'Start the nodes of the shard that shard status names, or repair it.',

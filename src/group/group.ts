@@ -201,6 +201,12 @@ export interface SnapshotInfo {
   readonly earliest: { readonly index: number; readonly unixMs: number } | null;
 }
 
+export interface DamageReport {
+  /** Unix time in ms at which it was last found. */
+  readonly atMs: number;
+  readonly isRepaired: boolean;
+}
+
 /** A backup that is being read. */
 export interface OpenBackup {
   /** The log index whose state it contains. */
@@ -438,6 +444,8 @@ export interface GroupHooks {
 export interface OwnHealth {
   /** See NodeHealth. Commands that need the log are refused as `overloaded`. */
   readonly isStuck: boolean;
+  /** True while it is stuck because a check has found its data different. No read runs then. */
+  readonly isWrong: boolean;
   /** True while this follower is so far behind its leader that its reads fail. */
   readonly isLagging: boolean;
   /** True while entries have waited for seconds and none is applied, whichever disk hangs. */
@@ -544,6 +552,8 @@ export interface GroupReport {
   /** Number of bytes of that snapshot that are loaded, which begins when all have arrived. */
   restoredBytes(): number;
   snapshotInfo(): SnapshotInfo;
+  /** Returns null if this process has found no damaged file. */
+  damage(): DamageReport | null;
   readonly memory: MemoryReport;
   /**
    * Writes a snapshot of all that is applied here. Resolves to whether it is on the disk. Returns

@@ -7,7 +7,7 @@
  * What makes a node sick: a write to its disk does not end, or its disk is far slower than those of
  * a majority, or its process is paused far more.
  */
-export type Ailment = 'hung-disk' | 'slow-disk' | 'pauses';
+export type Ailment = 'hung-disk' | 'slow-disk' | 'pauses' | 'wrong-data';
 
 /** The present condition of the disk and the process of a node. */
 export interface NodeHealth {
@@ -234,6 +234,8 @@ export interface NodeFacts {
   /** Nodes up to 0.7 do not report this field and the next one. */
   readonly health?: NodeHealth;
   readonly findings?: readonly Finding[];
+  /** The last comparison of the data of all nodes. It is absent before the first one. */
+  readonly verification?: { readonly result: string; readonly ageMs: number };
 }
 
 /** The read leases as one node knows them. */

@@ -93,6 +93,15 @@ export const nodeLimits = {
   /** They leave this much disk space besides that for a snapshot, as checked at this interval. */
   undoSpareBytes: 256 * MiB,
   undoCheckMs: 500,
+  /** A process that has just started has other work, and begins no regular check for this time. */
+  firstCheckMs: 600_000,
+  /** A check that nodes ask for follows the last one after this time, and this many durations. */
+  checkGapMs: 60_000,
+  checkRestShare: 20,
+  /** Maximum time for the preparation of a check, for its digests, and until a repair begins. */
+  checkStepMsMax: 600_000,
+  /** A scrub pauses for a ms after this many bytes. */
+  scrubBytesPerMs: 16 * KiB,
   /** Number of newest entries whose commit times are recorded. */
   logNotesMax: 4096,
   /**

@@ -8,8 +8,7 @@ import { ApplicationKind } from '../codec/application.js';
 import type { ByteReader } from '../codec/byte-cursor.js';
 import { TgError } from '../errors.js';
 import { limits } from '../limits.js';
-import type { Logger } from '../log.js';
-import type { Clock, LogStore, SnapshotStore, Transport } from '../ports.js';
+import type { LogStore, SnapshotStore, Transport } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
 import type { Message } from '../raft/messages.js';
 import { RaftCore } from '../raft/raft.js';
@@ -37,18 +36,18 @@ import { UndoKeeper, type UndoKeeperOptions } from './snapshots/undo-keeper.js';
 import { Arrivals } from './time/arrivals.js';
 import type { ClockStarter } from './time/clock-starter.js';
 import type { LogClock } from './time/log-clock.js';
+import { Scrubber } from './verify/scrubber.js';
+import { Verifier, type VerifierHost } from './verify/verifier.js';
 
 export interface LogRunnerOptions
-  extends Pick<UndoKeeperOptions, 'undoStore' | 'undoWindowMs' | 'clusterId'> {
-  readonly id: NodeId;
-  readonly incarnation: string;
+  extends Pick<UndoKeeperOptions, 'undoStore' | 'undoWindowMs'>,
+    VerifierHost {
   readonly groupId: GroupId;
   readonly recovered: Recovered;
   readonly parts: NodeParts;
   readonly logStore: LogStore;
   readonly snapshotStore: SnapshotStore;
   readonly transport: Transport;
-  readonly clock: Clock;
   readonly logClock: LogClock;
   readonly clockStarter: ClockStarter;
   /** Unix time in ms by the wall clocks of the cluster, or null if it is not known. */
@@ -58,8 +57,6 @@ export interface LogRunnerOptions
   readonly level: ClusterLevel;
   /** Returns the nodes with which this leader has contact. */
   readonly reachable: (core: RaftCore) => ReadonlySet<NodeId>;
-  /** Asks the other members; see server/other-nodes.ts. */
-  readonly askOthers: (about: string) => Promise<ReadonlyMap<NodeId, unknown>>;
   /** See RaftDriverOptions. */
   readonly wake: () => void;
   readonly electionTicks: number;
@@ -74,7 +71,6 @@ export interface LogRunnerOptions
   readonly servesLocalReads: () => boolean;
   readonly onConfiguration: (configuration: Configuration, index: LogIndex) => void;
   readonly onRole: (change: RoleChange) => void;
-  readonly logger: Logger;
   readonly onError: (what: string, error: unknown) => void;
   readonly onFatal: (error: TgError) => void;
 }
@@ -85,7 +81,9 @@ const checkTicks = 10;
 export class LogRunner {
   readonly driver: RaftDriver;
   readonly installer: SnapshotInstaller;
+  readonly verifier: Verifier;
   private readonly snapshotter: Snapshotter;
+  private readonly scrubber: Scrubber;
   private readonly undo: UndoKeeper;
   private readonly slowEntries: SlowEntries;
   private readonly pulse: Pulse;
@@ -122,9 +120,17 @@ export class LogRunner {
       onRole: (change) => this.roleChanged(change),
       onConfiguration: options.onConfiguration,
       sendSnapshot: (to) => this.snapshotter.send(to),
+      onDamage: (error) => this.scrubber.found(error),
       onFatal: options.onFatal,
     });
     this.snapshotter = this.makeSnapshotter();
+    this.verifier = new Verifier({ ...parts, ...options, snapshotter: this.snapshotter });
+    this.scrubber = new Scrubber({
+      ...options,
+      driver: this.driver,
+      snapshotter: this.snapshotter,
+    });
+    parts.scrubber = this.scrubber;
     this.capacity = new CapacityRecorder({ ...parts, level: options.level });
     this.installer = this.makeInstaller();
     this.stepAside = this.makeStepAside();
@@ -180,13 +186,15 @@ export class LogRunner {
       thresholdBytes: options.snapshotThresholdBytes,
       loadedBytes: recovered.snapshotBytes,
       isLoading: () => state.loading,
+      onDamage: (error) => this.scrubber.found(error),
+      isWrong: () => state.isWrong,
       logger: options.logger,
       onError: options.onError,
     });
   }
 
   private makeRecorder(): LeadershipRecorder {
-    const { parts, clock, askOthers } = this.options;
+    const { parts, clock, others } = this.options;
     const { state, sharedSettings, health } = parts;
     return new LeadershipRecorder({
       state,
@@ -195,7 +203,7 @@ export class LogRunner {
       health,
       isFirst: () => this.settingsProposed,
       ownUncertain: () => parts.report.uncertainWrites(),
-      othersUncertain: () => askOthers('lost-writes'),
+      othersUncertain: () => others.askAll('lost-writes'),
     });
   }
 
@@ -210,7 +218,16 @@ export class LogRunner {
     const { driver, snapshotter, undo, arrivals, options } = this;
     const { state, health } = options.parts;
     const { disk } = health;
-    return new SnapshotInstaller({ ...options, state, disk, driver, snapshotter, undo, arrivals });
+    return new SnapshotInstaller({
+      verifier: this.verifier,
+      ...options,
+      state,
+      disk,
+      driver,
+      snapshotter,
+      undo,
+      arrivals,
+    });
   }
 
   private makeApplier(replayThrough: LogIndex, loadedThrough: LogIndex): Applier {
@@ -241,9 +258,11 @@ export class LogRunner {
       }),
       onApplied: (index, bytes, hasLongValues) => {
         this.snapshotter.applied(index, bytes, hasLongValues);
+        this.verifier.digest.view?.check();
         this.releaseEntries();
       },
-      isHeld: () => this.snapshotter.holdsEntries,
+      onCheck: () => this.verifier.checkApplied(),
+      isHeld: () => this.snapshotter.holdsEntries || this.verifier.digest.view?.isBehind === true,
       replayThrough,
       loadedThrough,
     });
@@ -272,6 +291,8 @@ export class LogRunner {
       this.options.logStore.useLevel?.(parts.state.machine.level);
       this.capacity.check();
       this.correction.check();
+      this.verifier.check();
+      if (!parts.state.loading) this.scrubber.check();
     }
     this.touches.tick();
   }
@@ -341,7 +362,12 @@ export class LogRunner {
   }
 
   async stop(): Promise<void> {
-    await Promise.all([this.snapshotter.stop(), this.undo.stop(), this.driver.stop()]);
+    await Promise.all([
+      this.snapshotter.stop(),
+      this.undo.stop(),
+      this.verifier.stop(),
+      this.driver.stop(),
+    ]);
   }
 
   private roleChanged(change: RoleChange): void {

@@ -8,7 +8,7 @@ import { agreedLimits } from '../agreed-limits.js';
 import { TgError } from '../errors.js';
 import { spareNodesSetting } from '../group/spare-nodes.js';
 import { formatHostPort, isAnyHost, readHostPort } from '../net/host-port.js';
-import type { Clock, LogStore, PeerHello, SnapshotStore } from '../ports.js';
+import type { Clock, LogStore, PeerHello, SnapshotStore, Trust } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
 import type { RaftCore } from '../raft/raft.js';
 import type { GroupId, NodeId } from '../raft/types.js';
@@ -41,6 +41,7 @@ import { Ticker, tickMs } from './time/ticker.js';
 import { WallClocks, type WallClocksOptions } from './time/wall-clocks.js';
 
 interface Stores {
+  readonly trust: Trust;
   readonly logStore: LogStore;
   readonly snapshotStore: SnapshotStore;
 }
@@ -223,17 +224,21 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     });
   }
 
+  /** A cluster that an older release has formed may lack a shared setting. */
+  private sharedOrOwn(name: string): string {
+    return this.parts.state.machine.clusterSetting(name) ?? this.config.settings.get(name);
+  }
+
   private makeSpares(): Spares {
     const { clock, parts, reconciler, view } = this;
     const { settings } = this.config;
     const shared = (name: string) => parts.state.machine.clusterSetting(name);
-    const replaceAfter = () => shared('replace-after') ?? settings.get('replace-after');
     return new Spares({
       clock,
       reconciler,
       logger: this.hooks.logger,
       clusterId: () => this.directory.identity.clusterId,
-      replaceAfterMs: () => 1000 * Number(replaceAfter()),
+      replaceAfterMs: () => 1000 * Number(this.sharedOrOwn('replace-after')),
       electionTimeoutMs: settings.number('election-timeout-ms'),
       recorded: () => shared(spareNodesSetting),
       record: (text) => parts.sharedSettings.propose([[spareNodesSetting, text]]),
@@ -254,7 +259,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   }
 
   private makeQuestions(send: (to: NodeId, payload: Uint8Array) => boolean): Questions {
-    const answer = (about: string, details: unknown) => this.server.answer(about, details);
+    const answer = (about: string, details: unknown) => {
+      const own = this.runner?.verifier.answer(about, details);
+      return own === undefined ? this.server.answer(about, details) : Promise.resolve(own);
+    };
     const leader = () => this.parts.consensus.leader;
     return new Questions({ self: this.config.id, clock: this.clock, leader, send, answer });
   }
@@ -321,7 +329,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     await server.openFiles();
     const logStore = directory.logStore(theGroupId);
     const snapshotStore = await directory.snapshotStore(theGroupId);
-    const stores = { logStore, snapshotStore };
+    const stores = { logStore, snapshotStore, trust: await directory.readTrust() };
     await this.keepOldPromise();
     this.logOpener = this.makeLogOpener(stores);
     const recovered = await this.logOpener.open();
@@ -490,8 +498,10 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       groupId: theGroupId,
       recovered,
       parts: this.parts,
-      logStore: stores.logStore,
-      snapshotStore: stores.snapshotStore,
+      ...stores,
+      saveTrust: (trust) => this.directory.saveTrust(trust),
+      verifyIntervalMs: () => 1000 * Number(this.sharedOrOwn('verify-interval')),
+      electionTimeoutMs: settings.number('election-timeout-ms'),
       wake: () => this.ticker.wake(),
       transport: this.transport,
       clock,
@@ -502,7 +512,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       spares: this.spares,
       level: this.level,
       reachable: (core) => this.view.reachable(core),
-      askOthers: (about) => this.questions.askAll(about),
+      others: this.questions,
       electionTicks: electionTicksOf(config),
       heartbeatTicks: Math.max(1, Math.round(settings.number('heartbeat-interval-ms') / tickMs)),
       random: this.random,

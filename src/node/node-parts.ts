@@ -36,6 +36,7 @@ import type { Snapshotter } from './snapshots/snapshotter.js';
 import { StateReport } from './state-report.js';
 import type { LogClock } from './time/log-clock.js';
 import { tickMs } from './time/ticker.js';
+import type { Scrubber } from './verify/scrubber.js';
 
 export interface NodePartsOptions {
   readonly self: NodeId;
@@ -96,6 +97,7 @@ export class NodeParts {
   readonly report: StateReport;
   /** Null until the node has a log. */
   snapshotter: Snapshotter | null = null;
+  scrubber: Scrubber | null = null;
 
   /** Each part uses only those that are created before it, except in callbacks. */
   constructor(private readonly options: NodePartsOptions) {
@@ -300,6 +302,7 @@ export class NodeParts {
       consensus,
       logWatch,
       memory: this.memory,
+      damage: () => this.scrubber?.damage ?? null,
       snapshotter: () => this.snapshotter,
       leases: () => this.leaseReads.report(),
     });

@@ -65,6 +65,8 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     | 'logStore'
     | 'snapshotStore'
     | 'undoStore'
+    | 'readTrust'
+    | 'saveTrust'
     | 'setClusterId'
     | 'leasePromiseMs'
     | 'endLeasePromise'

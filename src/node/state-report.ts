@@ -2,6 +2,7 @@
 
 import type {
   BackupReservation,
+  DamageReport,
   DatabaseInfo,
   GroupReport,
   KeyspaceInfo,
@@ -51,6 +52,7 @@ export interface StateReportOptions {
   readonly memory: MemoryReport;
   /** Returns null until the node has a log. */
   readonly leases: () => LeaseReport;
+  readonly damage: () => DamageReport | null;
   readonly snapshotter: () => Snapshotter | null;
   /** Returns the number of connected peers without TLS. */
   readonly plainTextPeers: () => number;
@@ -207,6 +209,10 @@ export class StateReport implements GroupReport {
 
   restoredBytes(): number {
     return this.options.state.loadingProgress.restoredBytes;
+  }
+
+  damage(): DamageReport | null {
+    return this.options.damage();
   }
 
   snapshotInfo(): SnapshotInfo {

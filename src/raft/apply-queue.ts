@@ -25,8 +25,9 @@ export class ApplyQueue {
   }
 
   private get mayHandOut(): boolean {
-    const { log, restoring } = this.state;
-    return restoring === null && log.applied === log.handedOut && log.handedOut < this.target;
+    const { log, restoring, awaitsRepair } = this.state;
+    if (restoring !== null || awaitsRepair) return false;
+    return log.applied === log.handedOut && log.handedOut < this.target;
   }
 
   private get inWindow(): boolean {

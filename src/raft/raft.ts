@@ -109,6 +109,10 @@ export class RaftCore {
     return this.state.log.firstIndex;
   }
 
+  get firstIndexOnDisk(): LogIndex {
+    return this.state.log.firstOnDisk;
+  }
+
   /** Returns the entry itself, not a copy, or null if it is not in memory. */
   entryAt(index: LogIndex): Entry | null {
     return this.state.log.entryAt(index);
@@ -399,11 +403,20 @@ export class RaftCore {
     if (term > state.term || this.roles.candidate !== null) this.roles.becomeFollower(term, null);
     state.timer.leaderContacted();
     if (meta.lastIncludedIndex <= state.log.committed) {
+      if (this.beginRepair(from, meta)) return { action: 'restore', keepsLog: true };
       state.acknowledge(from, state.log.committed);
       return ignored;
     }
     state.restoringFrom = from;
     return { action: 'restore', keepsLog: this.beginRestore(meta) };
+  }
+
+  /**
+   * While this is on, no further entry is handed out to be applied, and a snapshot is also accepted
+   * at or below the commit index. The log, the term and the vote stay as they are.
+   */
+  awaitRepair(isOn: boolean): void {
+    this.state.awaitsRepair = isOn;
   }
 
   /** Reports that the state machine has the state of the snapshot. The log continues after it. */
@@ -531,6 +544,18 @@ export class RaftCore {
       const to = message.from;
       state.send({ kind: 'heartbeat-response', group, from: id, to, term, round: 0 });
     }
+  }
+
+  /** The applied index must not go back, nor get ahead of the durable log. */
+  private beginRepair(from: NodeId, meta: SnapshotMeta): boolean {
+    const { state } = this;
+    const { log } = state;
+    const index = meta.lastIncludedIndex;
+    if (!state.awaitsRepair || index <= log.handedOut || index > log.stable) return false;
+    log.snapshotSaved(meta, log.firstOnDisk);
+    state.restoring = meta;
+    state.restoringFrom = from;
+    return true;
   }
 
   /** Returns true if the log after the snapshot is kept (requirement 46). */

@@ -58,6 +58,8 @@ export class CoreState {
   restoring: SnapshotMeta | null = null;
   /** Sender of that snapshot. It gets the acknowledgement if no leader is known. */
   restoringFrom: NodeId | null = null;
+  /** See RaftCore.awaitRepair(). */
+  awaitsRepair = false;
   /** See RaftCore.readFloor. */
   readFloor: LogIndex = 0;
   messages: Message[] = [];

@@ -7,7 +7,7 @@
 import { TgError } from '../errors.js';
 import type { Group, Refusal, SessionReadSpec } from '../group/group.js';
 import { seenBy } from '../group/nodes.js';
-import { noAuth, refusalText, stuckError } from '../group/refusals.js';
+import { noAuth, refusalText, stuckError, wrongDataError } from '../group/refusals.js';
 import { limits } from '../limits.js';
 import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
@@ -264,7 +264,7 @@ export class Dispatcher {
   private sendAway(client: Client, spec: AnySpec): null {
     client.undoExecution();
     this.parts.usage.rejected(spec);
-    client.replyError(stuckError);
+    client.replyError(this.parts.group.health.isWrong ? wrongDataError : stuckError);
     client.finish();
     return null;
   }

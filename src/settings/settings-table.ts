@@ -537,6 +537,13 @@ const replicationRows: readonly Row[] = [
     doc: 'Maximum age of stale reads and client-side caches; keep it above five heartbeats.',
   },
   {
+    name: 'verify-interval',
+    default: '21600',
+    schema: time('s', 0, secondsMax),
+    clusterWide: true,
+    doc: 'Seconds between two checks of the data of all nodes; 0 means only on request.',
+  },
+  {
     name: 'replace-after',
     default: '300',
     schema: time('s', 0, secondsMax),

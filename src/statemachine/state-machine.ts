@@ -396,6 +396,7 @@ export class StateMachine {
   private applyOther(kind: number, body: Uint8Array): void {
     switch (kind) {
       case PayloadKind.pulse:
+      case PayloadKind.check:
         return;
       case PayloadKind.touches: {
         const { slots, validAt } = decodeTouches(body, 0, body.length);

@@ -4,7 +4,8 @@
  * databases `log` and `snapshots`. With the layout `files` it also has `snapshot-<group>-<number>`.
  * `snapshot-<group>-spool` may exist while a snapshot is written. The folder `changes` exists if
  * other clusters copy keys from here, and the file `backup-place` if the node writes backups.
- * The folder `undo` has the data from before a recent flush (undo-files.ts).
+ * The folder `undo` has the data from before a recent flush (undo-files.ts). The file `trust`
+ * exists once the node has got a snapshot from another one, or has differed from them.
  * While its contents are being replaced, it also contains the mark of rebuild.ts. Only one process
  * can use it at a time, and the directory of another node is refused.
  */
@@ -13,7 +14,7 @@ import { utimes } from 'node:fs';
 import { mkdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { assert, TgError, writeFailed } from '../errors.js';
-import type { LogStore, SnapshotStore, UndoStore } from '../ports.js';
+import type { LogStore, SnapshotStore, Trust, UndoStore } from '../ports.js';
 import type { GroupId, NodeId } from '../raft/types.js';
 import { DurableIndex } from './durable-index.js';
 import { exists } from './files.js';
@@ -25,7 +26,7 @@ import { LevelDbSnapshotStore } from './leveldb-snapshot-store.js';
 import { type OnChecked, tableBytes } from './leveldb-tables.js';
 import { makePrivate } from './private-directory.js';
 import { ownContents, refuseUnfinished, refuseWithoutSpaceForCopy } from './rebuild.js';
-import { readSealedFile } from './sealed-file.js';
+import { readSealedFile, writeSealedFile } from './sealed-file.js';
 import { UndoFiles } from './undo-files.js';
 
 export interface DataDirectoryOptions {
@@ -185,6 +186,19 @@ export class DataDirectory {
 
   snapshotStore(group: GroupId): Promise<SnapshotStore> {
     return LevelDbSnapshotStore.open(this.opened.snapshots, group, this.fsync, this.layout);
+  }
+
+  /** What was stored before a recovery does not count. */
+  async readTrust(): Promise<Trust> {
+    const fields = await readSealedFile(path.join(this.dir, 'trust'));
+    const isOwn = fields?.[0] === this.identity.incarnation;
+    const [, copiedIndex = 0, wrongIndex = 0] = (isOwn ? fields : []) as number[];
+    return { copiedIndex, wrongIndex };
+  }
+
+  saveTrust({ copiedIndex, wrongIndex }: Trust): Promise<void> {
+    const fields = [this.identity.incarnation, copiedIndex, wrongIndex];
+    return writeSealedFile(path.join(this.dir, 'trust'), fields, this.fsync);
   }
 
   undoStore(): UndoStore {

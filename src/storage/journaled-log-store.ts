@@ -17,6 +17,7 @@ import { type Generation, saltBytes } from './journal-record.js';
 import type { BatchOperation } from './leveldb-database.js';
 import { journalKey } from './leveldb-keys.js';
 import { LevelDbLogStore, type LevelDbLogStoreOptions } from './leveldb-log-store.js';
+import { checkTables, type OnChecked } from './leveldb-tables.js';
 import { storageLimits } from './limits.js';
 import { LogOutline, noSalt, type TermStart } from './log-outline.js';
 import { RecentEntries } from './recent-entries.js';
@@ -181,6 +182,14 @@ export class JournaledLogStore implements LogStore {
       await this.lastAppend;
       await this.inTurn(begin);
     });
+  }
+
+  reclaim(): Promise<void> {
+    return this.log.reclaim();
+  }
+
+  async checkFiles(rest: OnChecked): Promise<void> {
+    await checkTables(this.options.database.path, rest);
   }
 
   async close(): Promise<void> {

@@ -350,7 +350,13 @@ export class LevelDbLogStore {
     const [start, end] = [kindStart(group, KeyKind.entry), entryKey(group, this.firstIndex)];
     if ((await database.size(start, end)) < removedBytesMax) return;
     await database.clear(start, end);
-    await database.reclaim(start, entryKey(group, this.firstIndex - 1));
+    await this.reclaim();
+  }
+
+  /** Frees the space of all entries that were removed. */
+  reclaim(): Promise<void> {
+    const { database, group } = this.options;
+    return database.reclaim(kindStart(group, KeyKind.entry), entryKey(group, this.firstIndex - 1));
   }
 
   /** With `files` LevelDB has few entries, so separate tables are not worth their syncs. */

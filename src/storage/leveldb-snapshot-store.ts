@@ -29,6 +29,7 @@ import {
   readLevelDbChunks,
   removeLevelDbChunks,
 } from './leveldb-snapshot-chunks.js';
+import { checkTables, type OnChecked } from './leveldb-tables.js';
 import { readSnapshotFile, removeSnapshotFile, SnapshotFileWriter } from './snapshot-file.js';
 import { SpoolFile } from './spool-file.js';
 
@@ -165,6 +166,10 @@ export class LevelDbSnapshotStore implements SnapshotStore {
       throw error;
     }
     await writer.commit();
+  }
+
+  async checkFiles(rest: OnChecked): Promise<void> {
+    await checkTables(this.database.path, rest);
   }
 
   async close(): Promise<void> {}

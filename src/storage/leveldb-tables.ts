@@ -35,8 +35,8 @@ const checkedAtOnce = 1024 * 1024;
 /** Number of tables in progress, so that other threads read while this one computes checksums. */
 const tablesAtOnce = 3;
 
-/** Gets the size of each table that was found intact. */
-export type OnChecked = (bytes: number) => void;
+/** Gets the size of each table that was found intact. The next one waits for its result. */
+export type OnChecked = (bytes: number) => unknown;
 
 /** The position of a block in a table, without the bytes that follow each block. */
 interface Block {
@@ -65,7 +65,7 @@ export async function checkTables(folder: string, onChecked?: OnChecked): Promis
       for (const [table, bytes] of unchecked) {
         const file = path.join(folder, table);
         if (!(await isWhole(file, memory))) throw new TgError('CORRUPT', `${file} is damaged`);
-        onChecked?.(bytes);
+        await onChecked?.(bytes);
       }
     } finally {
       // After an error, the other checks take no further table.

@@ -23,7 +23,7 @@ const spareBytes = 64 * 1024 * 1024;
 
 const markOf = (dir: string) => path.join(dir, 'unfinished');
 /** The names of all files and databases of a node, without those that users add. */
-const ownFiles = /(identity|lease|(durable|journal|outline)-\d+)(\.new)?|snapshot-\d+-\d+/;
+const ownFiles = /(identity|lease|trust|(durable|journal|outline)-\d+)(\.new)?|snapshot-\d+-\d+/;
 const ownNames = new RegExp(`^(${ownFiles.source}|log|snapshots|changes|undo)$`);
 
 /** Returns the rebuild that was begun and not completed, or null. */

@@ -85,6 +85,7 @@ export function leaderGroup(
     onApplied: more.onApplied ?? (() => {}),
     replayThrough: 0,
     loadedThrough: 0,
+    onCheck: () => {},
   });
   return Object.assign(parts, { applier });
 }

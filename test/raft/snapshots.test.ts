@@ -182,3 +182,32 @@ describe('clusters', () => {
     expect(cluster.snapshotsInstalled).toBe(1);
   });
 });
+
+describe('a node that awaits a repair', () => {
+  test('accepts each snapshot ahead of its state, and keeps its log, commit index and term', () => {
+    for (let commit = 1; commit <= 5; commit++) {
+      for (let index = 1; index <= 5; index++) {
+        const log = restoredLog({ configuration: three, terms: [1, 1, 1, 1], commit, term: 3 });
+        const { core } = new Bench('n1', log);
+        const applied = core.lastApplied;
+        core.awaitRepair(true);
+        expect(core.takeEffects().committed).toEqual([]);
+        const { action, keepsLog } = core.snapshotReceived('n2', 3, meta(index, 1));
+        expect([action === 'restore', keepsLog]).toEqual([index > applied, index > applied]);
+        if (action === 'restore') core.snapshotRestored(meta(index, 1));
+        core.awaitRepair(false);
+        const kept = [core.stableIndex, core.commitIndex, core.term];
+        expect(kept).toEqual([5, Math.max(commit, index), 3]);
+        expect(core.takeEffects().committed).toHaveLength(
+          core.commitIndex - Math.max(applied, index),
+        );
+      }
+    }
+  });
+
+  test('ignores one that its state has passed', () => {
+    const { core } = follower([1, 1], 3);
+    core.awaitRepair(true);
+    expect(core.snapshotReceived('n2', 3, meta(3, 1)).action).toBe('ignore');
+  });
+});

@@ -13,6 +13,7 @@ import { chooseShard, shardNames } from './shards.js';
 const because = {
   'hung-disk': ', because its disk hung',
   'slow-disk': ', because its disk was slow',
+  'wrong-data': ', because its data differed',
   pauses: ', because its process kept pausing',
 } as const;
 

@@ -53,6 +53,8 @@ export interface NodeStatus {
   readonly memoryWarning?: string;
   /** Present if the node finds something wrong. */
   readonly findings?: readonly Finding[];
+  /** The last comparison of the data of all nodes, if there was one. */
+  readonly verification?: { readonly result: string; readonly ageMs: number };
   readonly clients: number | null;
   /** Progress in percent while the node loads its data at the start, otherwise null. */
   readonly loading: number | null;
@@ -138,6 +140,7 @@ function roleIn(info: ReadonlyMap<string, string>): NodeStatus['role'] {
 
 function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeStatus {
   const number = (name: string) => Number(info.get(name) ?? 0);
+  const ageMs = 1000 * Number(info.get('verify_age_seconds') ?? -1);
   const findings = [...info]
     .filter(([name]) => /^finding\d+$/.test(name))
     .map(([, text]) => JSON.parse(text) as Finding);
@@ -155,6 +158,7 @@ function fromInfo(endpoint: Endpoint, info: ReadonlyMap<string, string>): NodeSt
     memory: number('used_memory'),
     ...(info.get('memory_warning') ? { memoryWarning: info.get('memory_warning')! } : {}),
     ...(findings.length > 0 ? { findings } : {}),
+    ...(ageMs >= 0 ? { verification: { result: info.get('verify_result')!, ageMs } } : {}),
     clients: number('connected_clients'),
     loading: info.get('loading') === '1' ? number('loading_loaded_perc') : null,
     read:

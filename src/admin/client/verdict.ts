@@ -1,4 +1,5 @@
 /** What `cluster status` says of a cluster, and when it fails. */
+import { duration } from '../../group/findings.js';
 import type { Finding } from '../../group/node-reports.js';
 import { CommandError } from '../command-error.js';
 import { findingsIn, leaderOf, type NodeStatus, refusalIn } from './status.js';
@@ -18,7 +19,11 @@ export function summaryOf(nodes: readonly NodeStatus[]): Summary {
 /** Returns the table of the nodes, and below it what is wrong and what to do about it. */
 export function withProblems(table: string, nodes: readonly NodeStatus[]): string {
   const problems = findingsIn(nodes).map(({ cause, remedy }) => `Problem: ${cause} ${remedy}`);
-  return [table, ...problems].join('\n');
+  const last = leaderOf(nodes)?.verification;
+  const checked = last
+    ? [`Last check of the data: ${last.result}, ${duration(last.ageMs)} ago.`]
+    : [];
+  return [table, ...checked, ...problems].join('\n');
 }
 
 /** @throws CommandError if a cluster has no leader or, with `isStrict`, any finding. */

@@ -531,4 +531,8 @@ export class ChangeFeed implements KeyListener {
     this.ring!.restart(this.now);
     this.runSoon();
   }
+
+  distrusted(): void {
+    this.replaced();
+  }
 }

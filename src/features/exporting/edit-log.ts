@@ -209,6 +209,10 @@ export class EditLog implements KeyListener {
     this.ring!.restart(this.now);
   }
 
+  distrusted(): void {
+    this.replaced();
+  }
+
   private add(event: string, database: number, key: Uint8Array | null, value?: Buffer): void {
     const { record } = this;
     record.event = event;

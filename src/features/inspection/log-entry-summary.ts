@@ -131,6 +131,7 @@ export class CommandSearch {
 const others: Readonly<Record<number, LogEntrySummary>> = {
   [PayloadKind.pulse]: { kind: 'time' },
   [PayloadKind.wallClock]: { kind: 'time' },
+  [PayloadKind.check]: { kind: 'time' },
   [PayloadKind.touches]: { kind: 'reads' },
   [PayloadKind.level]: { kind: 'level' },
 };

@@ -1,7 +1,8 @@
 /** The facts that this node reports about itself for the overview of the cluster. */
 
-import type { Group, GroupReport } from '../../group/group.js';
+import type { Group, GroupReport, SharedSettings } from '../../group/group.js';
 import type { CertificateFacts, NodeFacts } from '../../group/node-reports.js';
+import { overallResult, parseVerification, verificationSetting } from '../../group/verification.js';
 import type { Clock } from '../../ports.js';
 import type { Diagnosis } from '../../server/diagnosis/diagnosis.js';
 import type { MachineUsage } from '../../server/metrics/machine-usage.js';
@@ -13,6 +14,7 @@ import { version } from '../../version.js';
 interface NodeFactsParts {
   readonly report: GroupReport;
   readonly group: Pick<Group, 'health'>;
+  readonly sharedSettings: Pick<SharedSettings, 'clusterSetting'>;
   readonly diagnosis: Diagnosis;
   readonly stats: ServerStats;
   readonly clock: Pick<Clock, 'wallMs'>;
@@ -28,6 +30,14 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
   const readsOld = settings.redisValue('replica-reads') === 'local';
   const loading = report.loadingInfo();
   const upMs = clock.wallMs() - stats.startedAtMs;
+  const last = parseVerification(
+    parts.sharedSettings.clusterSetting(verificationSetting),
+    report.clusterId,
+  );
+  const verification = last && {
+    result: overallResult(last),
+    ageMs: Math.max(0, clock.wallMs() - last.atMs),
+  };
   return {
     standing: report.memberStatus(),
     version,
@@ -49,5 +59,6 @@ export function nodeFacts(parts: NodeFactsParts, backupAgeMs: number | null): No
     memory: report.memory.facts(),
     health: parts.group.health.own,
     findings: parts.diagnosis.findings(),
+    ...(verification && { verification }),
   };
 }

@@ -93,6 +93,10 @@ export class ChangeRecorder implements KeyListener {
     this.notifyWaiting();
   }
 
+  distrusted(): void {
+    this.replaced();
+  }
+
   /** Called periodically. */
   tick(): void {
     if (this.isOn) void this.parts.keyLog.store(this.parts.group.appliedIndex);

@@ -19,6 +19,8 @@ export class AppliedState {
   machine = new StateMachine();
   /** True until the node has restored the state from before its start. */
   loading = true;
+  /** True from a check that found this state different, until one finds it equal (verify/). */
+  isWrong = false;
   readonly loadingProgress: Loading;
   /** Bytes received of a snapshot from the leader, or null if none is being received. */
   receivedBytes: number | null = null;
@@ -110,6 +112,10 @@ export class AppliedState {
     this.listener?.replaced?.();
     for (const run of [...this.watchers, ...this.keyWaits.splice(0)]) run();
     this.signal.changed();
+  }
+
+  distrustReaders(): void {
+    this.listener?.distrusted?.();
   }
 
   loaded(): void {

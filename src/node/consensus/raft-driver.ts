@@ -7,7 +7,7 @@
  * storage error stops the node and is never retried.
  */
 
-import { storageFault, TgError } from '../../errors.js';
+import { isCorruption, storageFault, TgError } from '../../errors.js';
 import type { Clock, LogStore, Transport } from '../../ports.js';
 import type { Effects, LogWrite, ReadReady, RoleChange } from '../../raft/effects.js';
 import type { Message } from '../../raft/messages.js';
@@ -72,6 +72,8 @@ export interface RaftDriverOptions {
   readonly onConfiguration: (configuration: Configuration, index: LogIndex) => void;
   /** Sends the newest snapshot to this peer. */
   readonly sendSnapshot: (to: NodeId) => void;
+  /** Called if entries that a follower needs are damaged on the disk. */
+  readonly onDamage: (error: TgError) => void;
   /** Called once. The node must stop serving clients. */
   readonly onFatal: (error: TgError) => void;
 }
@@ -451,8 +453,9 @@ export class RaftDriver {
     this.options.logStore.read(from, maxBytes).then(
       (entries) => this.act((core) => core.oldEntriesRead(to, entries)),
       (error: unknown) => {
-        if (isDamage(error)) this.fail(storageFault(error, 'the log could not be read'));
-        // The entries were compacted away in the meantime, so the core sends a snapshot instead.
+        if (isCorruption(error)) this.options.onDamage(error);
+        if (hasFailed(error)) this.fail(storageFault(error, 'the log could not be read'));
+        // The entries are damaged or were compacted away, so the core sends a snapshot instead.
         else this.act((core) => core.oldEntriesRead(to, null));
       },
     );
@@ -462,7 +465,8 @@ export class RaftDriver {
     this.options.logStore.read(wanted.from, wanted.maxBytes).then(
       (entries) => this.act((core) => core.committedRead(entries)),
       (error: unknown) => {
-        if (isDamage(error)) this.fail(storageFault(error, 'the log could not be read'));
+        if (isCorruption(error) || hasFailed(error))
+          this.fail(storageFault(error, 'the log could not be read'));
         // A snapshot was installed in the meantime. The core requests what it still needs.
         else this.act((core) => core.committedRead([]));
       },
@@ -483,6 +487,6 @@ export class RaftDriver {
   }
 }
 
-function isDamage(error: unknown): boolean {
-  return error instanceof TgError && (error.code === 'CORRUPT' || error.code === 'STORAGE_FAILED');
+function hasFailed(error: unknown): boolean {
+  return error instanceof TgError && error.code === 'STORAGE_FAILED';
 }

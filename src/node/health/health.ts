@@ -57,6 +57,7 @@ const unknown: NodeHealth = {
 export class Health implements OwnHealth {
   readonly disk = new DiskWatch();
   isStuck = false;
+  isWrong = false;
   isLagging = false;
   /** True while the disk hangs and a majority continues without it. */
   isLeftBehind = false;
@@ -89,7 +90,16 @@ export class Health implements OwnHealth {
   }
 
   get ailment(): Ailment | null {
-    return this.disk.waitedMs >= this.hangMs ? 'hung-disk' : this.slowness;
+    if (this.disk.waitedMs >= this.hangMs) return 'hung-disk';
+    return this.isWrong ? 'wrong-data' : this.slowness;
+  }
+
+  /** The node is stuck at once, before it applies another entry. */
+  setWrong(isWrong: boolean): void {
+    this.isWrong = isWrong;
+    this.isStuck ||= isWrong;
+    this.report();
+    this.options.onChange();
   }
 
   get lastingDiskMs(): number {
@@ -172,7 +182,7 @@ export class Health implements OwnHealth {
       this.isStuck = false;
       this.isLagging = false;
     }
-    this.isStuck ||= this.isLeftBehind || waitedMs >= longHangTimeouts * timeoutMs;
+    this.isStuck ||= this.isWrong || this.isLeftBehind || waitedMs >= longHangTimeouts * timeoutMs;
     this.isLagging ||= this.staleMs >= Math.max(lagTimeouts * timeoutMs, hangMs);
   }
 

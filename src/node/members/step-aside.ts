@@ -46,14 +46,17 @@ export class StepAside {
     const { ailment } = health;
     if (ailment === null || core.role !== 'leader' || core.transferring) return;
     const hangs = ailment === 'hung-disk';
-    const isDue = hangs ? health.isLeftBehind : clock.monotonicMs() >= this.retryAtMs;
+    const { isWrong } = health;
+    const servesNone = hangs || isWrong;
+    const isDue = hangs ? health.isLeftBehind : isWrong || clock.monotonicMs() >= this.retryAtMs;
     if (!isDue || this.isTransferring) return;
-    // Slow nodes are better than one that hangs.
+    // Slow nodes are better than one that serves no client.
     const reachable = (id: NodeId) =>
-      this.options.reachable().has(id) && (hangs || health.of(id).ailment === null);
+      this.options.reachable().has(id) && (servesNone || health.of(id).ailment === null);
     const target = transferTargetOf(core, reachable, health);
-    if (target === null || !isMajority(core, reachable)) return;
-    if (!hangs && health.of(target).isResting) return;
+    // A node with wrong data still stores entries and votes.
+    if (target === null || !(isWrong || isMajority(core, reachable))) return;
+    if (!servesNone && health.of(target).isResting) return;
     logger.warn({ ailment, to: target }, 'transfers the leadership to a healthier node');
     void this.transfer(reachable);
   }

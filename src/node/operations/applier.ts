@@ -11,6 +11,7 @@ import type { Clock } from '../../ports.js';
 import type { ReadReady } from '../../raft/effects.js';
 import type { Entry, LogIndex } from '../../raft/types.js';
 import { nullSink } from '../../resp/reply-sink.js';
+import { isCheck } from '../../statemachine/api/entries.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import type { Consensus } from '../consensus/consensus.js';
 import { entryFailure } from '../consensus/entry-failure.js';
@@ -52,6 +53,8 @@ export interface ApplierOptions {
   readonly arrivals: Pick<Arrivals, 'take'>;
   /** Called with the size of each applied entry in the log, and whether it has long values. */
   readonly onApplied: (index: LogIndex, bytes: number, hasLongValues: boolean) => void;
+  /** Called directly after the entry of a check, unless it is from before this start. */
+  readonly onCheck: () => void;
   /** Entries up to this index were on this node's disk at its start. */
   readonly replayThrough: LogIndex;
   /** Index at which the state from before this node's start is restored. */
@@ -110,6 +113,7 @@ export class Applier implements EntryApplier {
       const work = this.applyCommands(entry);
       keyLosses.endEntry();
       slowEntries.endEntry();
+      if (isCheck(entry.data) && entry.index > this.options.replayThrough) this.options.onCheck();
       return work;
     } catch (error) {
       throw entryFailure(entry.index, state.machine, error);

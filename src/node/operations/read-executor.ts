@@ -2,6 +2,7 @@
 
 import { assert } from '../../errors.js';
 import type { Origin, SessionReadSpec } from '../../group/group.js';
+import { wrongDataError } from '../../group/refusals.js';
 import type { Clock } from '../../ports.js';
 import type { Args } from '../../resp/args.js';
 import { slotRefusal } from '../../statemachine/api/shards.js';
@@ -44,6 +45,7 @@ export class ReadExecutor {
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): void {
     // A read that was confirmed for the old state may have waited for other operations until now.
     const { keyspace } = this.options.state.machine;
+    if (this.options.state.isWrong) return origin.reply.error(wrongDataError);
     const refusal = keyspace.isReleased ? readText : slotRefusal(keyspace, spec, args);
     if (refusal !== null) return origin.reply.error(refusal);
     const { hooks } = this.options;

@@ -165,6 +165,7 @@ export class ReplicatedGroup implements Group {
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
     const { reads } = this.options;
     reads.readBatch.runIfInterleaved(origin);
+    if (this.health.isWrong) return 'overloaded';
     const path = chooseReadPath(this.facts.of(origin, spec, args));
     switch (path) {
       case 'now':
@@ -232,9 +233,12 @@ export class ReplicatedGroup implements Group {
 
   catchUp(): Promise<boolean> {
     const { consensus, state, queue, reads } = this.options;
-    if (consensus.driver === null || state.loading || queue.isFull) return Promise.resolve(false);
+    if (consensus.driver === null || state.loading || state.isWrong || queue.isFull)
+      return Promise.resolve(false);
     return new Promise((resolve) =>
-      reads.pushCatchUp((isSure) => resolve(isSure && !this.keyspace().isReleased)),
+      reads.pushCatchUp((isSure) =>
+        resolve(isSure && !state.isWrong && !this.keyspace().isReleased),
+      ),
     );
   }
 

@@ -26,6 +26,7 @@ export interface SnapshotInstallerOptions {
   readonly arrivals: Arrivals;
   readonly clock: Pick<Clock, 'nextIteration' | 'monotonicMs'>;
   readonly undo: Pick<UndoKeeper, 'stage'>;
+  readonly verifier: { willCopy(index: number): Promise<void> };
   readonly logger: Pick<Logger, 'info'>;
   /** Returns true if clients may read old data here, which then stays until the new is loaded. */
   readonly servesLocalReads: () => boolean;
@@ -64,6 +65,7 @@ export class SnapshotInstaller {
         await disk.during(writer.write(chunk));
       }
       finishRestore(checker, meta);
+      await disk.during(this.options.verifier.willCopy(meta.lastIncludedIndex));
       await disk.during(writer.commit());
     } catch (error) {
       // A snapshot that cannot be installed may be requested again. But a failing disk stops the
@@ -82,7 +84,7 @@ export class SnapshotInstaller {
     await snapshotter.received(meta.lastIncludedIndex);
     // Reads that are due run first, and a former leader learns of its new role.
     await new Promise<void>((resolve) => clock.nextIteration(resolve));
-    if (!servesLocalReads()) state.releaseKeys();
+    if (state.isWrong || !servesLocalReads()) state.releaseKeys();
     const fromMs = clock.monotonicMs();
     let bytes = 0;
     const machine = await restoreMachine(snapshotStore, meta, (chunkBytes) => {

@@ -4,10 +4,11 @@
  * chunk at a time, so that the event loop is never blocked (requirements 42-48).
  */
 
+import { isCorruption } from '../../errors.js';
 import type { SnapshotInfo } from '../../group/group.js';
 import { limits } from '../../limits.js';
 import type { Logger } from '../../log.js';
-import type { Clock, LogStore, SnapshotStore, Transport } from '../../ports.js';
+import type { Clock, LogStore, SnapshotSpool, SnapshotStore, Transport } from '../../ports.js';
 import type { GroupId, LogIndex, NodeId, SnapshotMeta } from '../../raft/types.js';
 import type { Keyspace } from '../../statemachine/api/keys.js';
 import type { StateView } from '../../statemachine/state-machine.js';
@@ -47,6 +48,10 @@ export interface SnapshotterOptions {
   readonly loadedBytes: number;
   /** Returns true while the log from before this start is being applied. */
   readonly isLoading: () => boolean;
+  /** Returns true while no snapshot of this node may be passed on. */
+  readonly isWrong: () => boolean;
+  /** Called if the stored snapshot is damaged. */
+  readonly onDamage: (error: Error) => void;
   readonly logger: Pick<Logger, 'info'>;
   readonly onError: (what: string, error: unknown) => void;
 }
@@ -93,7 +98,9 @@ export class Snapshotter {
   /** The part of it that is the keyspace, or all of it if the snapshot was not written here. */
   private lastKeyspaceBytes: number;
   private saving = false;
-  /** Number of backups that wait for their moment. Snapshots that are due wait for them. */
+  /** True while the snapshot in progress replaces the whole log that it covers. */
+  private replacesLog = false;
+  /** Number of backups and checks for which snapshots that are due wait. */
   reservations = 0;
   /** Size of the chunks of the snapshot in progress so far. */
   private writtenBytes = 0;
@@ -265,7 +272,7 @@ export class Snapshotter {
   async open(): Promise<OpenSnapshot | null> {
     const { driver, snapshotStore, clock } = this.options;
     const index = driver.core.lastApplied;
-    while (!this.stopped) {
+    while (!this.stopped && !this.options.isWrong()) {
       const meta = await snapshotStore.latest();
       if (meta !== null && meta.lastIncludedIndex >= index) return this.read(meta);
       const taken = this.takeNow();
@@ -276,6 +283,15 @@ export class Snapshotter {
       await this.saved;
     }
     return null;
+  }
+
+  /** Like takeNow(), but none of the log before the snapshot stays on the disk. */
+  async replaceFiles(): Promise<boolean> {
+    const taken = this.takeNow();
+    this.replacesLog = taken !== null;
+    const isSaved = await taken;
+    this.replacesLog = false;
+    return isSaved === true;
   }
 
   /** See UndoKeeper.drop(). */
@@ -312,8 +328,25 @@ export class Snapshotter {
 
   private async read(meta: SnapshotMeta): Promise<OpenSnapshot> {
     const { snapshotStore } = this.options;
-    const chunks = new HeldChunks(snapshotStore.read(meta));
+    const chunks = new HeldChunks(this.passOn(meta));
     return { meta, bytes: await snapshotStore.byteLength(meta), chunks };
+  }
+
+  /** Reads a stored snapshot for another node or for a backup. */
+  private async *passOn(meta: SnapshotMeta): AsyncGenerator<Uint8Array> {
+    try {
+      for await (const chunk of this.options.snapshotStore.read(meta)) {
+        if (this.options.isWrong())
+          throw new Error('the data of this node is wrong: use another one');
+        yield chunk;
+      }
+    } catch (error) {
+      if (!isCorruption(error)) throw error;
+      this.options.onDamage(error);
+      throw new Error('the snapshot is damaged, and is being replaced: try again', {
+        cause: error,
+      });
+    }
   }
 
   /** Resolves when the snapshot is written or has failed. */
@@ -386,17 +419,25 @@ export class Snapshotter {
   }
 
   private openView(): SpooledView {
-    const { keyspace, snapshotStore, clock, onError } = this.options;
-    const { allocatedBytes, snapshotBytes, copiedBytes } = keyspace();
+    const { keyspace, snapshotStore, openView, onError } = this.options;
+    const { allocatedBytes } = keyspace();
+    return this.boundView(openView(), () =>
+      snapshotStore.openSpool(allocatedBytes).catch((error: unknown) => {
+        onError('a snapshot gets no temporary file, and takes more memory instead', error);
+        return null;
+      }),
+    );
+  }
+
+  /** Keeps a view that has just been opened within the memory plan. */
+  boundView(view: StateView, openSpool: () => Promise<SnapshotSpool | null>): SpooledView {
+    const { keyspace, clock } = this.options;
+    const { snapshotBytes, copiedBytes } = keyspace();
     const { appliedBytes } = this;
     return new SpooledView({
-      view: this.options.openView(),
+      view,
       clock,
-      openSpool: () =>
-        snapshotStore.openSpool(allocatedBytes).catch((error: unknown) => {
-          onError('a snapshot gets no temporary file, and takes more memory instead', error);
-          return null;
-        }),
+      openSpool,
       // The view keeps long values without a copy, so only the log shows that they are replaced.
       changedBytes: () =>
         Math.max(keyspace().copiedBytes - copiedBytes, this.appliedBytes - appliedBytes),
@@ -431,9 +472,11 @@ export class Snapshotter {
   private async compact(meta: SnapshotMeta): Promise<void> {
     const { driver, logStore } = this.options;
     if (this.stopped) return;
-    const through = Math.min(meta.lastIncludedIndex, this.tailStart(), this.heldFrom());
+    const kept = this.replacesLog ? [] : [this.tailStart(), this.heldFrom()];
+    const through = Math.min(meta.lastIncludedIndex, ...kept);
     await logStore.compact(through, meta);
     driver.act((core) => core.snapshotSaved(meta, through + 1));
+    if (this.replacesLog) await logStore.reclaim?.();
   }
 
   /**
@@ -504,11 +547,11 @@ export class Snapshotter {
   private async stream(to: NodeId): Promise<SnapshotMeta | null> {
     const { snapshotStore, transport, driver, groupId, clock, logger } = this.options;
     const meta = await snapshotStore.latest();
-    if (meta === null) return null;
+    if (meta === null || this.options.isWrong()) return null;
     this.holds.set(to, { index: meta.lastIncludedIndex, bytes: this.appliedBytes });
     const about = { to, index: meta.lastIncludedIndex, bytes: this.lastSnapshotBytes };
     const fromMs = clock.monotonicMs();
-    await transport.sendSnapshot(to, groupId, driver.core.term, meta, snapshotStore.read(meta));
+    await transport.sendSnapshot(to, groupId, driver.core.term, meta, this.passOn(meta));
     const ms = Math.round(clock.monotonicMs() - fromMs);
     logger.info({ ...about, ms }, 'sent a snapshot, as the log lacked entries that a node needed');
     return meta;

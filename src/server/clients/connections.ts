@@ -37,7 +37,7 @@ interface ClientState {
 export interface ConnectionsParts extends Omit<ClientParts, 'onClose'> {
   readonly clients: Map<number, Client>;
   readonly live: LiveSettings;
-  readonly group: ClientParts['group'] & Pick<Group, 'health'>;
+  readonly group: ClientParts['group'] & Pick<Group, 'health' | 'onChange'>;
   readonly acl: ClientParts['acl'] & {
     readonly defaultIsOpen: boolean;
     letInNobody(client: Client): void;
@@ -54,9 +54,11 @@ export class Connections {
   private readonly clientParts: ClientParts;
   private nextId = 1;
   private isStopping = false;
+  private wasWrong = false;
 
   constructor(private readonly parts: ConnectionsParts) {
     this.clientParts = { ...parts, onClose: (client) => this.closed(client) };
+    parts.group.onChange(() => this.closeMisled());
   }
 
   /** Resolves when clients can connect to all listeners. */
@@ -144,6 +146,20 @@ export class Connections {
       const waits = client.isWaitingForNode || client.stall === 'busy';
       if ((isBlocked && group.health.isStuck) || (client.hasLeft && waits && isScarce))
         client.close();
+    }
+  }
+
+  /**
+   * Closes the clients of a node that has just been found wrong, so that they get no further reply
+   * and drop what they have cached. Only the operator that waits for this result stays.
+   */
+  private closeMisled(): void {
+    const { clients, group } = this.parts;
+    const isNew = group.health.isWrong && !this.wasWrong;
+    this.wasWrong = group.health.isWrong;
+    if (!isNew) return;
+    for (const client of [...clients.values()]) {
+      if (client.stall !== 'busy' || client.lastSpec?.name !== 'verify') client.close();
     }
   }
 

@@ -29,7 +29,7 @@ function leadership({ nodeId, group, report }: CheckedParts): Finding[] {
   if (group.leader() === null)
     return [finding('no-leader', nodeId, `${nodeId} has no contact to a leader.`)];
   const { isStalled, isStuck, isLagging, own } = group.health;
-  if (own.ailment === 'hung-disk') return [];
+  if (own.ailment === 'hung-disk' || own.ailment === 'wrong-data') return [];
   if (isStuck || isLagging)
     return [finding('lagging', nodeId, `${nodeId} is too far behind to serve clients.`)];
   if (!isStalled || !group.isLeader) return [];

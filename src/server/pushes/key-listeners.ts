@@ -105,6 +105,9 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     becameProtected(bytes, start, end) {
       for (const listener of listeners) listener.becameProtected?.(bytes, start, end);
     },
+    distrusted() {
+      for (const listener of listeners) listener.distrusted?.();
+    },
     replaced() {
       for (const listener of listeners) listener.replaced?.();
     },

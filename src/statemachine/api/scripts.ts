@@ -1,4 +1,6 @@
 /** For code that gives scripts their rights and takes their messages. */
+
+export { stackBytes } from '../lua/machine.js';
 export type { Rights, ScriptCall, ScriptHost, ScriptMessage } from '../scripts/host.js';
 export { noPush, noSuchSample, replySamples } from '../scripts/reply-samples.js';
 export { Scripts } from '../scripts/scripts.js';

@@ -28,6 +28,7 @@ export const PayloadKind = {
   settings: 4,
   level: 5,
   wallClock: 6,
+  check: 7,
 } as const;
 
 /** Set in the code of a command whose arguments begin with an attempt. Opcodes are smaller. */
@@ -520,6 +521,15 @@ function payload(
 /** Encodes an entry that only advances the log's time, for when there are no commands. */
 export function encodePulse(stampMs: number, seed: number): Uint8Array {
   return payload(PayloadKind.pulse, stampMs, seed, 0, new Uint8Array(0));
+}
+
+/** Encodes a pulse after which each node computes its digest. It needs level 9. */
+export function encodeCheck(stampMs: number, seed: number): Uint8Array {
+  return payload(PayloadKind.check, stampMs, seed, 0, new Uint8Array(0));
+}
+
+export function isCheck(payload: Uint8Array): boolean {
+  return payload[1] === PayloadKind.check;
 }
 
 /** Encodes an entry with the recent uses of keys by reads, in the format of touches.ts. */

@@ -40,7 +40,7 @@ interface Place extends Site {
 }
 
 /** V8 has a stack of 984 KB, and less in some environments. */
-const stackBytes = 400_000;
+export const stackBytes = 400_000;
 /** Stack space between an operation and its metamethod. */
 const metamethodBytes = 1000;
 /** Maximum length of one string. */

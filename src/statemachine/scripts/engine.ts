@@ -4,6 +4,7 @@
  * them, would get other results.
  */
 import { agreedLimits } from '../../agreed-limits.js';
+import { isFailedAllocation } from '../../errors.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Budget } from '../bytes/budget.js';
 import { CapacityError } from '../bytes/capacity-error.js';
@@ -49,6 +50,9 @@ export interface Cost {
 
 /** From this level on (levels.ts), `server` is another name of `redis`, as in Valkey. */
 const serverNameLevel = 6;
+/** From this level on, an unexpected exception undoes its script and has this fixed reply. */
+const faultLevel = 9;
+const faultText = 'ERR internal error in a script; see the log of the node';
 /** Approximate memory of an operation in compiled code, with its position for error messages. */
 const placeBytes = 130;
 /** Number of copies of a source: as a string, as bytes, and in the compiled code. */
@@ -72,6 +76,7 @@ export class Engine {
     find: FindCommand,
     private readonly level: number,
     private readonly budget: Budget,
+    private readonly onFault: (error: unknown) => void,
   ) {
     const machine = new Machine(level >= revisedLevel, budget);
     this.machine = machine;
@@ -154,7 +159,8 @@ export class Engine {
       return value;
     } catch (error) {
       redis.end(error instanceof LuaError ? error.value : undefined);
-      const what = this.textOf(error);
+      if (!(error instanceof LuaError || isLimit(error))) return this.fail(error, name, running);
+      const what = this.textOf(error as Error);
       const isUndone = running !== null && this.level >= undoLevel && isLimit(error);
       if (isUndone) this.undo(running);
       else this.keep(running);
@@ -190,6 +196,21 @@ export class Engine {
     else replyValue(value, this.redis.protocol, reply);
   }
 
+  /**
+   * Handles an exception that no script should cause. If it is a bug, all nodes have it and must
+   * not stop. But this node alone may have it, so the reply does not say that nothing was changed.
+   */
+  private fail(error: unknown, name: string, running: ScriptRun | null): Failure {
+    const isOfCommand = error instanceof CommandFault;
+    const cause = isOfCommand ? error.cause : error;
+    const isUndone = this.level >= faultLevel;
+    if (isFailedAllocation(cause) || (isOfCommand && !isUndone)) throw cause;
+    this.onFault(cause);
+    if (isUndone) this.undo(running);
+    else this.keep(running);
+    return { text: isUndone ? faultText : `ERR unexpected: ${String(cause)}${this.placeIn(name)}` };
+  }
+
   /** Makes the effects of a script final. */
   private keep(running: ScriptRun | null): void {
     if (running === null) return;
@@ -212,13 +233,9 @@ export class Engine {
     return place === null ? '' : ` script: ${name}, on @${place[1]}:${place[2]}.`;
   }
 
-  private textOf(error: unknown): string {
+  private textOf(error: Error): string {
     if (error instanceof ScriptEnd) return `ERR ${error.message}`;
-    if (error instanceof CapacityError) return error.message;
-    if (error instanceof CommandFault) throw error.cause;
-    // This is a bug in our Lua library. It has the same effect on every node and leaves the keys
-    // unchanged.
-    if (!(error instanceof LuaError)) return `ERR unexpected: ${String(error)}`;
+    if (!(error instanceof LuaError)) return error.message;
     const { value } = error;
     if (!(value instanceof Table)) return `ERR ${textOfError(value)}`;
     const text = value.get('err');

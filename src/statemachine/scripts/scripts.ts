@@ -49,6 +49,8 @@ export class Scripts implements KnownScripts {
   rights: Rights | null = null;
   /** Receives the effects of scripts on this node. */
   host = noHost;
+  /** Called with an unexpected exception that has ended a script. */
+  onFault: ((error: unknown) => void) | null = null;
   isRunning = false;
   private readonly args = new ScriptArgs();
   /** The Lua machines, oldest first. */
@@ -96,7 +98,9 @@ export class Scripts implements KnownScripts {
     if (newest !== undefined && newest.usedBytes < share) return newest;
     const used = () => engines.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
     while (used() > bytesMax - share) this.releaseOldest();
-    const engine = new Engine(this.findCommand, this.clusterLevel, this.budget);
+    const engine = new Engine(this.findCommand, this.clusterLevel, this.budget, (error) =>
+      this.onFault?.(error),
+    );
     engines.push(engine);
     return engine;
   }

@@ -12,6 +12,7 @@ const simulator = simulatorFor({
   budgets: hasOption('--budgets'),
   outages: hasOption('--outages'),
   shards: hasOption('--shards'),
+  wrong: hasOption('--wrong'),
   liveness: hasOption('--liveness'),
   leases: hasOption('--leases'),
   full: hasOption('--full'),

@@ -268,6 +268,12 @@ export class Nemesis {
     this.startLater(node, fault.forMs);
   }
 
+  /** Flips a bit in the snapshot of a running node. */
+  rot(node: SimNode): void {
+    const hasSnapshot = node.core !== null && node.disk.memory.state.snapshots.length > 0;
+    if (hasSnapshot && this.members.maySpare(node)) node.disk.flipped = true;
+  }
+
   private flip(node: SimNode, fault: Fault): void {
     if (!this.members.maySpare(node)) return;
     this.covered.diskFaults++;

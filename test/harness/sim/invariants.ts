@@ -14,6 +14,7 @@ import type { Packet } from '../in-memory/memory-network.js';
 import { SimFailure } from './failure.js';
 import type { SimDisk } from './sim-disk.js';
 import type { SimNode } from './sim-node.js';
+import { isChanged, WrongStates } from './wrong-states.js';
 
 /** A node and its observed state since its last start. */
 class Watched implements Replica {
@@ -45,6 +46,7 @@ function checkLevel({ id, level, group }: SimNode): void {
 
 export class Invariants {
   readonly safety = new Safety();
+  readonly wrongStates = new WrongStates();
   elections = 0;
   private readonly watched: ReadonlyMap<NodeId, Watched>;
   private readonly configurations = new Map<LogIndex, string>();
@@ -79,6 +81,7 @@ export class Invariants {
     if (core.commitIndex > before) this.checkLeases(node, core);
     seen.configuration = core.configuration;
     checkLevel(node);
+    this.wrongStates.check(node);
     this.checkState(seen, node.parts!.state.machine);
     if (++this.steps % this.matchEvery === 0) checkLogMatching([...this.watched.values()]);
   }
@@ -104,7 +107,7 @@ export class Invariants {
   checkDigest(node: SimNode): string {
     const { machine } = node.parts!.state;
     const digest = digestNow(machine);
-    this.safety.stateAt(node.id, machine.appliedIndex, digest);
+    if (!isChanged(node)) this.safety.stateAt(node.id, machine.appliedIndex, digest);
     return digest;
   }
 

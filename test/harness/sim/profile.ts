@@ -28,6 +28,8 @@ export const workloadNames = [
 export type WorkloadName = (typeof workloadNames)[number];
 
 export interface Profile {
+  /** If present, the state of one node is changed at this time (wrong-states.ts). */
+  readonly wrongAtMs?: number;
   readonly seed: number;
   readonly voters: number;
   /** Nodes that are not part of the initial cluster. */
@@ -191,7 +193,7 @@ function anyProfile(seed: number): Profile {
     spares: one(2) ? 1 : 0,
     joinAsSpares: false,
     olderNodes: one(3) && !changesMembers ? 1 + random(voters) : 0,
-    settings: settingsOf(random, evicting),
+    settings: { ...settingsOf(random, evicting), 'verify-interval': String(seed % 2) },
     snapshotBytes: [300, 1000, 4000, 100_000][random(4)]!,
     limits: limitsOf(random),
     codec: one(4),

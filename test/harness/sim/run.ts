@@ -28,6 +28,7 @@ const { values } = parseArgs({
     shards: { type: 'boolean', default: false },
     full: { type: 'boolean', default: false },
     shared: { type: 'boolean', default: false },
+    wrong: { type: 'boolean', default: false },
     liveness: { type: 'boolean', default: false },
     leases: { type: 'boolean', default: false },
   },

@@ -37,6 +37,7 @@ export class SimDisk {
   leasePromiseMs = 0;
   /** When the node last knew a leader, in Unix ms. Null if it never has. */
   lastLeaderMs: number | null = null;
+  trust = { copiedIndex: 0, wrongIndex: 0 };
   snapshots = 0;
   /** The maximum delay of an operation in ms. */
   delayMs = 1;
@@ -46,7 +47,7 @@ export class SimDisk {
   nextLoadMs = 0;
   /** False if synced writes are only passed to the operating system (`durability os`). */
   syncs = true;
-  /** True if the next start finds a flipped bit. */
+  /** True if the next start or read of the snapshot finds a flipped bit. */
   flipped = false;
   /** The remaining steps of writes until the process crashes. */
   crashAfterSteps = Number.POSITIVE_INFINITY;
@@ -253,6 +254,7 @@ export class SimSnapshotStore implements SnapshotStore {
       commit: () =>
         disk.submit('snapshots', life, () => {
           disk.snapshots++;
+          disk.flipped = false;
           return writer.commit();
         }),
       abort: () => disk.submit('snapshots', life, () => writer.abort()),

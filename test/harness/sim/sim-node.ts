@@ -385,6 +385,11 @@ export class SimNode {
       logStore: () => new SimLogStore(disk, life),
       snapshotStore: async () => new SimSnapshotStore(disk, life),
       undoStore: () => disk.memory.undo,
+      readTrust: async () => disk.trust,
+      saveTrust: (trust) =>
+        disk.submit('identity', life, async () => {
+          disk.trust = trust;
+        }),
       setClusterId: (clusterId) =>
         disk.submit('identity', life, async () => {
           disk.clusterId = clusterId;

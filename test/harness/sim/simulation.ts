@@ -138,6 +138,10 @@ export class Simulation implements Recovered {
     const { profile, scheduler, nemesis } = this;
     for (const node of this.nodes) node.start();
     nemesis.plan(this.faults);
+    if (profile.wrongAtMs !== undefined)
+      scheduler.after(profile.wrongAtMs, () =>
+        this.invariants.wrongStates.damage(this.nodes, nemesis, profile.seed),
+      );
     await scheduler.run(profile.faultsMs);
     nemesis.end();
     await this.recover();
@@ -291,6 +295,11 @@ export class Simulation implements Recovered {
     };
     await this.reach('progress', progressMs + this.catchUpMs, progress);
     for (const workload of this.workloads) workload.stop();
+    if (profile.wrongAtMs !== undefined) {
+      const outcome = () => this.invariants.wrongStates.outcome(nodes, this.nemesis.leader, before);
+      await this.reach('repair', agreementMs + this.catchUpMs, () => outcome() !== null);
+      this.counts[outcome()!] = 1;
+    }
     // Jobs for the workers of a node return only when the leader has no connection to it.
     links.disconnectSilent(nodes);
     await this.readAll(survivors, false);

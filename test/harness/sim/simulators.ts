@@ -126,6 +126,20 @@ export function lastingFaults(leases: boolean): Simulator {
   };
 }
 
+function wrongProfileOf(seed: number): Profile {
+  const profile = profileOf(seed);
+  const settings = { ...profile.settings, 'verify-interval': '1' };
+  const changes = { olderNodes: 0, healAll: true, workloads: [] };
+  return { ...profile, ...changes, settings, wrongAtMs: 500 + ((seed * 7919) % 2000) };
+}
+
+export const wrongState: Simulator = {
+  option: ' --wrong',
+  profileOf: wrongProfileOf,
+  run: (seed, without = new Set()) =>
+    simulate(seed, { without, change: () => wrongProfileOf(seed) }),
+};
+
 function searching(leases: boolean): Simulator {
   const profileOf = (seed: number) =>
     leases ? withLeases(searchProfileOf(seed)) : searchProfileOf(seed);
@@ -147,13 +161,17 @@ export function simulatorFor({
   shared = false,
   searches = false,
   liveness = false,
+  wrong = false,
   leases = false,
 }): Simulator {
-  if ([links, queues, outages, budgets, shards, searches, liveness].filter(Boolean).length > 1)
+  if (
+    [links, queues, outages, budgets, shards, searches, liveness, wrong].filter(Boolean).length > 1
+  )
     throw new Error(
-      '--links, --queues, --outages, --budgets, --shards, --searches and --liveness ' +
+      '--links, --queues, --outages, --budgets, --shards, --searches, --liveness and --wrong ' +
         'are different simulators: choose one',
     );
+  if (wrong) return wrongState;
   if (liveness) return lastingFaults(leases);
   if (searches) return searching(leases);
   if (full && (!shards || leases)) throw new Error('--full needs --shards, without --leases');

@@ -6,7 +6,7 @@
  * with --outages restarts of all nodes, with --budgets clients that wait for memory, and with
  * --shards slots that move. --leases sets `lease-all`, and --full gives all seeds of --shards full
  * caches and restores. With --shared, the shards share their users. --liveness leaves a
- * minority sick for ever.
+ * minority sick for ever, and --wrong changes the state or a file of one node.
  */
 import { parseArgs } from 'node:util';
 import { runCampaign } from './campaign.js';
@@ -35,6 +35,7 @@ async function main(): Promise<void> {
       shards: { type: 'boolean', default: false },
       full: { type: 'boolean', default: false },
       shared: { type: 'boolean', default: false },
+      wrong: { type: 'boolean', default: false },
       liveness: { type: 'boolean', default: false },
       leases: { type: 'boolean', default: false },
       json: { type: 'boolean', default: false },

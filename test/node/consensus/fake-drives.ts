@@ -61,6 +61,7 @@ export class DriverWorld {
       close: async () => {},
     };
     this.driver = new RaftDriver({
+      onDamage: () => {},
       disk: new DiskWatch(),
       core: new RaftCore(configFor('n1', changes), restored),
       logStore: this.logStore,

@@ -67,6 +67,8 @@ class World extends DriverWorld {
       changes: () => this.changes,
       thresholdBytes: () => 64 * mib,
       loadedBytes: this.loadedBytes,
+      onDamage: () => {},
+      isWrong: () => false,
       isLoading: () => this.loading,
       logger: { info: () => {} },
       onError: (what) => this.errors.push(what),

@@ -1,5 +1,5 @@
 /** What a node tells its operator at a start, and what it then does. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -56,4 +56,10 @@ it('a node in a pod starts, and logs its addresses and the values of its setting
     rmSync(dir, { recursive: true });
   }
   expect(child.exitCode).toBe(0);
+});
+
+it.each(['"$0" --stack-size=400', 'ulimit -s 500; "$0"'])('%s is too little stack', (node) => {
+  const line = `${node} "$1" start --id n1 --data-dir /dev/null/data --join 127.0.0.1:1`;
+  const { status, stderr } = spawnSync('sh', ['-c', line, process.execPath, program]);
+  expect([status, String(stderr)]).toEqual([2, expect.stringContaining('scripts need a stack')]);
 });

@@ -45,6 +45,7 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
   const { voters, needed } = votesOf(cluster);
   const source = cluster.nodes.find(({ id }) => id === (cluster.leader ?? cluster.node))?.says;
   const standing = source?.standing;
+  const checked = source?.verification;
   const isOfNow = newest?.term === cluster.term;
   const expiry = firstExpiry(cluster);
   const leases = leaseTexts(cluster);
@@ -78,6 +79,8 @@ export function ThisCluster({ cluster, newest }: ThisClusterProps) {
           <dd class="mono">{standing?.snapshotIndex || 'none yet'}</dd>
           <dt>Last backup</dt>
           <dd>{cluster.backupAt == null ? 'none' : `${about(now - cluster.backupAt)} ago`}</dd>
+          <dt>Data compared</dt>
+          <dd>{checked ? `${checked.result}, ${about(checked.ageMs)} ago` : 'not yet'}</dd>
           {expiry !== null && (
             <>
               <dt>Certificates</dt>

@@ -82,6 +82,8 @@ export interface KeyListener {
   servedSlotsChanged?(left: Uint8Array, arrived: Uint8Array): void;
   /** The key is never evicted from now on, although it has not changed. */
   becameProtected?(bytes: Uint8Array, start: number, end: number): void;
+  /** A node was found with wrong data, so the readers of changes must start again. */
+  distrusted?(): void;
   /** The whole state was replaced by a snapshot. Called after flushed(). */
   replaced?(): void;
 }

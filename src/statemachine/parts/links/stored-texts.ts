@@ -25,8 +25,9 @@ export function jsonIn(text: string): object | null {
   try {
     const found: unknown = JSON.parse(text);
     return typeof found === 'object' ? found : null;
-  } catch {
-    return null;
+  } catch (error) {
+    if (error instanceof SyntaxError) return null;
+    throw error;
   }
 }
 

@@ -32,6 +32,13 @@ async function forwards(nodes: TestCluster, id: string): Promise<void> {
   }
 }
 
+async function findsNoDifference(nodes: TestCluster): Promise<void> {
+  const leader = await nodes.leader();
+  await nodes.command(leader, 'TGCACHE', 'RAISE-LEVEL');
+  const rows = (await nodes.command(leader, 'TGCACHE', 'VERIFY')) as unknown[][];
+  expect(rows.map(([, result]) => String(result))).toEqual(['equal', 'equal', 'equal']);
+}
+
 const title = 'of release %s is upgraded under load and back, and loses no write';
 describe('a cluster', () => {
   it.for(peers)(title, async ([release, level]) => {
@@ -74,6 +81,7 @@ describe('a cluster', () => {
     await cluster.works(level);
     expect(await nodes.command(await nodes.leader(), 'SHOUT', 'k', 'v')).toBe('OK');
     await nodes.equalDigest();
+    await findsNoDifference(nodes);
     await cluster.refusesToGoBack('n2', release);
     await cluster.isNotTakenIn('n4', release);
   });
@@ -95,5 +103,6 @@ describe('a cluster', () => {
     await cluster.works(level);
     await forwards(nodes, (await nodes.followers())[0]!);
     await nodes.equalDigest();
+    await findsNoDifference(nodes);
   });
 });

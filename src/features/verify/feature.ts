@@ -1,0 +1,131 @@
+/** Lets operators ask for a comparison of the replicas, and shows its result (node/verify). */
+import { duration, finding } from '../../group/findings.js';
+import type { Finding } from '../../group/node-reports.js';
+import {
+  type CheckAnswer,
+  type CheckRequest,
+  checkRequest,
+  overallResult,
+  parseVerification,
+  repairsMax,
+  staysOut,
+  type Verification,
+  verificationLevel,
+  verificationSetting,
+} from '../../group/verification.js';
+import { writeValue } from '../../resp/reply-fields.js';
+import type { Client } from '../../server/clients/client.js';
+import type { Extension, InfoFields } from '../../server/extension.js';
+import { local } from '../../server/local-spec.js';
+import type { Server } from '../../server/server.js';
+import type { HttpFeature } from '../http/http-feature.js';
+import { gauge, secondsOf } from '../http/metric.js';
+
+const pollMs = 200;
+/** The command fails if no leader has answered for this time. */
+const leaderlessMsMax = 30_000;
+/** A difference is reported for this time, although the node was repaired within seconds. */
+const reportedMs = 3_600_000;
+
+const described = {
+  acl: ['admin', 'slow', 'dangerous'],
+  flags: ['admin', 'noscript', 'no_multi'],
+  summary: 'Compares the data of all nodes, and returns the id, result and detail of each.',
+} as const;
+
+export const verify: HttpFeature<Extension> = {
+  create: ({ server }) => ({
+    subcommands: [local('verify', 2, described, (client) => runCheck(server, client))],
+    info: [{ section: 'Persistence', fields: () => info(server) }],
+    findings: () => [...findings(server), ...fileFindings(server)],
+  }),
+  metrics: ({ server }) => {
+    const last = lastCheck(server);
+    const unchecked = last?.nodes.filter(({ result }) => result === 'not checked').length ?? null;
+    return [
+      gauge(
+        'verify_age_seconds',
+        'Age of the last comparison of the nodes.',
+        secondsOf(last && ageMsOf(server, last)),
+      ),
+      gauge('verify_unchecked_nodes', 'Nodes that it could not check.', unchecked),
+    ];
+  },
+};
+
+function lastCheck({ sharedSettings, report }: Server): Verification | null {
+  return parseVerification(sharedSettings.clusterSetting(verificationSetting), report.clusterId);
+}
+
+function ageMsOf({ clock }: Server, { atMs }: Verification): number {
+  return Math.max(0, clock.wallMs() - atMs);
+}
+
+async function runCheck({ others, clock, group }: Server, client: Client): Promise<void> {
+  if (group.level < verificationLevel) {
+    return client.reply.error(
+      `ERR checks need level ${verificationLevel}: upgrade all nodes, and send TGCACHE RAISE-LEVEL`,
+    );
+  }
+  let request: CheckRequest = { after: null, isUrgent: true };
+  let answeredMs = clock.monotonicMs();
+  while (!client.closed && clock.monotonicMs() - answeredMs < leaderlessMsMax) {
+    const answer = (await others.askLeader(checkRequest, request)) as CheckAnswer | undefined;
+    if (answer?.result) return writeValue(client.reply, rowsOf(answer.result, answer.after));
+    if (answer !== undefined) {
+      request = { ...request, after: answer.after };
+      answeredMs = clock.monotonicMs();
+    }
+    await new Promise<void>((resolve) => clock.after(pollMs, resolve));
+  }
+  client.reply.error('ERR no leader answers, so the result of the check is not known');
+}
+
+function rowsOf({ nodes }: Verification, after: number): string[][] {
+  return nodes.map((node) => {
+    const { id, isOut, differedIndex, result, detail } = node;
+    if (staysOut(node)) return [id, 'different', `it stays out after ${repairsMax} repairs`];
+    if (isOut) return [id, 'different', 'it serves no clients until it is repaired'];
+    return differedIndex > after ? [id, 'different', 'it was repaired'] : [id, result, detail];
+  });
+}
+
+function info(server: Server): InfoFields {
+  const last = lastCheck(server);
+  return [
+    ['verify_result', last === null ? 'not checked' : overallResult(last)],
+    ['verify_age_seconds', last === null ? -1 : Math.floor(ageMsOf(server, last) / 1000)],
+  ];
+}
+
+/** Each node reports itself, and the leader all. */
+function findings(server: Server): Finding[] {
+  const { group, nodeId, clock } = server;
+  const all = lastCheck(server)?.nodes ?? [];
+  const members = new Set(all.length === 0 ? [] : group.nodes().map(({ id }) => id));
+  const nodes = all.filter(({ id }) => (group.isLeader ? members.has(id) : id === nodeId));
+  const found = nodes.flatMap((node) => {
+    const { id, isOut, differedAtMs } = node;
+    const ageMs = Math.max(0, clock.wallMs() - differedAtMs);
+    const again = `The data of ${id} differs again after ${repairsMax} repairs, so it stays out.`;
+    if (staysOut(node)) return finding('unrepaired-data', id, again);
+    if (!isOut && ageMs > reportedMs) return [];
+    const cause = isOut
+      ? `The data of ${id} differs from that of the majority. It serves again after its repair.`
+      : `The data of ${id} differed ${duration(ageMs)} ago, and was repaired.`;
+    return finding('wrong-data', id, cause);
+  });
+  if (!group.isLeader || nodes.every(({ result }) => result !== 'disputed')) return found;
+  const cause = 'The data of the nodes differs, and no independent majority agrees.';
+  return [...found, finding('disputed-data', null, cause)];
+}
+
+function fileFindings({ report, nodeId, clock }: Server): Finding[] {
+  const damage = report.damage();
+  if (damage === null || (damage.isRepaired && clock.wallMs() - damage.atMs > reportedMs))
+    return [];
+  const state = damage.isRepaired
+    ? 'was damaged, and is repaired'
+    : 'is damaged, so a start would fail';
+  return [finding('damaged-file', nodeId, `A file of ${nodeId} ${state}.`)];
+}

@@ -1,0 +1,70 @@
+/** The result of the last comparison of the replicas, which the leader logs as a shared setting. */
+
+export const verificationSetting = 'verification';
+export const verificationLevel = 9;
+/** The request that asks the leader for a check. Its details are a CheckRequest. */
+export const checkRequest = 'check-request';
+/** A node that differs again after this number of repairs in a row stays out. */
+export const repairsMax = 3;
+
+/** `disputed` means that nodes differ, and that it is not known which of them are right. */
+export type CheckResult = 'equal' | 'different' | 'disputed' | 'not checked';
+
+export interface NodeVerdict {
+  readonly id: string;
+  /** The data directory that this is about, or null if the node has never reported it. */
+  readonly incarnation: string | null;
+  readonly result: CheckResult;
+  /** Why it was not checked, or else its digest. */
+  readonly detail: string;
+  /** True from a difference until a check finds the node equal. It serves no client meanwhile. */
+  readonly isOut: boolean;
+  /** The last check that found it different, and its Unix time in ms. Both are 0 without one. */
+  readonly differedIndex: number;
+  readonly differedAtMs: number;
+  /** The last check that proved it right, or 0. A copy that equals only its source is no proof. */
+  readonly provenIndex: number;
+  /** Number of differences in a row, each of a state that was new or repaired. */
+  readonly differences: number;
+}
+
+export interface Verification {
+  readonly clusterId: string;
+  /** The log index whose states were compared, and the Unix time in ms of the result. */
+  readonly index: number;
+  readonly atMs: number;
+  readonly nodes: readonly NodeVerdict[];
+}
+
+export interface CheckRequest {
+  /** The check must follow this index. Null stands for the end of the leader's log. */
+  readonly after: number | null;
+  /** If false, the leader keeps a distance to the last check. */
+  readonly isUrgent: boolean;
+}
+
+/** `result` is null until there is such a check. */
+export interface CheckAnswer {
+  readonly after: number;
+  readonly result: Verification | null;
+}
+
+/** Returns null before the first check. A restored cluster has the result of another one. */
+export function parseVerification(
+  text: string | null,
+  clusterId: string | null,
+): Verification | null {
+  const found = text === null ? null : (JSON.parse(text) as Verification);
+  return found?.clusterId === clusterId ? found : null;
+}
+
+export function staysOut({ differences }: NodeVerdict): boolean {
+  return differences > repairsMax;
+}
+
+/** Returns the worst result of any node. */
+export function overallResult({ nodes }: Verification): CheckResult {
+  if (nodes.some(({ isOut }) => isOut)) return 'different';
+  const worst = ['disputed', 'not checked'] as const;
+  return worst.find((each) => nodes.some(({ result }) => result === each)) ?? 'equal';
+}

@@ -1,0 +1,99 @@
+/** One check at the leader: it prepares the members, logs the check, and collects their digests. */
+import type { Clock } from '../../ports.js';
+import type { LogIndex, Member, NodeId } from '../../raft/types.js';
+import { encodeCheck } from '../../statemachine/api/entries.js';
+import { version } from '../../version.js';
+import type { Consensus } from '../consensus/consensus.js';
+import { nodeLimits } from '../limits.js';
+import type { Digest, MemberReport } from './verdict.js';
+
+/** This request is answered with whether the node could begin a digest now. */
+export const prepareRequest = 'check-prepare';
+/** The details of this request are the index of a check. */
+export const digestRequest = 'check-digest';
+
+export interface DigestAnswer {
+  readonly version: string;
+  readonly incarnation: string;
+  readonly appliedIndex: LogIndex;
+  /** A text says why there will be no digest. Null means that there is none yet. */
+  readonly found: Digest | string | null;
+}
+
+export interface CheckRoundOptions {
+  readonly consensus: Consensus;
+  readonly clock: Pick<Clock, 'after' | 'monotonicMs'>;
+  readonly electionTimeoutMs: number;
+  /** Also asks this node itself. Resolves to undefined if there is no answer. */
+  readonly ask: (to: NodeId, about: string, details: unknown) => Promise<unknown>;
+  readonly canAsk: (to: NodeId) => boolean;
+}
+
+/** Number of election timeouts for which a node may be silent or behind. */
+export const patienceTimeouts = 10;
+
+export class CheckRound {
+  private readonly term: number;
+
+  constructor(private readonly options: CheckRoundOptions) {
+    this.term = options.consensus.core!.term;
+  }
+
+  /** Resolves to null if this node has lost the leadership, or could not log the check. */
+  async run(): Promise<{ readonly index: LogIndex; readonly reports: MemberReport[] } | null> {
+    const { consensus, ask } = this.options;
+    await this.repeat(async () => {
+      const answers = await Promise.all(
+        this.members.map(({ id }) => ask(id, prepareRequest, null)),
+      );
+      return answers.includes(false) ? null : true;
+    });
+    const proposal = this.isLeader ? consensus.log(encodeCheck) : null;
+    if (!proposal?.ok) return null;
+    const { index } = proposal;
+    const collected = await Promise.all(this.members.map((each) => this.collect(each, index)));
+    const reports = this.members.map(({ id, incarnation }) => {
+      const report = collected.find((each) => each.id === id && each.incarnation === incarnation);
+      return report ?? { id, incarnation, found: 'it has just joined' };
+    });
+    return this.isLeader ? { index, reports } : null;
+  }
+
+  private get members(): readonly Member[] {
+    return this.options.consensus.core!.configuration.members;
+  }
+
+  private get isLeader(): boolean {
+    const { isLeader, core, driver } = this.options.consensus;
+    return isLeader && core!.term === this.term && !driver!.stopped;
+  }
+
+  private async collect({ id, incarnation }: Member, index: LogIndex): Promise<MemberReport> {
+    const { ask, canAsk, clock, electionTimeoutMs } = this.options;
+    let activeMs = clock.monotonicMs();
+    const found = await this.repeat(async () => {
+      if (!canAsk(id)) return 'it is not connected';
+      const answer = (await ask(id, digestRequest, index)) as DigestAnswer | undefined;
+      const isLate = clock.monotonicMs() - activeMs > patienceTimeouts * electionTimeoutMs;
+      if (answer === undefined) return isLate ? 'it does not answer' : null;
+      if (answer.version !== version) return `it runs ${answer.version}, and the leader ${version}`;
+      if (answer.incarnation !== incarnation) return 'it has a new data directory';
+      if (answer.appliedIndex >= index) activeMs = clock.monotonicMs();
+      else if (isLate) return 'it is too far behind';
+      return answer.found;
+    });
+    return { id, incarnation, found: found ?? 'its digest took too long' };
+  }
+
+  /** Repeats a step until it has a result. Resolves to null after the maximum time. */
+  private async repeat<Result>(step: () => Promise<Result | null>): Promise<Result | null> {
+    const { clock, electionTimeoutMs } = this.options;
+    const untilMs = clock.monotonicMs() + nodeLimits.checkStepMsMax;
+    while (this.isLeader && clock.monotonicMs() < untilMs) {
+      const result = await step();
+      if (result !== null) return result;
+      await new Promise<void>((resolve) => clock.after(electionTimeoutMs / 5, resolve));
+    }
+    return null;
+  }
+}

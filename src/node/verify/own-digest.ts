@@ -1,0 +1,112 @@
+/**
+ * Computes the digest of this node at the index of a check, in the background. Its view takes the
+ * memory that the plan has for a snapshot, so a large state has only one of the two at a time.
+ */
+import { createHash } from 'node:crypto';
+import type { Clock, SnapshotSpool } from '../../ports.js';
+import type { LogIndex } from '../../raft/types.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import { nodeLimits } from '../limits.js';
+import type { Snapshotter } from '../snapshots/snapshotter.js';
+import type { SpooledView } from '../snapshots/spooled-view.js';
+import type { Digest } from './verdict.js';
+
+export interface OwnDigestOptions {
+  readonly state: Pick<AppliedState, 'machine'>;
+  readonly memory: { readonly copiesBytesMax: number };
+  readonly snapshotter: Pick<Snapshotter, 'isSaving' | 'reservations' | 'boundView'>;
+  readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'nextIteration'>;
+}
+
+/** A chunk is hashed when it is read. So a view that must hurry is just read to its end. */
+const nowhere: SnapshotSpool = { add() {}, async *read() {}, async remove() {} };
+
+export class OwnDigest {
+  /** The newest check that this process has applied. `found` is null while it is computed. */
+  last: { readonly index: LogIndex; found: Digest | string | null } | null = null;
+  view: SpooledView | null = null;
+  private endReservation: (() => void) | null = null;
+
+  constructor(private readonly options: OwnDigestOptions) {}
+
+  private get hasMemory(): boolean {
+    const { state, memory, snapshotter } = this.options;
+    return (
+      !snapshotter.isSaving || 2 * state.machine.keyspace.snapshotBytes <= memory.copiesBytesMax
+    );
+  }
+
+  /** Delays snapshots for this time, and returns whether a digest could begin now. */
+  prepare(forMs: number): boolean {
+    const { snapshotter, clock } = this.options;
+    this.endReservation?.();
+    snapshotter.reservations++;
+    const cancel = clock.after(forMs, () => this.endReservation?.());
+    this.endReservation = () => {
+      cancel();
+      snapshotter.reservations--;
+      this.endReservation = null;
+    };
+    return this.view === null && this.hasMemory;
+  }
+
+  /** Call it directly after the entry of a check was applied. */
+  begin(copiedIndex: LogIndex): void {
+    const check: OwnDigest['last'] = {
+      index: this.options.state.machine.appliedIndex,
+      found: null,
+    };
+    this.last = check;
+    this.compute().then(
+      (digest) => Object.assign(check, { found: { digest, copiedIndex } }),
+      (error: Error) => Object.assign(check, { found: error.message }),
+    );
+    this.endReservation?.();
+  }
+
+  stop(): void {
+    this.last = null;
+    this.endReservation?.();
+  }
+
+  private async compute(): Promise<string> {
+    const { state, snapshotter, clock } = this.options;
+    if (this.view !== null) throw new Error('it was busy with an earlier check');
+    const { last } = this;
+    const { machine } = state;
+    const hash = createHash('sha1');
+    const plain = machine.openSnapshot();
+    const next = () => {
+      if (this.last !== last) throw new Error('another check has begun');
+      if (machine.keyspace.isReleased) throw new Error('it has loaded a snapshot');
+      if (!this.hasMemory) throw new Error('it needed its memory for a snapshot');
+      const chunk = plain.next();
+      if (chunk !== null) hash.update(chunk);
+      return chunk;
+    };
+    const view = snapshotter.boundView({ ...plain, next }, async () => nowhere);
+    this.view = view;
+    snapshotter.reservations++;
+    try {
+      let fromMs = clock.monotonicMs();
+      for await (const _ of view.chunks()) {
+        await this.rest(view.isLate ? 0 : clock.monotonicMs() - fromMs);
+        fromMs = clock.monotonicMs();
+      }
+    } finally {
+      await view.close();
+      this.view = null;
+      snapshotter.reservations--;
+    }
+    return hash.digest('hex');
+  }
+
+  /** Leaves most of the time to clients, as a snapshot does. */
+  private rest(tookMs: number): Promise<void> {
+    const { clock } = this.options;
+    const ms = Math.min(nodeLimits.snapshotRestMsMax, tookMs * nodeLimits.snapshotRestShare);
+    return new Promise((resolve) =>
+      ms < 1 ? clock.nextIteration(resolve) : clock.after(ms, resolve),
+    );
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * Replaces the state of a node that differs by a fresh snapshot of the leader. The node applies no
+ * entry meanwhile, so the snapshot is ahead of it, and neither its state nor its stored snapshot
+ * ever goes back. It continues to store entries and to vote.
+ */
+import type { OtherNodes } from '../../group/membership.js';
+import type { Clock } from '../../ports.js';
+import type { LogIndex, NodeId } from '../../raft/types.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import type { Consensus } from '../consensus/consensus.js';
+import { nodeLimits } from '../limits.js';
+import type { Snapshotter } from '../snapshots/snapshotter.js';
+
+/** This request is repeated until the snapshot arrives. The leader answers whether it will. */
+export const repairRequest = 'repair';
+
+export interface RepairRequest {
+  readonly node: NodeId;
+  /** The snapshot must be ahead of this index. */
+  readonly after: LogIndex;
+}
+
+export interface RepairOptions {
+  readonly state: Pick<AppliedState, 'receivedBytes'>;
+  readonly consensus: Consensus;
+  readonly snapshotter: Pick<Snapshotter, 'takeNow' | 'send' | 'info'>;
+  readonly others: Pick<OtherNodes, 'askLeader'>;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly electionTimeoutMs: number;
+}
+
+/** Number of election timeouts between two attempts, in which the node applies its log. */
+const retryTimeouts = 10;
+
+export class Repair {
+  private attempt: { readonly after: LogIndex; readonly untilMs: number } | null = null;
+  private isAsking = false;
+  private askAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly options: RepairOptions) {}
+
+  get isActive(): boolean {
+    return this.attempt !== null;
+  }
+
+  /** Call it regularly. */
+  check(isNeeded: boolean): void {
+    const { consensus, state, clock } = this.options;
+    if (!isNeeded || consensus.isLeader || consensus.leader === null) return this.end();
+    const isWaiting = this.isAsking || state.receivedBytes !== null;
+    if (!isWaiting && clock.monotonicMs() >= this.askAtMs) void this.ask();
+  }
+
+  private async ask(): Promise<void> {
+    const { consensus, others, clock, electionTimeoutMs } = this.options;
+    const { id: node, commitIndex } = consensus.core!;
+    consensus.driver!.act((core) => core.awaitRepair(true));
+    this.attempt ??= {
+      after: commitIndex,
+      untilMs: clock.monotonicMs() + nodeLimits.checkStepMsMax,
+    };
+    const { after, untilMs } = this.attempt;
+    this.isAsking = true;
+    const answer = await others.askLeader(repairRequest, { node, after } satisfies RepairRequest);
+    this.isAsking = false;
+    const hasFailed = answer === false || clock.monotonicMs() > untilMs;
+    this.askAtMs = clock.monotonicMs() + electionTimeoutMs * (hasFailed ? retryTimeouts : 1 / 2);
+    if (hasFailed) this.end();
+  }
+
+  private end(): void {
+    if (this.attempt !== null)
+      this.options.consensus.driver!.act((core) => core.awaitRepair(false));
+    this.attempt = null;
+  }
+
+  /** Takes the next step at the leader. Returns false if its last snapshot has failed. */
+  serve({ node, after }: RepairRequest): boolean {
+    const { consensus, snapshotter } = this.options;
+    const { lastApplied, snapshotIndex } = consensus.core!.status();
+    if (lastApplied <= after) consensus.pulse();
+    else if (snapshotIndex > after) snapshotter.send(node);
+    else return snapshotter.takeNow() === null || !snapshotter.info().failed;
+    return true;
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * Slowly reads the snapshot and the log of this node, so that damage is found while its memory
+ * still has the data. A new snapshot then replaces both. A start would refuse them.
+ */
+import { diskTrouble, isCorruption } from '../../errors.js';
+import type { DamageReport } from '../../group/group.js';
+import type { Logger } from '../../log.js';
+import type { Clock, LogStore, SnapshotStore } from '../../ports.js';
+import type { RaftDriver } from '../consensus/raft-driver.js';
+import { nodeLimits } from '../limits.js';
+import type { Snapshotter } from '../snapshots/snapshotter.js';
+import { readLog } from '../snapshots/stored-log.js';
+
+export interface ScrubberOptions {
+  readonly driver: RaftDriver;
+  readonly snapshotter: Pick<Snapshotter, 'replaceFiles' | 'isSaving'>;
+  readonly logStore: LogStore;
+  readonly snapshotStore: SnapshotStore;
+  readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'wallMs'>;
+  readonly logger: Pick<Logger, 'error' | 'warn'>;
+  readonly verifyIntervalMs: () => number;
+}
+
+export class Scrubber {
+  /** The last damage that this process has found. */
+  damage: DamageReport | null = null;
+  private scrubbedMs: number;
+  private isBusy = false;
+  private isRepairDue = false;
+  /** A disk that damages each new snapshot must not keep the node writing. */
+  private repairsFromMs = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly options: ScrubberOptions) {
+    this.scrubbedMs = options.clock.monotonicMs();
+  }
+
+  /** Reports damage that the scrubber, a transfer or a backup has met. */
+  found(error: Error): void {
+    const { logger, clock } = this.options;
+    if (this.damage?.isRepaired !== false)
+      logger.error({ error: error.message }, 'a file is damaged: writing a new snapshot');
+    this.damage = { atMs: clock.wallMs(), isRepaired: false };
+    this.isRepairDue = true;
+  }
+
+  /** Call it regularly, once the node has loaded its data. */
+  check(): void {
+    const { clock, verifyIntervalMs, snapshotter } = this.options;
+    if (this.isBusy || snapshotter.isSaving) return;
+    const nowMs = clock.monotonicMs();
+    const intervalMs = verifyIntervalMs() || Number.POSITIVE_INFINITY;
+    if (nowMs < (this.isRepairDue ? this.repairsFromMs : this.scrubbedMs + intervalMs)) return;
+    this.isBusy = true;
+    this.scrubbedMs = nowMs;
+    void (this.isRepairDue ? this.repair() : this.scrub()).then(() => {
+      this.isBusy = false;
+    });
+  }
+
+  private async repair(): Promise<void> {
+    const { snapshotter, clock, logger } = this.options;
+    const isWritten = await snapshotter.replaceFiles();
+    this.repairsFromMs = clock.monotonicMs() + nodeLimits.checkGapMs;
+    if (!isWritten) return;
+    this.isRepairDue = false;
+    await this.scrub();
+    if (this.damage!.isRepaired)
+      return logger.warn({}, 'a new snapshot has replaced the damaged file');
+    // The damage is in something that no snapshot replaces. The next scrub tries again.
+    this.isRepairDue = false;
+  }
+
+  private async scrub(): Promise<void> {
+    const { logStore, snapshotStore, driver, logger } = this.options;
+    try {
+      // These come first, because LevelDB trusts the structure of what it reads.
+      await snapshotStore.checkFiles?.(this.rest);
+      await logStore.checkFiles?.(this.rest);
+      await this.readRecords();
+      if (this.damage !== null && !this.isRepairDue)
+        this.damage = { ...this.damage, isRepaired: true };
+    } catch (error) {
+      if (driver.stopped || this.isRepairDue) return;
+      if (isCorruption(error) || diskTrouble(error) === 'device') this.found(error as Error);
+      else logger.warn({ error: String(error) }, 'the files of this node could not be checked');
+    }
+  }
+
+  /** Ends when a snapshot begins to replace the records, as reads may then miss some. */
+  private async readRecords(): Promise<void> {
+    const { logStore, snapshotStore, snapshotter, driver } = this.options;
+    const { core } = driver;
+    const { snapshotIndex, lastApplied } = core.status();
+    const isOutdated = () => snapshotter.isSaving || core.status().snapshotIndex !== snapshotIndex;
+    try {
+      const meta = await snapshotStore.latest();
+      for await (const { length } of meta === null ? [] : snapshotStore.read(meta, true)) {
+        if (isOutdated()) return;
+        await this.rest(length);
+      }
+      for await (const entries of readLog(logStore, core.firstIndexOnDisk, lastApplied)) {
+        if (isOutdated()) return;
+        await this.rest(entries.reduce((sum, { data }) => sum + data.length, 0));
+      }
+    } catch (error) {
+      if (!isOutdated()) throw error;
+    }
+  }
+
+  private readonly rest = async (bytes: number): Promise<void> => {
+    const { clock, driver } = this.options;
+    await new Promise<void>((done) => clock.after(bytes / nodeLimits.scrubBytesPerMs, done));
+    if (driver.stopped || this.isRepairDue) throw new Error('the scrub is no longer needed');
+  };
+}

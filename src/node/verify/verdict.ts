@@ -1,0 +1,112 @@
+/**
+ * Decides from the digests of one check which nodes are right. It is pure, and its test explores
+ * it exhaustively.
+ *
+ * A majority alone proves nothing, because a wrong leader may have sent its snapshot to others. So
+ * a node is only a witness if it was proven right since it last got a snapshot. With one fault, two
+ * witnesses that agree are right.
+ */
+import { type NodeVerdict, staysOut, type Verification } from '../../group/verification.js';
+import type { Configuration, LogIndex } from '../../raft/types.js';
+
+export interface Digest {
+  readonly digest: string;
+  /** The index of the last snapshot that the node got from another one, or 0. */
+  readonly copiedIndex: LogIndex;
+}
+
+export interface MemberReport {
+  readonly id: string;
+  readonly incarnation: string | null;
+  /** A text says why the node has no digest. */
+  readonly found: Digest | string;
+}
+
+export interface Check extends Omit<Verification, 'nodes'> {
+  readonly configuration: Pick<Configuration, 'voters' | 'outgoing'>;
+  readonly reports: readonly MemberReport[];
+}
+
+interface Checked extends Digest {
+  readonly before: NodeVerdict;
+}
+
+/** Differences count as a series if less than this time lies between them. */
+const seriesMs = 7 * 86_400_000;
+
+const unchecked = {
+  result: 'not checked',
+  detail: '',
+  isOut: false,
+  differedIndex: 0,
+  differedAtMs: 0,
+  provenIndex: 0,
+  differences: 0,
+} as const;
+
+export function judge(check: Check, last: Verification | null): Verification {
+  const { reports, configuration, ...about } = check;
+  const all = reports.map(({ id, incarnation, found }) => {
+    const known = last?.nodes.find((each) => each.id === id && each.incarnation === incarnation);
+    return { found, before: known ?? { id, incarnation, ...unchecked } };
+  });
+  const checked = all.flatMap(({ found, before }) =>
+    typeof found === 'string' ? [] : { ...found, before },
+  );
+  const isDisputed = new Set(checked.filter(({ before }) => !before.isOut).map(digestOf)).size > 1;
+  const agreed = findAgreement(checked, configuration, isDisputed);
+  const nodes = all.map(({ found, before }): NodeVerdict => {
+    if (typeof found === 'string') return { ...before, result: 'not checked', detail: found };
+    const node = { ...before, detail: found.digest };
+    if (agreed === null) {
+      if (isDisputed) return { ...node, result: 'disputed' };
+      return { ...node, result: 'not checked', detail: 'too few other nodes have a digest' };
+    }
+    if (found.digest !== agreed.digest) return markDifferent(node, found, check);
+    const provenIndex = agreed.isProven ? check.index : node.provenIndex;
+    return { ...node, result: 'equal', isOut: staysOut(node), provenIndex };
+  });
+  return { ...about, nodes };
+}
+
+const digestOf = ({ digest }: Digest) => digest;
+
+function isWitness({ copiedIndex, before }: Checked): boolean {
+  const doubtedIndex = Math.max(copiedIndex, before.differedIndex);
+  return !before.isOut && (doubtedIndex === 0 || doubtedIndex < before.provenIndex);
+}
+
+function findAgreement(
+  checked: readonly Checked[],
+  { voters, outgoing }: Check['configuration'],
+  isDisputed: boolean,
+): { readonly digest: string; readonly isProven: boolean } | null {
+  for (const digest of new Set(checked.map(digestOf))) {
+    const group = checked.filter((each) => each.digest === digest);
+    const agrees = (id: string) => group.some(({ before }) => before.id === id);
+    const isMajority = [voters, outgoing].every(
+      (ids) => ids.length === 0 || 2 * ids.filter(agrees).length > ids.length,
+    );
+    if (!isMajority || group.length < 2) continue;
+    const witnesses = group.filter(isWitness).length;
+    // If all voters agree, none is left that could know better.
+    const isUnanimous = !isDisputed && [...voters, ...outgoing].every(agrees);
+    if (witnesses >= 2 || isUnanimous) return { digest, isProven: true };
+    if (witnesses === 1 && !isDisputed) return { digest, isProven: false };
+  }
+  return null;
+}
+
+function markDifferent(node: NodeVerdict, found: Digest, { index, atMs }: Check): NodeVerdict {
+  const isNew = !node.isOut || found.copiedIndex > node.differedIndex;
+  const earlier = node.isOut || atMs - node.differedAtMs < seriesMs ? node.differences : 0;
+  const differences = earlier + Number(isNew);
+  const marks = { differedIndex: index, differedAtMs: atMs, differences };
+  return { ...node, ...marks, result: 'different', isOut: true };
+}
+
+/** Returns whether a node that is out may get the state of `source`. */
+export function mayRepair(source: NodeVerdict | undefined, node: NodeVerdict | undefined): boolean {
+  if (source === undefined || source.isOut || node?.isOut !== true || staysOut(node)) return false;
+  return source.result === 'equal' || source.provenIndex >= node.differedIndex;
+}

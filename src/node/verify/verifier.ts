@@ -1,0 +1,248 @@
+/** Starts checks at the leader, and lets each node act on their results. */
+import { storageFault } from '../../errors.js';
+import type { OtherNodes } from '../../group/membership.js';
+import {
+  type CheckAnswer,
+  type CheckRequest,
+  checkRequest,
+  type NodeVerdict,
+  parseVerification,
+  staysOut,
+  type Verification,
+  verificationLevel,
+  verificationSetting,
+} from '../../group/verification.js';
+import type { Logger } from '../../log.js';
+import type { Clock, Trust } from '../../ports.js';
+import type { LogIndex, NodeId } from '../../raft/types.js';
+import { version } from '../../version.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import type { Consensus } from '../consensus/consensus.js';
+import type { Health } from '../health/health.js';
+import { nodeLimits } from '../limits.js';
+import type { ReplicatedSettings } from '../shared-settings/replicated-settings.js';
+import type { Snapshotter } from '../snapshots/snapshotter.js';
+import {
+  CheckRound,
+  type DigestAnswer,
+  digestRequest,
+  patienceTimeouts,
+  prepareRequest,
+} from './check-round.js';
+import { OwnDigest } from './own-digest.js';
+import { Repair, type RepairRequest, repairRequest } from './repair.js';
+import { judge, mayRepair } from './verdict.js';
+
+/** What the verifier needs from outside of the parts that run the log. */
+export interface VerifierHost {
+  readonly id: NodeId;
+  readonly incarnation: string;
+  readonly clusterId: () => string | null;
+  readonly others: OtherNodes;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly electionTimeoutMs: number;
+  /** 0 means that checks are made only on request. */
+  readonly verifyIntervalMs: () => number;
+  readonly trust: Trust;
+  readonly saveTrust: (trust: Trust) => Promise<void>;
+}
+
+export interface VerifierOptions extends VerifierHost {
+  readonly state: AppliedState;
+  readonly consensus: Consensus;
+  readonly sharedSettings: Pick<ReplicatedSettings, 'onSettings' | 'propose'>;
+  readonly health: Pick<Health, 'setWrong'>;
+  readonly memory: { readonly copiesBytesMax: number };
+  readonly snapshotter: Snapshotter;
+}
+
+export class Verifier {
+  readonly digest: OwnDigest;
+  private readonly repair: Repair;
+  private readonly startedMs: number;
+  private result: Verification | null = null;
+  private trust: Trust;
+  private saved: Promise<void> = Promise.resolve();
+  /** The index of the snapshot from which the present state was loaded. */
+  private loadedIndex: LogIndex = 0;
+  /** This node wants a check after this index, and asks for it from this time on. */
+  private suspected = { index: 0, askAtMs: Number.NEGATIVE_INFINITY };
+  /** The indexes after which this leader was asked for a check. */
+  private readonly requested = { urgent: -1, other: -1 };
+  private faultLoggedMs = Number.NEGATIVE_INFINITY;
+  private isChecking = false;
+  private restsUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly options: VerifierOptions) {
+    const { state, sharedSettings, clock } = options;
+    this.digest = new OwnDigest(options);
+    this.repair = new Repair(options);
+    this.trust = options.trust;
+    this.startedMs = clock.monotonicMs();
+    sharedSettings.onSettings((changed) => {
+      if (changed?.has(verificationSetting) !== false) this.takeResult(changed !== null);
+    });
+    state.onReplaced(() => {
+      state.machine.scripts.onFault = this.scriptFailed;
+      this.loadedIndex = state.machine.appliedIndex;
+      // A copy is no witness until it was checked. It first gets the time to catch up.
+      const askAtMs = clock.monotonicMs() + (state.isWrong ? 0 : nodeLimits.checkGapMs);
+      this.suspected = { index: this.trust.copiedIndex, askAtMs };
+    });
+  }
+
+  /** The script may have succeeded at the other nodes, which only a check can show. */
+  private readonly scriptFailed = (error: unknown): void => {
+    const { state, clock, logger } = this.options;
+    const index = state.machine.appliedIndex + 1;
+    this.suspected.index = index;
+    if (clock.monotonicMs() - this.faultLoggedMs < nodeLimits.checkGapMs) return;
+    this.faultLoggedMs = clock.monotonicMs();
+    this.suspected.askAtMs = this.faultLoggedMs;
+    logger.error({ err: error, index }, 'internal error in a script: please report it');
+  };
+
+  checkApplied(): void {
+    this.digest.begin(this.trust.copiedIndex);
+  }
+
+  /** Call it before a snapshot of another node becomes the newest one on the disk. */
+  willCopy(index: LogIndex): Promise<void> {
+    return this.save({ copiedIndex: Math.max(index, this.trust.copiedIndex) });
+  }
+
+  /** Call it regularly. */
+  check(): void {
+    const { state, consensus } = this.options;
+    if (state.loading || state.machine.level < verificationLevel) return;
+    const { own } = this;
+    const mayReturn = own?.isOut === true && !staysOut(own);
+    const { copiedIndex } = this.trust;
+    const isRepaired =
+      mayReturn && copiedIndex > own.differedIndex && this.loadedIndex >= copiedIndex;
+    this.repair.check(mayReturn && !isRepaired);
+    const checkedIndex = this.result?.index ?? 0;
+    if (isRepaired && checkedIndex < copiedIndex) this.request(copiedIndex, true);
+    else if (mayReturn && !this.repair.isActive) this.request(checkedIndex, false);
+    else if (this.suspected.index > checkedIndex) this.request(this.suspected.index, false);
+    const mayCheck = consensus.isLeader && consensus.driver!.hasAppliedOwn && !this.isChecking;
+    if (mayCheck && this.isDue(checkedIndex)) void this.runRound();
+  }
+
+  stop(): Promise<unknown> {
+    this.digest.stop();
+    return Promise.allSettled([this.saved]);
+  }
+
+  /** Returns undefined if the request is not one of these, or if only a leader can answer it. */
+  answer(about: string, details: unknown): unknown {
+    const { consensus, electionTimeoutMs } = this.options;
+    if (about === prepareRequest) return this.digest.prepare(patienceTimeouts * electionTimeoutMs);
+    if (about === digestRequest) return this.reportDigest(Number(details));
+    if (!consensus.isLeader || !consensus.driver!.hasAppliedOwn) return undefined;
+    if (about === checkRequest) return this.takeRequest(details as CheckRequest);
+    if (about !== repairRequest) return undefined;
+    const request = details as RepairRequest;
+    const node = this.result?.nodes.find(({ id }) => id === request.node);
+    return mayRepair(this.own, node) && this.repair.serve(request);
+  }
+
+  private get own(): NodeVerdict | undefined {
+    const { id, incarnation } = this.options;
+    return this.result?.nodes.find((each) => each.id === id && each.incarnation === incarnation);
+  }
+
+  private save(change: Partial<Trust>): Promise<void> {
+    this.trust = { ...this.trust, ...change };
+    this.saved = this.saved.then(() => this.options.saveTrust(this.trust));
+    return this.saved;
+  }
+
+  /** `isEntry` is false if the result came with a snapshot. */
+  private takeResult(isEntry: boolean): void {
+    const { state, health, clusterId, consensus, logger } = this.options;
+    const before = this.result;
+    this.result = parseVerification(state.machine.clusterSetting(verificationSetting), clusterId());
+    const { own, result } = this;
+    if (own?.isOut && own.differedIndex > this.trust.wrongIndex) {
+      const text = 'the data of this node differs from that of the majority: it stops serving';
+      if (!state.isWrong) logger.error({ index: own.differedIndex }, text);
+      this.save({ wrongIndex: own.differedIndex }).catch((error: unknown) =>
+        consensus.driver!.fail(storageFault(error, 'the result of a check could not be stored')),
+      );
+    }
+    // After a restart, the result may be in a part of the log that is not applied yet.
+    const isWrong = own?.isOut === true || this.trust.wrongIndex > (result?.index ?? 0);
+    if (isWrong !== state.isWrong) {
+      state.isWrong = isWrong;
+      health.setWrong(isWrong);
+      if (!isWrong && !state.loading) logger.info({}, 'the data of this node is right again');
+    }
+    const wasOut = (id: NodeId) => before?.nodes.some((each) => each.id === id && each.isOut);
+    if (isEntry && result?.nodes.some(({ id, isOut }) => isOut && !wasOut(id)))
+      state.distrustReaders();
+  }
+
+  private request(after: LogIndex, isUrgent: boolean): void {
+    const { others, clock, electionTimeoutMs } = this.options;
+    if (clock.monotonicMs() < this.suspected.askAtMs) return;
+    this.suspected.askAtMs = clock.monotonicMs() + electionTimeoutMs;
+    void others.askLeader(checkRequest, { after, isUrgent } satisfies CheckRequest);
+  }
+
+  private takeRequest(request: CheckRequest): CheckAnswer {
+    const { lastLogIndex } = this.options.consensus.core!;
+    const after = Math.min(request.after ?? lastLogIndex, lastLogIndex);
+    const kind = request.isUrgent ? 'urgent' : 'other';
+    this.requested[kind] = Math.max(this.requested[kind], after);
+    return { after, result: (this.result?.index ?? 0) > after ? this.result : null };
+  }
+
+  private isDue(checkedIndex: LogIndex): boolean {
+    const { clock, consensus, verifyIntervalMs } = this.options;
+    if (this.requested.urgent >= checkedIndex) return true;
+    if (consensus.core!.configuration.members.length < 2) return false;
+    const nowMs = clock.monotonicMs();
+    if (this.requested.other >= checkedIndex && nowMs >= this.restsUntilMs) return true;
+    const intervalMs = verifyIntervalMs();
+    const isSettled = nowMs - this.startedMs >= Math.min(intervalMs, nodeLimits.firstCheckMs);
+    const ageMs = Math.abs(clock.wallMs() - (this.result?.atMs ?? 0));
+    return intervalMs > 0 && isSettled && ageMs >= intervalMs;
+  }
+
+  private async runRound(): Promise<void> {
+    const { id, others, clock, consensus, sharedSettings, logger } = this.options;
+    this.isChecking = true;
+    const fromMs = clock.monotonicMs();
+    const collected = await new CheckRound({
+      ...this.options,
+      ask: async (to, ...request) =>
+        to === id ? this.answer(...request) : others.ask(to, ...request),
+      canAsk: (to) => to === id || others.canAsk(to),
+    }).run();
+    if (collected !== null) {
+      const { configuration } = consensus.core!;
+      const about = { clusterId: this.options.clusterId()!, atMs: Math.floor(clock.wallMs()) };
+      const result = judge({ ...collected, ...about, configuration }, this.result);
+      const results = Object.fromEntries(result.nodes.map((node) => [node.id, node.result]));
+      if ((await sharedSettings.propose([[verificationSetting, JSON.stringify(result)]])) === null)
+        logger.info({ index: result.index, results }, 'compared the data of the nodes');
+      const nowMs = clock.monotonicMs();
+      const restMs = nodeLimits.checkRestShare * (nowMs - fromMs);
+      this.restsUntilMs = nowMs + Math.max(nodeLimits.checkGapMs, restMs);
+    }
+    this.isChecking = false;
+  }
+
+  private reportDigest(index: LogIndex): DigestAnswer {
+    const { state, incarnation } = this.options;
+    const { appliedIndex } = state.machine;
+    const about = { version, incarnation, appliedIndex };
+    const { last } = this.digest;
+    if (last?.index === index) return { ...about, found: last.found };
+    if (this.repair.isActive) return { ...about, found: 'it is being repaired' };
+    const found = appliedIndex < index ? null : 'it has restarted or loaded a snapshot';
+    return { ...about, found };
+  }
+}

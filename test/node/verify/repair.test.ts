@@ -1,0 +1,158 @@
+/** One byte of a value changes in the memory of a node. */
+import { expect, it } from 'vitest';
+import { nodeLimits } from '../../../src/node/limits.js';
+import { nullSink } from '../../../src/resp/reply-sink.js';
+import { specByName } from '../../../src/statemachine/api/commands.js';
+import { BatchWriter } from '../../../src/statemachine/api/entries.js';
+import { itLong } from '../../harness/quick.js';
+import { pass, startCluster, type startNode, until } from '../../harness/scenario/index.js';
+import { argsOf } from '../../statemachine/words.js';
+
+type Node = Awaited<ReturnType<typeof startNode>>;
+
+function damage({ machine }: Node, digit = '9'): void {
+  const batch = new BatchWriter();
+  batch.begin();
+  batch.append(specByName('setrange')!.opcode, argsOf('setrange', 'account', '0', digit));
+  machine.beginEntry(machine.appliedIndex + 1, batch.finish(machine.nowMs, 0));
+  machine.applyNext(nullSink);
+}
+
+async function start(set = {}) {
+  const cluster = await startCluster({ set });
+  await cluster.leader.command('SET', 'account', '1000');
+  await pass(300);
+  const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((id) => cluster.node(id)) as [Node, Node, Node];
+  return { cluster, n1, n2, n3 };
+}
+
+const verify = async (node: Node) =>
+  ((await node.command('TGCACHE', 'VERIFY')) as string[][]).map(([, result]) => result);
+const read = (node: Node) => node.command('GET', 'account').catch((error: Error) => error.message);
+const untilOut = (node: Node) => until(() => node.group.health.isWrong);
+const untilBack = (node: Node) => until(() => !node.group.health.isStuck);
+
+it('equal nodes are equal, and one that is down is not checked', async () => {
+  const { n1, n2, n3 } = await start();
+  expect(await n1.command('INFO', 'persistence')).toContain('verify_result:not checked');
+  expect(await verify(n2)).toEqual(['equal', 'equal', 'equal']);
+  expect(await n1.command('INFO', 'persistence')).toContain('verify_result:equal');
+  n3.crash();
+  expect(await verify(n2)).toEqual(['equal', 'equal', 'not checked']);
+});
+
+it.each([0, 1])('node %i is named and repaired, while the others take writes', async (at) => {
+  const { n1, n2, n3 } = await start();
+  const node = [n1, n2][at]!;
+  damage(node);
+  expect(await read(node)).toBe('9000');
+  const results = verify(node);
+  await untilOut(node);
+  expect(await read(node)).toMatch(/^TRYAGAIN the data of this node needs a repair/);
+  expect((await node.http('GET', '/readyz')).status).toBe(503);
+  let count = 0;
+  while (node.group.health.isStuck) {
+    count = Number(await n3.command('INCR', 'count'));
+    await pass(20);
+  }
+  expect((await results).indexOf('different')).toBe(at);
+  expect(await node.command('MGET', 'account', 'count')).toEqual(['1000', String(count)]);
+  expect(await verify(node)).toEqual(['equal', 'equal', 'equal']);
+  expect(await node.command('INFO', 'findings')).toContain('was repaired');
+});
+
+it('a regular check finds it, and it stays out across a restart without the others', async () => {
+  const { cluster, n2 } = await start({ 'verify-interval': '3', 'read-consistency': 'local' });
+  damage(n2);
+  await n2.command('SAVE');
+  await untilOut(n2);
+  cluster.isolate(n2);
+  await pass(10);
+  n2.crash({ powerLoss: true });
+  await n2.start();
+  await pass(100);
+  expect(await read(n2)).toContain('needs a repair');
+  expect(await n2.server.report.openBackup()).toBeNull();
+  cluster.heal();
+  await untilBack(n2);
+  expect(await read(n2)).toBe('1000');
+});
+
+it('it leads to pass on a write that only it has, and then steps aside', async () => {
+  const { cluster, n1, n2, n3 } = await start({ 'verify-interval': '3' });
+  damage(n2);
+  await untilOut(n2);
+  cluster.isolate(n3);
+  await n1.command('SET', 'last', 'v');
+  n1.crash();
+  cluster.heal();
+  await untilBack(n2);
+  expect(cluster.leader).toBe(n3);
+  expect(await n2.command('MGET', 'account', 'last')).toEqual(['1000', 'v']);
+});
+
+it('readers of changes start again at all nodes', async () => {
+  const { n2, n3 } = await start();
+  const feed = (from: string) => n3.command('XREAD', 'STREAMS', 'tgcache:changes:', from);
+  const [[, entries]] = (await feed('0')) as [[string, [string][]]];
+  const [position] = entries.at(-1)!;
+  await verify(n3);
+  expect(JSON.stringify(await feed(position))).not.toContain('account');
+  damage(n2);
+  await verify(n3);
+  await expect(feed(position)).rejects.toThrow('TOOOLD');
+});
+
+it('nothing is replaced if all differ', async () => {
+  const { n1, n2, n3 } = await start();
+  damage(n1, '7');
+  damage(n2, '8');
+  expect(await verify(n3)).toEqual(['disputed', 'disputed', 'disputed']);
+  await pass(3000);
+  expect(await Promise.all([n1, n2, n3].map(read))).toEqual(['7000', '8000', '1000']);
+  expect(await n1.command('INFO', 'findings')).toContain('disputed-data');
+});
+
+itLong('a node that differs after three repairs stays out, and says why', async () => {
+  const { n1, n2 } = await start();
+  for (let repairs = 0; repairs <= 3; repairs++) {
+    await untilBack(n2);
+    damage(n2);
+    await verify(n1);
+  }
+  await pass(2 * nodeLimits.checkGapMs);
+  expect(await read(n2)).toContain('needs a repair');
+  expect(await n2.command('INFO', 'findings')).toContain('differs again after 3 repairs');
+});
+
+const transfer =
+  "redis.call('DECR', 'account') redis.call('GET', 'k') return redis.call('INCR', 'k')";
+
+/** Lets the GET of a script throw at this node. */
+function plantFault({ machine: { scripts } }: Node, error: Error): void {
+  const read = () => {
+    throw error;
+  };
+  scripts.host = Object.assign(Object.create(scripts.host), { read });
+}
+
+it('an exception in a script at one node causes a check, and its repair', async () => {
+  const { n1, n2 } = await start();
+  plantFault(n2, new RangeError('Maximum call stack size exceeded'));
+  expect(await n1.command('EVAL', transfer, 0)).toBe(1);
+  await untilOut(n2);
+  await untilBack(n2);
+  expect(await n2.command('MGET', 'account', 'k')).toEqual(['999', '1']);
+});
+
+it('exceptions at all nodes undo their scripts, and cause one check a minute', async () => {
+  const { n1, n2, n3 } = await start();
+  for (const node of [n1, n2, n3]) plantFault(node, new TypeError('a bug'));
+  for (let nth = 0; nth < 5; nth++) {
+    await expect(n1.command('EVAL', transfer, 0)).rejects.toThrow('internal error in a script');
+    await pass(1000);
+  }
+  expect(await Promise.all([n1, n2, n3].map(read))).toEqual(['1000', '1000', '1000']);
+  const logged = JSON.stringify(n1.log).match(/internal error in a script|compared the data/g);
+  expect(logged).toHaveLength(2);
+});
