@@ -126,6 +126,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/statemachine/',
     'src/resp/args',
     'src/resp/double-text',
+    'src/resp/growing-arrays',
     'src/resp/reply-fields',
     'src/resp/reply-sink',
     ...shared,

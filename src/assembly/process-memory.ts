@@ -32,7 +32,8 @@ function oldSpaceBytes(): number {
 /** Only a node that has the process to itself may use this. */
 export function processHeap(): Heap {
   setFlagsFromString('--expose-gc');
-  const gc: (options?: { type: 'minor' }) => void = runInNewContext('gc');
+  const gc: (options?: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void =
+    runInNewContext('gc');
   let before = performance.eventLoopUtilization();
   return {
     residentBytes,
@@ -49,6 +50,11 @@ export function processHeap(): Heap {
     },
     collectYoung: () => gc({ type: 'minor' }),
     collect: () => gc(),
+    // Node.js 24 keeps free pages. Node.js 20 takes any options for a minor collection.
+    collectAndShrink: () =>
+      Number.parseInt(process.versions.v8, 10) >= 13
+        ? gc({ type: 'major', flavor: 'last-resort' })
+        : gc(),
     collectInSteps,
     // The maximum size is fixed at the start of the process, but V8 reads this factor each time.
     letYoungSpaceGrow: (mayGrow) =>

@@ -5,6 +5,7 @@
  * is the name of the command, as in argv of Redis. In commands from the log it is empty.
  */
 import { limits } from '../limits.js';
+import { widened } from './growing-arrays.js';
 
 const textPieceBytes = 4096;
 /** A text that is joined from short parts is made faster, but takes 14 times its length. */
@@ -32,7 +33,7 @@ export class Args {
   /** The object that takeAttempt() reuses. */
   private ownAttempt: Args | null = null;
   /** Pairs of start and end. */
-  private positions: Int32Array;
+  private positions: Int32Array<ArrayBuffer>;
 
   /** `count` is the expected number of arguments. */
   constructor(count = usualCount) {
@@ -48,14 +49,19 @@ export class Args {
 
   push(start: number, end: number): void {
     const at = this.count * 2;
-    if (at + 2 > this.positions.length) {
-      const wider = new Int32Array(this.positions.length * 2);
-      wider.set(this.positions);
-      this.positions = wider;
-    }
+    if (at + 2 > this.positions.length) this.widen();
     this.positions[at] = start;
     this.positions[at + 1] = end;
     this.count++;
+  }
+
+  private widen(): void {
+    const { positions } = this;
+    this.positions = new Int32Array(
+      widened(positions, 2 * positions.byteLength),
+      0,
+      2 * positions.length,
+    );
   }
 
   /**

@@ -232,6 +232,8 @@ export class StateMachine {
   beginEntry(index: number, data: Uint8Array): number {
     assert(index === this.appliedIndex + 1, `entry ${index} after ${this.appliedIndex}`);
     const { reader } = this;
+    if (data.length >= machineLimits.preparedBytesMin)
+      this.keyspace.budget.noteGarbage(2 * data.length);
     reader.open(data);
     this.applyContext.entryIndex = index;
     this.announced = 0;

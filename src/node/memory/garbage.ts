@@ -15,7 +15,7 @@ import {
   ShrinkLimit,
   shrinkBytesMin,
 } from './garbage-limits.js';
-import { usefulBytes } from './plan.js';
+import { allocatorBytes, usefulBytes } from './plan.js';
 
 /** The heap and the allocator of the process. */
 export interface Heap {
@@ -31,6 +31,8 @@ export interface Heap {
   utilization(): number;
   collectYoung(): void;
   collect(): void;
+  /** Also returns the free pages of the heap to the system, which takes longer. */
+  collectAndShrink(): void;
   collectInSteps(): Promise<unknown>;
   letYoungSpaceGrow(mayGrow: boolean): void;
   /** Spares the collections that V8 would start only because buffers have grown. */
@@ -51,6 +53,8 @@ const checkMs = 100;
 /** While buffers are collected early, they are checked more often, for three seconds. */
 const quickCheckMs = 10;
 const quickChecksMax = 300;
+/** Number of checks for which the pages that a costly command has left may still be in the way. */
+const checksAfterCommandMax = 100;
 /** Shares of the time for which an idle and a busy event loop work. */
 const idleUtilization = 0.15;
 const busyUtilization = 0.8;
@@ -63,8 +67,6 @@ const youngSpacePart = 1 / 5;
  * heap may grow until its next collection. That is its own size, some 25 MiB.
  */
 const youngSpaceBytesMax = 32 * MiB;
-/** What the allocator may hold on to after keepReleasedMemory(). */
-const keptBytesMax = 64 * MiB;
 
 export class Garbage {
   private readonly growth: GrowthLimit;
@@ -72,7 +74,8 @@ export class Garbage {
   private readonly load: HeavyLoad;
   private readonly youngBuffers = new BufferLimit();
   private readonly oldBuffers = new BufferLimit();
-  private readonly ofCommands = new BufferLimit();
+  private readonly resident = new BufferLimit();
+  private checksAfterCommand = 0;
   /** True while clients could make a busy node use the share. It must rather be slow than die. */
   private isShort = false;
   /** True while it does use the share. */
@@ -107,15 +110,20 @@ export class Garbage {
 
   /** Called within costly commands, many of which may run between two of the regular checks. */
   readonly checkWithinCommand = (): void => {
-    const { heap } = this;
     const shares = this.owner.shares();
-    const isShort = heap.residentBytes() > usefulBytes(shares) + shares.unused;
-    const growthBytesMax = isShort ? shares.garbage * oldBuffersPart : Number.POSITIVE_INFINITY;
-    const used = () => heap.objectBytes() + this.bufferBytes;
-    if (!this.ofCommands.hasGrown(used(), growthBytesMax)) return;
-    heap.collect();
-    this.ofCommands.hasGrown(used(), Number.POSITIVE_INFINITY);
+    // The space may double several times before the next call, which a small node cannot afford.
+    const isSmall = shares.garbage * youngSpacePart < youngSpaceBytesMax;
+    this.letYoungSpaceGrow(!isSmall && this.hasSpaceForYoung(shares.garbage));
+    this.checksAfterCommand = checksAfterCommandMax;
+    this.checkResident(shares);
   };
+
+  private checkResident(shares: MemoryShares): void {
+    const bytes = this.heap.residentBytes();
+    const isShort = bytes > usefulBytes(shares) + shares.unused;
+    const growthBytesMax = isShort ? shares.garbage * oldBuffersPart : Number.POSITIVE_INFINITY;
+    if (this.resident.hasGrown(bytes, growthBytesMax)) this.heap.collectAndShrink();
+  }
 
   private get bufferBytes(): number {
     return this.heap.bufferBytes() - this.owner.uncollectedBytes();
@@ -129,11 +137,15 @@ export class Garbage {
     const isIdle = utilization < idleUtilization && !isLoading;
     heap.letBuffersGrow(isLoading);
     // The page faults of a start are those of the keyspace.
-    if (!isLoading && shares.garbage >= keptBytesMax) {
+    if (!isLoading && shares.garbage >= allocatorBytes) {
       this.load.check(utilization > busyUtilization, heap.pageFaults());
     }
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
     this.shrinking.check();
+    if (this.checksAfterCommand > 0) {
+      this.checksAfterCommand--;
+      this.checkResident(shares);
+    }
     const freeBytes = isIdle
       ? Number.POSITIVE_INFINITY
       : usefulBytes(shares) - heap.residentBytes();
@@ -142,14 +154,22 @@ export class Garbage {
     this.checkYoung();
   }
 
-  private checkYoung(): void {
-    const { heap, isShort } = this;
-    const { garbage } = this.owner.shares();
-    // V8 doubles this space, from Node.js 24 on up to 128 MiB.
-    const bytesMax = Math.min(youngSpaceBytesMax, garbage * youngSpacePart);
-    const mayGrow = 2 * heap.youngSpaceBytes() <= bytesMax;
-    if (mayGrow !== this.mayYoungGrow) heap.letYoungSpaceGrow(mayGrow);
+  /** V8 doubles this space, from Node.js 24 on up to 128 MiB. */
+  private hasSpaceForYoung(garbage: number): boolean {
+    return (
+      2 * this.heap.youngSpaceBytes() <= Math.min(youngSpaceBytesMax, garbage * youngSpacePart)
+    );
+  }
+
+  private letYoungSpaceGrow(mayGrow: boolean): void {
+    if (mayGrow !== this.mayYoungGrow) this.heap.letYoungSpaceGrow(mayGrow);
     this.mayYoungGrow = mayGrow;
+  }
+
+  private checkYoung(): void {
+    const { isShort } = this;
+    const { garbage } = this.owner.shares();
+    this.letYoungSpaceGrow(this.hasSpaceForYoung(garbage));
     this.quickChecks = Math.max(0, this.quickChecks - 1);
     // Under heavy load many buffers are in use for longer, and would become old objects.
     if (isShort || !(this.load.isFound || this.owner.isLoading())) this.checkBuffers(garbage);

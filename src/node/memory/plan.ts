@@ -17,7 +17,9 @@ const programBytes = 140 * MiB;
 const ioProcessBytes = 30 * MiB;
 /** The part of the heap for the program, its clients and the stored scripts. */
 const programHeapBytes = 80 * MiB;
-const commandBytesMin = 8 * MiB;
+const commandBytesMin = 16 * MiB;
+/** What the allocator may hold on to after large buffers were released. */
+export const allocatorBytes = 64 * MiB;
 /** A string takes up to this much for each byte that it counts, and a member up to the second. */
 const stringRounding = 9 / 8;
 const memberRounding = 3 / 2;
@@ -83,7 +85,7 @@ export function commandBytes(size: Size & Pick<MemoryLimit, 'heapBytes'>): numbe
   const ofHeap = ((size.heapBytes ?? Number.POSITIVE_INFINITY) - programHeapBytes) / 2;
   return Math.max(
     commandBytesMin,
-    Math.floor(Math.min(headroomBytes(size) / 3, ofHeap) / MiB) * MiB,
+    Math.floor(Math.min((headroomBytes(size) - allocatorBytes) / 3, ofHeap) / MiB) * MiB,
   );
 }
 

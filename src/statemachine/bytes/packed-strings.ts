@@ -1,5 +1,6 @@
 /** Many byte strings in one array, which takes far less memory than an object for each of them. */
 import { agreedLimits } from '../../agreed-limits.js';
+import { widened } from '../../resp/growing-arrays.js';
 import type { ReplySink } from '../../resp/reply-sink.js';
 import type { Allowance } from './budget.js';
 import { copyBytes } from './byte-ranges.js';
@@ -32,14 +33,11 @@ export class PackedStrings {
     if (end > this.bytes.length) {
       const most = agreedLimits.collectedBytesMax;
       if (end > most) throw new CapacityError(capacityText(`a result has at most ${most} bytes`));
-      const longer = new Uint8Array(Math.min(Math.max(end, 2 * this.bytes.length), most));
-      longer.set(this.bytes.subarray(0, start));
-      this.bytes = longer;
+      const length = Math.min(Math.max(end, 2 * this.bytes.length), most);
+      this.bytes = new Uint8Array(widened(this.bytes.subarray(0, start), length), 0, length);
     }
     if (this.count === this.ends.length) {
-      const more = new Float64Array(2 * this.count);
-      more.set(this.ends);
-      this.ends = more;
+      this.ends = new Float64Array(widened(this.ends, 2 * this.ends.byteLength), 0, 2 * this.count);
     }
     copyBytes(this.bytes, start, source, from, to);
     this.ends[this.count++] = end;

@@ -308,15 +308,19 @@ export function makeExecReadSpec(
       const queued = new Args();
       reply.array(args.count - 2);
       context.keyspace.budget.beginTransaction();
-      for (let index = 2; index < args.count; index++) {
-        if (giveLiteral(args, index, reply)) continue;
-        const code = readQueued(args, index, queued);
-        const spec = commandOf(opcodeOf(code));
-        assert(spec.kind === 'read', `${spec.name} is no read`);
-        context.database = databaseOf(code);
-        readServed(context, spec, queued, reply);
+      try {
+        for (let index = 2; index < args.count; index++) {
+          if (giveLiteral(args, index, reply)) continue;
+          const code = readQueued(args, index, queued);
+          const spec = commandOf(opcodeOf(code));
+          assert(spec.kind === 'read', `${spec.name} is no read`);
+          context.database = databaseOf(code);
+          readServed(context, spec, queued, reply);
+        }
+      } finally {
+        // A node survives an exception in a read, and must then count as the others do.
+        context.keyspace.budget.endTransaction();
       }
-      context.keyspace.budget.endTransaction();
     },
   };
 }

@@ -171,7 +171,7 @@ export interface UndoableChanges {
   readonly isUndoable: boolean;
   /** Total size, in bytes, of what was kept. It is equal on all nodes. */
   readonly undoBytes: number;
-  /** The part of that, and of flushed keys, for which the memory of the data has no space. */
+  /** What that, flushed keys and the growth of the data take beyond the memory for the data. */
   readonly undoExcessBytes: number;
   keepChanges(): void;
   undoChanges(): void;

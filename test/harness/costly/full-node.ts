@@ -1,6 +1,7 @@
 /** Sends costly cases to a full node, and reports when it dies, hangs or exceeds its limit. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { NodeCluster } from '../../../jepsen-lite/node-cluster.js';
 import { encodeCommands } from '../../../src/resp/words.js';
 import { type Command, caseOf, largeValues, times } from './cases.js';
@@ -103,6 +104,14 @@ class FullNode {
     ]);
   }
 
+  async save(): Promise<string | null> {
+    for (;;) {
+      const error = await this.send([['SAVE']]);
+      if (!error?.includes('in progress')) return error;
+      await sleep(100);
+    }
+  }
+
   async restart(): Promise<void> {
     await this.cluster.kill('n1');
     this.cluster.restart('n1');
@@ -149,8 +158,7 @@ export async function runCases({ firstSeed, cases, program, print }: Run): Promi
         return isEndless ? node.sendEndless(commands) : node.send(commands);
       });
       // So each start loads a snapshot, and applies at least the later cases again.
-      if (seed % casesPerStart === casesPerStart - 5)
-        await watch('SAVE', () => node.send([['SAVE']]));
+      if (seed % casesPerStart === casesPerStart - 5) await watch('SAVE', () => node.save());
       if (seed % casesPerStart !== 0) continue;
       await watch(`a restart after seed ${seed}`, () => node.restart().then(() => null));
       outcome.restarts++;

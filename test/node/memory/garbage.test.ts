@@ -28,6 +28,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       utilization: () => 1,
       collectYoung: () => done.push('young'),
       collect: () => done.push('all'),
+      collectAndShrink: () => done.push('shrunk'),
       collectInSteps: async () => done.push('in steps'),
       letYoungSpaceGrow: (mayGrow) => mayGrow || done.push('fixed'),
       letBuffersGrow: (mayGrow) => mayGrow && done.push('buffers may grow'),
@@ -61,11 +62,11 @@ it.each([
 });
 
 it.each([
-  [420, ['all']],
-  [150, []],
-])('within a command, at %i of 512 MiB, collects %j', (resident, expected) => {
+  [420, ['fixed', 'shrunk']],
+  [150, ['fixed']],
+])('within a command, at %i of 512 MiB, does %j', (resident, expected) => {
   const { garbage, now, done } = start(512, { resident });
-  for (; now.buffers < 24; now.buffers += 4) garbage.checkWithinCommand();
+  for (; now.resident < resident + 24; now.resident += 4) garbage.checkWithinCommand();
   expect(done).toEqual(expected);
 });
 

@@ -171,7 +171,7 @@ it('what is counted never changes within a level, and is the same after a restar
     13721/483
     15001/636
     13721/634
-    56466/782
+    116466/782
     40006/777
     8278/332
     15869/338
@@ -184,7 +184,7 @@ it('what is counted never changes within a level, and is the same after a restar
     17130/484
     150244/1666
     162281/1377
-    2514/1223
+    4764/1223
     720264/779
     3311/490
     20009/780

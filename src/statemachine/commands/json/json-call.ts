@@ -28,6 +28,8 @@ export const notOfKind = (kind: string) => `WRONGTYPE wrong type of path value -
 
 /** Commands for many keys may take this many further steps for each argument. */
 const ARGUMENT_STEPS = 256;
+/** Parsing and storing a text leaves about this many times its length as garbage. */
+const PARSED_COPIES = 8;
 const legacyRoot = new Path('.');
 
 /** Null, an integer, a bulk string, an array, or a function that writes anything else. */
@@ -110,6 +112,7 @@ export class Call<Context extends ReadContext = ReadContext> {
   value(index: number): Uint8Array {
     const { args } = this;
     this.work.countBytes(args.length(index));
+    this.context.keyspace.budget.noteGarbage(PARSED_COPIES * args.length(index));
     return parseJson(args.bytes, args.start(index), args.end(index));
   }
 

@@ -19,6 +19,7 @@ const manyMembers = 1000;
 const memberBytes = 16;
 /** Memory of the score of a member and of its place, while the members are sorted. */
 const sortingBytes = 40;
+const sortingSteps = 20;
 
 export class ScoredMembers {
   readonly members: PackedStrings;
@@ -27,7 +28,9 @@ export class ScoredMembers {
   private order: Uint32Array = new Uint32Array(0);
 
   constructor(budget: Budget, { resultSteps }: ScoreMerge) {
-    this.members = new PackedStrings(new Allowance(budget, resultSteps, sortingBytes));
+    this.members = new PackedStrings(
+      new Allowance(budget, resultSteps + sortingSteps, sortingBytes),
+    );
   }
 
   get count(): number {

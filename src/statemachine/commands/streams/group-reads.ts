@@ -138,7 +138,7 @@ function replyPending(
   };
   const wanted = { idAt: items.idAt, filter, count, names, nowMs };
   sendStreamed(new PendingReply(hold(), hold(), wanted), true, reply);
-  context.keyspace.budget.visited(names.size * consumerSteps + items.count / 4);
+  context.keyspace.budget.visited(names.size * consumerSteps + items.count / 2);
 }
 
 /**

@@ -148,9 +148,9 @@ export class Capacity {
     return Math.max(0, Math.floor(this.memoryBytesMax - this.memoryBytes));
   }
 
-  /** What is free without the gaps and the deleted values, which are still in memory. */
+  /** What is free if gaps and deleted values count as used. It may be negative. */
   get untouchedMemoryBytes(): number {
-    return Math.max(0, this.memoryBytesMax - this.unfreedMemoryBytes - this.blocks.holeBytes);
+    return this.memoryBytesMax - this.unfreedMemoryBytes - this.blocks.holeBytes;
   }
 
   private get isMemoryFull(): boolean {
