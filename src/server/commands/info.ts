@@ -334,6 +334,7 @@ function memoryPlan({ report, group }: InfoCommandParts): [string, string | numb
     ['memory_capacity', orZero(memoryBytesMax)],
     ['memory_capacity_used', Math.max(0, Math.ceil(memoryBytes))],
     ['memory_value_max', orZero(valueBytesMax)],
+    ['memory_command_max', orZero(group.keyspace().budget.bytesMax)],
     ['memory_warning', warning ?? ''],
   ];
 }

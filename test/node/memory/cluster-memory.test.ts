@@ -214,7 +214,7 @@ describe('the limits of one command', () => {
     cluster.node('n3').sim.heapBytes = 128 * MiB;
     await restart(cluster);
     for (const node of cluster.nodes) {
-      expect(node.group.keyspace().budget.bytesMax).toBe(24 * MiB);
+      expect(Number(await info(node, 'memory_command_max'))).toBe(24 * MiB);
       await expect(node.command('EVAL', script, 0)).rejects.toThrow(refused);
     }
     await cluster.node('n2').command('CONFIG', 'SET', 'command-memory-limit', '40mb');
