@@ -179,6 +179,7 @@ export class RedisLibrary {
       const sink = new LuaSink(this.protocol, this.costs?.stepsLeft, budget.bytesLeft);
       const refusal = carriedOut(() => callCommand(running, commands, words, sink));
       budget.need(sink.memoryBytes);
+      budget.noteGarbage(length + sink.memoryBytes);
       budget.called(undoMemoryOf(running));
       if (this.costs !== null) {
         if (running.effects.hasWritten) checkChanges(running);

@@ -32,7 +32,7 @@ export function areLarge(operation: Operation, sets: readonly (SetItems | null)[
 }
 
 /** Memory of an open set with its position. */
-export const openSetBytes = 2000;
+export const openSetBytes = 4000;
 /** Memory of a member of a small set, which a merge sorts first. */
 const sortedMemberBytes = 200;
 /** Steps for opening a set, and for a member of the result. */

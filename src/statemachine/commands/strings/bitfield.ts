@@ -35,9 +35,28 @@ interface FieldOperation extends Field {
   readonly overflow: Overflow;
 }
 
-/** Parses the operations from argument 2 on. Returns an error text if they are invalid. */
-function fieldOperations(args: Args): FieldOperation[] | string {
-  const found: FieldOperation[] = [];
+/** What the operations of one command have in common. Objects for all may not fit the heap. */
+interface Operations {
+  count: number;
+  /** The writes change bytes from `first` on, and need a value of `bytes` bytes; 0 without any. */
+  first: number;
+  bytes: number;
+}
+
+/** Returns an error text if the operations are invalid. */
+function fieldOperations(args: Args): Operations | string {
+  const all = { count: 0, first: Number.POSITIVE_INFINITY, bytes: 0 };
+  const error = visitOperations(args, ({ name, offset, bits }) => {
+    all.count++;
+    if (name === 'GET') return;
+    all.first = Math.min(all.first, Math.floor(offset / 8));
+    all.bytes = Math.max(all.bytes, Math.ceil((offset + bits) / 8));
+  });
+  return error ?? all;
+}
+
+/** Parses the operations from argument 2 on, up to an invalid one. Returns its error, or null. */
+function visitOperations(args: Args, visit: (operation: FieldOperation) => void): string | null {
   let overflow: Overflow = 'WRAP';
   for (let at = 2; at < args.count; ) {
     const left = args.count - at - 1;
@@ -57,10 +76,10 @@ function fieldOperations(args: Args): FieldOperation[] | string {
     if (operand === null) return notAnInteger;
     // With spread syntax, each object would take several times the time and the memory.
     const { offset, bits, signed } = field;
-    found.push({ offset, bits, signed, name, operand: BigInt(operand), overflow });
+    visit({ offset, bits, signed, name, operand: BigInt(operand), overflow });
     at += reads ? 3 : 4;
   }
-  return found;
+  return null;
 }
 
 function operationAt(args: Args, at: number, left: number): FieldOperation['name'] | null {
@@ -129,14 +148,10 @@ function bounded(operation: FieldOperation, value: bigint, increment: bigint): b
   return typed(operation, BigInt.asUintN(bits, value + increment));
 }
 
-function isWrite({ name }: FieldOperation): boolean {
-  return name !== 'GET';
-}
-
 /** Does the same as bitfieldGetKeys of Redis. */
 function useOf(args: Args): KeyUse {
   const operations = fieldOperations(args);
-  const reads = typeof operations !== 'string' && !operations.some(isWrite);
+  const reads = typeof operations !== 'string' && operations.bytes === 0;
   return reads ? 'RO access' : 'RW access update';
 }
 
@@ -146,19 +161,14 @@ function checkBitField(args: Args): string | null {
 }
 
 function bitField(context: ApplyContext, args: Args, reply: ReplySink): void {
-  const operations = fieldOperations(args) as FieldOperation[];
-  const look = operations.some(isWrite) ? peekString : findString;
+  const operations = fieldOperations(args) as Operations;
+  const look = operations.bytes > 0 ? peekString : findString;
   const slot = look(context, args, 1, reply);
   if (slot === null) return;
-  const fields = new Fields(context, args, slot, operations.filter(isWrite));
-  reply.array(operations.length);
-  for (const operation of operations) fields.run(operation, reply);
+  const fields = new Fields(context, args, slot, operations);
+  reply.array(operations.count);
+  visitOperations(args, (operation) => fields.run(operation, reply));
   if (fields.changed) context.notify('$', 'setbit', args, 1);
-}
-
-/** Returns the length of a value that contains all of these fields. */
-function bytesTo(fields: readonly Field[]): number {
-  return Math.ceil(fields.reduce((end, { offset, bits }) => Math.max(end, offset + bits), 0) / 8);
 }
 
 /** The value of one BITFIELD. It only becomes writable when something changes. */
@@ -178,12 +188,10 @@ class Fields {
     private readonly context: ApplyContext,
     private readonly args: Args,
     private slot: number,
-    writes: readonly Field[],
+    { first, bytes }: Operations,
   ) {
-    this.first = Math.floor(
-      writes.reduce((least, { offset }) => Math.min(least, offset), Number.POSITIVE_INFINITY) / 8,
-    );
-    this.bytes = bytesTo(writes);
+    this.first = first;
+    this.bytes = bytes;
     this.grows = this.bytes > (slot === ABSENT ? 0 : context.keyspace.valueLength(slot));
     if (this.grows) this.makeWritable();
   }
@@ -216,15 +224,15 @@ class Fields {
 function bitFieldReadOnly(context: ReadContext, args: Args, reply: ReplySink): void {
   const operations = fieldOperations(args);
   if (typeof operations === 'string') return reply.error(operations);
-  if (operations.some(isWrite)) {
+  if (operations.bytes > 0) {
     return reply.error('ERR BITFIELD_RO only supports the GET subcommand');
   }
   const slot = findString(context, args, 1, reply);
   if (slot === null) return;
-  reply.array(operations.length);
-  for (const operation of operations) {
+  reply.array(operations.count);
+  visitOperations(args, (operation) => {
     reply.integer(typed(operation, readBits(context.keyspace, slot, operation)));
-  }
+  });
 }
 
 export const bitFieldCommands: readonly KeyspaceSpec[] = [
@@ -240,8 +248,8 @@ export const bitFieldCommands: readonly KeyspaceSpec[] = [
       complexity: 'O(N)',
       summary: 'Reads and changes integers of any width in a string.',
       resultBytes: (context, args) => {
-        const writes = (fieldOperations(args) as FieldOperation[]).filter(isWrite);
-        return writes.length === 0 ? 0 : Math.max(stringBytes(context, args, 1), bytesTo(writes));
+        const { bytes } = fieldOperations(args) as Operations;
+        return bytes === 0 ? 0 : Math.max(stringBytes(context, args, 1), bytes);
       },
       syntax:
         'key [GET encoding offset | [OVERFLOW <WRAP | SAT | FAIL>] ' +
