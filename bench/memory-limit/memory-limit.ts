@@ -2,6 +2,7 @@
 import { randomInt } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { MiB } from '../../src/limits.js';
 import { Clients } from '../client-memory/clients.js';
@@ -120,6 +121,62 @@ function measureSpeed(setup: Setup, setting: string) {
   });
 }
 
+/** Compares checks with snapshots of all nodes, beside about 10 MB of writes a second. */
+function measureChecks(setup: Setup) {
+  return withCluster(setup, 'auto', async (cluster, clients, kind) => {
+    const { count } = await fill(cluster, clients, kind);
+    const ports = cluster.nodes.map(({ port }) => port);
+    const save = () =>
+      Promise.all(
+        ports.map((port) =>
+          until('SAVE', async () => /^\+OK/.exec(await ask(port, 'SAVE', 1, catchUpMs)), catchUpMs),
+        ),
+      );
+    const check = async () => {
+      const reply = await ask(ports[0]!, 'TGCACHE VERIFY', 1, catchUpMs);
+      if (reply.match(/equal/g)?.length !== ports.length) throw new Error(reply);
+    };
+    const writeSome = (bytes: number) =>
+      write(clients, kind, bytes / kind.bytes, () => randomInt(count));
+    await save();
+    const lines: string[] = [];
+    for (const [name, work] of [
+      ['check', check],
+      ['snapshot', save],
+      ['check', check],
+    ] as const) {
+      const waits: number[] = [];
+      const reader = clients.connect();
+      const read = async () => {
+        const fromMs = performance.now();
+        await reader.demand('GET', 'missing');
+        waits.push(performance.now() - fromMs);
+      };
+      const done = work();
+      await Promise.all([repeatUntil(done, 2, read), repeatUntil(done, 100, () => writeSome(MiB))]);
+      waits.sort((a, b) => a - b);
+      const at = (part: number) => waits[Math.floor(part * (waits.length - 1))]!.toFixed(1);
+      lines.push(`GETs during a ${name}: median ${at(0.5)} ms, p99 ${at(0.99)}, longest ${at(1)}`);
+    }
+    const cpu = async () =>
+      (await info(ports[0]!, 'cpu', 'used_cpu_user')) +
+      (await info(ports[0]!, 'cpu', 'used_cpu_sys'));
+    const before = await cpu();
+    await check();
+    lines.push(`CPU time of a node for a check: ${((await cpu()) - before).toFixed(1)} s`);
+    await repeatUntil(check(), 0, () => writeSome(50 * MiB));
+    return { lines, peaks: cluster.nodes.map(peak) };
+  });
+}
+
+async function repeatUntil(done: Promise<unknown>, pauseMs: number, step: () => Promise<unknown>) {
+  const isDone = done.then(() => true);
+  // The race below reports an error, once the step has ended.
+  isDone.catch(() => {});
+  do await step();
+  while (!(await Promise.race([isDone, sleep(pauseMs, false)])));
+}
+
 const share = (bytes: number, { limit }: Setup) =>
   `${Math.round(bytes / MiB)} (${((100 * bytes) / MiB / limit).toFixed(1)} %)`;
 const judged = (peaks: readonly number[], { limit }: Setup) =>
@@ -140,6 +197,10 @@ const cases = {
       `acknowledged, ${keys.join(', ')} found; peaks ${judged(peaks, setup)}; ` +
       `after kill -9 ${judged(restartPeaks, setup)}`
     );
+  },
+  async check(setup: Setup) {
+    const { lines, peaks } = await measureChecks(setup);
+    return [`peaks, also under full load, ${judged(peaks, setup)}`, ...lines].join('\n  ');
   },
   async speed(setup: Setup) {
     const tight = await measureSpeed(setup, 'auto');
