@@ -63,6 +63,14 @@ export class BackupSchedule {
     return dir === '' ? '' : path.resolve(dir);
   }
 
+  /** Says why `backup-dir` is no directory, or is null. It leaves out what may be a password. */
+  get settingError(): string | null {
+    const [scheme] =
+      /^\s*[a-z][a-z\d+.-]*:\/\//i.exec(this.options.settings.get('backup-dir')) ?? [];
+    if (scheme === undefined) return null;
+    return `backup-dir begins with ${scheme}, but must be a local directory`;
+  }
+
   /** Age of the newest backup of this node. Null if it writes none. */
   get ageMs(): number | null {
     return this.dir === '' ? null : Math.max(0, this.options.clock.wallMs() - this.newestMs);
@@ -112,6 +120,7 @@ export class BackupSchedule {
   /** Returns the time until the next backup is due. */
   private async writeIfDue(): Promise<number> {
     const { clock } = this.options;
+    if (this.settingError !== null) throw new Error(this.settingError);
     await openBackupPlace(this.dir, this.options.dataDir);
     this.newestMs = (await this.stored()).at(-1)?.takenAtMs ?? Number.NEGATIVE_INFINITY;
     const leftMs = Math.min(this.newestMs, clock.wallMs()) + this.intervalMs - clock.wallMs();

@@ -61,7 +61,10 @@ function info({ sharedSettings, clock }: Server): InfoFields {
 
 const backupAgeMsMax = 2 * 86_400_000;
 
-function findings({ nodeId, clock, stats }: Server, { ageMs }: BackupSchedule): Finding[] {
+function findings({ nodeId, clock, stats }: Server, schedule: BackupSchedule): Finding[] {
+  const { ageMs, settingError } = schedule;
+  if (settingError)
+    return [finding('backup', nodeId, `${nodeId} writes no backups: ${settingError}.`)];
   // A node that has never written a backup counts from its start.
   const ms = ageMs === Number.POSITIVE_INFINITY ? clock.wallMs() - stats.startedAtMs : ageMs;
   if (ms === null || ms <= backupAgeMsMax) return [];
