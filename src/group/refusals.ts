@@ -21,7 +21,7 @@ export const stuckError =
   'CLUSTERDOWN the disk of this node does not keep up: send the command to another node';
 
 export const wrongDataError =
-  'TRYAGAIN the data of this node needs a repair; the command was not executed: use another node';
+  'CLUSTERDOWN the data of this node needs repair; the command was not executed: use another node';
 
 export const loadingError = 'LOADING tgcache is loading the dataset in memory';
 

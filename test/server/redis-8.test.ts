@@ -206,7 +206,7 @@ describe('results that depend on the level', () => {
       if (id !== 'n1') await expect(set()).rejects.toThrow('n1 runs an older version');
     }
     expect(await set()).toBe('OK');
-    expect(cluster.leader.group.level).toBe(newestLevel());
+    expect(cluster.leader.group.level).toBe(7);
   });
 
   it.each([6, 7])('at level %i', async (level) => {

@@ -95,6 +95,7 @@ describe('the table of settings', () => {
       'default-ttl',
       'max-ttl',
       'cluster-enabled',
+      'verify-interval',
       'replace-after',
     ]);
   });

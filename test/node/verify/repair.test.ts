@@ -48,7 +48,7 @@ it.each([0, 1])('node %i is named and repaired, while the others take writes', a
   expect(await read(node)).toBe('9000');
   const results = verify(node);
   await untilOut(node);
-  expect(await read(node)).toMatch(/^TRYAGAIN the data of this node needs a repair/);
+  expect(await read(node)).toMatch(/^CLUSTERDOWN the data of this node needs repair/);
   expect((await node.http('GET', '/readyz')).status).toBe(503);
   let count = 0;
   while (node.group.health.isStuck) {
@@ -71,7 +71,7 @@ it('a regular check finds it, and it stays out across a restart without the othe
   n2.crash({ powerLoss: true });
   await n2.start();
   await pass(100);
-  expect(await read(n2)).toContain('needs a repair');
+  expect(await read(n2)).toContain('needs repair');
   expect(await n2.server.report.openBackup()).toBeNull();
   cluster.heal();
   await untilBack(n2);
@@ -121,7 +121,7 @@ itLong('a node that differs after three repairs stays out, and says why', async 
     await verify(n1);
   }
   await pass(2 * nodeLimits.checkGapMs);
-  expect(await read(n2)).toContain('needs a repair');
+  expect(await read(n2)).toContain('needs repair');
   expect(await n2.command('INFO', 'findings')).toContain('differs again after 3 repairs');
 });
 
