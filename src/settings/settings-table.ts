@@ -353,7 +353,7 @@ const memoryRows: readonly Row[] = [
     schema: bytesOrAuto,
     remark: memoryRemark,
     clusterWide: true,
-    doc: 'Bytes of keys and values above which keys are evicted; auto: what fits; 0: none.',
+    doc: 'Bytes of keys and values above which keys are evicted; auto: what fits; 0: no limit.',
   },
   {
     name: 'command-memory-limit',

@@ -136,7 +136,9 @@ const asking = local(
 
 /** Creates READONLY and READWRITE. */
 function staleReads(name: string, allowed: boolean): LocalSpec {
-  const summary = allowed ? 'Allows stale reads on this connection.' : 'Ends READONLY.';
+  const summary = allowed
+    ? 'Lets followers answer writes with MOVED, and reads as replica-reads says.'
+    : 'Ends READONLY.';
   const described = { since: '3.0.0', group: 'cluster', summary } as const;
   return local(name, 1, described, (client, _args, reply) => {
     client.session.readOnly = allowed;

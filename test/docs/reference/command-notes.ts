@@ -58,7 +58,11 @@ export const sections: readonly Section[] = [
   },
   { title: 'Publish and subscribe', group: 'pubsub' },
   { title: 'Connections', group: 'connection' },
-  { title: 'Cluster', group: 'cluster', intro: 'Clients see a Redis Cluster with one shard.' },
+  {
+    title: 'Cluster',
+    group: 'cluster',
+    intro: 'Clients see a Redis Cluster, by default with one shard.',
+  },
   { title: 'Server', group: 'server' },
 ];
 
