@@ -1,5 +1,6 @@
 /** A shard that catches up ends the logins that it would have ended or refused, and no others. */
-import { expect, it } from 'vitest';
+
+import { expect, it, onTestFinished } from 'vitest';
 import { itLong } from '../../harness/quick.js';
 import {
   type Client,
@@ -11,6 +12,7 @@ import {
 import { addShard, restart, startShards } from '../../harness/scenario/shards.js';
 import { blockedAt } from '../../harness/scenario/situations.js';
 import { backupOf } from '../../harness/sim/backups.js';
+import { useLimits } from '../../harness/sim/profile.js';
 
 const create = 'ACL SETUSER app on >old ~* +@all';
 const rotate = 'ACL SETUSER app resetpass >new';
@@ -134,3 +136,23 @@ for (const isAway of [false, true]) {
     expect(String((await ended.answer).body)).not.toContain('job');
   });
 }
+
+itLong('a follower that skips the deletion of a user with a snapshot ends its logins', async () => {
+  onTestFinished(useLimits({ logTailBytes: 0, logWindowBytesMax: 100_000 }));
+  const cluster = await startCluster({ set: { 'snapshot-threshold-bytes': '64kb' } });
+  await send(cluster, create);
+  const away = cluster.node('n3');
+  const client = await away.connect();
+  await client.call('AUTH', 'app', 'old');
+  const { machine } = away;
+  cluster.isolate(away);
+  await pass(10_000);
+  for (const line of ['ACL DELUSER app', create]) await send(cluster, line);
+  for (let round = 0; round < 20; round++) {
+    await send(cluster, `SET k ${'x'.repeat(100_000)}`);
+    await send(cluster, 'SAVE');
+  }
+  cluster.heal();
+  await cluster.equalDigest();
+  expect([away.machine === machine, await works(client)]).toEqual([false, false]);
+});
