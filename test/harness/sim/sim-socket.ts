@@ -148,6 +148,8 @@ export class SimSocket extends Duplex {
       this.peer?.wasRead(bytes.length);
       this.wantsInput = this.push(bytes);
     }
+    // A socket that was accepted in a paused state learns of a reset only when it is used.
+    if (!this.readableFlowing && this.listenerCount('error') === 0) return;
     const { ending } = this;
     if (this.wantsInput && this.arrived.length > 0) this.readSoon();
     else if (ending instanceof Error) this.destroy(ending);
