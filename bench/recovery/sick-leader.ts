@@ -100,7 +100,8 @@ async function once(system: System, { afterMs, strike }: Sickness): Promise<stri
     let successor: number | null = null;
     while (successor === null && performance.now() < faultAt + afterMs) {
       await pause(100);
-      successor = await servers.successor();
+      // A server that does not answer in time is asked again.
+      successor = await servers.successor().catch(() => null);
     }
     const leader =
       successor === null

@@ -1,5 +1,5 @@
 /**
- * Measures how long this node waits for its disk. The time is counted in ticks, which are skipped
+ * Measures how long this node waits for its disk. Its speed is counted in ticks, which are skipped
  * while the process is busy or paused. So a high load does not look like a slow disk.
  */
 import { tickMs } from '../time/ticker.js';
@@ -26,9 +26,10 @@ export class DiskWatch {
   private current = { count: 0, totalMs: 0, worstMs: 0 };
   private samples: readonly Sample[] = [];
 
-  tick(): void {
+  /** `passedMs` is the real time of this tick, as far as it counts towards a hang. */
+  tick(passedMs: number): void {
     this.nowMs += tickMs;
-    if (this.inFlight > 0) this.waitedMs += tickMs;
+    if (this.inFlight > 0) this.waitedMs += passedMs;
   }
 
   /** Returns the value to pass to end(). */
@@ -40,12 +41,13 @@ export class DiskWatch {
   /** `isSample` is true for the writes that all nodes make alike, so that they can be compared. */
   end(begun: number, isSample: boolean): void {
     this.inFlight--;
+    const { waitedMs } = this;
     this.waitedMs = 0;
     if (!isSample) return;
     const { current } = this;
     current.count++;
     current.totalMs += this.nowMs - begun;
-    current.worstMs = Math.max(current.worstMs, this.nowMs - begun);
+    current.worstMs = Math.max(current.worstMs, waitedMs);
   }
 
   /** Watches a write that is no sample, because it may hang too. */

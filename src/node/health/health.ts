@@ -45,6 +45,12 @@ const lagTimeouts = 5;
 /** Number of election timeouts without a leader in which each healthy node starts an election. */
 const yieldTimeouts = 2;
 
+/**
+ * Maximum time that a late tick adds to a hang. So a busy node notices one in time, and a pause of
+ * the process is none.
+ */
+const lateTickMsMax = 80;
+
 /** Maximum sleep of a node whose log grows, so that it notices short pauses. */
 const activeSleepTicks = 5;
 
@@ -74,8 +80,9 @@ export class Health implements OwnHealth {
   private readonly sent = new Map<NodeId, Uint8Array | null>();
   private period = { endMs: 0, lastIndex: 0, wasActive: false };
   private sleepTicks = sleepTicksMax;
+  private tickedMs = 0;
   private seen = { applied: 0, freshAtMs: 0 };
-  // These count ticks, so that a pause of this process or a slow entry adds nothing.
+  // These grow with ticks, so that a pause of this process or a slow entry adds little.
   private behindMs = 0;
   private stalledMs = 0;
   private staleMs = 0;
@@ -139,29 +146,34 @@ export class Health implements OwnHealth {
 
   /** Returns the maximum number of ticks for which the node may sleep from now on. */
   nextWork(): number {
-    this.sleepTicks = this.period.wasActive ? activeSleepTicks : sleepTicksMax;
+    const isActive = this.period.wasActive || this.disk.waitedMs + this.stalledMs > 0;
+    this.sleepTicks = isActive ? activeSleepTicks : sleepTicksMax;
     return this.sleepTicks;
   }
 
   tick(core: RaftCore): void {
     const { ailment, isStuck } = this;
-    this.disk.tick();
+    const nowMs = Math.round(this.options.clock.monotonicMs());
+    const passedMs = Math.min(nowMs - this.tickedMs, lateTickMsMax);
+    this.tickedMs = nowMs;
+    this.disk.tick(passedMs);
     this.pauses.tick(this.sleepTicks * tickMs);
-    this.count(core);
+    this.count(core, passedMs);
     this.judgeService(core);
-    const isPeriodOver = this.options.clock.monotonicMs() >= this.period.endMs;
+    const isPeriodOver = nowMs >= this.period.endMs;
     if (isPeriodOver) this.endPeriod(core);
     if (isPeriodOver || ailment !== this.ailment || isStuck !== this.isStuck) this.report();
     if (isStuck !== this.isStuck) this.options.onChange();
   }
 
-  private count({ contact, stableIndex, lastApplied, lastLogIndex, role }: RaftCore): void {
+  private count(core: RaftCore, passedMs: number): void {
+    const { contact, stableIndex, lastApplied, lastLogIndex, role } = core;
     const { seen } = this;
     const { freshAtMs } = this.options.freshness;
     const isBehind = contact === null || contact.committed > stableIndex;
-    this.behindMs = isBehind ? Math.min(this.behindMs + tickMs, this.disk.waitedMs) : 0;
+    this.behindMs = isBehind ? Math.min(this.behindMs + passedMs, this.disk.waitedMs) : 0;
     const isStalled = lastApplied === seen.applied && lastApplied < lastLogIndex;
-    this.stalledMs = isStalled ? this.stalledMs + tickMs : 0;
+    this.stalledMs = isStalled ? this.stalledMs + passedMs : 0;
     const isStale = freshAtMs === seen.freshAtMs && contact !== null && role !== 'leader';
     this.staleMs = isStale ? this.staleMs + tickMs : 0;
     if (contact !== null) this.leaderlessMs = 0;

@@ -98,6 +98,14 @@ describe('a leader', () => {
     },
   );
 
+  it('whose disk hangs hands over in time although it is busy', async () => {
+    const { n1 } = await three();
+    sicken(n1, 'hung-disk');
+    void failure(n1.command('SET', 'a', 1));
+    for (const endMs = now() + 3500; now() < endMs; await pass(62)) n1.sim.works(60);
+    expect(n1.group.isLeader).toBe(false);
+  });
+
   itLong('stays if its own work makes it slow', async () => {
     const { n1, n2 } = await three();
     for (let round = 0; round < 40; round++) {
