@@ -151,13 +151,16 @@ export class Preparation {
 
   /** Returns false if that would be too much. */
   private wantBytes(bytes: number): boolean {
-    const { maxmemory, ready } = this.keyspace;
+    const { maxmemory, ready, capacity } = this.keyspace;
     // The keyspace cannot hold more than this at once.
     const most =
       maxmemory === 0
         ? machineLimits.readyBytesMax
         : Math.min(machineLimits.readyBytesMax, maxmemory);
     if (this.wantedBytes + bytes > most) return false;
+    // In a full cache, further values must use the memory of the keys that they evict.
+    const spare = capacity.freeMemoryBytes + capacity.overdraftBytes / 2;
+    if (this.wantedBytes > 0 && this.wantedBytes + bytes > spare) return false;
     this.wantedBytes += bytes;
     ready.want(bytes);
     return true;
