@@ -54,8 +54,10 @@ describe('the level of the cluster', () => {
     expect(() => machine.replay(encodeLevel(machine.nowMs, 1, newest + 1))).toThrow(text);
     const later = new CommandMachine([['level', String(newest)]]);
     const [header] = chunksOf(later);
-    header![header!.length - 2] = 48 + newest + 1;
-    expect(() => new StateMachineRestorer().chunk(header!)).toThrow(text);
+    const changed = Buffer.from(header!)
+      .toString('latin1')
+      .replace(/\d+\n$/, `${newest + 1}\n`);
+    expect(() => new StateMachineRestorer().chunk(Buffer.from(changed, 'latin1'))).toThrow(text);
   });
 
   it('decides whether a result above maxmemory is refused when it is applied', () => {
