@@ -96,7 +96,8 @@ export const levels: readonly Level[] = [
     brought:
       'limits on the work and the memory of one script or command, and on stored scripts; ' +
       'the heap of the smallest voter is logged; limits of parent cgroups count; ' +
-      'checks of the replicas; an unexpected exception undoes its script',
+      'checks of the replicas; an unexpected exception undoes its script; ' +
+      'in the log, `EVAL_RO` stores its script and `EVALSHA_RO` finds only stored ones',
   },
 ];
 

@@ -89,14 +89,25 @@ type Run = (
   reply: ReplySink,
 ) => void;
 
+/** From this level on (levels.ts), a read in the log uses the stored scripts as a write does. */
+const loggedReadsLevel = 9;
+
+/**
+ * Returns true if all nodes must find the same scripts. Even one that only reads takes random
+ * numbers and memory from the writes after it.
+ */
+function isShared({ isApplied, level }: ReadContext, writes: ApplyContext | null): boolean {
+  return writes !== null || (isApplied && level >= loggedReadsLevel);
+}
+
 const evaluate: Run = (context, writes, args, reply) => {
-  const script = scriptsOf(context).load(args, 1, writes !== null);
+  const script = scriptsOf(context).load(args, 1, isShared(context, writes));
   if (typeof script === 'string') return reply.error(script);
   scriptsOf(context).run(script, givenIn(context, args), context, writes, reply);
 };
 
 const evaluateKnown: Run = (context, writes, args, reply) => {
-  const script = scriptsOf(context).find(args.text(1).toLowerCase(), writes === null);
+  const script = scriptsOf(context).find(args.text(1).toLowerCase(), !isShared(context, writes));
   if (typeof script === 'string') return reply.error(script);
   scriptsOf(context).run(script, givenIn(context, args), context, writes, reply);
 };

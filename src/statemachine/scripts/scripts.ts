@@ -167,11 +167,11 @@ export class Scripts implements KnownScripts {
    * Returns an error text if no client has sent the script, or if it was removed to limit the
    * memory.
    */
-  find(sha: string, onlyReads: boolean): Script | string {
+  find(sha: string, isLocal: boolean): Script | string {
     const source = this.store.find(sha);
     if (source !== null) return this.compile(source);
     // A script of EVAL_RO is only known to the node that ran it, so only a local read may use it.
-    const script = onlyReads ? this.compiled.get(sha) : undefined;
+    const script = isLocal ? this.compiled.get(sha) : undefined;
     return script ?? 'NOSCRIPT No matching script. Please use EVAL.';
   }
 

@@ -141,6 +141,28 @@ it('the replies of a transaction share the memory', () => {
   expect(node.run(...words)).toMatch(/^\$20000/);
 });
 
+it.each([
+  ['a local read', /^\*2\r\n-NOSCRIPT/],
+  ['the log', /^\*2\r\n\$20000/],
+])('a logged EVALSHA_RO has one result on all nodes, after EVAL_RO in %s', (where, expected) => {
+  const source = "return ('x'):rep(20000)";
+  const sha = empty().runSub('script|load', source).split('\r\n')[1]!;
+  const together = (...commands: string[][]) => {
+    const transaction = new TransactionBuilder();
+    for (const words of commands) transaction.queue(specOf(words[0]!), argsOf(...words));
+    return transaction.build();
+  };
+  const warm = limit(empty(), 0, 100_000);
+  if (where === 'the log') warm.exec(together(['EVAL_RO', source, '0'], ['SET', 'a', '1']));
+  else warm.machine.scripts.load(argsOf(source), 0, false);
+  const cold = restored(warm);
+  const write = "local s = ('x'):rep(70000) return redis.call('set', 'k', math.random(1e9))";
+  const replies = warm.exec(together(['EVALSHA_RO', sha, '0'], ['EVAL', write, '0']));
+  cold.replay(warm.entries.at(-1)!);
+  expect(cold.run('GET', 'k')).toBe(warm.run('GET', 'k'));
+  expect(replies).toMatch(expected);
+});
+
 it('what is counted never changes within a level, and is the same after a restart', () => {
   const body = `${prelude}for i = 1, 3 do local t = {${allocations}} end`;
   const counted = (at: CommandMachine) => {
