@@ -150,6 +150,7 @@ export class LogRunner {
     parts.snapshotter = this.snapshotter;
     state.onTouch = this.touches.note;
     state.replace(recovered.machine);
+    this.undo.snapshotLoaded();
     logClock.replayed(recovered.machine.nowMs);
     consensus.driver = this.driver;
     if (this.driver.core.lastApplied >= loadedThrough) state.loaded();

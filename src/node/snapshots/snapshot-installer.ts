@@ -25,7 +25,7 @@ export interface SnapshotInstallerOptions {
   readonly snapshotStore: SnapshotStore;
   readonly arrivals: Arrivals;
   readonly clock: Pick<Clock, 'nextIteration' | 'monotonicMs'>;
-  readonly undo: Pick<UndoKeeper, 'stage'>;
+  readonly undo: Pick<UndoKeeper, 'stage' | 'snapshotLoaded'>;
   readonly verifier: { willCopy(index: number): Promise<void> };
   readonly logger: Pick<Logger, 'info'>;
   /** Returns true if clients may read old data here, which then stays until the new is loaded. */
@@ -101,9 +101,10 @@ export class SnapshotInstaller {
   }
 
   private swap(machine: StateMachine, bytes: number): void {
-    const { state, snapshotter, arrivals } = this.options;
+    const { state, snapshotter, arrivals, undo } = this.options;
     arrivals.clear();
     state.replace(machine);
+    undo.snapshotLoaded();
     snapshotter.installed(bytes);
   }
 }

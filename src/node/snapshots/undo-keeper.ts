@@ -24,7 +24,7 @@ import { readLog } from './stored-log.js';
 export interface UndoKeeperOptions {
   readonly id: string;
   readonly clusterId: () => string | null;
-  readonly state: Pick<AppliedState, 'machine' | 'onReplaced'>;
+  readonly state: Pick<AppliedState, 'machine'>;
   readonly logStore: Pick<LogStore, 'read'>;
   readonly snapshotStore: SnapshotStore;
   readonly undoStore: UndoStore;
@@ -48,15 +48,17 @@ export class UndoKeeper {
   private isStopped = false;
 
   constructor(private readonly options: UndoKeeperOptions) {
-    options.state.onReplaced(() => {
-      this.base = this.present;
-    });
     void this.enqueue(async () => this.keep(await options.undoStore.list()));
   }
 
   /** The oldest state that can be extracted is the one after this entry. */
   get earliest(): LogMoment {
     return this.spans[0]?.from ?? this.base;
+  }
+
+  /** Call when the state has been replaced by that of the stored snapshot. */
+  snapshotLoaded(): void {
+    this.base = this.present;
   }
 
   mostKeysLost(index: LogIndex): void {

@@ -96,6 +96,14 @@ it.each<[string, (node: Node) => unknown]>([
   expect(node.disk.memory.undo.files.size).toBe(0);
 });
 
+it('that moment outlasts DEBUG RELOAD, which stores no snapshot', async () => {
+  const node = await startNode();
+  const { index, digest } = await makeMistake(node);
+  expect(await node.command('DEBUG', 'RELOAD')).toBe('OK');
+  await snapshot(node);
+  expect(await extract(node, index)).toMatchObject({ keys: 20, digest });
+});
+
 it('a snapshot is written although the copy has no space', async () => {
   const node = await startNode();
   const { index } = await makeMistake(node);
