@@ -23,6 +23,7 @@ export class ForwardedSocket extends Duplex {
   private hasWritten = false;
   private written: Buffer[] = [];
   private writtenBytes = 0;
+  private readonly heldBack: Buffer[] = [];
   private resumeWriting: (() => void) | null = null;
 
   constructor(
@@ -66,13 +67,19 @@ export class ForwardedSocket extends Duplex {
 
   /** Returns the next bytes of the answer. */
   takeAnswer(): readonly Buffer[] {
-    const taken: Buffer[] = [];
+    const taken = this.heldBack.splice(0);
     for (let space: number = httpLimits.forwardedPieceBytes; space > 0 && !this.isDrained; ) {
       const first = this.written.shift()!;
       if (first.length > space) this.written.unshift(first.subarray(space));
       taken.push(first.subarray(0, space));
       this.writtenBytes -= taken.at(-1)!.length;
       space -= first.length;
+    }
+    // A client may leave as soon as it has the last byte, so that goes with the end of the answer.
+    if (this.awaitsReceipt && !this.destroyed && taken.length > 0) {
+      const last = taken.pop()!;
+      taken.push(last.subarray(0, -1));
+      this.heldBack.push(Buffer.from(last.subarray(-1)));
     }
     const { resumeWriting } = this;
     if (resumeWriting !== null && this.isDrained) {

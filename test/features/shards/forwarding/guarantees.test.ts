@@ -63,6 +63,22 @@ it.each(firstInQuick(1, ['/', '/?shard=c', '/?shard=b']))(
   },
 );
 
+it('a long job does not return if its worker leaves right after the last byte', async () => {
+  const { front, owner } = await start();
+  for (const path of ['/', '/?shard=c', '/?shard=b']) {
+    for (const length of [262_100, 300_000, 600_000]) {
+      const job = 'x'.repeat(length);
+      const { agent, answer } = await worker(front, path, false);
+      await owner.command('RPUSH', 'a', job);
+      expect(JSON.parse(await answer)).toEqual({ result: ['a', job] });
+      agent.destroy();
+      await pass(100);
+      expect([...owner.group.state.handedOut.all]).toEqual([]);
+      expect(await owner.command('LLEN', 'a'), `${path} ${length}`).toBe(0);
+    }
+  }
+});
+
 itLong('a worker that CLIENT KILL has ended at its node takes no job', async () => {
   const { front, owner } = await start();
   const { answer } = await worker(front, '/');
