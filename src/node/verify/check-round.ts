@@ -7,7 +7,7 @@ import type { Consensus } from '../consensus/consensus.js';
 import { nodeLimits } from '../limits.js';
 import type { Digest, MemberReport } from './verdict.js';
 
-/** This request is answered with whether the node could begin a digest now. */
+/** This request is answered with false while the check should wait for the node. */
 export const prepareRequest = 'check-prepare';
 /** The details of this request are the index of a check. */
 export const digestRequest = 'check-digest';

@@ -52,7 +52,7 @@ export interface VerifierOptions extends VerifierHost {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly sharedSettings: Pick<ReplicatedSettings, 'onSettings' | 'propose'>;
-  readonly health: Pick<Health, 'setWrong'>;
+  readonly health: Pick<Health, 'setWrong' | 'ailment'>;
   readonly memory: { readonly copiesBytesMax: number };
   readonly snapshotter: Snapshotter;
 }
@@ -126,6 +126,8 @@ export class Verifier {
     if (isRepaired && checkedIndex < copiedIndex) this.request(copiedIndex, true);
     else if (mayReturn && !this.repair.isActive) this.request(checkedIndex, false);
     else if (this.suspected.index > checkedIndex) this.request(this.suspected.index, false);
+    // A former leader may lose the entries that these indexes name. Requests are repeated anyway.
+    if (!consensus.isLeader) Object.assign(this.requested, { urgent: -1, other: -1 });
     const mayCheck = consensus.isLeader && consensus.driver!.hasAppliedOwn && !this.isChecking;
     if (mayCheck && this.isDue(checkedIndex)) void this.runRound();
   }
@@ -137,8 +139,8 @@ export class Verifier {
 
   /** Returns undefined if the request is not one of these, or if only a leader can answer it. */
   answer(about: string, details: unknown): unknown {
-    const { consensus, electionTimeoutMs } = this.options;
-    if (about === prepareRequest) return this.digest.prepare(patienceTimeouts * electionTimeoutMs);
+    const { consensus } = this.options;
+    if (about === prepareRequest) return this.prepare();
     if (about === digestRequest) return this.reportDigest(Number(details));
     if (!consensus.isLeader || !consensus.driver!.hasAppliedOwn) return undefined;
     if (about === checkRequest) return this.takeRequest(details as CheckRequest);
@@ -146,6 +148,13 @@ export class Verifier {
     const request = details as RepairRequest;
     const node = this.result?.nodes.find(({ id }) => id === request.node);
     return mayRepair(this.own, node) && this.repair.serve(request);
+  }
+
+  /** A snapshot on a hung disk may never end, so the check of the others does not wait for it. */
+  private prepare(): boolean {
+    const { health, electionTimeoutMs } = this.options;
+    const isReady = this.digest.prepare(patienceTimeouts * electionTimeoutMs);
+    return isReady || health.ailment === 'hung-disk';
   }
 
   private get own(): NodeVerdict | undefined {
