@@ -224,7 +224,7 @@ export class ChangeFeed implements KeyListener {
       await this.askOthersToHold();
       isSure = await group.catchUp();
     }
-    if (report.loadingInfo() !== null) return 'not-now';
+    if (report.loadingInfo() !== null || group.health.isStuck) return 'not-now';
     const ring = this.ring!;
     if (after !== null && after.index > group.appliedIndex) {
       // The position belongs to another log, unless there is no leader that could confirm how far

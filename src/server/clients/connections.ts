@@ -135,14 +135,15 @@ export class Connections {
   }
 
   /**
-   * Closes the blocked clients of a stuck node, so that they wait at another one. A client that has
-   * closed its side may still read its replies, so it is closed only if connections get scarce.
+   * Closes the blocked clients and the streams of changes of a stuck node, so that they wait at
+   * another one. A client that has closed its side may still read its replies, so it is closed only
+   * if connections get scarce.
    */
   private closeStalled(): void {
     const { clients, group, live } = this.parts;
     const isScarce = 2 * clients.size >= live.maxclients;
     for (const client of [...clients.values()]) {
-      const isBlocked = client.session.blocked !== null;
+      const isBlocked = client.session.blocked !== null || client.session.follows;
       const waits = client.isWaitingForNode || client.stall === 'busy';
       if ((isBlocked && group.health.isStuck) || (client.hasLeft && waits && isScarce))
         client.close();

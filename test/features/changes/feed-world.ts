@@ -79,6 +79,7 @@ export class FeedWorld {
       },
       leader: () => ({ id: 'n1' }),
       isLeader: true,
+      health: { isStuck: false },
       replicateNow: () => {
         this.hurried++;
       },
