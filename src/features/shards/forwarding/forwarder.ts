@@ -183,7 +183,10 @@ export class Forwarder implements OtherShards {
 
   /** Throws unless a popped element may still be passed to the client. */
   private checkDelivery({ name }: Shard, request: ForwardedRequest, askedMs: number): void {
-    if (!request.isWanted()) throw new NoAnswer('the node has closed the client', true);
+    // A stopping node closes clients that still wait, and a job of BLMOVE would not return.
+    if (this.stoppedAtMs === null && !request.isWanted()) {
+      throw new NoAnswer('the node has closed the client', true);
+    }
     if (this.clock.elapsedMs() - askedMs <= shardLimits.receiptMsMax / 2) return;
     throw new NoAnswer(`the answer of the shard ${name} came too late`, true);
   }

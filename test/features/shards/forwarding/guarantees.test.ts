@@ -10,6 +10,7 @@ import {
   until,
 } from '../../../harness/scenario/index.js';
 import { moveSlots, rangeOfKey, startShards } from '../../../harness/scenario/shards.js';
+import { clientsOf } from '../../../harness/scenario/situations.js';
 import { getJson, responseTo } from '../../http/requests.js';
 
 async function start(set: Given = {}, isShared = true) {
@@ -77,6 +78,19 @@ it('a long job does not return if its worker leaves right after the last byte', 
       expect(await owner.command('LLEN', 'a'), `${path} ${length}`).toBe(0);
     }
   }
+});
+
+it('a stopping node passes on a job that cannot return', async () => {
+  const { front, owner } = await start();
+  const body = '["BRPOPLPUSH","a","{a}running",0]';
+  const answer = front.http('POST', '/', { agent: front.newAgent(), body });
+  await pass(300);
+  const waiting = clientsOf(front).find(({ session }) => session.endsWithLogin)!;
+  const stopped = front.stop();
+  await until(() => waiting.closed);
+  await owner.command('RPUSH', 'a', 'job');
+  expect(JSON.parse(String((await answer).body))).toEqual({ result: 'job' });
+  await stopped;
 });
 
 itLong('a worker that CLIENT KILL has ended at its node takes no job', async () => {
