@@ -442,9 +442,9 @@ export interface GroupHooks {
 
 /** Whether this node can serve its clients (node/health). */
 export interface OwnHealth {
-  /** See NodeHealth. Commands that need the log are refused as `overloaded`. */
+  /** See NodeHealth. Commands on keys are refused as `overloaded`. */
   readonly isStuck: boolean;
-  /** True while it is stuck because a check has found its data different. No read runs then. */
+  /** True while it is stuck because a check has found its data different. */
   readonly isWrong: boolean;
   /** True while this follower is so far behind its leader that its reads fail. */
   readonly isLagging: boolean;

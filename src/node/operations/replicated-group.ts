@@ -165,7 +165,8 @@ export class ReplicatedGroup implements Group {
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
     const { reads } = this.options;
     reads.readBatch.runIfInterleaved(origin);
-    if (this.health.isWrong) return 'overloaded';
+    // Local reads are refused too, because the login may not have been confirmed.
+    if (this.health.isStuck) return 'overloaded';
     const path = chooseReadPath(this.facts.of(origin, spec, args));
     switch (path) {
       case 'now':
@@ -173,7 +174,6 @@ export class ReplicatedGroup implements Group {
         return null;
       case 'when-applied':
       case 'when-confirmed':
-        if (this.health.isStuck) return 'overloaded';
         reads.push(origin, spec, args, path === 'when-applied');
         return null;
       default:

@@ -124,7 +124,8 @@ export class Verifier {
     this.repair.check(mayReturn && !isRepaired);
     const checkedIndex = this.result?.index ?? 0;
     if (isRepaired && checkedIndex < copiedIndex) this.request(copiedIndex, true);
-    else if (mayReturn && !this.repair.isActive) this.request(checkedIndex, false);
+    else if ((mayReturn || this.isInDoubt) && !this.repair.isActive)
+      this.request(checkedIndex, false);
     else if (this.suspected.index > checkedIndex) this.request(this.suspected.index, false);
     // A former leader may lose the entries that these indexes name. Requests are repeated anyway.
     if (!consensus.isLeader) Object.assign(this.requested, { urgent: -1, other: -1 });
@@ -160,6 +161,14 @@ export class Verifier {
   private get own(): NodeVerdict | undefined {
     const { id, incarnation } = this.options;
     return this.result?.nodes.find((each) => each.id === id && each.incarnation === incarnation);
+  }
+
+  /** True if the check that this node asked for could not decide, as a node was missing. */
+  private get isInDoubt(): boolean {
+    const { own, result, suspected } = this;
+    if (own === undefined || own.result === 'equal' || own.isOut) return false;
+    const wasIncomplete = result!.nodes.some((each) => each.result === 'not checked');
+    return wasIncomplete && suspected.index > own.provenIndex;
   }
 
   private save(change: Partial<Trust>): Promise<void> {

@@ -156,3 +156,14 @@ it('exceptions at all nodes undo their scripts, and cause one check a minute', a
   const logged = JSON.stringify(n1.log).match(/internal error in a script|compared the data/g);
   expect(logged).toHaveLength(2);
 });
+
+itLong('that check is repeated if a node was down', async () => {
+  const { n1, n2, n3 } = await start();
+  n3.crash();
+  plantFault(n2, new TypeError('a bug'));
+  await n1.command('EVAL', transfer, 0);
+  await pass(3000);
+  await n3.start();
+  await pass(nodeLimits.checkGapMs + 5000);
+  expect(await read(n2)).toBe('999');
+});
