@@ -148,9 +148,10 @@ export class SimSocket extends Duplex {
       this.peer?.wasRead(bytes.length);
       this.wantsInput = this.push(bytes);
     }
-    // A socket that was accepted in a paused state learns of a reset only when it is used.
-    if (!this.readableFlowing && this.listenerCount('error') === 0) return;
     const { ending } = this;
+    // A socket that was accepted in a paused state learns of a reset only when it is used.
+    if (ending instanceof Error && !this.readableFlowing && this.listenerCount('error') === 0)
+      return void this.once('resume', () => this.readSoon());
     if (this.wantsInput && this.arrived.length > 0) this.readSoon();
     else if (ending instanceof Error) this.destroy(ending);
     else if (ending === 'end' && this.arrived.length === 0) {
