@@ -173,6 +173,10 @@ export interface PeerHello {
    * operator promotes it.
    */
   readonly joinsAsLearner?: true;
+  /** Present if the node was started with `restore-from`. */
+  readonly restores?: true;
+  /** Present while it stores or loads the first snapshot of a restored cluster. */
+  readonly isFilling?: true;
   readonly clientAddress: string;
   /**
    * HOST:PORT for clients with TLS. Absent if there is no such port. If it is clientAddress, there

@@ -71,6 +71,10 @@ export async function realAdapters(
     directory,
     transport,
     server,
+    loadBackup: async (onProgress) => {
+      const { loadBackup } = await import('./restore-from.js');
+      return loadBackup(config.settings, onProgress);
+    },
     detectedMemory: detectMemory(),
   };
 }

@@ -47,6 +47,8 @@ type Place = Pick<
   | 'messageKinds'
   | 'isSpare'
   | 'joinsAsLearner'
+  | 'restores'
+  | 'isFilling'
   | 'clientTlsAddress'
   | 'memory'
 >;
@@ -93,9 +95,12 @@ function placeOf(hello: Place & Pick<PeerHello, 'joining'>, usesTls: boolean): s
   const numbers = `level=${level};cluster=${clusterLevel};kinds=${messageKinds}`;
   const spare = isSpare ? `;spare=${joining ? joinsAsSpare : standsBy}` : '';
   const learner = hello.joinsAsLearner ? ';learner=1' : '';
+  const restores = hello.restores ? ';restores=1' : '';
+  const filling = hello.isFilling ? ';filling=1' : '';
   const tls = hello.clientTlsAddress === undefined ? '' : `;tls=${hello.clientTlsAddress}`;
   const peerTls = usesTls ? ';peertls=1' : '';
-  return `${location ?? ''};${numbers}${spare}${learner}${tls}${peerTls}${memoryOf(hello)}`;
+  const flags = `${spare}${learner}${restores}${filling}${tls}${peerTls}`;
+  return `${location ?? ''};${numbers}${flags}${memoryOf(hello)}`;
 }
 
 function memoryOf({ memory }: Place): string {
@@ -136,6 +141,8 @@ function readPlace(text: string | null): Notes {
     joinsAsSpare: numberOf('spare', 0) === joinsAsSpare,
     usesTls: numberOf('peertls', 0) > 0,
     ...(numberOf('learner', 0) > 0 ? { joinsAsLearner: true } : {}),
+    ...(numberOf('restores', 0) > 0 ? { restores: true } : {}),
+    ...(numberOf('filling', 0) > 0 ? { isFilling: true } : {}),
     ...(tls === undefined ? {} : { clientTlsAddress: tls }),
     ...(memory.limitBytes > 0 ? { memory } : {}),
   };

@@ -1,58 +1,90 @@
 /**
  * Opens the log with which this node becomes part of a cluster: the one in its data directory or,
- * if that is empty, the first one of a cluster that it forms or joins.
+ * if that is empty, the first one of a cluster that it forms, restores or joins.
  */
 
 import { storageFault, TgError } from '../errors.js';
-import type { Logger } from '../log.js';
-import type { LogStore, PeerHello, SnapshotStore } from '../ports.js';
-import type { Configuration } from '../raft/types.js';
+import type { LogStore, PeerHello } from '../ports.js';
+import type { Message } from '../raft/messages.js';
+import type { Configuration, NodeId, SnapshotMeta } from '../raft/types.js';
 import type { NodeConfig } from '../settings/node-config.js';
-import type { Loading } from './consensus/loading.js';
+import type { Note } from '../settings/settings.js';
+import { nodeLimits } from './limits.js';
+import { memberOf } from './members/configuration-changes.js';
 import {
   clusterIdOf,
+  expectingNote,
   Formation,
   type FormationVerdict,
   firstWrite,
+  hasRestoreFrom,
+  restoredIdOf,
   waitingNote,
 } from './members/formation.js';
+import { Restorer, type RestorerOptions } from './members/restorer.js';
 import type { NodeAdapters } from './node-ports.js';
+import { firstTerm } from './snapshots/first-state.js';
 import { type Recovered, recover } from './snapshots/recovery.js';
 
-export interface LogOpenerOptions {
+export interface LogOpenerOptions extends RestorerOptions {
   readonly config: NodeConfig;
   readonly directory: Pick<NodeAdapters['directory'], 'identity' | 'setClusterId'>;
   readonly logStore: LogStore;
-  readonly snapshotStore: SnapshotStore;
-  readonly loading: Loading;
-  readonly logger: Pick<Logger, 'info' | 'warn'>;
   /** Called once, with the log of the cluster that this node has formed or joined. */
   readonly onFormed: (recovered: Recovered) => void;
+  /** Called when `isFilling` has changed, which the peers must learn. */
+  readonly onFilling: () => void;
   readonly onFailed: (error: TgError) => void;
 }
 
 export class LogOpener {
+  /** True once the first snapshot of a restored cluster arrives, unless that fails. */
+  isFilling = false;
   private readonly formation: Formation;
-  private isForming = false;
-  private lastWait = '';
+  private readonly restorer: Restorer;
+  /** The step that gives this node its log. Null before it, and after one that was given up. */
+  private forming: Promise<void> | null = null;
+  private lastNote = '';
 
   constructor(private readonly options: LogOpenerOptions) {
     const { config, directory } = options;
     const { incarnation } = directory.identity;
-    this.formation = new Formation({ id: config.id, incarnation }, config.initialCluster);
+    const self = { id: config.id, incarnation, restores: hasRestoreFrom(config) };
+    this.formation = new Formation(self, config.initialCluster);
+    this.restorer = new Restorer(options);
   }
 
   /** Reads the data directory. */
   async open(): Promise<Recovered> {
-    const recovered = await this.recover();
-    const [first] = recovered.log.configurations;
-    const { directory } = this.options;
-    // A crash may have happened between the first entry and this step.
-    if (directory.identity.clusterId === null && first?.configuration != null) {
-      await directory.setClusterId(clusterIdOf(first.configuration));
+    if (this.options.directory.identity.clusterId !== null) this.warnOfUnusedBackup();
+    return this.read();
+  }
+
+  /** Also completes the formation if the directory has only its first entry or first snapshot. */
+  private async read(): Promise<Recovered> {
+    let recovered = await this.recover();
+    const { snapshot, configurations } = recovered.log;
+    const first = configurations[0]?.configuration;
+    const { directory, logStore } = this.options;
+    if (directory.identity.clusterId === null && first != null) {
+      await directory.setClusterId(clusterIdOf(first));
+    } else if (directory.identity.clusterId === null && snapshot !== null) {
+      await logStore.write(firstTerm(snapshot));
+      await directory.setClusterId(restoredIdOf(snapshot));
+      recovered = { ...recovered, log: await logStore.load(nodeLimits.logWindowBytesMax) };
     }
     await this.moveSnapshot(recovered.machine.level);
     return recovered;
+  }
+
+  private warnOfUnusedBackup(): void {
+    const { config, logger } = this.options;
+    if (!hasRestoreFrom(config)) return;
+    logger.warn(
+      'restore-from is left over and has no effect, as this node belongs to a cluster: remove ' +
+        'it, or that backup returns when all members have lost their data. To restore it now, ' +
+        'stop all nodes and empty their data directories',
+    );
   }
 
   /** Completes a change of the layout. Without space for it, the next snapshot does that. */
@@ -76,23 +108,111 @@ export class LogOpener {
     this.form(this.formation.hear(peer));
   }
 
+  peerDown(peer: NodeId): void {
+    this.formation.peerDown(peer);
+    this.form(this.formation.verdict());
+  }
+
+  /** Joins the cluster of a peer that shows by these messages that it is a leader. */
+  step(from: NodeId, messages: readonly Message[]): void {
+    const clusterId = this.formation.clusterOf(from);
+    const leads = messages.some(({ kind }) => kind === 'heartbeat-request');
+    if (leads && clusterId !== null) this.form({ kind: 'adopt', clusterId });
+  }
+
+  /** Takes the first snapshot of a restored cluster. Resolves when it is durable. */
+  async receive(
+    from: NodeId,
+    meta: SnapshotMeta,
+    chunks: AsyncIterable<Uint8Array>,
+  ): Promise<void> {
+    const { config, directory, logger } = this.options;
+    const isOwn =
+      restoredIdOf(meta) === this.formation.clusterOf(from) &&
+      memberOf(meta.configuration, config.id)?.incarnation === directory.identity.incarnation;
+    if (!isOwn || this.forming !== null)
+      throw new Error('this node is not part of the cluster yet');
+    this.setFilling(true);
+    const stored = this.restorer.receive(meta, chunks);
+    const failed = (error: unknown) => {
+      const code = error instanceof TgError ? error.code : null;
+      if (code === 'STORAGE_FAILED' || code === 'UNKNOWN_FORMAT') throw error;
+      logger.warn({ from, error: String(error) }, 'the restored data could not be received');
+      this.giveUp();
+    };
+    this.begin(stored.then(() => this.openRestored(), failed));
+    return stored;
+  }
+
+  /** Resolves when a node that stops no longer uses its directory to form a cluster. */
+  async untilIdle(): Promise<void> {
+    await this.forming;
+  }
+
   private form(verdict: FormationVerdict): void {
-    const { config, logger, onFailed } = this.options;
-    if (verdict.kind === 'wait') {
-      const { level, text } = waitingNote(config, verdict.missing);
-      if (text !== this.lastWait) logger[level](text);
-      this.lastWait = text;
-      return;
+    const { config, isStopped } = this.options;
+    if (this.forming !== null || isStopped()) return;
+    switch (verdict.kind) {
+      case 'wait':
+        return this.say(waitingNote(config, verdict.missing));
+      case 'expect':
+        return this.say(expectingNote(verdict.peer, verdict.isFirstMember));
+      case 'restore':
+        if (verdict.by === config.id) return this.begin(this.restore(verdict.configuration));
+        return this.say({ level: 'info', text: `waiting for ${verdict.by} to restore its backup` });
+      case 'bootstrap':
+        return this.begin(this.bootstrap(verdict.configuration, verdict.clusterId));
+      case 'adopt':
+        return this.begin(this.adopt(verdict.clusterId));
     }
-    if (this.isForming) return;
-    this.isForming = true;
-    const joined =
-      verdict.kind === 'bootstrap'
-        ? this.bootstrap(verdict.configuration, verdict.clusterId)
-        : this.adopt(verdict.clusterId);
-    joined.catch((error: unknown) =>
-      onFailed(storageFault(error, 'the cluster could not be formed')),
-    );
+  }
+
+  private say({ level, text }: Note): void {
+    if (text !== this.lastNote) this.options.logger[level](text);
+    this.lastNote = text;
+  }
+
+  private begin(step: Promise<void>): void {
+    const { onFailed, isStopped } = this.options;
+    this.forming = step.catch((error: unknown) => {
+      if (!isStopped()) onFailed(storageFault(error, 'the cluster could not be formed'));
+    });
+  }
+
+  private setFilling(isFilling: boolean): void {
+    if (this.isFilling === isFilling || this.options.isStopped()) return;
+    this.isFilling = isFilling;
+    this.options.onFilling();
+  }
+
+  /** Ends a step that has left the directory empty. */
+  private giveUp(): void {
+    this.forming = null;
+    this.setFilling(false);
+    this.form(this.formation.verdict());
+  }
+
+  private async restore(configuration: Configuration): Promise<void> {
+    const { config, logger } = this.options;
+    const path = config.settings.get('restore-from');
+    logger.info({ path }, 'all first members are empty: restoring the backup');
+    // Meanwhile a member may restart. But it may also lose its directory, or turn up with data.
+    const isWanted = () => {
+      const now = this.formation.verdict();
+      if (now.kind !== 'restore') return now.kind === 'wait';
+      return now.by === config.id && clusterIdOf(now.configuration) === clusterIdOf(configuration);
+    };
+    if (await this.restorer.restore(configuration, isWanted)) await this.openRestored();
+    else this.giveUp();
+  }
+
+  private async openRestored(): Promise<void> {
+    const { directory, logger, onFormed, isStopped } = this.options;
+    if (isStopped()) return;
+    this.setFilling(true);
+    onFormed(await this.read());
+    const { clusterId } = directory.identity;
+    logger.info({ clusterId }, 'formed a new cluster from a backup');
   }
 
   /** Writes the first configuration as the first entry, which is the same on every first member. */
@@ -106,11 +226,12 @@ export class LogOpener {
   private async adopt(clusterId: string): Promise<void> {
     const { directory, onFormed } = this.options;
     await directory.setClusterId(clusterId);
+    this.warnOfUnusedBackup();
     onFormed(await this.recover());
   }
 
   private recover(): Promise<Recovered> {
-    const { logStore, snapshotStore, loading } = this.options;
-    return recover(logStore, snapshotStore, loading);
+    const { logStore, snapshotStore, state } = this.options;
+    return recover(logStore, snapshotStore, state.loadingProgress);
   }
 }

@@ -8,7 +8,7 @@ import { ApplicationKind } from '../codec/application.js';
 import type { ByteReader } from '../codec/byte-cursor.js';
 import { TgError } from '../errors.js';
 import { limits } from '../limits.js';
-import type { LogStore, SnapshotStore, Transport } from '../ports.js';
+import type { LogStore, PeerHello, SnapshotStore, Transport } from '../ports.js';
 import type { RoleChange } from '../raft/effects.js';
 import type { Message } from '../raft/messages.js';
 import { RaftCore } from '../raft/raft.js';
@@ -18,6 +18,8 @@ import { RaftDriver } from './consensus/raft-driver.js';
 import { SlowEntries } from './consensus/slow-entries.js';
 import { WallCorrection } from './consensus/wall-correction.js';
 import { nodeLimits } from './limits.js';
+import { FirstSnapshotSender } from './members/first-snapshot-sender.js';
+import { restoredIdOf } from './members/formation.js';
 import type { MemberReconciler } from './members/member-reconciler.js';
 import type { Spares } from './members/spares.js';
 import { StepAside } from './members/step-aside.js';
@@ -57,6 +59,8 @@ export interface LogRunnerOptions
   readonly level: ClusterLevel;
   /** Returns the nodes with which this leader has contact. */
   readonly reachable: (core: RaftCore) => ReadonlySet<NodeId>;
+  /** Returns the hellos of the connected peers. */
+  readonly peers: () => Iterable<PeerHello>;
   /** See RaftDriverOptions. */
   readonly wake: () => void;
   readonly electionTicks: number;
@@ -92,6 +96,8 @@ export class LogRunner {
   private readonly recorder: LeadershipRecorder;
   private readonly stepAside: StepAside;
   private readonly capacity: CapacityRecorder;
+  /** Null unless the log begins with the first snapshot of a restored cluster. */
+  private readonly firstSnapshot: FirstSnapshotSender | null;
   private readonly arrivals = new Arrivals();
   private ticks = 0;
   private settingsProposed = false;
@@ -106,8 +112,9 @@ export class LogRunner {
     const { arrivals } = this;
     this.undo = new UndoKeeper({ ...options, state });
     this.slowEntries = new SlowEntries(options);
+    this.firstSnapshot = firstSnapshotSender(options);
     this.driver = new RaftDriver({
-      core: new RaftCore(raftConfig(options), log),
+      core: new RaftCore(raftConfig(options, this.firstSnapshot), log),
       logStore,
       transport: { send: (to, messages) => transport.send(to, this.knownTo(to, messages)) },
       clock,
@@ -284,6 +291,7 @@ export class LogRunner {
     this.writeFirstSettings();
     this.ticks++;
     if (this.ticks % checkTicks === 0) {
+      if (this.driver.core.leader === null) this.firstSnapshot?.check();
       this.stepAside.check();
       this.changeMembers();
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
@@ -450,7 +458,18 @@ export class LogRunner {
 
 const emptyConfiguration: Configuration = { voters: [], outgoing: [], learners: [], members: [] };
 
-function raftConfig(options: LogRunnerOptions) {
+function firstSnapshotSender(options: LogRunnerOptions): FirstSnapshotSender | null {
+  const { recovered, transport, groupId } = options;
+  const meta = recovered.log.snapshot;
+  if (meta === null || restoredIdOf(meta) !== options.clusterId()) return null;
+  return new FirstSnapshotSender({
+    ...options,
+    meta,
+    send: (to, chunks) => transport.sendSnapshot(to, groupId, meta.lastIncludedTerm, meta, chunks),
+  });
+}
+
+function raftConfig(options: LogRunnerOptions, firstSnapshot: FirstSnapshotSender | null) {
   const { id, incarnation, groupId, electionTicks, heartbeatTicks, random } = options;
   const { clock, logClock, clockStarter } = options;
   const { consensus, state, health } = options.parts;
@@ -465,7 +484,7 @@ function raftConfig(options: LogRunnerOptions) {
       logClock.isRunning
         ? Math.max(logClock.now(), consensus.lastStampMs, state.machine.nowMs)
         : Number.MAX_SAFE_INTEGER,
-    mayLead: () => clockStarter.mayLead() && health.mayLead,
+    mayLead: () => !firstSnapshot?.awaited().length && clockStarter.mayLead() && health.mayLead,
     electionTicks,
     heartbeatTicks,
     random,

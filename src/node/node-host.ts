@@ -74,6 +74,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
   private readonly clockStarter: ClockStarter;
   private readonly directory: NodeAdapters['directory'];
   private readonly transport: NodeAdapters['transport'];
+  private readonly loadBackup: NodeAdapters['loadBackup'];
   readonly server: Server;
   private readonly random: (bound: number) => number;
   readonly parts: NodeParts;
@@ -106,6 +107,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.random = (bound) => chance.below(bound);
     this.directory = directory;
     this.transport = adapters.transport;
+    this.loadBackup = adapters.loadBackup;
     this.wallClocks = new WallClocks(this.clockOptions());
     this.logClock = this.makeLogClock();
     this.clockStarter = this.makeClockStarter();
@@ -335,7 +337,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     const recovered = await this.logOpener.open();
     const hasMembership =
       recovered.log.snapshot !== null || recovered.log.configurations.length > 0;
-    await transport.start(this.makePeerEvents());
+    await transport.start(this.makePeerEvents(this.logOpener));
     config.settings.onChange('memory-limit', () =>
       // CONFIG SET takes the value back at once if another one of its values is invalid.
       this.clock.nextIteration(() => transport.refreshHello()),
@@ -377,18 +379,22 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       snapshotStore: stores.snapshotStore,
       config,
       directory,
-      loading: parts.state.loadingProgress,
+      state: parts.state,
+      clock: this.clock,
+      loadBackup: this.loadBackup,
+      isStopped: () => this.stopped,
       logger: hooks.logger,
       onFormed: (recovered) => {
         if (this.stopped) return;
         this.run(recovered, stores);
         this.transport.refreshHello();
       },
+      onFilling: () => this.transport.refreshHello(),
       onFailed: (error) => this.fail(error),
     });
   }
 
-  private makePeerEvents(): PeerEvents {
+  private makePeerEvents(opener: LogOpener): PeerEvents {
     const { clock, hooks, view, reconciler, peerManager, parts, server } = this;
     const { broadcast, questions, wallClocks, clockStarter } = this;
     return new PeerEvents({
@@ -406,7 +412,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       health: parts.health,
       entryMemory: parts.entryMemory,
       runner: () => this.runner,
-      onPeerBeforeLog: (peer) => this.logOpener!.peerUp(peer),
+      opener,
       refuseNewerCluster: (peer) => this.refuseNewerCluster(peer),
     });
   }
@@ -451,6 +457,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
     this.ticker.stop();
     await this.runner?.stop();
     await this.transport.stop();
+    await this.logOpener?.untilIdle();
     // Closing the log moves its entries through memory once more.
     await this.directory.close().finally(() => this.governor?.stop());
   }
@@ -512,6 +519,7 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       spares: this.spares,
       level: this.level,
       reachable: (core) => this.view.reachable(core),
+      peers: () => this.view.connectedPeers(),
       others: this.questions,
       electionTicks: electionTicksOf(config),
       heartbeatTicks: Math.max(1, Math.round(settings.number('heartbeat-interval-ms') / tickMs)),

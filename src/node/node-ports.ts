@@ -12,6 +12,7 @@ import type { Chance, Clock, PeerHello, Transport } from '../ports.js';
 import type { DataDirectory } from '../storage/data-directory.js';
 import type { Broadcast } from './members/broadcast.js';
 import type { Questions } from './members/questions.js';
+import type { BackupLoader } from './members/restorer.js';
 import type { Heap } from './memory/garbage.js';
 import type { DetectedMemory } from './memory/node-memory.js';
 
@@ -83,5 +84,6 @@ export interface NodeAdapters<Server extends ClientServer = ClientServer> {
     /** Connects to an address and returns the hello of the node there. */
     introduce(address: string): Promise<PeerHello>;
   };
+  readonly loadBackup: BackupLoader;
   readonly server: (services: NodeServices) => Server;
 }

@@ -9,6 +9,7 @@ import type { Message } from '../raft/messages.js';
 import type { GroupId, NodeId, SnapshotMeta, Term } from '../raft/types.js';
 import type { ChangeSignal } from './consensus/change-signal.js';
 import type { Health } from './health/health.js';
+import type { LogOpener } from './log-opener.js';
 import type { LogRunner } from './log-runner.js';
 import type { Broadcast } from './members/broadcast.js';
 import type { ClusterView } from './members/cluster-view.js';
@@ -35,8 +36,8 @@ export interface PeerEventsOptions {
   readonly server: Pick<ClientServer, 'deliver'>;
   /** Returns null until the node has a log. */
   readonly runner: () => LogRunner | null;
-  /** Called with each new peer until the node has a log. */
-  readonly onPeerBeforeLog: (peer: PeerHello) => void;
+  /** Gets the events until the node has a log. */
+  readonly opener: Pick<LogOpener, 'peerUp' | 'peerDown' | 'step' | 'receive' | 'isFilling'>;
   /** Returns an error text for a peer whose cluster this version cannot join, or null. */
   readonly refuseNewerCluster: (peer: PeerHello) => string | null;
 }
@@ -53,7 +54,9 @@ export class PeerEvents implements TransportHandler {
   }
 
   hello(): PeerHello {
-    return this.options.peerManager.hello();
+    const { peerManager, opener } = this.options;
+    const hello = peerManager.hello();
+    return this.runner === null && opener.isFilling ? { ...hello, isFilling: true } : hello;
   }
 
   admit(peer: PeerHello): string | null {
@@ -70,7 +73,7 @@ export class PeerEvents implements TransportHandler {
     options.wallClocks.peerUp(peer.nodeId);
     options.clockStarter.peerUp(peer);
     options.health.peerUp(peer);
-    if (runner === null) options.onPeerBeforeLog(peer);
+    if (runner === null) options.opener.peerUp(peer);
     else runner.peerUp();
     options.signal.changed();
   }
@@ -84,7 +87,7 @@ export class PeerEvents implements TransportHandler {
     this.options.health.peerDown(peer);
     broadcast.exchange.peerDown(peer);
     questions.peerDown(peer);
-    this.runner?.peerDown(peer);
+    (this.runner ?? this.options.opener).peerDown(peer);
   }
 
   onPeerAlive(peer: NodeId): void {
@@ -96,7 +99,7 @@ export class PeerEvents implements TransportHandler {
   }
 
   onMessages(from: NodeId, messages: readonly Message[]): void {
-    this.runner?.step(from, messages);
+    (this.runner ?? this.options.opener).step(from, messages);
   }
 
   onApplication(from: NodeId, _group: GroupId, payload: Uint8Array): void {
@@ -133,7 +136,7 @@ export class PeerEvents implements TransportHandler {
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<void> {
     const { runner } = this;
-    if (runner === null) throw new Error('this node is not part of the cluster yet');
+    if (runner === null) return this.options.opener.receive(from, meta, chunks);
     try {
       await runner.installer.receive(from, term, meta, chunks);
     } catch (error) {

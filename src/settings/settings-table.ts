@@ -689,6 +689,13 @@ const serverRows: readonly Row[] = [
     doc: 'Directory in which this node writes backups regularly; empty means none.',
   },
   {
+    name: 'restore-from',
+    default: '',
+    schema: z.string(),
+    fixed: true,
+    doc: 'Backup file, or folder of a backup of shards, from which empty nodes form their cluster.',
+  },
+  {
     name: 'undo-window',
     default: '3600',
     schema: time('s', 0, secondsMax),

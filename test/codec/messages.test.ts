@@ -198,6 +198,7 @@ describe('hellos as bytes', () => {
     { ...full, configuration: metaAt(1).configuration, clusterId: null },
     { ...full, isSpare: true },
     { ...full, isSpare: true, joining: true },
+    { ...full, restores: true as const, isFilling: true as const },
     { ...full, joinsAsLearner: true as const, joining: true },
   ])('come back as they were', (hello) => {
     const said = { hello, purpose: 'snapshot', sequence: 7 } as const;

@@ -5,12 +5,12 @@
  * (group/log-number.ts).
  */
 import { randomBytes } from 'node:crypto';
-import { storageFault } from '../../errors.js';
 import { logNumber } from '../../group/log-number.js';
 import { nodeLimits } from '../../node/limits.js';
 import { firstConfiguration } from '../../node/members/formation.js';
+import { beginOfLog, firstTerm, writeState } from '../../node/snapshots/first-state.js';
 import type { LogStore, SnapshotStore } from '../../ports.js';
-import type { LogIndex, SnapshotMeta, Term } from '../../raft/types.js';
+import type { SnapshotMeta, Term } from '../../raft/types.js';
 import type { StateMachine } from '../../statemachine/state-machine.js';
 import type { DataDirectory } from '../../storage/data-directory.js';
 
@@ -29,19 +29,6 @@ export interface FirstState {
   readonly clusterId: string | null;
   /** The address at which other nodes can reach this one. */
   readonly peerAddress: string;
-}
-
-/** No log grows by more entries in a ms, on average over its life. */
-const entriesPerMs = 100;
-/** Minimum distance to the old log, for machines whose clock is wrong. */
-const distanceMin = 1e9;
-
-/**
- * Returns the index after which the log of a new cluster begins. It grows with time, so it is also
- * after the logs of earlier restores of the same backup.
- */
-export function beginOfLog(last: LogIndex, nowMs: number): LogIndex {
-  return Math.max(last + distanceMin, Math.floor(nowMs) * entriesPerMs);
 }
 
 /** Returns an id whose feed positions differ from those of the old cluster. */
@@ -73,27 +60,8 @@ export async function writeNewCluster(
     lastIncludedTerm: term,
     configuration: firstConfiguration([{ id, peerAddress, incarnation }]),
   };
-  await writeSnapshot(snapshots, meta, machine);
-  const hardState = { term, votedFor: null, commit: meta.lastIncludedIndex };
-  const vote = { seq: 0, hardState, truncateFrom: null, entries: [], sync: true };
+  await writeState(snapshots, meta, machine);
   await log.load(nodeLimits.logWindowBytesMax);
-  await log.write({ ...vote, appends: false, afterwards: [] });
+  await log.write(firstTerm(meta));
   await log.reset(meta);
-}
-
-async function writeSnapshot(
-  snapshots: SnapshotStore,
-  meta: SnapshotMeta,
-  machine: StateMachine,
-): Promise<void> {
-  const view = machine.openSnapshot();
-  try {
-    const writer = await snapshots.stage(meta, machine.keyspace.usedBytes, machine.level);
-    for (let chunk = view.next(); chunk !== null; chunk = view.next()) await writer.write(chunk);
-    await writer.commit();
-  } catch (error) {
-    throw storageFault(error, 'the state could not be written');
-  } finally {
-    view.close();
-  }
 }

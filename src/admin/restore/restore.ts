@@ -1,9 +1,9 @@
 /** Reads a backup, and makes a data directory from it with which a new cluster can begin. */
 
 import { TgError } from '../../errors.js';
+import { pauseLinks } from '../../node/snapshots/first-state.js';
 import { finishRestore } from '../../node/snapshots/recovery.js';
-import { jsonIn, linkPrefix } from '../../statemachine/api/links.js';
-import { type StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
+import { StateMachineRestorer } from '../../statemachine/state-machine.js';
 import { type BackupHead, BackupReader } from '../../storage/backup-format.js';
 import type { DataDirectory } from '../../storage/data-directory.js';
 import type { Rebuild } from '../../storage/rebuild.js';
@@ -49,19 +49,6 @@ export async function readBackup(
   const configuration = { voters: [], outgoing: [], learners: [], members: [] };
   const meta = { lastIncludedIndex, lastIncludedTerm, configuration };
   return { head, digest: reader.digest, machine: finishRestore(restorer, meta) };
-}
-
-/**
- * Pauses the links from other clusters. A restored copy may be a test, whose links would change the
- * homes of keys in clusters that are in use. Returns the names of the links.
- */
-function pauseLinks(machine: StateMachine): readonly string[] {
-  return machine.clusterSettings(linkPrefix).flatMap(([setting, text]) => {
-    const link = jsonIn(text);
-    if (link === null) return [];
-    machine.links.set(setting, JSON.stringify({ ...link, isPaused: true }));
-    return [setting.slice(linkPrefix.length)];
-  });
 }
 
 /** Gives a shard another key, so that it trusts only the shards that get the same one. */

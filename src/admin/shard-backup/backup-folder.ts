@@ -65,8 +65,16 @@ export async function readManifest(dir: string, shard?: string): Promise<Manifes
   throw new CommandError(`${dir} is not complete: it lacks ${missing.join(', ')}`);
 }
 
-/** Returns the backup for a node. `asked` is the option, and `own` its setting `shard-name`. */
-export async function partFor(dir: string, asked: string | undefined, own: string) {
+/**
+ * Returns the backup for a node. `asked` is the option, and `own` its setting `shard-name`. Errors
+ * name `means` as the way to choose a shard.
+ */
+export async function partFor(
+  dir: string,
+  asked: string | undefined,
+  own: string,
+  means = '--shard or shard-name',
+) {
   const wanted = asked ?? own;
   const manifest = await readManifest(dir, wanted);
   if (own !== '' && wanted !== own) {
@@ -79,10 +87,7 @@ export async function partFor(dir: string, asked: string | undefined, own: strin
   if (entry !== undefined) return { manifest, entry };
   const names = manifest.shards.map(({ name }) => name).join(', ');
   const what = wanted === '' ? 'several shards' : `no shard called ${wanted}`;
-  throw new CommandError(
-    `${dir} has ${what}: choose one of ${names} with --shard or shard-name`,
-    2,
-  );
+  throw new CommandError(`${dir} has ${what}: choose one of ${names} with ${means}`, 2);
 }
 
 /** Checks each byte of all backups, without loading them. */

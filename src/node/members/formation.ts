@@ -5,12 +5,15 @@
  *
  * A node that lost its directory finds that the others formed the cluster with another incarnation.
  * It has no vote and waits until it is added as a learner (requirement 8).
+ *
+ * If a first member has `restore-from`, the first configuration comes in a snapshot instead
+ * (restorer.ts).
  */
 import { createHash } from 'node:crypto';
 import { formatHostPort } from '../../net/host-port.js';
 import type { PeerHello } from '../../ports.js';
 import type { LogWrite } from '../../raft/effects.js';
-import type { Configuration, Member, NodeId } from '../../raft/types.js';
+import type { Configuration, Member, NodeId, SnapshotMeta } from '../../raft/types.js';
 import type { NodeConfig } from '../../settings/node-config.js';
 import type { Note } from '../../settings/settings.js';
 
@@ -27,13 +30,33 @@ export type FormationVerdict =
       readonly clusterId: string;
       readonly configuration: Configuration;
     }
+  /** All first members are empty, and the node `by` restores a backup for them. */
+  | { readonly kind: 'restore'; readonly by: NodeId; readonly configuration: Configuration }
+  /** This peer is in a cluster. Stay empty until its first snapshot arrives or its leader calls. */
+  | { readonly kind: 'expect'; readonly peer: NodeId; readonly isFirstMember: boolean }
   /** The others are already a cluster. Take its id and wait for its leader. */
   | { readonly kind: 'adopt'; readonly clusterId: string };
+
+/** Nodes below this level do not know `restore-from`. */
+export const restoreLevel = 9;
+
+export function hasRestoreFrom({ settings }: NodeConfig): boolean {
+  return settings.get('restore-from') !== '';
+}
+
+/** Derives the id of a restored cluster from its first snapshot. No later one gives this id. */
+export function restoredIdOf({ configuration, lastIncludedIndex }: SnapshotMeta): string {
+  return idOf(`${clusterIdOf(configuration)}@${lastIncludedIndex}`);
+}
 
 /** Derives the id of a cluster from its first members, so that all of them get the same one. */
 export function clusterIdOf(configuration: Configuration): string {
   const members = [...configuration.members].sort((a, b) => (a.id < b.id ? -1 : 1));
   const text = members.map((m) => `${m.id}=${m.peerAddress}#${m.incarnation}`).join('\n');
+  return idOf(text);
+}
+
+function idOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, 32);
 }
 
@@ -80,6 +103,16 @@ export function waitingNote(config: NodeConfig, missing: readonly NodeId[]): Not
   return { level: 'warn', text };
 }
 
+/** Returns the log message for the verdict `expect`. */
+export function expectingNote(peer: NodeId, isFirstMember: boolean): Note {
+  if (isFirstMember)
+    return { level: 'info', text: `waiting for the data of the cluster of ${peer}` };
+  const text =
+    `no backup is restored, as ${peer} belongs to a cluster: waiting for its leader. If that ` +
+    'cluster has lost its majority, recover it, or stop all nodes and empty their directories';
+  return { level: 'warn', text };
+}
+
 /** Returns the command that adds this node to the cluster of the given client address. */
 export function addCommand(config: NodeConfig, clientAddress: string): string {
   return `tgcache-node member add ${selfOf(config)} --connect ${clientAddress}`;
@@ -89,49 +122,78 @@ function selfOf({ id, peerAdvertise }: NodeConfig): string {
   return `${id}=${formatHostPort(peerAdvertise)}`;
 }
 
+type Self = Pick<PeerHello, 'incarnation'> & { readonly id: NodeId; readonly restores?: boolean };
+
 export class Formation {
   private readonly heard = new Map<NodeId, PeerHello>();
+  /** True once this node or a peer was seen with `restore-from`. */
+  private mayRestore: boolean;
 
   constructor(
-    private readonly self: { readonly id: NodeId; readonly incarnation: string },
+    private readonly self: Self,
     private readonly initial: readonly InitialMember[],
-  ) {}
+  ) {
+    this.mayRestore = self.restores === true;
+  }
 
   hear(peer: PeerHello): FormationVerdict {
     this.heard.set(peer.nodeId, peer);
+    this.mayRestore ||= peer.restores === true;
     return this.verdict();
   }
 
+  /**
+   * During a restore, a peer that is not connected may have got the data since its last hello. A
+   * later member with data is not forgotten, because it may have been stopped for a recovery.
+   */
+  peerDown(id: NodeId): void {
+    const isFirst = this.initial.some((member) => member.id === id);
+    const hasData = this.heard.get(id)?.configuration != null;
+    if (this.mayRestore && (isFirst || !hasData)) this.heard.delete(id);
+  }
+
+  clusterOf(peer: NodeId): string | null {
+    return this.heard.get(peer)?.clusterId ?? null;
+  }
+
   verdict(): FormationVerdict {
-    for (const peer of this.heard.values()) {
-      if (peer.clusterId !== null) return this.follow(peer, peer.clusterId);
-    }
+    const followed = [...this.heard.values()].flatMap((peer) => this.follow(peer) ?? []);
+    if (followed.length > 0) return followed.find(({ kind }) => kind !== 'expect') ?? followed[0]!;
     const missing = this.initial.filter((m) => m.id !== this.self.id && !this.heard.has(m.id));
     if (missing.length > 0 || this.initial.length === 0) {
       return { kind: 'wait', missing: missing.map((member) => member.id) };
     }
     const configuration = firstConfiguration(
-      this.initial.map((member) => ({ ...member, incarnation: this.incarnationOf(member.id) })),
+      this.initial.map((each) => ({ ...each, incarnation: this.node(each.id).incarnation })),
     );
+    const by = configuration.voters.find((id) => this.node(id).restores);
+    if (by !== undefined) return { kind: 'restore', by, configuration };
     return { kind: 'bootstrap', clusterId: clusterIdOf(configuration), configuration };
   }
 
   /**
-   * Handles a peer that already belongs to a cluster. This node is one of its first members, or a
-   * new node.
+   * Handles a peer that already belongs to a cluster, and returns null for any other. This node is
+   * one of its first members, or a new node.
    */
-  private follow(peer: PeerHello, clusterId: string): FormationVerdict {
-    const { configuration } = peer;
+  private follow(peer: PeerHello): FormationVerdict | null {
+    const { nodeId, clusterId, configuration } = peer;
+    // It is no longer empty, so a second restore would begin a cluster that it never joins.
+    if (peer.isFilling) return { kind: 'expect', peer: nodeId, isFirstMember: true };
+    if (clusterId === null) return null;
     const named = configuration?.members.find((member) => member.id === this.self.id);
-    const first = configuration !== null && clusterIdOf(configuration) === clusterId;
-    if (first && named?.incarnation === this.self.incarnation) {
+    const isFirstMember = named?.incarnation === this.self.incarnation;
+    if (isFirstMember && configuration !== null && clusterIdOf(configuration) === clusterId) {
       return { kind: 'bootstrap', clusterId, configuration };
     }
-    return { kind: 'adopt', clusterId };
+    // No leader calls a node that is not a member.
+    const isOutside = this.initial.length === 0 || (configuration !== null && named === undefined);
+    if (isOutside || !(this.mayRestore || isFirstMember)) return { kind: 'adopt', clusterId };
+    // A node that only asks to join, such as a new spare, has no data to protect.
+    if (peer.joining && configuration === null) return null;
+    return { kind: 'expect', peer: nodeId, isFirstMember };
   }
 
-  private incarnationOf(id: NodeId): string {
-    if (id === this.self.id) return this.self.incarnation;
-    return this.heard.get(id)!.incarnation;
+  private node(id: NodeId): Omit<Self, 'id'> {
+    return id === this.self.id ? this.self : this.heard.get(id)!;
   }
 }

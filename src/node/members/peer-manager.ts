@@ -12,7 +12,7 @@ import type { Configuration, LogIndex, Member, NodeId } from '../../raft/types.j
 import type { NodeConfig } from '../../settings/node-config.js';
 import type { Identity } from '../../storage/identity-file.js';
 import { memberOf } from './configuration-changes.js';
-import { addCommand } from './formation.js';
+import { addCommand, hasRestoreFrom, restoreLevel } from './formation.js';
 import { idTaken, Joiner } from './joiner.js';
 
 type Peer = Pick<Member, 'id' | 'peerAddress'>;
@@ -197,6 +197,7 @@ export class PeerManager {
       joining: this.joiner.active,
       isSpare: config.isSpare,
       ...(config.isLearner && this.joiner.active ? { joinsAsLearner: true } : {}),
+      ...(hasRestoreFrom(config) ? { restores: true } : {}),
       clientAddress: formatHostPort(config.clientAdvertise),
       ...(clientTlsAdvertise === null
         ? {}
@@ -227,6 +228,10 @@ export class PeerManager {
         `start a newer version of tgcache on ${nodeId}. ` +
         `To upgrade without downtime, bring all nodes to ${release} first`
       );
+    }
+    // An older release would take this node for an empty one, and form a cluster without the data.
+    if (own === null && clusterId === null && peer.level < restoreLevel && hasRestoreFrom(config)) {
+      return `${config.id} has restore-from: start release 0.8.0 or later on ${nodeId}`;
     }
     if (this.configuration === null) return null;
     const named = memberOf(this.configuration, nodeId);

@@ -1,9 +1,10 @@
 /** What clients of a lost log hold must not fit the log that begins with a restore. */
 
 import { expect, it } from 'vitest';
-import { beginOfLog, newClusterId } from '../../../src/admin/restore/new-cluster.js';
+import { newClusterId } from '../../../src/admin/restore/new-cluster.js';
 import { feedId, placeOfId } from '../../../src/features/changes/feed-id.js';
 import { logNumber } from '../../../src/group/log-number.js';
+import { beginOfLog } from '../../../src/node/snapshots/first-state.js';
 import { CommandMachine } from '../../statemachine/command-machine.js';
 
 it('a log begins after all logs that were begun before, whatever the clock says', () => {

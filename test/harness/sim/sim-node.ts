@@ -5,6 +5,7 @@
  */
 
 import type { Server as HttpServer } from 'node:http';
+import { readBackup } from '../../../src/admin/restore/restore.js';
 import { type AssembledServer, createClientServer } from '../../../src/assembly/client-server.js';
 import type { AssembledNode } from '../../../src/assembly/start-node.js';
 import { TgError } from '../../../src/errors.js';
@@ -29,6 +30,8 @@ import type { Scheduler } from './scheduler.js';
 import { SimClock } from './sim-clock.js';
 import { type Life, SimChangeFiles, SimDisk, SimLogStore, SimSnapshotStore } from './sim-disk.js';
 import type { Endpoint, Wires } from './wires.js';
+
+const noBackup = new TgError('BAD_CONFIG', 'the backup does not exist');
 
 export interface SimNodeOptions {
   readonly scheduler: Scheduler;
@@ -113,6 +116,8 @@ export class SimNode {
   level = newestLevel();
   /** Simulated nodes of all levels know the same messages, so they accept each other. */
   oldestPeer: NodeAdapters['oldestPeer'] = { release: '0.1.0', level: firstLevel };
+  /** The pieces of the file that `restore-from` names. Null if it does not exist. */
+  backup: readonly Uint8Array[] | null = null;
   /** True if the node has run an older version in this run. */
   wasOlder = false;
   /** The number of starts so far. */
@@ -239,6 +244,7 @@ export class SimNode {
       chance,
       directory: this.directory(life, clock),
       transport: this.gated(this.transport, clock),
+      loadBackup: (onProgress) => readBackup('the backup', this.backupPieces(life), onProgress),
       server: (services) => {
         this.membership = services.membership;
         return this.createServer(config, hooks, services, { clock, chance });
@@ -254,6 +260,11 @@ export class SimNode {
     this.starting = host.start();
     this.starting.catch(ended);
     scheduler.settled();
+  }
+
+  private async *backupPieces(life: LifeState): AsyncGenerator<Uint8Array> {
+    if (this.backup === null) throw noBackup;
+    for (const piece of this.backup) yield await this.disk.later(life, async () => piece);
   }
 
   private createServer(
@@ -359,7 +370,8 @@ export class SimNode {
   private processFailed(error: unknown): void {
     const code = error instanceof TgError ? error.code : null;
     const damage = this.disk.flipped && (code === 'CORRUPT' || code === 'UNKNOWN_FORMAT');
-    const expected = code === 'STORAGE_FAILED' || code === 'REMOVED' || damage;
+    const expected =
+      code === 'STORAGE_FAILED' || code === 'REMOVED' || damage || error === noBackup;
     if (expected) this.options.onFailed?.(error as TgError);
     else this.options.scheduler.fail(error);
     if (damage) this.wipe();

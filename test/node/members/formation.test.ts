@@ -79,6 +79,6 @@ describe('Formation', () => {
     const later = { ...first.configuration, voters: ['n1', 'n3'] };
     later.members = later.members.filter((member) => member.id !== 'n2');
     const verdict = formation.hear(hello('n1', 'a', { ...first, configuration: later }));
-    expect(verdict).toEqual({ kind: 'adopt', clusterId: first.clusterId });
+    expect(verdict).toEqual({ kind: 'expect', peer: 'n1', isFirstMember: true });
   });
 });

@@ -1,0 +1,43 @@
+/** Reads the backup that the setting `restore-from` names, for a node that forms its cluster. */
+import { createReadStream, existsSync } from 'node:fs';
+import path from 'node:path';
+import { CommandError } from '../admin/command-error.js';
+import { type ReadBackup, readBackup } from '../admin/restore/restore.js';
+import { isFolder, partFor } from '../admin/shard-backup/backup-folder.js';
+import { checkEntry } from '../admin/shard-backup/manifest.js';
+import { TgError } from '../errors.js';
+import type { Settings } from '../settings/settings.js';
+
+type OnProgress = Parameters<typeof readBackup>[2];
+
+/** @throws TgError BAD_CONFIG, because a fault of the backup says nothing about the node's disk. */
+export async function loadBackup(
+  settings: Pick<Settings, 'get'>,
+  onProgress?: OnProgress,
+): Promise<ReadBackup> {
+  try {
+    return await read(settings.get('restore-from'), settings.get('shard-name'), onProgress);
+  } catch (cause) {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const advice = 'Nothing was restored: correct this, and start the node again';
+    throw new TgError('BAD_CONFIG', `restore-from: ${reason}. ${advice}`, { cause });
+  }
+}
+
+async function read(from: string, shardName: string, onProgress: OnProgress) {
+  if (/^[a-z][a-z\d+.-]*:\/\//i.test(from)) {
+    throw new CommandError('it takes a local path and no URL, so download the backup first');
+  }
+  if (!existsSync(from)) {
+    throw new CommandError(`${path.resolve(from)} does not exist, or this user cannot reach it`);
+  }
+  const part = isFolder(from) ? await partFor(from, undefined, shardName, 'shard-name') : null;
+  const file = part === null ? from : path.join(from, part.entry.file);
+  const stream = createReadStream(file, { highWaterMark: 1024 * 1024 });
+  const backup = await readBackup(file, stream, onProgress).finally(() => stream.destroy());
+  if (part !== null) checkEntry(part.entry, backup.head.index, backup.digest);
+  const { state } = backup.machine.shards;
+  const name = state?.shards.find(({ id }) => id === state.id)?.name ?? shardName;
+  if (shardName === '' || name === shardName) return backup;
+  throw new CommandError(`${file} is of the shard ${name}, but shard-name is ${shardName}`);
+}

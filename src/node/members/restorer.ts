@@ -1,0 +1,94 @@
+/**
+ * Gives an empty first member the first snapshot of a cluster that is formed from a backup. One
+ * node makes it from the backup, and the others receive it. A directory is empty until the snapshot
+ * is committed, and a voter of the new cluster from then on.
+ */
+import { storageFault } from '../../errors.js';
+import { logNumber } from '../../group/log-number.js';
+import type { Logger } from '../../log.js';
+import type { Clock, SnapshotStore } from '../../ports.js';
+import type { Configuration, SnapshotMeta } from '../../raft/types.js';
+import { type StateMachine, StateMachineRestorer } from '../../statemachine/state-machine.js';
+import type { BackupHead } from '../../storage/backup-format.js';
+import type { AppliedState } from '../consensus/applied-state.js';
+import { beginOfLog, pauseLinks, writeState } from '../snapshots/first-state.js';
+import { finishRestore } from '../snapshots/recovery.js';
+import { restoredIdOf } from './formation.js';
+
+/**
+ * Reads and checks the backup of `restore-from`. Rejects with BAD_CONFIG if it cannot be used, and
+ * also ends if `onProgress` throws.
+ */
+export type BackupLoader = (
+  onProgress: (head: BackupHead, readBytes: number) => void,
+) => Promise<{ readonly head: BackupHead; readonly machine: StateMachine }>;
+
+export interface RestorerOptions {
+  readonly loadBackup: BackupLoader;
+  readonly snapshotStore: SnapshotStore;
+  readonly state: Pick<AppliedState, 'loadingProgress' | 'onKeysReleased'>;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly logger: Pick<Logger, 'info' | 'warn'>;
+  readonly isStopped: () => boolean;
+}
+
+export class Restorer {
+  constructor(private readonly options: RestorerOptions) {}
+
+  /** Makes the first snapshot. Returns false, and stores nothing, once `isWanted` does. */
+  async restore(configuration: Configuration, isWanted: () => boolean): Promise<boolean> {
+    const { loadBackup, snapshotStore, state, logger, isStopped } = this.options;
+    const { head, machine } = await loadBackup((_, readBytes) => {
+      if (isStopped()) throw new Error('the node has stopped');
+      state.loadingProgress.restoredBytes = readBytes;
+    });
+    const links = pauseLinks(machine);
+    const meta = this.firstMeta(head, configuration);
+    machine.beginLog(meta.lastIncludedIndex);
+    const goesOn = () => !isStopped() && isWanted();
+    const isStored = await writeState(snapshotStore, meta, machine, goesOn);
+    // This node loads the snapshot like all others, and has no memory for a second copy.
+    const { allocatedBytes } = machine.keyspace;
+    machine.keyspace.releaseKeys();
+    state.loadingProgress.restoredBytes = 0;
+    state.onKeysReleased?.(allocatedBytes);
+    if (!isStored) return false;
+    const takenAt = new Date(head.takenAtMs).toISOString();
+    logger.info({ takenAt, index: head.index, bytes: head.bytes }, 'restored the backup');
+    if (links.length > 0) {
+      logger.warn(
+        `the links from ${links.join(', ')} are paused: if this cluster replaces the old one, ` +
+          "run 'tgcache-node link resume NAME' for each, before applications write",
+      );
+    }
+    return true;
+  }
+
+  /** Chooses an index that gives the cluster other feed positions than the old one had. */
+  private firstMeta(head: BackupHead, configuration: Configuration): SnapshotMeta {
+    for (let index = beginOfLog(head.index, this.options.clock.wallMs()); ; index++) {
+      const meta = { lastIncludedIndex: index, lastIncludedTerm: head.term + 1, configuration };
+      if (logNumber(restoredIdOf(meta)) !== logNumber(head.clusterId)) return meta;
+    }
+  }
+
+  /** Stores the first snapshot of a peer. Rejects with STORAGE_FAILED if the disk fails. */
+  async receive(meta: SnapshotMeta, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const failed = (error: unknown): never => {
+      throw storageFault(error, 'the restored data could not be written');
+    };
+    const writer = await this.options.snapshotStore.stage(meta).catch(failed);
+    const checker = new StateMachineRestorer('check');
+    try {
+      for await (const chunk of chunks) {
+        checker.chunk(chunk);
+        await writer.write(chunk).catch(failed);
+      }
+      finishRestore(checker, meta);
+    } catch (error) {
+      await writer.abort().catch(failed);
+      throw error;
+    }
+    await writer.commit().catch(failed);
+  }
+}

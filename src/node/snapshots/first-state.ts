@@ -1,0 +1,67 @@
+/** The steps that make the state of another cluster the first state of a new one. */
+import { storageFault } from '../../errors.js';
+import type { SnapshotStore } from '../../ports.js';
+import type { LogWrite } from '../../raft/effects.js';
+import type { LogIndex, SnapshotMeta } from '../../raft/types.js';
+import { jsonIn, linkPrefix } from '../../statemachine/api/links.js';
+import type { StateMachine } from '../../statemachine/state-machine.js';
+
+/** No log grows by more entries in a ms, on average over its life. */
+const entriesPerMs = 100;
+/** Minimum distance to the old log, for machines whose clock is wrong. */
+const distanceMin = 1e9;
+
+/**
+ * Returns the index after which the log of a new cluster begins. It grows with time, so it is also
+ * after the logs of earlier restores of the same backup.
+ */
+export function beginOfLog(last: LogIndex, nowMs: number): LogIndex {
+  return Math.max(last + distanceMin, Math.floor(nowMs) * entriesPerMs);
+}
+
+/**
+ * Pauses the links from other clusters. A restored copy may be a test, whose links would change the
+ * homes of keys in clusters that are in use. Returns the names of the links.
+ */
+export function pauseLinks(machine: StateMachine): readonly string[] {
+  return machine.clusterSettings(linkPrefix).flatMap(([setting, text]) => {
+    const link = jsonIn(text);
+    if (link === null) return [];
+    machine.links.set(setting, JSON.stringify({ ...link, isPaused: true }));
+    return [setting.slice(linkPrefix.length)];
+  });
+}
+
+/** Returns the write that stores the term of the first snapshot, in which no node has voted. */
+export function firstTerm(meta: SnapshotMeta): LogWrite {
+  const hardState = { term: meta.lastIncludedTerm, votedFor: null, commit: meta.lastIncludedIndex };
+  const write = { seq: 0, hardState, truncateFrom: null, entries: [], sync: true };
+  return { ...write, appends: false, afterwards: [] };
+}
+
+/** Stores a snapshot of the state. Returns false, and stores nothing, once `isWanted` does. */
+export async function writeState(
+  snapshots: SnapshotStore,
+  meta: SnapshotMeta,
+  machine: StateMachine,
+  isWanted = () => true,
+): Promise<boolean> {
+  const view = machine.openSnapshot();
+  try {
+    const writer = await snapshots.stage(meta, machine.keyspace.usedBytes, machine.level);
+    while (isWanted()) {
+      const chunk = view.next();
+      if (chunk === null) {
+        await writer.commit();
+        return true;
+      }
+      await writer.write(chunk);
+    }
+    await writer.abort();
+    return false;
+  } catch (error) {
+    throw storageFault(error, 'the state could not be written');
+  } finally {
+    view.close();
+  }
+}
