@@ -1,7 +1,9 @@
 /** The page Nodes, while a node joins, leads and is removed, and leaders are killed and paused. */
+
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ClusterNodes } from '../../../src/features/inspection/shapes/nodes.js';
+import { finding } from '../../../src/group/findings.js';
 import { closePages, startBrowser } from '../../harness/processes/browser.js';
 import { defaultElections, waitFor } from '../../harness/processes/clusters.js';
 import { type HttpCluster, startHttpCluster } from '../../harness/processes/http-cluster.js';
@@ -102,6 +104,7 @@ describe('the page Nodes', () => {
   it('says when certificates expire', async () => {
     const opened = await open('n1');
     const { page } = opened;
+    const cause = 'A certificate of n2 expires in 5 days.';
     const expiresAtMs = Date.now() + 5.5 * 86_400_000;
     const certificate = { use: 'server', name: 'node', serial: '1', expiresAtMs, isDue: true };
     await intercept(page, '**/v1/cluster/nodes', async (route) => {
@@ -112,9 +115,10 @@ describe('the page Nodes', () => {
           ? { ...node, says: { ...node.says, certificates: [certificate] } }
           : node,
       );
-      await route.fulfill({ response, json: { ...shape, nodes: rows } });
+      const findings = [finding('certificate', 'n2', cause)];
+      await route.fulfill({ response, json: { ...shape, nodes: rows, findings } });
     });
-    await page.getByRole('heading', { name: 'A certificate of n2 expires in 5 days.' }).waitFor();
+    await page.getByRole('heading', { name: cause }).waitFor();
     await page.getByText(/^valid until \d+ [A-Z][a-z]+ \d{4}, [\d:]+, at n2$/).waitFor();
     await end(opened);
   });
