@@ -38,7 +38,7 @@ const rows: readonly Row[] = [
 const program = fileURLToPath(new URL('./floor-node.js', import.meta.url));
 
 /** In all peers of this benchmark, the first process is the leader. */
-async function startFloor(name: string, parts: string): Promise<Peer> {
+export async function startFloor(name: string, parts: string): Promise<Peer> {
   const runners: Runner[] = [];
   const start = async (...followers: number[]) => {
     const port = await freePort();

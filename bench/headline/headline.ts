@@ -10,7 +10,7 @@ import { preferRedis8, versionOf } from '../peers/redis.js';
 import { failoverChart } from './chart.js';
 import { measureFailovers } from './failovers.js';
 import { partsOfPages, withParts } from './pages.js';
-import { measureRates } from './rates.js';
+import { measureEveryday, measureRates } from './rates.js';
 import type { Headline } from './results.js';
 
 export interface HeadlineOptions {
@@ -32,6 +32,7 @@ export async function benchHeadline(options: HeadlineOptions): Promise<void> {
   const headline: Headline = {
     date: new Date().toISOString().slice(0, 10),
     ...{ machine, versions, load, rounds, seconds },
+    everyday: await measureEveryday(rounds, seconds),
     rates: await measureRates(rounds, seconds),
     failovers: await measureFailovers(failovers),
   };

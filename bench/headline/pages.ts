@@ -1,6 +1,6 @@
 /** Puts the results into the README and docs/benchmarks.md, between their markers. */
 
-import { type LoadResult, median } from '../load/load-result.js';
+import { coresOf, type LoadResult, median, medianResult } from '../load/load-result.js';
 import { pairedRatio } from '../results/ratio.js';
 import {
   type Failover,
@@ -72,6 +72,25 @@ function ratioTable(rates: readonly RateRow[]): string {
   return table(['', ...others.map((server) => serverNames[server])], rows);
 }
 
+/** Returns the medians of the GETs, and those of the SETs. */
+const getsAndSets = (rounds: readonly LoadResult[]) =>
+  [rounds, rounds.map(({ otherSets }) => otherSets!)].map(medianResult);
+
+function everydayTable({ everyday }: Headline): string {
+  const rows = Object.entries(everyday).map(([name, rounds]) => [
+    name,
+    digits(median(rounds.map(coresOf)), 2),
+    ...getsAndSets(rounds).map(({ p50Ms, p99Ms }) => `${digits(p50Ms, 2)}; ${digits(p99Ms, 2)}`),
+  ]);
+  return table(['', 'cores of all three', 'GET, ms: median; p99', 'SET, ms: median; p99'], rows);
+}
+
+function everydaySentence({ everyday }: Headline): string {
+  const [get, set] = getsAndSets(Object.values(everyday)[0]!).map(({ p50Ms }) => digits(p50Ms, 2));
+  const load = '5,000 GETs and 500 SETs a second';
+  return `At ${load}, the median GET takes ${get} ms and the median SET ${set} ms.`;
+}
+
 function failoverTable({ failovers }: Headline): string {
   const seconds = (ms: number) => (ms / 1000).toFixed(2);
   const time = (runs: readonly Failover[]) => {
@@ -96,9 +115,10 @@ export function partsOfPages(headline: Headline): Record<string, Record<string, 
   const run = `Measured on ${date}: ${machine}; ${versions}.`;
   const turns = `Rounds for each rate: ${rounds}, of ${seconds} s each.`;
   return {
-    'README.md': { ratios: `${ratioTable(rates)}\n\n${run}` },
+    'README.md': { everyday: everydaySentence(headline), ratios: `${ratioTable(rates)}\n\n${run}` },
     'docs/benchmarks.md': {
       run: `${run}\n${turns} Load average before: ${load}.`,
+      everyday: everydayTable(headline),
       rates: resultTable(rates, thousandsOf),
       latencies: resultTable(rates, (turns) => digits(median(turns.map(({ p99Ms }) => p99Ms)), 2)),
       failovers: failoverTable(headline),

@@ -1,8 +1,20 @@
 /** Measures the rows of the headline. A follower under a lease becomes a row of its own. */
 import { deployments } from '../rates/deployments.js';
 import { measureRow, printRow } from '../rates/runner.js';
-import { headlineRows } from '../rates/table.js';
-import type { RateRow } from './results.js';
+import { everydayRow, headlineRows } from '../rates/table.js';
+import type { Headline, RateRow } from './results.js';
+
+/** A moderate rate needs longer rounds for its percentiles. */
+const everydayFactor = 4;
+
+export async function measureEveryday(
+  rounds: number,
+  seconds: number,
+): Promise<Headline['everyday']> {
+  const turns = await measureRow(everydayRow, { rounds, seconds: everydayFactor * seconds });
+  printRow(everydayRow, turns);
+  return Object.fromEntries([...turns].map(([{ name }, results]) => [name, results]));
+}
 
 export async function measureRates(rounds: number, seconds: number): Promise<RateRow[]> {
   const rates: RateRow[] = [];

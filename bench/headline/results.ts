@@ -39,6 +39,8 @@ export interface Headline {
   readonly rounds: number;
   readonly seconds: number;
   readonly rates: readonly RateRow[];
+  /** The rounds of GETs beside SETs at fixed rates, by the name of the server. tgcache is first. */
+  readonly everyday: Readonly<Record<string, readonly LoadResult[]>>;
   /** The same number of runs for each system that was measured with a fault. */
   readonly failovers: Record<Fault, Partial<Record<System, readonly Failover[]>>>;
 }

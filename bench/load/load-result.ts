@@ -3,6 +3,8 @@ import { readFileSync } from 'node:fs';
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 
 export interface LoadResult {
+  /** All answered operations, also those of the warm-up. */
+  readonly answered: number;
   readonly opsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -14,10 +16,13 @@ export interface LoadResult {
   readonly cpuSecondsByProcess: readonly number[];
   /** The same for this process, which makes the load. If it is higher, it may limit the rate. */
   readonly loadCpuSecondsPerMillion: number;
+  /** The SETs that other clients have sent meanwhile. */
+  readonly otherSets?: LoadResult;
 }
 
 /** The measurements of one thread of a load. */
 export interface Recorded {
+  readonly answered: number;
   readonly operations: number;
   readonly seconds: number;
   /** The latencies in nanoseconds. */
@@ -27,6 +32,7 @@ export interface Recorded {
 /** Records latencies while it is active. */
 export class Recorder {
   private readonly histogram = createHistogram();
+  private answered = 0;
   private operations = 0;
   private startedAt = 0;
   private on = false;
@@ -38,6 +44,7 @@ export class Recorder {
 
   /** `latencyMs` of a round trip that carried `operations`. */
   record(latencyMs: number, operations: number): void {
+    this.answered += operations;
     if (!this.on) return;
     this.histogram.record(Math.max(1, Math.round(latencyMs * 1e6)));
     this.operations += operations;
@@ -46,7 +53,12 @@ export class Recorder {
   stop(): Recorded {
     this.on = false;
     const seconds = (performance.now() - this.startedAt) / 1000;
-    return { operations: this.operations, seconds, histogram: this.histogram };
+    return {
+      answered: this.answered,
+      operations: this.operations,
+      seconds,
+      histogram: this.histogram,
+    };
   }
 }
 
@@ -96,6 +108,7 @@ export function loadResult(threads: readonly Recorded[], cpuUse: CpuUse): LoadRe
   const percentile = (p: number) => histogram.percentile(p) / 1e6;
   const cpuSecondsByProcess = cpuUse.peer.map((used) => (used * 1e6) / operations);
   return {
+    answered: threads.reduce((sum, { answered }) => sum + answered, 0),
     opsPerSecond,
     p50Ms: percentile(50),
     p99Ms: percentile(99),
@@ -123,6 +136,10 @@ export function cpuSeconds(pids: readonly number[], withEndedChildren = false): 
   return ticks / ticksPerSecond;
 }
 
+export function coresOf({ cpuSecondsPerMillion, opsPerSecond }: LoadResult): number {
+  return (cpuSecondsPerMillion * opsPerSecond) / 1e6;
+}
+
 export function median(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.floor(sorted.length / 2)]!;
@@ -132,6 +149,7 @@ export function median(values: readonly number[]): number {
 export function medianResult(results: readonly LoadResult[]): LoadResult {
   const of = (pick: (result: LoadResult) => number) => median(results.map(pick));
   return {
+    answered: of((r) => r.answered),
     opsPerSecond: of((r) => r.opsPerSecond),
     p50Ms: of((r) => r.p50Ms),
     p99Ms: of((r) => r.p99Ms),

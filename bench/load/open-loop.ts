@@ -14,7 +14,7 @@ export interface OpenLoopOptions {
   readonly opsPerSecond: number;
   readonly warmUpMs: number;
   readonly measureMs: number;
-  /** Leaves the CPU to the peer between two operations; they then leave up to 1 ms late. */
+  /** Leaves the CPU to the peer between two operations. Replies are then read up to 0.2 ms late. */
   readonly rests?: true;
 }
 
@@ -60,9 +60,7 @@ export async function openLoop(
         }, reject);
         return due;
       });
-      const goOn =
-        options.rests === true ? (step: () => void) => setTimeout(step, 1) : setImmediate;
-      stop = pace(options.opsPerSecond, goOn, (number, dueAt) => {
+      stop = pace(options, (number, dueAt) => {
         const at = number % connections.length;
         outstanding[at]!.push(dueAt);
         connections[at]!.send(requests[number % requests.length]!);
@@ -78,23 +76,42 @@ export async function openLoop(
   }
 }
 
+interface Pace {
+  readonly rests: boolean;
+  /** Sends what is due, and returns when the next operation is. */
+  readonly step: () => number;
+}
+
+/** All loads of this thread, which sleeps only while none of them has anything due. */
+const paces = new Set<Pace>();
+let isStepping = false;
+const restMsMax = 0.2;
+const neverChanged = new Int32Array(new SharedArrayBuffer(4));
+
+/** Timers are too coarse for this, so the thread sleeps outside of its event loop. */
+function stepAll(dueAt: number): void {
+  const restMs = Math.min(restMsMax, dueAt - performance.now());
+  if (restMs > 0) Atomics.wait(neverChanged, 0, 0, restMs);
+  let nextAt = Number.POSITIVE_INFINITY;
+  for (const { step, rests } of paces) nextAt = Math.min(nextAt, step(), rests ? nextAt : 0);
+  isStepping = paces.size > 0;
+  if (isStepping) setImmediate(stepAll, nextAt);
+}
+
 /** Calls `send` for each operation that has become due; returns the way to end it. */
 function pace(
-  perSecond: number,
-  goOn: (step: () => void) => unknown,
+  { opsPerSecond, rests }: OpenLoopOptions,
   send: (number: number, dueAt: number) => void,
 ): () => void {
   const startedAt = performance.now();
   let sent = 0;
-  let running = true;
+  const dueAt = () => startedAt + (sent * 1000) / opsPerSecond;
   const step = () => {
-    if (!running) return;
-    const due = Math.floor(((performance.now() - startedAt) * perSecond) / 1000);
-    for (; sent < due; sent++) send(sent, startedAt + (sent * 1000) / perSecond);
-    goOn(step);
+    for (const now = performance.now(); dueAt() <= now; sent++) send(sent, dueAt());
+    return dueAt();
   };
-  step();
-  return () => {
-    running = false;
-  };
+  const own = { step, rests: rests === true };
+  paces.add(own);
+  if (!isStepping) stepAll(0);
+  return () => void paces.delete(own);
 }

@@ -43,6 +43,8 @@ export function addRatesCommands(program: Command): void {
       .option('--seconds <n>', 'length of each', Number, 2)
       .addOption(new Option('--quick', 'short rounds').implies({ rounds: 5, seconds: 0.6 }))
       .addOption(baseline)
+      .option('--at-once', 'at a fixed rate, load all servers at the same time')
+      .option('--counts', 'count what each process of Node.js does for a command (Linux)')
       .option('--json <file>', 'write all figures')
       .option('--chart <file>', 'write the ratios as SVG')
       .action((options: Options, command: Command) => run(rows, options, command));

@@ -1,4 +1,5 @@
 /** What a load can be sent to. Deployments with the same `start` share their processes. */
+import { startFloor } from '../floor/floor.js';
 import { startBare } from '../peers/bare.js';
 import { temporaryCertificates } from '../peers/certificates.js';
 import { type Cluster, type ClusterOptions, startCluster } from '../peers/cluster.js';
@@ -14,7 +15,7 @@ export interface Deployment {
   readonly start: (dist?: string) => Promise<Peer>;
   /** Returns where the load goes, if that is not where writes go. */
   readonly view?: (started: Peer) => Partial<Peer>;
-  /** `wait` sends WAIT after each SET, and `bare` answers every GET without having keys. */
+  /** `wait` sends WAIT after each SET, and `bare` answers its one command without having keys. */
   readonly protocol?: 'etcd' | 'wait' | 'bare';
   readonly dist?: string;
 }
@@ -62,6 +63,10 @@ async function startRedisWithTls(): Promise<Peer> {
   return { ...server, ports: [port], tlsCa: ca };
 }
 
+const replicatedRedis = {
+  needs: 'redis-server',
+  start: () => startReplicated('redis', appendfsyncAlways),
+};
 const usual = nodes();
 const leaseAll = 'read-consistency=lease-all';
 
@@ -78,14 +83,11 @@ export const deployments = {
   redisSynced: { name: 'Redis, fsync', ...redis(...appendfsyncAlways) },
   redisInMemory: { name: 'Redis, no disk', ...redis(...noPersistence) },
   redisTls: { name: 'Redis, no disk, TLS', needs: 'redis-server', start: startRedisWithTls },
-  redisWait: {
-    name: 'Redis, 2 replicas, WAIT 1',
-    needs: 'redis-server',
-    protocol: 'wait',
-    start: () => startReplicated('redis', appendfsyncAlways),
-  },
+  redisReplicated: { name: 'Redis, fsync, 2 replicas', ...replicatedRedis },
+  redisWait: { name: 'Redis, 2 replicas, WAIT 1', protocol: 'wait', ...replicatedRedis },
   etcd: { name: 'etcd', needs: 'etcd', protocol: 'etcd', start: () => startEtcd('etcd') },
   bare: { name: 'three bare processes', protocol: 'bare', start: () => startBare('bare') },
+  floor: { name: 'the floor', protocol: 'bare', start: () => startFloor('floor', '') },
 } satisfies Record<string, Deployment>;
 
 export type DeploymentId = keyof typeof deployments;

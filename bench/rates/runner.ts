@@ -10,7 +10,8 @@ import { ask, type Peer } from '../peers/process.js';
 import { isInstalled } from '../peers/redis.js';
 import { pairedRatio, ratioText } from '../results/ratio.js';
 import { type Report, tableHead, tableRow } from '../results/report.js';
-import { takeTurns } from '../results/turns.js';
+import { runAtOnce, takeTurns } from '../results/turns.js';
+import { printCounts, withProbe } from './counts.js';
 import { type Deployment, deployments } from './deployments.js';
 import { type Row, titleOf } from './table.js';
 
@@ -19,6 +20,10 @@ export interface RunOptions {
   readonly seconds: number;
   /** The `dist` of another build. The first deployment of a row is then compared only with it. */
   readonly baseline?: string | undefined;
+  /** Rows with a fixed rate load all deployments at once, so that they have the same noise. */
+  readonly atOnce?: true;
+  /** Prints what each process does for a command. Counting takes time itself. */
+  readonly counts?: true;
 }
 
 interface Target {
@@ -34,6 +39,10 @@ const keysMax = 100_000;
 const valuesBytesMax = 128 * 2 ** 20;
 /** New processes of Node.js run this long before they are measured, to compile their code. */
 const compileMs = 4000;
+/** At a moderate rate, V8 compiles the code for an iteration much later. */
+const pacedCompileMs = 20_000;
+/** Above this rate there is no time to sleep between two commands. */
+const restingRateMax = 5000;
 const warmUpMs = 200;
 /** The loads that write what others read. */
 const writerOf: Readonly<Record<string, string>> = { HGET: 'HSET', ZRANGE: 'ZADD' };
@@ -53,22 +62,38 @@ export async function measureRow(row: Row, options: RunOptions): Promise<Turns> 
       const shared = targets.find(
         ({ deployment: other }) => other.start === start && other.dist === dist,
       );
-      const writable = shared?.writable ?? (await start(dist));
+      const writable =
+        shared?.writable ?? (await (options.counts ? withProbe(() => start(dist)) : start(dist)));
       targets.push({ deployment, writable, peer: { ...writable, ...view?.(writable) } });
       if (shared === undefined) await fill(targets.at(-1)!, row);
     }
-    let highest: number | undefined;
-    for (const target of targets.filter(({ deployment }) => deployment.needs === undefined)) {
-      const { opsPerSecond } = await turn(target, row, compileMs);
-      highest ??= opsPerSecond;
-    }
-    const rate = row.pace !== undefined && row.pace < 1 ? row.pace * highest! : row.pace;
+    const ofNodeJs = targets.filter(({ deployment }) => deployment.needs === undefined);
+    const rate = await compile(ofNodeJs, row);
     const run = (target: Target) => turn(target, row, 1000 * options.seconds, rate);
-    const turns = await takeTurns(targets, options.rounds, run);
+    for (const target of options.counts ? ofNodeJs : []) {
+      await printCounts(target.deployment.name, target.peer, async () => {
+        const { answered, otherSets } = await run(target);
+        return answered + (otherSets?.answered ?? 0);
+      });
+    }
+    const measure = options.atOnce && rate !== undefined ? runAtOnce : takeTurns;
+    const turns = await measure(targets, options.rounds, run);
     return new Map([...turns].map(([{ deployment }, results]) => [deployment, results]));
   } finally {
     for (const peer of new Set(targets.map(({ writable }) => writable))) await peer.stop();
   }
+}
+
+/** Lets the processes compile their code. Returns the rate of the row, if it has a fixed one. */
+async function compile(targets: readonly Target[], row: Row): Promise<number | undefined> {
+  const { pace } = row;
+  if (pace !== undefined && pace >= 1) {
+    await Promise.all(targets.map((target) => turn(target, row, pacedCompileMs, pace)));
+    return pace;
+  }
+  const highest: number[] = [];
+  for (const target of targets) highest.push((await turn(target, row, compileMs)).opsPerSecond);
+  return pace && pace * highest[0]!;
 }
 
 function deploymentsOf({ at }: Row, baseline: string | undefined): readonly Deployment[] {
@@ -108,12 +133,17 @@ async function turn(
   const measured = send(target, row, measureMs, rate);
   if (row.otherSets === undefined) return measured;
   // The threads of the measured load need some time to start.
-  const others = { connections: 4, opsPerSecond: row.otherSets, warmUpMs: 700, measureMs };
+  const shape =
+    rate === undefined
+      ? { connections: 4, warmUpMs: 700 }
+      : { connections: row.connections, warmUpMs };
+  const others = { ...shape, opsPerSecond: row.otherSets, measureMs };
   const written = openLoop(target.writable, makeLoad('SET', newKeysOf(row)), {
     ...others,
     rests: true,
   });
-  return (await Promise.all([measured, written]))[0];
+  const [result, otherSets] = await Promise.all([measured, written]);
+  return { ...result, otherSets };
 }
 
 function send(
@@ -128,11 +158,10 @@ function send(
     return etcdLoop(peer, row.load === 'GET' ? 'Range' : 'Put', shape, options);
   const load = makeLoad(protocol === 'wait' ? `${row.load}+WAIT` : row.load, shape);
   if (rate === undefined) return closedLoop(peer, load, options);
-  // Timers are too coarse for more than one command in a ms.
   return openLoop(peer, load, {
     ...options,
     opsPerSecond: rate,
-    ...(rate <= 1000 && { rests: true }),
+    ...(rate <= restingRateMax && { rests: true }),
   });
 }
 

@@ -50,6 +50,10 @@ export const headlineRows: readonly Row[] = [
   row('SET', 50, 1, allRedis, { valueBytes: 1000, isFull: true }),
 ];
 
+const full = { valueBytes: 1000, isFull: true } as const;
+const mix = { ...full, pace: 5000, otherSets: 500 } as const;
+export const everydayRow = row('GET', 50, 1, ['tgcache', 'lease', 'redisReplicated'], mix);
+
 export interface Selection {
   readonly about: string;
   readonly rows: readonly Row[];
@@ -116,6 +120,16 @@ export const selections: Readonly<Record<string, Selection>> = {
     rows: [
       ...[1, 50, 256].map((clients) => row('SET', clients, 1, writes)),
       ...[500, 1000].map((pace) => row('SET', 20, 1, writes, { pace })),
+    ],
+  },
+  everyday: {
+    about: 'single commands at a moderate rate, and from one connection',
+    rows: [
+      row('SET', 50, 1, ['tgcache', 'redisReplicated', 'floor'], { ...full, pace: 500 }),
+      everydayRow,
+      row('GET', 50, 1, ['lease'], mix),
+      row('SET', 1, 1, ['tgcache', 'floor']),
+      row('GET', 1, 1, ['tgcache', 'bare']),
     ],
   },
   storage: {

@@ -15,3 +15,14 @@ export async function takeTurns<Peer, Result>(
   }
   return results;
 }
+
+/** Measures all peers at the same time, which suits loads that leave enough of the machine. */
+export async function runAtOnce<Peer, Result>(
+  peers: readonly Peer[],
+  rounds: number,
+  run: (peer: Peer) => Promise<Result>,
+): Promise<Map<Peer, Result[]>> {
+  const all: Result[][] = [];
+  while (all.length < rounds) all.push(await Promise.all(peers.map(run)));
+  return new Map(peers.map((peer, at) => [peer, all.map((results) => results[at]!)]));
+}

@@ -7,6 +7,7 @@ import type { Failover, Headline } from '../../bench/headline/results.js';
 
 const round = (opsPerSecond: number) => ({
   ...{ opsPerSecond, p50Ms: 1, p99Ms: 2.345, p999Ms: 3, maxMs: 4, cpuSecondsPerMillion: 5 },
+  answered: opsPerSecond,
   cpuSecondsByProcess: [5],
   loadCpuSecondsPerMillion: 1,
 });
@@ -24,6 +25,7 @@ const headline: Headline = {
   ...{ date: '2026-01-31', machine: '2 cores of <CPU>', versions: 'v' },
   ...{ load: 0, rounds: 5, seconds: 1 },
   rates: [{ command: 'SET', connections: 50, pipeline: 1, results }],
+  everyday: { tgcache: [{ ...round(5000), otherSets: { ...round(500), p50Ms: 1.75 } }] },
   failovers: {
     kill: { tgcache: kept, sentinel: kept, etcd: kept },
     cut: { tgcache: kept, sentinel: [run(2000, 20), run(1000, 3), run(1500, 7)] },
@@ -43,7 +45,9 @@ it('replaces the figures of both pages', () => {
   expect(written('README.md')).toContain(
     '| SET, 50 clients | 0.5 (0.4–0.6) | 0.1 (0.08–0.12) | 12 (9.9–15) |',
   );
+  expect(written('README.md')).toContain('GET takes 1 ms and the median SET 1.8 ms.');
   const page = written('docs/benchmarks.md');
+  expect(page).toContain('| tgcache | 0.025 | 1; 2.3 | 1.8; 2.3 |');
   expect(page).toContain(
     '| SET, 50 clients | 12 (9.9–15) | 25 (25–25) | 120 (120–120) | 1 (1–1) |',
   );
