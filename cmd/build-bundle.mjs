@@ -14,6 +14,8 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 const ownDist = fileURLToPath(new URL('../dist', import.meta.url));
 
 const bundledPackage = 'zod';
+/** Each use of these globals calls a getter, which V8 cannot optimize. So they are imported. */
+const inject = { Buffer: ['buffer', 'Buffer'], performance: ['perf_hooks', 'performance'] };
 
 /** Returns whether the bundle imports this module instead of containing it. */
 function isExternal(id) {
@@ -46,6 +48,7 @@ export async function buildBundle(dist = ownDist) {
     platform: 'node',
     external: isExternal,
     plugins: [keepUrls(folder)],
+    transform: { inject },
   });
   // Node.js compiles the files faster without comments and indentation. Names stay as they are, for
   // stack traces.
