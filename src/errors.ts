@@ -44,6 +44,11 @@ export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new TgError('INVARIANT', message);
 }
 
+/** Asserts that a log index is the next one. It builds its message only if that is not so. */
+export function assertFollows(index: number, last: number): void {
+  if (index !== last + 1) throw new TgError('INVARIANT', `entry ${index} after ${last}`);
+}
+
 /** Reasons for which the system refuses to read or write. The stored data is not damaged then. */
 export type DiskTrouble = 'full' | 'read-only' | 'no-rights' | 'no-files' | 'no-locks' | 'device';
 

@@ -7,14 +7,19 @@ import { TgError } from '../errors.js';
 
 const nullLength = 0xffff;
 
+/** Does not copy the bytes. */
+export function asBuffer(bytes: Uint8Array): Buffer {
+  return bytes instanceof Buffer
+    ? bytes
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
 export class ByteReader {
   readonly #bytes: Buffer;
   #at = 0;
 
   constructor(bytes: Uint8Array) {
-    this.#bytes = Buffer.isBuffer(bytes)
-      ? bytes
-      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes = asBuffer(bytes);
   }
 
   u8(): number {
@@ -147,7 +152,8 @@ export class ByteWriter {
 
   /** Returns a view of the bytes written since `from`. */
   since(from: number): Uint8Array {
-    return this.#bytes.subarray(from, this.#at);
+    const isAll = this.#at - from === this.#bytes.length;
+    return isAll ? this.#bytes : this.#bytes.subarray(from, this.#at);
   }
 }
 

@@ -25,3 +25,19 @@ export function chooseChecksums(load: (name: string) => Checksums): Checksums {
 }
 
 export const { crc32, crc32c, libraryError } = chooseChecksums(createRequire(import.meta.url));
+
+/** Up to this length a loop takes less time than a view and a call of the library. */
+const loopBytesMax = 64;
+/** What each byte adds to a CRC-32. */
+const byteSums = Int32Array.from(
+  { length: 256 },
+  (_, byte) => ~portableCrc32(Uint8Array.of(byte), 0xffffffff),
+);
+
+/** Like crc32(), for the bytes from `start` to `end`. */
+export function crc32OfRange(bytes: Uint8Array, start: number, end: number, before = 0): number {
+  if (end - start > loopBytesMax) return crc32(bytes.subarray(start, end), before);
+  let sum = ~before;
+  for (let at = start; at < end; at++) sum = byteSums[(sum ^ bytes[at]!) & 0xff]! ^ (sum >>> 8);
+  return ~sum >>> 0;
+}

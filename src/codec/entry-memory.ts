@@ -40,9 +40,11 @@ export class EntryMemory implements MessageMemory {
   /** The oldest page comes first. */
   private full: Page[] = [];
   private spare: Page[] = [];
+  /** The size of the small entries since the node was last idle. */
+  private smallBytes = 0;
 
   take(bytes: number): Buffer | null {
-    if (bytes < codecLimits.pagedEntryBytesMin || bytes > codecLimits.entryPageBytes) return null;
+    if (bytes > codecLimits.entryPageBytes || !this.isWorthPage(bytes)) return null;
     const { open } = this;
     const fits = open !== null && open.usedBytes + bytes <= open.bytes.length;
     const page = fits ? open : this.openPage();
@@ -63,10 +65,12 @@ export class EntryMemory implements MessageMemory {
     let lastIndex = 0;
     for (const message of messages) {
       if (message.kind !== 'append-request') continue;
-      for (const { kind, index } of message.entries) {
-        // The core and the view of the log remember the other kinds.
-        if (kind !== 'command') keepBytes(bytes);
-        lastIndex = Math.max(lastIndex, index);
+      for (const entry of message.entries) {
+        lastIndex = Math.max(lastIndex, entry.index);
+        if (entry.kind === 'command') continue;
+        // The core and the view of the log remember the other kinds, and must not keep a page.
+        entry.data = new Uint8Array(entry.data);
+        if (entry.record !== undefined) entry.record = new Uint8Array(entry.record);
       }
     }
     this.place(bytes, lastIndex);
@@ -74,7 +78,8 @@ export class EntryMemory implements MessageMemory {
 
   /** Returns true if release() would free a page. */
   canRelease(through: LogIndex): boolean {
-    return this.full.some((page) => isDone(page, through));
+    for (const page of this.full) if (isDone(page, through)) return true;
+    return false;
   }
 
   /** Call it when nothing will read the entries up to this index any more. */
@@ -92,6 +97,15 @@ export class EntryMemory implements MessageMemory {
     this.open = null;
     this.full = [];
     this.spare = [];
+    this.smallBytes = 0;
+  }
+
+  /** Small entries that come seldom would each keep a whole page from being collected. */
+  private isWorthPage(bytes: number): boolean {
+    if (bytes >= codecLimits.pagedEntryBytesMin) return true;
+    if (bytes < codecLimits.smallEntryBytesMin) return false;
+    this.smallBytes += bytes;
+    return this.smallBytes > codecLimits.unpagedBytesMax;
   }
 
   private openPage(): Page {

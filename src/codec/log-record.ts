@@ -6,7 +6,8 @@
 
 import { TgError } from '../errors.js';
 import type { Entry, EntryKind } from '../raft/types.js';
-import { crc32 } from './checksums.js';
+import { asBuffer } from './byte-cursor.js';
+import { crc32, crc32OfRange } from './checksums.js';
 import { decodeConfiguration, encodeConfiguration } from './configuration.js';
 import { joinCrc32, rememberCrc32, sharedBytesMin } from './shared-crc32.js';
 
@@ -74,8 +75,7 @@ export function decodeEntry(bytes: Uint8Array, verify: boolean): Entry {
   if (bytes[0] !== version) {
     throw new TgError('UNKNOWN_FORMAT', `a log record of version ${bytes[0]}`);
   }
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (verify && view.getUint32(crcAt, true) !== checksum(bytes)) {
+  if (verify && checksumOf(bytes) !== checksum(bytes)) {
     throw damaged('fails its checksum');
   }
   const kind = kinds[bytes[1]!];
@@ -84,9 +84,10 @@ export function decodeEntry(bytes: Uint8Array, verify: boolean): Entry {
   }
   const payload = bytes.subarray(recordHeaderBytes);
   const isConfig = kind === 'config';
+  const buffer = asBuffer(bytes);
   return {
-    term: view.getFloat64(termAt, true),
-    index: view.getFloat64(indexAt, true),
+    term: buffer.readDoubleLE(termAt),
+    index: buffer.readDoubleLE(indexAt),
     kind,
     data: isConfig ? new Uint8Array(0) : payload,
     configuration: isConfig ? decodeConfiguration(payload) : null,
@@ -106,7 +107,7 @@ export function isWholeRecord(record: Uint8Array): boolean {
 }
 
 function checksum(record: Uint8Array): number {
-  return crc32(record.subarray(termAt), crc32(record.subarray(0, crcAt)));
+  return crc32OfRange(record, termAt, record.length, crc32OfRange(record, 0, crcAt));
 }
 
 function damaged(how: string): TgError {

@@ -17,7 +17,10 @@ import { decodeEntry, encodeEntry } from './log-record.js';
 
 type Kind = Message['kind'];
 type Envelope = 'kind' | 'group' | 'from' | 'to' | 'term';
-type Own<K extends Kind> = Omit<Extract<Message, { kind: K }>, Envelope | 'entries' | 'leaseMs'>;
+type Own<K extends Kind> = Omit<Extract<Message, { kind: K }>, Envelope | 'leaseMs'>;
+/** Each command causes some of these, so they have code of their own instead of a Layout. */
+type Frequent = `${'append' | 'heartbeat'}-${'request' | 'response'}`;
+type Rare = Exclude<Kind, Frequent>;
 
 const numbers: Readonly<Record<Kind, number>> = {
   'vote-request': 1,
@@ -38,8 +41,10 @@ const withLease = 128;
 const leaseBytes = 4;
 
 const envelopeBytes = 1 + 4 + 8;
-/** The fields after the envelope. In an append-request they are followed by the entries. */
-const fields: { readonly [K in Kind]: Fields<Own<K>> } = {
+/** The fields of an append-request, which are followed by its entries. */
+const appendBytes = 3 * 8;
+/** The fields after the envelope. */
+const fields: { readonly [K in Rare]: Fields<Own<K>> } = {
   'vote-request': {
     preVote: 'flag',
     transfer: 'flag',
@@ -47,20 +52,6 @@ const fields: { readonly [K in Kind]: Fields<Own<K>> } = {
     lastLogTerm: 'integer',
   },
   'vote-response': { preVote: 'flag', granted: 'flag', requestTerm: 'integer' },
-  'append-request': { prevLogIndex: 'integer', prevLogTerm: 'integer', leaderCommit: 'integer' },
-  'append-response': {
-    success: 'flag',
-    index: 'integer',
-    hintIndex: 'integer',
-    hintTerm: 'integer',
-  },
-  'heartbeat-request': {
-    leaderCommit: 'integer',
-    committed: 'integer',
-    round: 'integer',
-    answered: 'integer',
-  },
-  'heartbeat-response': { round: 'integer' },
   'read-index-request': { token: 'integer' },
   'read-index-response': { token: 'integer', index: 'integerOrNone' },
   'timeout-now': {},
@@ -71,10 +62,9 @@ const fields: { readonly [K in Kind]: Fields<Own<K>> } = {
 
 const layouts = new Map<Kind, Layout<object>>();
 const kinds: Kind[] = [];
-for (const kind of Object.keys(numbers) as Kind[]) {
+for (const kind of Object.keys(fields) as Rare[])
   layouts.set(kind, new Layout<object>(fields[kind]));
-  kinds[numbers[kind]] = kind;
-}
+for (const kind of Object.keys(numbers) as Kind[]) kinds[numbers[kind]] = kind;
 
 /** Records of at least this size are written without a copy. */
 const ownPartBytes = 16 * 1024;
@@ -87,12 +77,25 @@ function leaseMsOf(message: Message): number {
 
 /** Returns the size of one message within a set. */
 export function messageBytes(message: Message): number {
-  let bytes = envelopeBytes + layouts.get(message.kind)!.fixedBytes;
-  if (message.kind !== 'append-request')
-    return leaseMsOf(message) === 0 ? bytes : bytes + leaseBytes;
-  bytes += 4;
-  for (const entry of message.entries) bytes += 4 + encodeEntry(entry).length;
-  return bytes;
+  return envelopeBytes + fieldBytes(message) + (leaseMsOf(message) === 0 ? 0 : leaseBytes);
+}
+
+function fieldBytes(message: Message): number {
+  switch (message.kind) {
+    case 'append-request': {
+      let bytes = appendBytes + 4;
+      for (const entry of message.entries) bytes += 4 + encodeEntry(entry).length;
+      return bytes;
+    }
+    case 'append-response':
+      return 1 + 3 * 8;
+    case 'heartbeat-request':
+      return 4 * 8;
+    case 'heartbeat-response':
+      return 8;
+    default:
+      return layouts.get(message.kind)!.fixedBytes;
+  }
 }
 
 /** Returns the parts of one set, to be written in order. */
@@ -136,6 +139,7 @@ class PartWriter {
   }
 
   finish(): Uint8Array[] {
+    if (this.#partStart === 0) return [this.bytes.since(0)];
     this.#closePart();
     return this.#parts;
   }
@@ -151,11 +155,38 @@ function putMessage(out: PartWriter, message: Message): void {
   out.bytes.u8(numbers[message.kind] + (leaseMs === 0 ? 0 : withLease));
   out.bytes.u32(message.group);
   out.bytes.integer(message.term);
-  layouts.get(message.kind)!.put(out.bytes, message);
+  putFields(out, message);
   if (leaseMs !== 0) out.bytes.u32(leaseMs);
-  if (message.kind !== 'append-request') return;
-  out.bytes.u32(message.entries.length);
-  for (const entry of message.entries) out.record(encodeEntry(entry));
+}
+
+function putFields(out: PartWriter, message: Message): void {
+  const { bytes } = out;
+  switch (message.kind) {
+    case 'append-request':
+      bytes.integer(message.prevLogIndex);
+      bytes.integer(message.prevLogTerm);
+      bytes.integer(message.leaderCommit);
+      bytes.u32(message.entries.length);
+      for (const entry of message.entries) out.record(encodeEntry(entry));
+      return;
+    case 'append-response':
+      bytes.flag(message.success);
+      bytes.integer(message.index);
+      bytes.integer(message.hintIndex);
+      bytes.integer(message.hintTerm);
+      return;
+    case 'heartbeat-request':
+      bytes.integer(message.leaderCommit);
+      bytes.integer(message.committed);
+      bytes.integer(message.round);
+      bytes.integer(message.answered);
+      return;
+    case 'heartbeat-response':
+      bytes.integer(message.round);
+      return;
+    default:
+      layouts.get(message.kind)!.put(bytes, message);
+  }
 }
 
 /**
@@ -181,7 +212,7 @@ export function announcedBytes(begin: Uint8Array): number {
   const reader = new ByteReader(begin);
   reader.u32();
   if (reader.u8() !== numbers['append-request']) return 0;
-  reader.skip(envelopeBytes - 1 + layouts.get('append-request')!.fixedBytes);
+  reader.skip(envelopeBytes - 1 + appendBytes);
   if (reader.u32() !== 1) return 0;
   const length = reader.u32();
   return begin.length - reader.remaining + length;
@@ -191,16 +222,39 @@ function takeMessage(reader: ByteReader, from: NodeId, to: NodeId): Message {
   const number = reader.u8();
   const kind = kinds[number % withLease] ?? damaged(`unknown kind ${number}`);
   if (number >= withLease && !mayHaveLease(kind)) damaged(`unknown kind ${number}`);
-  const envelope = { kind, group: reader.u32(), from, to, term: reader.integer() };
-  const message = layouts.get(kind)!.take(reader, envelope) as Message;
-  if (number >= withLease) return { ...message, leaseMs: reader.u32() } as Message;
-  if (message.kind === 'append-request') {
-    (message as { entries: readonly Entry[] }).entries = takeEntries(
-      reader,
-      message.prevLogIndex + 1,
-    );
+  const message = takeFields(reader, kind, from, to);
+  return number < withLease ? message : ({ ...message, leaseMs: reader.u32() } as Message);
+}
+
+function takeFields(reader: ByteReader, kind: Kind, from: NodeId, to: NodeId): Message {
+  const group = reader.u32();
+  const term = reader.integer();
+  switch (kind) {
+    case 'append-request': {
+      const prevLogIndex = reader.integer();
+      const prevLogTerm = reader.integer();
+      const leaderCommit = reader.integer();
+      const entries = takeEntries(reader, prevLogIndex + 1);
+      return { kind, group, from, to, term, prevLogIndex, prevLogTerm, leaderCommit, entries };
+    }
+    case 'append-response': {
+      const success = reader.flag();
+      const index = reader.integer();
+      const hintIndex = reader.integer();
+      return { kind, group, from, to, term, success, index, hintIndex, hintTerm: reader.integer() };
+    }
+    case 'heartbeat-request': {
+      const leaderCommit = reader.integer();
+      const committed = reader.integer();
+      const round = reader.integer();
+      const answered = reader.integer();
+      return { kind, group, from, to, term, leaderCommit, committed, round, answered };
+    }
+    case 'heartbeat-response':
+      return { kind, group, from, to, term, round: reader.integer() };
+    default:
+      return layouts.get(kind)!.take(reader, { kind, group, from, to, term }) as Message;
   }
-  return message;
 }
 
 function takeEntries(reader: ByteReader, first: number): Entry[] {

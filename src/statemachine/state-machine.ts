@@ -5,7 +5,7 @@
  */
 
 import { agreedLimits } from '../agreed-limits.js';
-import { assert, TgError } from '../errors.js';
+import { assert, assertFollows, TgError } from '../errors.js';
 import { firstLevel, newestLevel } from '../levels.js';
 import { Args } from '../resp/args.js';
 import type { ReplySink } from '../resp/reply-sink.js';
@@ -230,7 +230,7 @@ export class StateMachine {
 
   /** Starts an entry and returns the number of its commands. */
   beginEntry(index: number, data: Uint8Array): number {
-    assert(index === this.appliedIndex + 1, `entry ${index} after ${this.appliedIndex}`);
+    assertFollows(index, this.appliedIndex);
     const { reader } = this;
     if (data.length >= machineLimits.preparedBytesMin)
       this.keyspace.budget.noteGarbage(2 * data.length);
@@ -335,7 +335,7 @@ export class StateMachine {
 
   /** Skips an entry without a payload, which is a no-op or a configuration change. */
   skipEntry(index: number): void {
-    assert(index === this.appliedIndex + 1, `entry ${index} after ${this.appliedIndex}`);
+    assertFollows(index, this.appliedIndex);
     this.appliedIndex = index;
   }
 

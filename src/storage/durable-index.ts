@@ -9,7 +9,7 @@
  * synced: the higher value must not survive the entries that it counts.
  */
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from 'node:fs';
-import { crc32 } from '../codec/checksums.js';
+import { crc32OfRange } from '../codec/checksums.js';
 import { readFailed, TgError, writeFailed } from '../errors.js';
 import type { LogIndex } from '../raft/types.js';
 
@@ -83,7 +83,7 @@ export class DurableIndex {
 
   private writeHint(index: LogIndex, at: number, sync: boolean): void {
     this.#hint.writeDoubleLE(index, 0);
-    this.#hint.writeUInt32LE(crc32(this.#hint.subarray(0, hintSumAt)), hintSumAt);
+    this.#hint.writeUInt32LE(crc32OfRange(this.#hint, 0, hintSumAt), hintSumAt);
     this.write(this.#hint, at, sync);
   }
 
@@ -101,7 +101,7 @@ export class DurableIndex {
     this.#index = index;
     this.#slot.writeDoubleLE(this.#sequence, 0);
     this.#slot.writeDoubleLE(index, indexAt);
-    this.#slot.writeUInt32LE(crc32(this.#slot.subarray(0, slotSumAt)), slotSumAt);
+    this.#slot.writeUInt32LE(crc32OfRange(this.#slot, 0, slotSumAt), slotSumAt);
     if (index < this.#commit) this.recordCommit(index);
     this.write(this.#slot, (this.#sequence % 2) * slotBytes, goesBack);
   }
@@ -170,5 +170,5 @@ function readHint(bytes: Buffer, at: number): LogIndex {
 
 /** Checks the checksum that follows the `length` bytes at `at`. */
 function isSound(bytes: Buffer, at: number, length: number): boolean {
-  return crc32(bytes.subarray(at, at + length)) === bytes.readUInt32LE(at + length);
+  return crc32OfRange(bytes, at, at + length) === bytes.readUInt32LE(at + length);
 }

@@ -5,7 +5,7 @@
  * rest of the last block is zero. The checksum covers this header, including the checksums of the
  * entries. So an incompletely written record never includes older bytes at the same position.
  */
-import { crc32 } from '../codec/checksums.js';
+import { crc32OfRange } from '../codec/checksums.js';
 import { checksumOf, decodeEntry, encodeEntry, isWholeRecord } from '../codec/log-record.js';
 import { TgError } from '../errors.js';
 import { limits } from '../limits.js';
@@ -77,18 +77,18 @@ function inBlocks(bytes: number): number {
 export function encodeJournalRecord(salt: Uint8Array, entries: readonly Entry[]): Uint8Array[] {
   const head = Buffer.allocUnsafe(entriesAt + perEntry * entries.length);
   head.writeUInt32LE(magic, 0);
-  head.set(salt, saltAt);
+  for (let at = 0; at < saltBytes; at++) head[saltAt + at] = salt[at]!;
   head.writeUInt32LE(entries.length, countAt);
   const pieces: Uint8Array[] = [head];
   let bytes = head.length;
-  for (const [at, entry] of entries.entries()) {
-    const record = encodeEntry(entry);
+  for (let at = 0; at < entries.length; at++) {
+    const record = encodeEntry(entries[at]!);
     head.writeUInt32LE(record.length, entriesAt + perEntry * at);
     head.writeUInt32LE(checksumOf(record), entriesAt + perEntry * at + 4);
     bytes += record.length;
     pieces.push(record);
   }
-  head.writeUInt32LE(crc32(head.subarray(saltAt)), crcAt);
+  head.writeUInt32LE(crc32OfRange(head, saltAt, head.length), crcAt);
   const rest = bytes % blockBytes;
   if (rest > 0) pieces.push(padding.subarray(rest));
   return pieces;
@@ -199,7 +199,7 @@ async function bytesAt(journal: JournalBytes, at: number, count: number): Promis
 
 function isHead(file: Buffer, at: number, bytes: number): boolean {
   if (file.readUInt32LE(at) !== magic) return false;
-  return crc32(file.subarray(at + saltAt, at + bytes)) === file.readUInt32LE(at + crcAt);
+  return crc32OfRange(file, at + saltAt, at + bytes) === file.readUInt32LE(at + crcAt);
 }
 
 /** Returns null if no complete record with this salt begins here. */

@@ -7,7 +7,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { seal, unseal } from '../codec/sealed.js';
-import { assert } from '../errors.js';
+import { assert, TgError } from '../errors.js';
 import { limits } from '../limits.js';
 import type { LogStore } from '../ports.js';
 import type { LogWrite } from '../raft/effects.js';
@@ -227,7 +227,7 @@ export class JournaledLogStore implements LogStore {
     const { durableIndex } = this.options;
     const durable = entries.length === 0 ? this.lastAppend : this.appendEntries(entries);
     const done = durable.then(() => {
-      for (const { index } of entries.slice(-1)) durableIndex.advance(index);
+      if (entries.length > 0) durableIndex.advance(entries[entries.length - 1]!.index);
       if (hardState !== null) durableIndex.recordCommit(hardState.commit);
       if (this.isBuffer) this.recent.add(entries);
       this.keepRoom();
@@ -236,10 +236,11 @@ export class JournaledLogStore implements LogStore {
     return done;
   }
 
-  private async appendEntries(entries: readonly Entry[]): Promise<void> {
+  private appendEntries(entries: readonly Entry[]): Promise<void> {
+    const first = entries[0]!.index;
     const last = this.journal!.last ?? this.log.last;
-    assert(entries[0]!.index === last + 1, `entry ${entries[0]!.index} after ${last}`);
-    await this.journal!.append(entries);
+    if (first === last + 1) return this.journal!.append(entries);
+    return Promise.reject(new TgError('INVARIANT', `entry ${first} after ${last}`));
   }
 
   private keepRoom(): void {

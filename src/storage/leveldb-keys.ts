@@ -31,7 +31,8 @@ export function journalKey(group: number): Uint8Array {
 
 export function entryKey(group: number, index: number): Uint8Array {
   const key = prefix(group, KeyKind.entry, 8);
-  key.writeBigUInt64BE(BigInt(index), 5);
+  key.writeUInt32BE(Math.floor(index / 2 ** 32), 5);
+  key.writeUInt32BE(index >>> 0, 9);
   return key;
 }
 
@@ -73,8 +74,9 @@ export function indexOfEntryKey(key: Uint8Array): number {
   return Number(Buffer.from(key.buffer, key.byteOffset, key.length).readBigUInt64BE(5));
 }
 
+/** The caller fills the `extra` bytes. A key outside the pool would need memory of its own. */
 function prefix(group: number, kind: number, extra: number): Buffer {
-  const key = Buffer.alloc(5 + extra);
+  const key = Buffer.allocUnsafe(5 + extra);
   key.writeUInt32BE(group, 0);
   key[4] = kind;
   return key;

@@ -8,7 +8,7 @@
 import { decodeConfiguration, encodeConfiguration } from '../codec/configuration.js';
 import { decodeEntry, encodeEntry } from '../codec/log-record.js';
 import { seal, unseal } from '../codec/sealed.js';
-import { assert, TgError } from '../errors.js';
+import { assert, assertFollows, TgError } from '../errors.js';
 import type { LogWrite } from '../raft/effects.js';
 import type {
   Entry,
@@ -379,7 +379,7 @@ export class LevelDbLogStore {
       durableIndex.record(Math.min(durableIndex.index, write.truncateFrom - 1));
     }
     for (const entry of write.entries) {
-      assert(entry.index === last + 1, `entry ${entry.index} after ${last}`);
+      assertFollows(entry.index, last);
       operations.push(entryPut(group, entry));
       last = entry.index;
     }

@@ -10,7 +10,7 @@ import { type ErrorCode, TgError } from '../errors.js';
 import { serverProblem } from '../net/tls/causes.js';
 import { tlsAtPlainPort, tlsFirstByte } from '../net/tls/is-encrypted.js';
 import { partsAfter, writeNow } from '../net/write-now.js';
-import { cutFrames, FrameReader, frameType } from './frame.js';
+import { cutFrames, FrameReader, frame, frameType } from './frame.js';
 import { transportLimits } from './limits.js';
 
 /** Maximum size of a frame before the hello, when the other side is still unknown. */
@@ -121,13 +121,17 @@ export class FrameSocket {
   /** Writes without waiting. Bytes that the kernel does not accept increase outputBytes. */
   write(type: number, parts: readonly Uint8Array[] = []): void {
     if (this.#closed) return;
-    for (const frame of cutFrames(type, parts, this.#frameBytesMax)) {
-      for (const part of frame) {
-        this.#collected.push(part);
-        this.#collectedBytes += part.length;
-      }
-    }
+    let bytes = 0;
+    for (const part of parts) bytes += part.length;
+    if (bytes <= this.#frameBytesMax) this.#collect(frame(type, parts, bytes));
+    else for (const each of cutFrames(type, parts, this.#frameBytesMax)) this.#collect(each);
     if (!this.#isCorked) this.#sendCollected();
+  }
+
+  #collect(parts: Uint8Array[]): void {
+    for (const part of parts) this.#collectedBytes += part.length;
+    if (this.#collected.length === 0) this.#collected = parts;
+    else for (const part of parts) this.#collected.push(part);
   }
 
   /** The stream costs more than the system call, so it gets only what the system does not take. */
@@ -157,10 +161,10 @@ export class FrameSocket {
    */
   async writeSlowly(type: number, parts: readonly Uint8Array[]): Promise<void> {
     const frameBytes = Math.min(this.#frameBytesMax, transportLimits.bulkFrameBytes);
-    for (const frame of cutFrames(type, parts, frameBytes)) {
+    for (const each of cutFrames(type, parts, frameBytes)) {
       if (this.#closed) return;
       this.#sendCollected();
-      this.#stream(frame);
+      this.#stream(each);
       await this.#drain();
     }
   }

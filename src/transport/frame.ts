@@ -9,7 +9,7 @@
  * memory in use exceeds the received bytes by at most one block, whatever was announced; and no
  * payload is delivered before its checksum was verified.
  */
-import { crc32 } from '../codec/checksums.js';
+import { crc32OfRange } from '../codec/checksums.js';
 import { sharedCrc32 } from '../codec/shared-crc32.js';
 import { TgError } from '../errors.js';
 import { limits } from '../limits.js';
@@ -88,7 +88,8 @@ export function refusedFrame(reason: string): Uint8Array {
   return joinedFrame(frameType.refused, [text], text.length);
 }
 
-function frame(type: number, parts: readonly Uint8Array[], bytes: number): Uint8Array[] {
+/** Returns one frame for a payload of this many bytes, as a list of buffers. */
+export function frame(type: number, parts: readonly Uint8Array[], bytes: number): Uint8Array[] {
   if (bytes <= joinedBytesMax) return [joinedFrame(type, parts, bytes)];
   const header = Buffer.allocUnsafe(frameHeaderBytes);
   let sum = begunHeader(header, type, bytes);
@@ -106,7 +107,7 @@ function joinedFrame(type: number, parts: readonly Uint8Array[], bytes: number):
     at += part.length;
   }
   const sum = begunHeader(whole, type, bytes);
-  whole.writeUInt32BE(crc32(whole.subarray(frameHeaderBytes), sum), sumAt);
+  whole.writeUInt32BE(crc32OfRange(whole, frameHeaderBytes, whole.length, sum), sumAt);
   return whole;
 }
 
@@ -115,7 +116,7 @@ function begunHeader(header: Buffer, type: number, bytes: number): number {
   header.writeUInt32BE(bytes, lengthAt);
   header.writeUInt8(type, typeAt);
   header.writeUInt8(formatVersion, versionAt);
-  return crc32(header.subarray(0, sumAt));
+  return crc32OfRange(header, 0, sumAt);
 }
 
 export interface FrameReaderOptions {
@@ -186,8 +187,7 @@ export class FrameReader {
 
   #readHeader(chunk: Uint8Array, at: number): number {
     const bytes = Math.min(frameHeaderBytes - this.#headerBytes, chunk.length - at);
-    this.#header.set(chunk.subarray(at, at + bytes), this.#headerBytes);
-    this.#headerBytes += bytes;
+    for (let next = at; next < at + bytes; next++) this.#header[this.#headerBytes++] = chunk[next]!;
     if (this.#headerBytes === frameHeaderBytes) this.#judgeHeader();
     return at + bytes;
   }
@@ -210,15 +210,14 @@ export class FrameReader {
     const memory = this.#pieces === this.#single ? this.#options.memoryFor?.(type, bytes) : null;
     if (memory != null) this.#single.use(memory);
     this.#missing = bytes;
-    this.#sum = crc32(this.#header.subarray(0, sumAt));
+    this.#sum = crc32OfRange(this.#header, 0, sumAt);
     if (bytes === 0) this.#endFrame();
   }
 
   #readPayload(chunk: Uint8Array, at: number): number {
     const bytes = Math.min(this.#missing, chunk.length - at);
-    const piece = chunk.subarray(at, at + bytes);
-    this.#sum = crc32(piece, this.#sum);
-    this.#pieces.add(piece, this.#missing);
+    this.#sum = crc32OfRange(chunk, at, at + bytes, this.#sum);
+    this.#pieces.add(chunk.subarray(at, at + bytes), this.#missing);
     this.#missing -= bytes;
     if (this.#pieces === this.#continued && !this.#measured) this.#measure();
     if (this.#missing === 0) this.#endFrame();

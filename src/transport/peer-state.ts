@@ -187,6 +187,7 @@ export class PeerState {
   flush(): void {
     const messages = this.#messages;
     const applications = this.#applications;
+    if (messages.length === 0 && applications.length === 0) return;
     const fits = this.#pendingBytes <= transportLimits.peerFrameBytesMax;
     this.#messages = [];
     this.#applications = [];
@@ -195,7 +196,8 @@ export class PeerState {
     const connection = this.#connection();
     if (connection === null) return;
     connection.frames.cork();
-    for (const set of fits ? [messages] : cutSets(messages)) this.#putSet(connection, set);
+    if (fits) this.#putSet(connection, messages);
+    else for (const set of cutSets(messages)) this.#putSet(connection, set);
     for (const parts of applications) this.#put(connection, frameType.application, parts);
     connection.frames.uncork();
   }

@@ -41,7 +41,7 @@ export class PieceList {
     for (let at = 0; at < piece.length; ) {
       if (this.#used === this.#block.length) this.#openBlock(expected - at);
       const bytes = Math.min(piece.length - at, this.#block.length - this.#used);
-      this.#block.set(piece.subarray(at, at + bytes), this.#used);
+      this.#block.set(bytes === piece.length ? piece : piece.subarray(at, at + bytes), this.#used);
       this.#used += bytes;
       at += bytes;
     }
@@ -70,10 +70,8 @@ export class PieceList {
 
   /** Returns all bytes in one buffer that is not used elsewhere, and empties the list. */
   take(): Uint8Array {
-    const isExact = this.#used === this.#block.length || this.#block.length > blockBytesMax;
-    const isOne = this.#full.length === 0 && isExact;
-    const payload = isOne ? this.#block.subarray(0, this.#used) : this.#join();
-    this.#full = [];
+    const payload = this.#join();
+    if (this.#full.length > 0) this.#full = [];
     this.#fullBytes = 0;
     this.#block = noBlock;
     this.#used = 0;
@@ -89,6 +87,10 @@ export class PieceList {
   }
 
   #join(): Uint8Array {
+    if (this.#full.length === 0) {
+      if (this.#used === this.#block.length) return this.#block;
+      if (this.#block.length > blockBytesMax) return this.#block.subarray(0, this.#used);
+    }
     const joined = allocate(this.bytes);
     this.#joinInto(joined);
     return joined;

@@ -100,7 +100,6 @@ export class TcpTransport implements Transport {
   readonly #buffer = new ReadBuffer(peerReadBytes, (pass) => this.#settings.clock.promptly(pass));
   readonly #peerEvents: PeerConnectionEvents;
   #handler: TransportHandler | null = null;
-  #dirty = new Set<PeerState>();
   #flushScheduled = false;
   #helloSequence = 0;
   #stopped = false;
@@ -159,7 +158,6 @@ export class TcpTransport implements Transport {
     this.#stopped = true;
     for (const peer of this.#peers.values()) peer.close('this node stops');
     for (const connection of this.#connections) connection.frames.close('this node stops');
-    this.#dirty.clear();
     await this.#listener.closeNow();
   }
 
@@ -225,13 +223,13 @@ export class TcpTransport implements Transport {
 
   send(to: NodeId, messages: readonly Message[]): void {
     const peer = this.#peers.get(to);
-    if (peer?.queue(messages)) this.#touch(peer);
+    if (peer?.queue(messages)) this.#flushSoon();
   }
 
   sendApplication(to: NodeId, group: GroupId, ...payload: readonly Uint8Array[]): boolean {
     const peer = this.#peers.get(to);
     if (peer === undefined || !peer.queueApplication(group, payload)) return false;
-    this.#touch(peer);
+    this.#flushSoon();
     return true;
   }
 
@@ -429,7 +427,7 @@ export class TcpTransport implements Transport {
 
   #take(connection: PeerConnection, type: number, payload: Uint8Array): void {
     const from = connection.peer!.nodeId;
-    const receiver = this.#receivers.get(connection);
+    const receiver = this.#receivers.size === 0 ? undefined : this.#receivers.get(connection);
     if (receiver !== undefined) receiver.onFrame(type, payload);
     else if (type === frameType.messages || type === frameType.bulk) {
       const messages = decodeMessages(payload, from, this.#settings.nodeId);
@@ -446,8 +444,7 @@ export class TcpTransport implements Transport {
     this.#live().onApplication(from, group, message);
   }
 
-  #touch(peer: PeerState): void {
-    this.#dirty.add(peer);
+  #flushSoon(): void {
     if (this.#flushScheduled) return;
     this.#flushScheduled = true;
     this.#settings.clock.endOfIteration(this.#flush, 'peers');
@@ -455,9 +452,8 @@ export class TcpTransport implements Transport {
 
   #flushAll(): void {
     this.#flushScheduled = false;
-    const dirty = this.#dirty;
-    this.#dirty = new Set();
-    for (const peer of dirty) peer.flush();
+    if (this.#stopped) return;
+    for (const peer of this.#peers.values()) peer.flush();
   }
 
   #warn(fields: Record<string, unknown>, text: string): void {

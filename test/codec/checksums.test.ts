@@ -13,6 +13,15 @@ describe('checksums', () => {
     expect(portable.libraryError).toBe(missing);
   });
 
+  it('of a range are those of its bytes, whether it is short or long', () => {
+    const bytes = Uint8Array.from({ length: 300 }, (_, at) => at * 131);
+    for (let end = 3; end < bytes.length; end++) {
+      const before = end % 2 === 0 ? 0 : 0xfedc0000 + end;
+      const expected = chosen.crc32(bytes.subarray(3, end), before);
+      expect(chosen.crc32OfRange(bytes, 3, end, before)).toBe(expected);
+    }
+  });
+
   it('have the values of their standards', () => {
     for (const { crc32, crc32c } of [chosen, portable]) {
       expect(crc32(Buffer.from('123456789'))).toBe(0xcbf43926);

@@ -1,12 +1,20 @@
 /** Pages of entries are used again, but never while one of their entries has an owner. */
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { EntryMemory, keepBytes } from '../../src/codec/entry-memory.js';
+import { EntryMemory, isEntryMemory, keepBytes } from '../../src/codec/entry-memory.js';
 import { codecLimits } from '../../src/codec/limits.js';
 import { currentLimits, setLimits } from '../harness/set-limits.js';
 
 const real = currentLimits();
-beforeAll(() => setLimits({ pagedEntryBytesMin: 4, entryPageBytes: 100, entryPoisonBytes: 100 }));
+beforeAll(() =>
+  setLimits({
+    pagedEntryBytesMin: 4,
+    entryPageBytes: 100,
+    entryPoisonBytes: 100,
+    smallEntryBytesMin: 2,
+    unpagedBytesMax: 6,
+  }),
+);
 afterAll(() => setLimits(real));
 
 it('needs no new page once the log releases as much as it takes', () => {
@@ -25,6 +33,26 @@ it('leaves very small and very large entries to the caller', () => {
   const memory = new EntryMemory();
   const taken = [3, 4, 100, 101].map((bytes) => memory.take(bytes)?.length);
   expect(taken).toEqual([undefined, 4, 100, undefined]);
+});
+
+it('gives pages to small entries only while they keep coming', () => {
+  const memory = new EntryMemory();
+  const arePaged = () => [3, 3, 3, 1].map((bytes) => memory.take(bytes) !== null);
+  expect(arePaged()).toEqual([false, false, true, false]);
+  memory.shrink();
+  expect(arePaged()).toEqual([false, false, true, false]);
+});
+
+it('moves entries that are no commands out of their page', () => {
+  const memory = new EntryMemory();
+  const record = memory.take(100)!.fill(7);
+  const entry = { kind: 'noop', index: 1, record, data: record.subarray(100) };
+  memory.placeMessages(record, [{ kind: 'append-request', entries: [entry] } as never]);
+  memory.take(100);
+  memory.release(1);
+  expect(memory.take(100)!.buffer).toBe(record.buffer);
+  expect(entry.record).toEqual(new Uint8Array(100).fill(7));
+  expect(isEntryMemory(entry.data)).toBe(false);
 });
 
 it('changes no bytes that are unplaced, kept, or after the released index', () => {

@@ -11,6 +11,7 @@
 import { assert, TgError } from '../../errors.js';
 import { limits } from '../../limits.js';
 import { Args } from '../../resp/args.js';
+import { copyBytes } from '../bytes/byte-ranges.js';
 import { latin1Bytes, latin1Text } from '../bytes/latin1.js';
 
 export const batchVersion = 1;
@@ -303,6 +304,10 @@ function varintBytes(value: number): number {
   return bytes;
 }
 
+/** Headers pass through these bytes, as a copy costs less than a view of each payload. */
+const header = new Uint8Array(payloadHeaderBytes);
+const headerView = new DataView(header.buffer);
+
 function writeHeader(
   target: Uint8Array,
   kind: number,
@@ -310,12 +315,12 @@ function writeHeader(
   seed: number,
   count: number,
 ): void {
-  const view = new DataView(target.buffer, target.byteOffset, target.byteLength);
-  target[0] = batchVersion;
-  target[1] = kind;
-  view.setFloat64(stampPlace, stampMs, true);
-  view.setUint32(10, seed >>> 0, true);
-  view.setUint32(countPlace, count, true);
+  header[0] = batchVersion;
+  header[1] = kind;
+  headerView.setFloat64(stampPlace, stampMs, true);
+  headerView.setUint32(10, seed >>> 0, true);
+  headerView.setUint32(countPlace, count, true);
+  copyBytes(target, 0, header, 0, payloadHeaderBytes);
 }
 
 const peekedBytesMax = 256;
@@ -336,12 +341,12 @@ export class PayloadReader {
     if (bytes.length < payloadHeaderBytes || bytes[0] !== batchVersion) {
       throw new TgError('UNKNOWN_FORMAT', `an entry's payload of version ${bytes[0]}`);
     }
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    copyBytes(header, 0, bytes, 0, payloadHeaderBytes);
     this.bytes = bytes;
     this.kind = bytes[1]!;
-    this.stampMs = view.getFloat64(stampPlace, true);
-    this.seed = view.getUint32(10, true);
-    this.count = view.getUint32(countPlace, true);
+    this.stampMs = headerView.getFloat64(stampPlace, true);
+    this.seed = headerView.getUint32(10, true);
+    this.count = headerView.getUint32(countPlace, true);
     this.at = payloadHeaderBytes;
   }
 
