@@ -31,7 +31,8 @@ export class Follower {
 
   tick(): void {
     const { config, timer } = this.state;
-    this.failReads(this.reads.takeSentBefore(timer.now - readTimeouts * config.electionTicks));
+    if (!this.reads.isEmpty)
+      this.failReads(this.reads.takeSentBefore(timer.now - readTimeouts * config.electionTicks));
     if (timer.expired && this.state.mayCampaign) this.roles.campaign();
   }
 

@@ -280,7 +280,7 @@ export class Leader {
   flush(commitMax = this.commitDue): void {
     if (!this.flushDue) return;
     this.flushWanted = false;
-    this.confirmReads();
+    if (!this.reads.isEmpty) this.confirmReads();
     const heartbeats = this.heartbeatWanted || this.roundDue ? this.nextHeartbeatRound() : null;
     this.heartbeatWanted = false;
     this.promises.markDue();
@@ -475,7 +475,7 @@ export class Leader {
     const confirmed = this.confirmedRound;
     // With a single voter, rounds count as confirmed before they are sent.
     const sent = Math.min(confirmed, this.reads.round);
-    this.quick.confirmed(sent, this.state.timer.now, () => this.answeredBy(sent));
+    this.quick.confirmed(sent, this.state.timer.now, this.answeredBy);
     for (;;) {
       const read = this.reads.takeConfirmed(confirmed, this.state.log.committed);
       if (read === null) return;
@@ -484,11 +484,13 @@ export class Leader {
     }
   }
 
-  private *answeredBy(round: number): Iterable<NodeId> {
+  private readonly answeredBy = (round: number): NodeId[] => {
+    const ids: NodeId[] = [];
     for (const { id, round: answered } of this.replicator.peers.values()) {
-      if (answered >= round && isVoter(this.state.configurations.latest, id)) yield id;
+      if (answered >= round && isVoter(this.state.configurations.latest, id)) ids.push(id);
     }
-  }
+    return ids;
+  };
 
   private answerRead(token: number, from: NodeId | null, index: LogIndex): void {
     const { state } = this;

@@ -96,9 +96,10 @@ export class RaftLog {
   /** Returns entries from `from` through `last`, up to `bytesMax` in total but at least one. */
   slice(from: LogIndex, last: LogIndex, bytesMax: number): Entry[] {
     invariant(from > this.beforeIndex && last <= this.lastIndex, 'slice outside the window');
+    const shift = this.head - this.beforeIndex - 1;
+    if (from === last) return [this.slots[from + shift]!];
     const entries: Entry[] = [];
     let bytes = 0;
-    const shift = this.head - this.beforeIndex - 1;
     for (let index = from; index <= last; index++) {
       const entry = this.slots[index + shift]!;
       bytes += entryBytes(entry);

@@ -14,7 +14,7 @@ export class PromptFollowers {
    * Null while all followers get entries at once, until enough of them have shown that they keep
    * up.
    */
-  private chosen: ReadonlySet<NodeId> | null = null;
+  private chosen: readonly NodeId[] | null = null;
   private endAtTick: LogIndex = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -23,7 +23,7 @@ export class PromptFollowers {
   ) {}
 
   has(id: NodeId): boolean {
-    return this.chosen === null || this.chosen.has(id);
+    return this.chosen === null || this.chosen.includes(id);
   }
 
   /**
@@ -32,18 +32,18 @@ export class PromptFollowers {
    */
   get areReplaced(): boolean {
     if (this.chosen === null) return false;
-    let left = this.chosen.size;
+    let left = this.chosen.length;
     for (const { id, isDue } of this.peers.values()) if (isDue && this.keepsUp(id)) left--;
     return left <= 0;
   }
 
   tick(): void {
     const wanted = this.wanted;
-    const kept = [...(this.chosen ?? [])].filter((id) => this.keepsUp(id));
-    if (kept.length !== wanted || this.chosen?.size !== wanted) {
+    const kept = (this.chosen ?? []).filter((id) => this.keepsUp(id));
+    if (kept.length !== wanted || this.chosen?.length !== wanted) {
       const others = [...this.peers.keys()].filter((id) => !kept.includes(id) && this.keepsUp(id));
       const chosen = [...kept, ...others].slice(0, wanted);
-      this.chosen = chosen.length === wanted ? new Set(chosen) : null;
+      this.chosen = chosen.length === wanted ? chosen : null;
     }
     this.endAtTick = this.state.log.lastIndex;
   }

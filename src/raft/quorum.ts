@@ -16,9 +16,16 @@ export function majorityOf(voters: number): number {
  */
 export function majorityValue(voters: readonly NodeId[], reached: (id: NodeId) => number): number {
   if (voters.length === 0) return Number.POSITIVE_INFINITY;
+  // This runs for each message, so the usual case needs no list.
+  if (voters.length === 3)
+    return middle(reached(voters[0]!), reached(voters[1]!), reached(voters[2]!));
   const values: number[] = [];
   for (const id of voters) insertDescending(values, reached(id));
   return values[majorityOf(voters.length) - 1]!;
+}
+
+function middle(a: number, b: number, c: number): number {
+  return Math.max(Math.min(a, b), Math.min(Math.max(a, b), c));
 }
 
 /** Like majorityValue(), but in both halves of a joint configuration. */

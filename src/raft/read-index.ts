@@ -117,7 +117,7 @@ export class LeaderReads {
  * again.
  */
 export class QuickVoters {
-  private ids: ReadonlySet<NodeId> | null = null;
+  private ids: readonly NodeId[] | null = null;
   private round = 0;
   private tick = Number.NEGATIVE_INFINITY;
 
@@ -125,11 +125,11 @@ export class QuickVoters {
    * Records a confirmed round. `answered` returns the voters that have answered it so far. It is
    * called only for a new round.
    */
-  confirmed(round: number, tick: number, answered: () => Iterable<NodeId>): void {
+  confirmed(round: number, tick: number, answered: (round: number) => readonly NodeId[]): void {
     if (round <= this.round) return;
     this.round = round;
     this.tick = tick;
-    this.ids = new Set(answered());
+    this.ids = answered(round);
   }
 
   /** Forgets the quickest voters, because other ones may be needed now. */
@@ -138,7 +138,7 @@ export class QuickVoters {
   }
 
   /** Returns the voters to ask, or null for all of them. */
-  at(tick: number): ReadonlySet<NodeId> | null {
+  at(tick: number): readonly NodeId[] | null {
     return tick - this.tick <= 1 ? this.ids : null;
   }
 }

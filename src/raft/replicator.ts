@@ -21,7 +21,7 @@ export interface HeartbeatRound {
   /** True if learners are asked too and lost messages may be detected. */
   readonly everyone: boolean;
   /** The only voters to ask, or null for all of them. */
-  readonly only: ReadonlySet<NodeId> | null;
+  readonly only: readonly NodeId[] | null;
 }
 
 interface Piece {
@@ -168,7 +168,7 @@ export class Replicator {
 
   private isAsked(peer: NodeId, { everyone, only }: HeartbeatRound): boolean {
     if (everyone) return true;
-    return only?.has(peer) ?? isVoter(this.state.configurations.latest, peer);
+    return only?.includes(peer) ?? isVoter(this.state.configurations.latest, peer);
   }
 
   /** Continues after an answer from a peer: ends its pause, and asks whether entries were lost. */

@@ -85,7 +85,7 @@ export class LogWrites {
 
   private end(): void {
     this.inFlight--;
-    if (this.inFlight > 0) return;
+    if (this.inFlight > 0 || this.waiting.length === 0) return;
     for (const resolve of this.waiting.splice(0)) resolve();
   }
 }

@@ -91,7 +91,7 @@ export class RaftDriver {
   private readonly options: RaftDriverOptions;
   private readonly writes: LogWrites;
   /** Committed entries, and the position of the next one to apply. */
-  private entries: Entry[] = [];
+  private entries: readonly Entry[] = [];
   private next = 0;
   /** Answers to requestRead(). The applier gets them before the next entries. */
   private reads: ReadReady[] = [];
@@ -152,9 +152,11 @@ export class RaftDriver {
     if (this.failed) return { ok: false, reason: 'not-leader' };
     this.options.wake();
     const proposal = this.core.propose(data, room);
+    // With spare time, a timer would wake the process once more for each entry.
+    if (this.options.clock.isBusy) this.watchCommit();
+    else if (this.times.commitWaitMs > this.stallMs) this.core.replicateNow();
     if (proposal.ok) this.times.proposed(proposal.index);
     this.schedule();
-    this.watchCommit();
     return proposal;
   }
 
@@ -166,12 +168,15 @@ export class RaftDriver {
     if (this.watchesCommit || this.core.role !== 'leader') return;
     this.watchesCommit = true;
     const index = this.core.lastLogIndex;
-    const stallMs = Math.max(stallMsMin, stallFactor * this.times.usualCommitMs);
-    this.options.clock.after(Math.min(stallMs, tickMs), () => {
+    this.options.clock.after(Math.min(this.stallMs, tickMs), () => {
       this.watchesCommit = false;
       if (this.core.commitIndex < index) this.act((core) => core.replicateNow());
       if (this.core.commitIndex < this.core.lastLogIndex && !this.failed) this.watchCommit();
     });
+  }
+
+  private get stallMs(): number {
+    return Math.max(stallMsMin, stallFactor * this.times.usualCommitMs);
   }
 
   tick(): void {
@@ -335,7 +340,7 @@ export class RaftDriver {
       let end = at + 1;
       while (end < messages.length && messages[end]!.to === to) end++;
       this.times.sent(messages[at]!);
-      transport.send(to, messages.slice(at, end));
+      transport.send(to, end - at === messages.length ? messages : messages.slice(at, end));
       at = end;
     }
   }
@@ -354,14 +359,15 @@ export class RaftDriver {
   private takeCommitted({ committed: entries, reads, write }: Effects): void {
     if (entries.length === 0 && reads.length === 0) return;
     if (entries.length > 0) this.options.applier.committed(entries);
-    for (const entry of entries) this.entries.push(entry);
+    if (entries.length > 0)
+      this.entries = this.entries.length === 0 ? entries : this.entries.concat(entries);
     for (const read of reads) this.reads.push(read);
     if (this.willApply) return;
     this.willApply = true;
     const { clock } = this.options;
-    // A quick write has ended already, and its acknowledgement should not wait for these entries.
+    // A quick write may have ended already, and its acknowledgement should not wait for much work.
     const answersFirst = write !== null && write.afterwards.length > 0 && reads.length === 0;
-    if (answersFirst) clock.nextIteration(this.applyNow);
+    if (answersFirst && clock.isBusy) clock.nextIteration(this.applyNow);
     else clock.endOfIteration(this.applyNow, 'apply');
   }
 
@@ -374,19 +380,19 @@ export class RaftDriver {
   private applyCommitted(): void {
     const { clock } = this.options;
     const begunMs = clock.monotonicMs();
-    this.guard(() => this.applyForIteration());
+    this.guard(() => this.applyForIteration(begunMs));
     const ticks = Math.floor((clock.monotonicMs() - begunMs) / tickMs);
     if (ticks > 0) this.act((core) => core.applyTook(ticks));
   }
 
-  private applyForIteration(): void {
+  private applyForIteration(begunMs: number): void {
     const { clock, applier } = this.options;
-    const endMs = clock.monotonicMs() + nodeLimits.applyMsPerIterationMax;
+    const endMs = begunMs + nodeLimits.applyMsPerIterationMax;
     let workLeft: number = nodeLimits.applyCommandsPerIterationMax;
     while (!this.failed) {
       // The core may return more entries after some were applied.
       this.executeEffects();
-      for (const read of this.reads.splice(0)) applier.readReady(read);
+      if (this.reads.length > 0) for (const read of this.reads.splice(0)) applier.readReady(read);
       if (this.next >= this.entries.length) break;
       workLeft -= this.applySome(workLeft, endMs);
       // Heartbeats and clients are served before the remaining entries are applied.

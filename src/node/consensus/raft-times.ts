@@ -47,10 +47,14 @@ export class RaftStopwatch implements RaftTimes {
     this.entryAtMs = this.clock.monotonicMs();
   }
 
+  /** For how long the measured entry has waited for its commit, or 0 if there is none. */
+  get commitWaitMs(): number {
+    return this.entry === 0 ? 0 : this.clock.monotonicMs() - this.entryAtMs;
+  }
+
   committed(through: LogIndex): void {
     if (this.entry === 0 || through < this.entry) return;
-    this.note(this.commits, this.entryAtMs);
-    const tookMs = this.clock.monotonicMs() - this.entryAtMs;
+    const tookMs = this.note(this.commits, this.entryAtMs);
     this.usualCommitMs += (tookMs - this.usualCommitMs) * weight;
     this.entry = 0;
   }
@@ -81,11 +85,13 @@ export class RaftStopwatch implements RaftTimes {
     this.heartbeats.delete(from);
     const known = this.roundTrips.get(from) ?? new LatencyHistogram();
     this.roundTrips.set(from, known);
-    this.note(known, heartbeat.atMs);
-    this.newestRoundTripMs.set(from, this.clock.monotonicMs() - heartbeat.atMs);
+    this.newestRoundTripMs.set(from, this.note(known, heartbeat.atMs));
   }
 
-  private note(histogram: LatencyHistogram, begunMs: number): void {
-    histogram.note((this.clock.monotonicMs() - begunMs) * 1000, 1);
+  /** Returns the time that it has recorded. */
+  private note(histogram: LatencyHistogram, begunMs: number): number {
+    const ms = this.clock.monotonicMs() - begunMs;
+    histogram.note(ms * 1000, 1);
+    return ms;
   }
 }

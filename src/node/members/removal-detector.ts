@@ -13,8 +13,12 @@ interface Known {
   readonly configuration: Configuration;
 }
 
+/** A node that is not out looks only this often. */
+const checkTicks = 10;
+
 export class RemovalDetector {
   private outTicks = 0;
+  private ticks = 0;
   /** True if a peer knew this node as a member, possibly before this node's own log did. */
   private wasAdmitted = false;
 
@@ -29,6 +33,7 @@ export class RemovalDetector {
    * Call it at each tick. Returns true once this node has been removed for the whole waiting time.
    */
   tick(core: RaftCore): boolean {
+    if (this.outTicks === 0 && this.ticks++ % checkTicks !== 0) return false;
     this.outTicks = this.isOut(core) ? this.outTicks + 1 : 0;
     return this.outTicks >= this.graceTicks;
   }

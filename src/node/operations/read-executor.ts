@@ -61,7 +61,7 @@ export class ReadExecutor {
       : machine.readContext(now, randomU32, counts, origin.database);
     if (spec.kind === 'session-read') spec.run(origin, context, args, origin.reply);
     else {
-      assert(spec.kind === 'read', `${spec.name} is no read`);
+      assert(spec.kind === 'read', 'a write was run as a read');
       const { tracker } = origin;
       if (tracker !== null) hooks.readTracker = tracker;
       try {

@@ -5,11 +5,30 @@
  */
 import type { IterationStage } from '../../ports.js';
 
+/** The work of one stage. It keeps its memory, which an array loses when shift() empties it. */
+class Stage {
+  private readonly runs: ((() => void) | undefined)[] = [];
+  private first = 0;
+  private end = 0;
+
+  push(run: () => void): void {
+    this.runs[this.end++] = run;
+  }
+
+  shift(): (() => void) | undefined {
+    if (this.end === 0) return undefined;
+    const run = this.runs[this.first];
+    this.runs[this.first++] = undefined;
+    if (this.first === this.end) this.first = this.end = 0;
+    return run;
+  }
+}
+
 export class IterationQueue {
-  private readonly work: (() => void)[] = [];
-  private readonly peers: (() => void)[] = [];
-  private readonly apply: (() => void)[] = [];
-  private readonly clients: (() => void)[] = [];
+  private readonly work = new Stage();
+  private readonly peers = new Stage();
+  private readonly apply = new Stage();
+  private readonly clients = new Stage();
 
   /** True from the first work or prompt input of an iteration until all has run. */
   private begun = false;
@@ -18,7 +37,10 @@ export class IterationQueue {
    * Adds work. Returns true for the first one of an iteration. The caller must then schedule run().
    */
   push(run: () => void, stage: IterationStage): boolean {
-    this[stage].push(run);
+    if (stage === 'work') this.work.push(run);
+    else if (stage === 'peers') this.peers.push(run);
+    else if (stage === 'apply') this.apply.push(run);
+    else this.clients.push(run);
     const isFirst = !this.begun;
     this.begun = true;
     return isFirst;

@@ -36,7 +36,7 @@ export class LogClock {
    */
   constructor(
     private readonly clock: Pick<Clock, 'elapsedMs'>,
-    private readonly wall: () => number | null,
+    private readonly wall: (elapsedMs: number) => number | null,
     private readonly slewMaxMs: () => number = () => Number.POSITIVE_INFINITY,
   ) {}
 
@@ -47,7 +47,7 @@ export class LogClock {
 
   /** Starts the clock of a leader. */
   start(logMs: number): void {
-    this.set(logMs);
+    this.set(logMs, this.clock.elapsedMs());
   }
 
   /**
@@ -67,11 +67,12 @@ export class LogClock {
    * waited for its commit or this node was paused. The time since then is added.
    */
   observed(stampMs: number, cameMs = this.clock.elapsedMs()): void {
-    const bound = this.lowerBoundAfter(stampMs, cameMs);
+    const nowMs = this.clock.elapsedMs();
+    const bound = this.lowerBoundAfter(stampMs, cameMs, nowMs);
     // A delayed timestamp does not set the clock back, which would lose the possible difference of
     // clock rates since the last current timestamp.
-    if (this.isLate && this.now() >= bound) return;
-    this.set(bound);
+    if (this.isLate && this.advanceTo(nowMs) >= bound) return;
+    this.set(bound, nowMs);
   }
 
   /**
@@ -79,21 +80,25 @@ export class LogClock {
    * may have been ahead, and the log's time would not advance until this clock has caught up.
    */
   led(stampMs: number, cameMs = this.clock.elapsedMs()): void {
-    const bound = this.lowerBoundAfter(stampMs, cameMs);
-    this.now();
-    if (bound > this.value) this.set(bound);
+    const nowMs = this.clock.elapsedMs();
+    const bound = this.lowerBoundAfter(stampMs, cameMs, nowMs);
+    this.advanceTo(nowMs);
+    if (bound > this.value) this.set(bound, nowMs);
   }
 
   /**
    * Returns the log's time as whole Unix ms. It never goes back between two observed timestamps.
    */
   now(): number {
+    return this.advanceTo(this.clock.elapsedMs());
+  }
+
+  private advanceTo(now: number): number {
     // Until the clock runs, reads get an estimate on which no expiry depends.
-    if (!this.live) return Math.floor(Math.max(this.value, this.wall() ?? 0));
-    const now = this.clock.elapsedMs();
+    if (!this.live) return Math.floor(Math.max(this.value, this.wall(now) ?? 0));
     const elapsed = Math.max(0, now - this.atMs);
     const free = this.value + elapsed;
-    const offset = (this.wall() ?? free) - free;
+    const offset = (this.wall(now) ?? free) - free;
     const bound = Math.abs(offset) > this.slewMaxMs() ? 0 : elapsed * slewMax;
     this.value = free + Math.max(-bound, Math.min(bound, offset));
     this.atMs = now;
@@ -101,8 +106,7 @@ export class LogClock {
   }
 
   /** Returns the lower bound of the log's time after this timestamp was applied. */
-  private lowerBoundAfter(madeMs: number, cameMs: number): number {
-    const atMs = this.clock.elapsedMs();
+  private lowerBoundAfter(madeMs: number, cameMs: number, atMs: number): number {
     const stampMs = madeMs + (atMs - cameMs) * slowest;
     const { lowerBound } = this;
     const before = lowerBound === null ? 0 : lowerBound.value + (atMs - lowerBound.atMs) * slowest;
@@ -114,9 +118,9 @@ export class LogClock {
     return value;
   }
 
-  private set(value: number): void {
+  private set(value: number, atMs: number): void {
     this.value = value;
-    this.atMs = this.clock.elapsedMs();
+    this.atMs = atMs;
     this.live = true;
   }
 }

@@ -104,14 +104,12 @@ export class WallClocks {
   }
 
   /** Returns the Unix time in ms, or null if no majority of clocks agrees. */
-  nowMs(): number | null {
-    const { clock } = this.options;
-    const nowMs = clock.monotonicMs();
-    if (nowMs - this.foundAtMs > foundMsMax) {
+  nowMs(elapsedMs = this.options.clock.elapsedMs()): number | null {
+    if (elapsedMs - this.foundAtMs > foundMsMax) {
       this.found = this.find(this.offsets());
-      this.foundAtMs = nowMs;
+      this.foundAtMs = elapsedMs;
     }
-    return this.found === null ? null : this.found + clock.elapsedMs();
+    return this.found === null ? null : this.found + elapsedMs;
   }
 
   private get ownOffset(): number {

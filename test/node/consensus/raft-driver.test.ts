@@ -1,5 +1,5 @@
 /** The order in which the driver reports results to the core (requirements 4, 9, 46, 47). */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { TgError } from '../../../src/errors.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { configEntry, configurationOf, restoredLog, three } from '../../raft/support.js';
@@ -74,9 +74,33 @@ describe('RaftDriver', () => {
     expect(told).toMatchObject([{ kind: 'heartbeat-request', round: 0, leaderCommit: index }]);
   });
 
-  it('acknowledges a quick write before it applies the entries that came with it', async () => {
+  it.each([false, true])(
+    'turns to all followers if a commit is late (busy: %s)',
+    async (isBusy) => {
+      const { driver, clock } = await leader();
+      clock.isBusy = isBusy;
+      const replicateNow = vi.spyOn(driver.core, 'replicateNow');
+      const timers: (() => void)[] = [];
+      clock.after = (_, run) => {
+        timers.push(run);
+        return () => {};
+      };
+      driver.propose(new Uint8Array(1));
+      clock.pass(1);
+      driver.propose(new Uint8Array(1));
+      expect(replicateNow).not.toHaveBeenCalled();
+      clock.pass(2);
+      expect(timers).toHaveLength(isBusy ? 1 : 0);
+      if (isBusy) timers[0]!();
+      else driver.propose(new Uint8Array(1));
+      expect(replicateNow).toHaveBeenCalledTimes(1);
+    },
+  );
+
+  it('acknowledges a quick write before it applies other entries, if it is busy', async () => {
     const world = follower();
     const { clock, sent, applied } = world;
+    clock.isBusy = true;
     const nextIteration: (() => void)[] = [];
     clock.nextIteration = (run) => void nextIteration.push(run);
     appendTo(world, world.driver.core.term, 5, 4);

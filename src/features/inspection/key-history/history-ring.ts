@@ -160,14 +160,17 @@ export class HistoryRing {
    * Returns the newest changes after a log index by clients of this node, at most `countMax`,
    * beginning with the newest.
    */
-  ofNodeAfter(node: number, index: number, countMax: number): RecordedEvent[] {
-    const found: RecordedEvent[] = [];
+  ofNodeAfter(node: number, index: number, countMax: number): ReportedSender[] {
+    const { changes } = this;
+    const found: ReportedSender[] = [];
     const oldest = Math.max(0, this.count - this.capacity);
     for (let nth = this.count - 1; nth >= oldest && found.length < countMax; nth--) {
       if (!this.isAfter(nth, index, Number.POSITIVE_INFINITY)) break;
       const at = (nth & this.mask) * wordsPerChange;
-      if (this.changes[at + Word.sender] === 0) continue;
-      if (nodeIn(this.changes[at + Word.rest]!) === node) found.push(this.read(nth));
+      const sender = changes[at + Word.sender]!;
+      if (sender === 0 || nodeIn(changes[at + Word.rest]!) !== node) continue;
+      const place = changes[at + Word.place]!;
+      found.push({ index: this.indexAt(at), place, hash: changes[at + Word.hash]!, sender, node });
     }
     return found;
   }
@@ -193,8 +196,12 @@ export class HistoryRing {
   /** Returns whether a change comes after this place in this log entry. */
   private isAfter(nth: number, index: number, place: number): boolean {
     const at = (nth & this.mask) * wordsPerChange;
-    const found = this.entries[(this.changes[at + Word.entry]! & this.mask) * 2]!;
+    const found = this.indexAt(at);
     return found > index || (found === index && this.changes[at + Word.place]! > place);
+  }
+
+  private indexAt(at: number): number {
+    return this.entries[(this.changes[at + Word.entry]! & this.mask) * 2]!;
   }
 
   private read(nth: number): RecordedEvent {
