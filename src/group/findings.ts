@@ -63,7 +63,7 @@ export function mergeFindings(found: readonly Finding[], hasLeader: boolean): Fi
   const all = hasLeader
     ? found
     : [
-        finding('no-leader', null, 'No leader: writes wait.'),
+        finding('no-leader', null, 'No leader: writes fail.'),
         ...found.filter(({ check }) => check !== 'no-leader'),
       ];
   const merged = new Map<string, Finding>();

@@ -51,6 +51,11 @@ describe('the page says', () => {
       { maxmemory: 4 * MB, lately: { ...lately, bytesPerMinute: MB / 60 } },
       /limit is reached in 3 hours/,
     ],
+    [
+      'no forecast once the growth has ended',
+      { maxmemory: 4 * MB, lately: { ...lately, bytesPerMinute: MB, recentBytesPerMinute: 0 } },
+      /^(?!.*limit is reached)/,
+    ],
     ['full and quiet', full, /^Memory is full\. No key was evicted in the last minute\./],
     [
       'full',

@@ -67,7 +67,7 @@ it.each<[string, string, ClusterNodes]>([
   ],
   ['Healthy, but there is only one voter.', 'With three nodes, any one can fail.', cluster([n1!])],
   [
-    'No leader: writes wait.',
+    'No leader: writes fail.',
     `${remedies['no-leader']} n2 has been unreachable for 20 s. n3 is unreachable. ` +
       remedies.unreachable,
     {
@@ -98,9 +98,9 @@ it('is not healthy with a stuck queue, and names one that grows', () => {
     return sentenceOf({ cluster: cluster([n1!, n2!, n3!]), queues, ...others });
   };
   expect(say('stuck', { stuck: 1 }).title).toBe(
-    'The queue mail grows to 50 jobs, and no worker has taken one for 40 s.',
+    'The queue “mail” grows to 50 jobs, and no worker has taken one for 40 s.',
   );
-  expect(say('grows', { growing: 1 }).more).toBe(`The queue mail grows: it has 50 jobs. ${all}`);
+  expect(say('grows', { growing: 1 }).more).toBe(`The queue “mail” grows: it has 50 jobs. ${all}`);
 });
 
 it('says why there is no leader', () => {
@@ -110,7 +110,7 @@ it('says why there is no leader', () => {
   const silentTwo = cluster([n1!, row('n2', silent), row('n3', silent)], null);
   const says = { standing: { behindMs: null } } as NodeFacts;
   expect(whyNoLeader({ ...silentTwo, nodes: [row('n1', { says })] })).toBe(
-    'n2 and n3 are unreachable: 2 of 3 voters are needed. Reads wait too.',
+    'n2 and n3 are unreachable: 2 of 3 voters are needed. Reads fail too.',
   );
 });
 

@@ -20,13 +20,13 @@ it.each<[string, string, Partial<QueuePage>]>([
     { total: 2, silent: ['n3'] },
   ],
   [
-    'The queue mail has 4,000 jobs, and no worker has taken one for 45 s.',
+    'The queue “mail” has 4,000 jobs, and no worker has taken one for 45 s.',
     `2 more queues or groups are stuck. ${advice}`,
     { queues: [stuck], stuck: 3 },
   ],
   [
-    'The group billing of mail in database 2 has 3 jobs and no living worker.',
-    `The queue a:b grows: it has 4,000 jobs. ${advice}`,
+    'The group “billing” of “mail” in database 2 has 3 jobs and no living worker.',
+    `The queue “a:b” grows: it has 4,000 jobs. ${advice}`,
     {
       queues: [queue({ db: 2, groups: [group({})] }), queue({ key: 'a%3Ab', state: 'grows' })],
       ...{ stuck: 1, growing: 1 },

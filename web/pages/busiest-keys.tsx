@@ -76,7 +76,7 @@ export function BusiestKeys() {
   return (
     <div class="page">
       {page === null ? (
-        <PageSummary title="Busiest keys" />
+        <PageSummary title="Busiest keys" isLoading={refusal === null} />
       ) : (
         <PageSummary title={titleOf(page)} more={meaningOf(page)} />
       )}

@@ -127,7 +127,9 @@ export function Charts() {
   if (figures === null) {
     return (
       <div class="page">
-        <PageSummary title="Charts">{chosen}</PageSummary>
+        <PageSummary title="Charts" isLoading={refusal === null}>
+          {chosen}
+        </PageSummary>
         {refusal !== null && <Empty icon="warn" isBad title="No data" more={refusal} />}
       </div>
     );

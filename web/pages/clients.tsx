@@ -78,7 +78,7 @@ function Page({ slow, children }: PageProps) {
   if (clients === null) {
     return (
       <div class="page">
-        <PageSummary title="Clients" />
+        <PageSummary title="Clients" isLoading={refusal === null} />
         {refusal !== null && (
           <Empty icon="warn" isBad title="Clients could not be loaded" more={refusal} />
         )}

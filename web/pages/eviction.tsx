@@ -27,7 +27,7 @@ export function Eviction() {
   if (view === null) {
     return (
       <div class="page">
-        <PageSummary title="Eviction" />
+        <PageSummary title="Eviction" isLoading={refusal === null} />
         {refusal !== null && <Empty icon="silent" isBad title="No response" more={refusal} />}
       </div>
     );

@@ -164,7 +164,7 @@ export function Queues() {
   if (page === null) {
     return (
       <div class="page">
-        <PageSummary title="Queues" />
+        <PageSummary title="Queues" isLoading={refusal === null} />
         {refusal !== null && (
           <Empty icon="warn" isBad title="Queues could not be loaded" more={refusal} />
         )}

@@ -56,7 +56,7 @@ export function Search() {
   if (value === null || value.indexes.length === 0) {
     return (
       <div class="page">
-        <PageSummary title="Search" />
+        <PageSummary title="Search" isLoading={value === null && refusal === null} />
         {refusal !== null && (
           <Empty icon="warn" isBad title="Indexes could not be loaded" more={refusal} />
         )}

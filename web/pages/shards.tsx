@@ -125,7 +125,7 @@ export function Shards() {
   if (status === null) {
     return (
       <div class="page">
-        <PageSummary title="Shards" />
+        <PageSummary title="Shards" isLoading={refusal === null} />
         {refusal !== null && (
           <Empty icon="warn" isBad title="Shards could not be loaded" more={refusal} />
         )}

@@ -39,12 +39,10 @@ export function LeaderLost() {
     <div class="lost-bar" role="alert">
       <Icon name="warn" />
       <div>
-        <h2>No leader{own !== null && ` in the shard ${own}`}. Writes wait, nothing is lost.</h2>
-        <p>
-          {nodes === null
-            ? 'The nodes elect a new one, which takes a second or two.'
-            : whyNoLeader(nodes)}
-        </p>
+        <h2>
+          No leader{own !== null && ` in the shard ${own}`}. Commands wait briefly, then fail.
+        </h2>
+        <p>{nodes === null ? 'The nodes are electing a new one.' : whyNoLeader(nodes)}</p>
       </div>
       <p class="clock" aria-hidden="true">
         ≥ {about(now - leaderlessSince)}

@@ -212,7 +212,7 @@ describe('the page Nodes', () => {
     const { page } = opened;
     await leads(page).waitFor();
     await Promise.all(gone.map((id) => cluster.kill(id)));
-    await page.getByRole('heading', { name: 'No leader. Writes wait' }).waitFor();
+    await page.getByRole('heading', { name: 'No leader. Commands wait briefly' }).waitFor();
     await page.getByText('2 of 3 voters are needed').waitFor();
     await page.getByText(`can still read from ${kept}`).waitFor();
     await picture(page, 'leader-lost-wide');

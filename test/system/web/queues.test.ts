@@ -76,9 +76,11 @@ it('names a queue that grows and a group without a living worker', async () => {
   await link().click();
 
   await page
-    .getByRole('heading', { name: /^The queue mail (grows to|has) 4,000 jobs, and no/ })
+    .getByRole('heading', { name: /^The queue “mail” (grows to|has) 4,000 jobs, and no/ })
     .waitFor();
-  await page.getByText('The group billing of orders has 3 jobs and no living worker.').waitFor();
+  await page
+    .getByText('The group “billing” of “orders” has 3 jobs and no living worker.')
+    .waitFor();
   await expect
     .poll(() => rowsOf('Queues').allInnerTexts())
     .toEqual([
@@ -97,7 +99,7 @@ it('names a queue that grows and a group without a living worker', async () => {
 });
 
 it('shows that the queue still grows', async () => {
-  const title = open.page.getByRole('heading', { name: /^The queue mail grows to 4,/ });
+  const title = open.page.getByRole('heading', { name: /^The queue “mail” grows to 4,/ });
   await waitFor('the title', async () => {
     await push(1);
     return (await title.count()) > 0 || null;

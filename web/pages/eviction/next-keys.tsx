@@ -123,6 +123,7 @@ export function NextKeys({ isFull }: { isFull: boolean }) {
           Refresh
         </button>
       </header>
+      {seen === null && errorText === null && <Empty icon="again" title="Loading…" />}
       {errorText !== null && (
         <Empty icon="silent" isBad title="Keys could not be loaded" more={errorText} />
       )}

@@ -121,7 +121,7 @@ export function Queues({ view, limit }: { view: Eviction; limit: Limit }) {
   const kept = lasting <= 0 ? '' : ` Keys without a TTL are never evicted (${count(lasting)}).`;
   return (
     <div class="queues">
-      <Queue title="Main queue" figure={figureOf(main, view)} parts={usesParts(main)}>
+      <Queue title="Main area" figure={figureOf(main, view)} parts={usesParts(main)}>
         {`${mainQueueText}${kept}`}
       </Queue>
       <p class="queue-arrow">
@@ -130,7 +130,7 @@ export function Queues({ view, limit }: { view: Eviction; limit: Limit }) {
         twice
       </p>
       <Queue title="Probation" figure={percent(share)} parts={newParts(share)}>
-        {`New keys start here. Next eviction: ${isNext ? 'this queue' : 'main queue'}.`}
+        {`New keys start here. Next eviction: ${isNext ? 'from here' : 'from the main area'}.`}
       </Queue>
       <Out perMinute={view.lately.evictedPerMinute} />
     </div>

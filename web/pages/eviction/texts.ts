@@ -7,8 +7,8 @@ export interface Limit {
   readonly share: number;
   readonly text: string;
   /**
-   * Ms until the limit is reached, at the rate of the last hour. Null if the usage does not grow,
-   * or if this is not known yet.
+   * Ms until the limit is reached, at the rate of the last hour or minute, whichever is lower. Null
+   * if the usage does not grow, or if this is not known yet.
    */
   readonly fullInMs: number | null;
   readonly isMemory: boolean;
@@ -26,7 +26,9 @@ export function limitOf({ maxmemory, maxkeys, usedBytes, keys, lately }: Evictio
   if (maxmemory === 0 && maxkeys === 0) return null;
   const isMemory = maxkeys === 0 || (maxmemory > 0 && memory >= number);
   const left = isMemory ? maxmemory - usedBytes : maxkeys - keys;
-  const perMinute = isMemory ? lately.bytesPerMinute : lately.keysPerMinute;
+  const average = isMemory ? lately.bytesPerMinute : lately.keysPerMinute;
+  const recent = isMemory ? lately.recentBytesPerMinute : lately.recentKeysPerMinute;
+  const perMinute = Math.min(average, recent ?? average);
   const fullInMs = (left / perMinute) * 60_000;
   const isKnown = perMinute > 0 && lately.overMs >= rateMsMin && fullInMs < forecastMsMax;
   return {
@@ -173,7 +175,7 @@ export function reason(row: EvictionRow): string {
     case 'idle-longest':
       return 'No TTL, and least recently used';
     case 'proven':
-      return `${capital(times[uses ?? 2]!)}: moves to the main queue`;
+      return `${capital(times[uses ?? 2]!)}: moves to the main area`;
     case 'small':
       return 'Counts as used twice because it is small';
     case 'paid':

@@ -21,7 +21,7 @@ function useObstacle(): string | null {
   const missing = ['eval', 'json.set'].find((command) => !may(command));
   if (missing !== undefined) return `Changes need permission to run ${missing.toUpperCase()}.`;
   if (!mayChange('eval')) return 'Read-only mode is on. Turn it off in the user menu.';
-  return leaderlessSince === null ? null : 'No leader: writes wait.';
+  return leaderlessSince === null ? null : 'No leader: writes fail.';
 }
 
 /** Sends a change and shows that it was done. The user can undo it. */

@@ -153,7 +153,7 @@ function Head({ place, list, onNew, onShowTree }: HeadProps) {
             type="button"
             aria-label="New key"
             disabled={isLost}
-            title={isLost ? 'No leader: writes wait.' : undefined}
+            title={isLost ? 'No leader: writes fail.' : undefined}
             onClick={onNew}
           >
             <Icon name="add" />
@@ -221,7 +221,7 @@ function Chosen({ place, found, chosen, onClear }: ChosenProps) {
   return (
     <div class="pane-foot chosen stays">
       <b>{count(chosen.size)} selected</b>
-      {isLost && <span class="hint">Writes wait for a leader.</span>}
+      {isLost && <span class="hint">Writes need a leader.</span>}
       {chosen.size >= chosenMax && found > chosenMax && (
         <a href={linkToAll(place)}>All {count(found)}…</a>
       )}

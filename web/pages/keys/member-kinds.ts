@@ -103,5 +103,5 @@ export function useMemberObstacle(type: CollectionType): string | null {
   const missing = missingRight(type, rights);
   if (missing !== null) return `Changes need permission to run ${missing}.`;
   if (!rights.mayChange('eval')) return 'Read-only mode is on. Turn it off in the user menu.';
-  return leaderlessSince === null ? null : 'No leader: writes wait.';
+  return leaderlessSince === null ? null : 'No leader: writes fail.';
 }

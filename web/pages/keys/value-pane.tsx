@@ -72,7 +72,7 @@ async function edit(at: KeyAt): Promise<void> {
 /** Returns why nothing can be changed now. Null if it can. */
 function useObstacle(value: Value | null): string | null {
   const { leaderlessSince } = useStore(cluster);
-  if (leaderlessSince !== null) return 'No leader: writes wait.';
+  if (leaderlessSince !== null) return 'No leader: writes fail.';
   return value !== null && value.length > keptBytesMax ? tooLong : null;
 }
 
@@ -90,7 +90,7 @@ function DeleteButton({ at }: { at: KeyAt }) {
         class="icon-btn"
         type="button"
         aria-label="Delete this key"
-        title={leaderlessSince === null ? 'Delete this key' : 'No leader: writes wait.'}
+        title={leaderlessSince === null ? 'Delete this key' : 'No leader: writes fail.'}
         disabled={leaderlessSince !== null}
         onClick={() => void tryDelete()}
       >

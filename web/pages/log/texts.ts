@@ -126,7 +126,7 @@ export function sentence(page: LogPage, nowMs: number): string {
   const { lately, majority, disks, lastIndex, commitIndex, leader } = page;
   if (leader === null) {
     const open = lastIndex - commitIndex;
-    if (open <= 0) return 'No leader: writes wait.';
+    if (open <= 0) return 'No leader: writes fail.';
     return `No leader: ${plural(open, 'entry waits', 'entries wait')} for a majority.`;
   }
   const stuck = waiting(page, nowMs);

@@ -113,7 +113,7 @@ function Confirm({ counted, action, onBegun }: ConfirmProps) {
   const ttlMs = action === 'expire' ? msOfText(ttlText) : null;
   const isSure = typed.replace(/[\s,.]/g, '') === String(keys);
   const missing = [
-    ...(leaderlessSince === null ? [] : ['No leader: writes wait.']),
+    ...(leaderlessSince === null ? [] : ['No leader: writes fail.']),
     ...(action === 'expire' && ttlMs === null ? ['Enter a TTL, such as 30 m.'] : []),
     ...(isSure ? [] : [`Type ${keys} to confirm.`]),
   ];

@@ -38,7 +38,7 @@ export interface Votes {
   /** Voters that are up to date. */
   readonly ready: readonly string[];
   readonly needed: number;
-  /** Number of these voters that can fail now. Negative if writes wait already. */
+  /** Number of these voters that can fail now. Negative if writes fail already. */
   readonly spare: number;
 }
 
@@ -73,15 +73,12 @@ export function whyNoLeader({ nodes, voters }: ClusterNodes): string {
   const needed = Math.floor(voters.length / 2) + 1;
   const who = `${joined(silent)} ${silent.length === 1 ? 'is' : 'are'} unreachable`;
   if (voters.length - silent.length >= needed) {
-    return (
-      `${silent.length === 0 ? '' : `${who}. `}The other nodes elect a new leader, which takes a ` +
-      'second or two.'
-    );
+    return `${silent.length === 0 ? '' : `${who}. `}The other nodes are electing a new leader.`;
   }
   const readers = nodes.filter(readsOld).map(({ id }) => id);
   const reads =
     readers.length === 0
-      ? 'Reads wait too.'
+      ? 'Reads fail too.'
       : `Clients that sent READONLY can still read from ${joined(readers)}.`;
   return `${who}: ${needed} of ${voters.length} voters are needed. ${reads}`;
 }

@@ -9,11 +9,11 @@ function impactOf({ leader, ...cluster }: ClusterNodes, node: NodeRow): Impact {
   const health = healthOf(node);
   if (health === 'silent' || health === 'new') return ['bad', 'silent', 'unreachable now'];
   const { ready, spare } = votesOf({ leader, ...cluster });
-  if (spare < 0) return ['bad', 'not-done', 'writes already wait'];
+  if (spare < 0) return ['bad', 'not-done', 'writes already fail'];
   if (ready.includes(node.id) && spare === 0) {
     return ['bad', 'not-done', 'writes stop until it is back'];
   }
-  if (node.id === leader) return ['wait', 'clock', 'writes pause for 1–2 s'];
+  if (node.id === leader) return ['wait', 'clock', 'writes pause for an election'];
   return ['ok', 'done', 'no impact'];
 }
 

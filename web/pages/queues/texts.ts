@@ -8,7 +8,8 @@ import type {
 import { keyTitle } from '../../data/bytes.js';
 import { about, count, joined, plural } from '../../data/format.js';
 
-const nameOf = ({ key, db }: QueueRow) => `${keyTitle(key)}${db === 0 ? '' : ` in database ${db}`}`;
+const nameOf = ({ key, db }: QueueRow) =>
+  `“${keyTitle(key)}”${db === 0 ? '' : ` in database ${db}`}`;
 
 function queueSentence(queue: QueueRow): string {
   const { state, length, stuckMs, change } = queue;
@@ -19,7 +20,7 @@ function queueSentence(queue: QueueRow): string {
 }
 
 function groupSentence(queue: QueueRow, { name, state, lag, pending }: GroupRow): string {
-  const group = `The group ${keyTitle(name)} of ${nameOf(queue)}`;
+  const group = `The group “${keyTitle(name)}” of ${nameOf(queue)}`;
   const jobs = lag === null ? 'jobs' : plural(lag + pending, 'job');
   return state === 'grows'
     ? `${group} falls behind: it has ${jobs}.`

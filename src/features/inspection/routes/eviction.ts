@@ -57,6 +57,8 @@ function latelyOf({ metricHistory }: Parts): Eviction['lately'] {
     evictedPerMinute: Math.round(sum(recent) / minutes(recent.length)),
     bytesPerMinute: Math.round(growth(columns.memoryBytes)),
     keysPerMinute: Math.round(growth(columns.keys)),
+    recentBytesPerMinute: Math.round(growth(columns.memoryBytes.slice(-recentRows - 1))),
+    recentKeysPerMinute: Math.round(growth(columns.keys.slice(-recentRows - 1))),
   };
 }
 

@@ -109,5 +109,8 @@ export interface Eviction {
     readonly evictedPerMinute: number;
     readonly bytesPerMinute: number;
     readonly keysPerMinute: number;
+    /** The growth in the last minute alone. Nodes before 0.8.0 do not report it. */
+    readonly recentBytesPerMinute?: number;
+    readonly recentKeysPerMinute?: number;
   };
 }
