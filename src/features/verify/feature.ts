@@ -48,7 +48,7 @@ export const verify: HttpFeature<Extension> = {
         'Age of the last comparison of the nodes.',
         secondsOf(last && ageMsOf(server, last)),
       ),
-      gauge('verify_unchecked_nodes', 'Nodes that it could not check.', unchecked),
+      gauge('verify_unchecked_nodes', 'Nodes that the last comparison left out.', unchecked),
     ];
   },
 };

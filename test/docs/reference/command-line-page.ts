@@ -10,8 +10,8 @@ The argument is what the verb acts on, and everything else is a named option. Ea
 
 | exit code | meaning |
 | --- | --- |
-| 0 | The command succeeded. |
-| 1 | The command failed; its message says why. |
+| 0 | The command succeeded, or the node has stopped as requested. |
+| 1 | The command failed; its message says why. A port may be in use, or the node was removed. |
 | 2 | An argument, an option or a setting is wrong. |
 | 3 | A node has stopped because its data is damaged, its disk fails, or it has found a bug. |`;
 

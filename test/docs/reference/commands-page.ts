@@ -1,15 +1,15 @@
 /** Generates docs/reference/commands.md from the table of commands of a node. */
 import { lackingCommands, laterCommands } from '../../../src/server/acl/later-commands.js';
 import type { AnySpec, CommandTable } from '../../../src/server/command-table.js';
+import { indexesLevel } from '../../../src/statemachine/api/entries.js';
 import { lackingTypes, whyLacking } from '../../../src/statemachine/specs/lacking-types.js';
 import { alternatives, notes, sections } from './command-notes.js';
 import { code, contents, page, plain, table } from './markdown.js';
 
-const intro = `Commands, replies and error texts follow Redis 7.2 unless a note says otherwise.
-[Redis compatibility](../compatibility.md) has what differs for whole types and features.
-\`COMMAND DOCS\` returns the arguments of a command. A command with a level needs at least that
-[cluster level](../upgrading.md#cluster-level), which a new cluster has; so do some options of
-later releases. A write is refused if it would make one value larger than \`maxmemory\`.`;
+const intro = `Commands, replies and error texts follow Redis unless a note says otherwise.
+[Redis compatibility](../compatibility.md) has the versions, and what differs for whole types.
+\`COMMAND DOCS\` returns the arguments of a command.
+A write is refused if it would make one value larger than \`maxmemory\`.`;
 
 const ownTitle = 'Commands of tgcache';
 /** All clusters that this version can be a member of have at least this level. */
@@ -42,15 +42,27 @@ function notesOf({ name }: Entry): string {
   return own.map(([, note]) => note).join(' ');
 }
 
-function levelOf({ spec: { level = 1 } }: Entry): string {
-  return level > usualLevel ? `Level ${level}.` : '';
+function levelsTable(entries: readonly Entry[]): string {
+  // The commands of search run at one node, and the entries that they log have the level.
+  const levelOf = ({ spec, group }: Entry) =>
+    group === 'search' ? indexesLevel : (spec.level ?? 1);
+  const later = entries.filter((entry) => entry.group !== 'tgcache' && levelOf(entry) > usualLevel);
+  const rows = [...new Set(later.map(levelOf))]
+    .sort((a, b) => a - b)
+    .map((level) => {
+      const names = later
+        .filter((entry) => levelOf(entry) === level)
+        .map(({ name }) => code(shown(name)));
+      return [String(level), names.join(', ')];
+    });
+  return table(['level', 'commands'], rows);
 }
 
 function redisTable(entries: readonly Entry[]): string {
   const rows = entries.map((entry) => [
     code(shown(entry.name)),
     plain(entry.spec.summary),
-    `${notesOf(entry)} ${levelOf(entry)}`.trim(),
+    notesOf(entry),
   ]);
   return table(['command', 'what it does', 'differences and notes'], rows);
 }
@@ -110,7 +122,7 @@ export function commandsPage(commands: CommandTable): string {
   );
   return page('All commands', [
     intro,
-    contents([...sections.map(({ title }) => title), ownTitle, 'Refused']),
+    contents([...sections.map(({ title }) => title), ownTitle, 'Refused', 'In older clusters']),
     ...sections.flatMap(({ title, group, intro = '' }) => [
       `## ${title}`,
       intro,
@@ -121,5 +133,8 @@ export function commandsPage(commands: CommandTable): string {
     '## Refused',
     'These commands of Redis 8.8 and Valkey 9.1 get an error. Rules of users may still name them.',
     refusedTable(commands),
+    '## In older clusters',
+    'These commands of Redis need a [cluster level](../older-clusters.md), as do some options.',
+    levelsTable(entries),
   ]);
 }

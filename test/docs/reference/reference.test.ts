@@ -5,11 +5,13 @@ import { makeProgram } from '../../../cmd/program.js';
 import { startNode } from '../../harness/scenario/index.js';
 import { commandLinePage } from './command-line-page.js';
 import { commandsPage } from './commands-page.js';
+import { metricsPage, scrape } from './metrics-page.js';
 import { settingsPage } from './settings-page.js';
 
 const pages = {
   'command-line': async () => commandLinePage(await makeProgram('', true)),
   settings: settingsPage,
+  metrics: async () => metricsPage(await scrape()),
   commands: async () => commandsPage((await startNode()).server.table),
 };
 

@@ -7,7 +7,7 @@ export const settingNotes: Readonly<Record<string, string>> = {
   'keep-prefixes': 'See [Eviction](../eviction.md).',
   'command-memory-limit': 'See [Limits](../limits.md#work-and-memory-of-one-command).',
   'command-work-limit': 'After an upgrade, it and `command-memory-limit` are 0 until you set them.',
-  'default-ttl': 'Protected keys are those of `keep-prefixes`.',
+  'default-ttl': 'See [protected keys](../eviction.md#what-is-never-evicted).',
   'read-consistency':
     'With `lease-all` every node has a [lease](../consistency.md#leases), with `lease` only the ' +
     'leader.',
@@ -31,7 +31,9 @@ export const settingNotes: Readonly<Record<string, string>> = {
     'A node whose data may be older refuses local reads, and empties ' +
     '[client-side caches](../watching.md).',
   'replace-after': 'See [Spare nodes](../production.md#spare-nodes).',
-  requirepass: 'It counts until [`ACL SETUSER`](../access.md) sets one for all nodes.',
+  requirepass:
+    '`CONFIG SET` changes one node, but [all](../access.md#requirepass) once `ACL SETUSER` has ' +
+    'set a password, or shards share their users.',
   'protected-mode': 'What counts is the password of the default user.',
   maxclients: 'It is lower if the process may not open that many files (`ulimit -n`).',
   'io-processes':
@@ -40,9 +42,10 @@ export const settingNotes: Readonly<Record<string, string>> = {
   'client-output-buffer-limit':
     'A client is closed at the limit. 0 means no limit except 2 GiB of memory.',
   'notify-keyspace-events':
-    '`CONFIG SET` changes [all nodes](../compatibility.md#keyspace-notifications).',
+    'See [Keyspace notifications](../compatibility.md#keyspace-notifications).',
   'cluster-secret': 'It has 16 to 512 characters.',
   'undo-window': 'See [Undo a mistake](../undo.md).',
+  'restore-from': 'It never replaces data. See [Restore](../backups.md#restore).',
   'backup-dir': 'See [Backups](../backups.md).',
   'queue-stuck-ms':
     'Only [queues](../queues.md) with jobs count. Set it above the time of your longest job.',

@@ -19,9 +19,12 @@ const changes = [
     'It is in the log, and the same on all nodes. `CONFIG SET` at any node changes it. Flags, ' +
       'environment and file only have an effect when the cluster is created.',
   ],
+  ['becomes shared', 'Each node has its own value, until a command sets one for all nodes.'],
   ['first start', 'It is shared, and only set when the cluster is created.'],
   ['at start', 'It needs a restart of the node.'],
 ];
+
+const becomeShared = ['requirepass', 'notify-keyspace-events'];
 
 const otherTitles = ['Options of a node', 'Conditions', 'Without an effect', 'Not supported'];
 
@@ -43,12 +46,16 @@ function valuesOf({ schema }: Setting): string {
   if (kind === undefined) return '';
   // A maximum of two billion or more only guards the arithmetic.
   const range = Number(max) >= 2 ** 31 - 1 ? `${min} or more` : `${min} to ${max}`;
-  return kind === 'size' ? `size, ${withUnits(range)}` : `${range}${unit ? ` (${unit})` : ''}`;
+  const auto = schema.safeParse('auto').success ? ', or `auto`' : '';
+  return kind === 'size'
+    ? `size, ${withUnits(range)}${auto}`
+    : `${range}${unit ? ` (${unit})` : ''}`;
 }
 
 function rowOf(setting: Setting): string[] {
   const { name, live, clusterWide, doc } = setting;
-  const change = clusterWide ? (live ? 'shared' : 'first start') : live ? 'live' : 'at start';
+  const ofNode = becomeShared.includes(name) ? 'becomes shared' : live ? 'live' : 'at start';
+  const change = clusterWide ? (live ? 'shared' : 'first start') : ofNode;
   const byDefault = setting.default === '' ? 'empty' : code(withUnits(setting.default));
   const meaning = `${plain(doc)} ${settingNotes[name] ?? ''}`.trim();
   return [code(name), byDefault, valuesOf(setting), change, meaning];

@@ -33,16 +33,18 @@ async function type(text: string): Promise<string> {
     .join('\n')
     .replace(/\b7[2-5]01\b/g, (port) => String(ports.get(port)))
     .replaceAll('tgcache-node', `${process.execPath} ${program}`);
-  variables.push(...text.split('\n').filter((line) => /^(export |\w+=)/.test(line)));
+  variables.push(...text.split('\n').filter((line) => /^(export |\w+=')/.test(line)));
   // As in all tests, nodes on a busy machine get a long election timeout.
   const env = { ...process.env, TGCACHE_ELECTION_TIMEOUT_MS: '5000' };
   return (await promisify(execFile)('sh', ['-ec', script], { cwd, env })).stdout;
 }
 
+const asApp = 'REDISCLI_AUTH=app-secret redis-cli $tls --user app';
+
 /** Sends a command for each key as the application, and returns the replies. */
 async function onAllKeys(port: number, command: (key: string) => string): Promise<string[]> {
   const lines = keys.map(command).join('\\n');
-  const out = await type(`printf '${lines}\\n' | redis-cli $tls $app -c -p ${port}`);
+  const out = await type(`printf '${lines}\\n' | ${asApp} -c -p ${port}`);
   return out.split('\n').filter((line) => line !== '' && !line.startsWith('-> Redirected'));
 }
 const values = (port: number) => onAllKeys(port, (key) => `get ${key}`);
