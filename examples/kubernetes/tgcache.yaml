@@ -1,4 +1,14 @@
-# Three nodes, each on a machine of its own. Further replicas become spares.
+# `npm run manifest` writes this file from the chart. Edit only a copy of it.
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: tgcache
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: tgcache }
+---
 apiVersion: v1
 kind: Service
 metadata:
@@ -26,15 +36,6 @@ spec:
     - { name: clients, port: 7001 }
     - { name: http, port: 8001 }
 ---
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: tgcache
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels: { app: tgcache }
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -51,14 +52,18 @@ spec:
     metadata:
       labels: { app: tgcache }
     spec:
-      # The node ends itself after at most 30 seconds.
-      terminationGracePeriodSeconds: 40
+      automountServiceAccountToken: false
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
         runAsGroup: 1000
         fsGroup: 1000
         seccompProfile: { type: RuntimeDefault }
+      volumes:
+        - { name: scratch, emptyDir: {} }
+      # The node ends itself after at most 30 seconds.
+      terminationGracePeriodSeconds: 40
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -73,76 +78,87 @@ spec:
                   matchLabels: { app: tgcache }
       containers:
         - name: node
-          image: tgcache:local
+          image: "tgcache:local"
           imagePullPolicy: IfNotPresent
-          command:
-            - sh
-            - -c
-            - |
-              case "$TGCACHE_ID" in
-                tgcache-[012])
-                  export TGCACHE_INITIAL_CLUSTER="$FIRST_NODES" ;;
-                *)
-                  export TGCACHE_JOIN="$SEEDS" TGCACHE_SPARE=yes ;;
-              esac
-              exec tgcache-node start
-          env:
-            - name: TGCACHE_ID
-              valueFrom:
-                fieldRef: { fieldPath: metadata.name }
-            - name: FIRST_NODES
-              value: "tgcache-0=tgcache-0.tgcache-peers:17001,\
-                tgcache-1=tgcache-1.tgcache-peers:17001,\
-                tgcache-2=tgcache-2.tgcache-peers:17001"
-            - name: SEEDS
-              value: "tgcache-0.tgcache-peers:17001,\
-                tgcache-1.tgcache-peers:17001,\
-                tgcache-2.tgcache-peers:17001"
-            - name: TGCACHE_CLIENT_ADVERTISE
-              value: $(TGCACHE_ID).tgcache-peers:7001
-            - name: TGCACHE_PEER_ADVERTISE
-              value: $(TGCACHE_ID).tgcache-peers:17001
-            - name: TGCACHE_HTTP_ADVERTISE
-              value: $(TGCACHE_ID).tgcache-peers:8001
-            - name: TGCACHE_MAXMEMORY
-              value: auto
-            # Clients stay at the address of the service.
-            - { name: TGCACHE_MAINT_NOTIFICATIONS, value: "no" }
-            # Only shards have a name (README.md).
-            - { name: TGCACHE_SHARD_NAME, value: "" }
-            - name: TGCACHE_REQUIREPASS
-              valueFrom:
-                secretKeyRef: { name: tgcache, key: password }
-            - name: TGCACHE_CLUSTER_SECRET
-              valueFrom:
-                secretKeyRef: { name: tgcache, key: cluster-secret }
-          ports:
-            - { name: clients, containerPort: 7001 }
-            - { name: http, containerPort: 8001 }
-            - { name: peers, containerPort: 17001 }
-          startupProbe:
-            httpGet: { path: /livez, port: http }
-            periodSeconds: 2
-            failureThreshold: 30
-          livenessProbe:
-            httpGet: { path: /livez, port: http }
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: { path: /readyz, port: http }
-            periodSeconds: 2
-            timeoutSeconds: 2
-          # The node stays below this limit, and `maxmemory auto` gives the keys what fits.
-          resources:
-            requests: { cpu: "1", memory: 2Gi }
-            limits: { memory: 2Gi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
+            - { name: scratch, mountPath: /scratch }
             - { name: data, mountPath: /data }
+          command:
+            - sh
+            - -c
+            - |
+              if [ "${TGCACHE_ID##*-}" -lt 3 ]; then
+                export TGCACHE_INITIAL_CLUSTER="$FIRST_NODES"
+              else
+                export TGCACHE_JOIN="$SEEDS" TGCACHE_SPARE=yes
+              fi
+              exec tgcache-node start
+          env:
+            - name: NAMESPACE
+              valueFrom:
+                fieldRef: { fieldPath: metadata.namespace }
+            - name: DOMAIN
+              value: $(NAMESPACE).svc.cluster.local
+            - name: TLS
+              value: ""
+            - name: TGCACHE_REQUIREPASS
+              valueFrom:
+                secretKeyRef: { name: "tgcache", key: password }
+            - name: TGCACHE_CLUSTER_SECRET
+              valueFrom:
+                secretKeyRef: { name: "tgcache", key: cluster-secret }
+            - name: TGCACHE_SECOND_CLUSTER_SECRET
+              valueFrom:
+                secretKeyRef: { name: "tgcache", key: second-cluster-secret, optional: true }
+            - name: TGCACHE_ID
+              valueFrom:
+                fieldRef: { fieldPath: metadata.name }
+            - name: FIRST_NODES
+              value: tgcache-0=tgcache-0.tgcache-peers:17001,tgcache-1=tgcache-1.tgcache-peers:17001,tgcache-2=tgcache-2.tgcache-peers:17001
+            - name: SEEDS
+              value: tgcache-0.tgcache-peers:17001,tgcache-1.tgcache-peers:17001,tgcache-2.tgcache-peers:17001
+            - name: TGCACHE_CLIENT_ADVERTISE
+              value: $(TGCACHE_ID).tgcache-peers.$(DOMAIN):7001
+            - name: TGCACHE_PEER_ADVERTISE
+              value: $(TGCACHE_ID).tgcache-peers:17001
+            - name: TGCACHE_HTTP_ADVERTISE
+              value: $(TGCACHE_ID).tgcache-peers.$(DOMAIN):8001
+            # These are the options for tgcache-node in `kubectl exec`.
+            - name: CONNECT
+              value: --connect $(TGCACHE_CLIENT_ADVERTISE) $(TLS)
+            - { name: TGCACHE_SHARD_NAME, value: "" }
+            # A full cache evicts any key by default. For locks and jobs, see docs/eviction.md.
+            - { name: TGCACHE_MAINT_NOTIFICATIONS, value: "no" }
+            - { name: TGCACHE_MAXMEMORY, value: "auto" }
+          ports:
+            - { name: clients, containerPort: 7001 }
+            - { name: http, containerPort: 8001 }
+            - { name: peers, containerPort: 17001 }
+          startupProbe:
+            httpGet: { path: /livez, port: http, scheme: HTTP }
+            periodSeconds: 2
+            failureThreshold: 30
+          livenessProbe:
+            httpGet: { path: /livez, port: http, scheme: HTTP }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: http, scheme: HTTP }
+            periodSeconds: 2
+            timeoutSeconds: 2
+          # The service needs a moment to stop sending new connections here.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "3"] }
+          # The node stays below this limit, and `maxmemory auto` gives the keys what fits.
+          resources:
+            requests: { cpu: "2", memory: 2Gi }
+            limits: { memory: 2Gi }
   volumeClaimTemplates:
     - metadata:
         name: data

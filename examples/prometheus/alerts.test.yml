@@ -346,3 +346,18 @@ tests:
             exp_annotations:
               summary: a has found a damaged file
               action: Check the disk. Replace the node unless cluster status says that it is repaired.
+
+  - name: an upload fails, and a later one succeeds
+    interval: 1m
+    input_series:
+      - { series: 'node_systemd_unit_state{instance="a", name="tgcache-backup.service", state="failed"}', values: "0 1 0" }
+      - { series: 'node_systemd_unit_state{instance="a", name="tgcache-backup.service", state="inactive"}', values: "1 0 1" }
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: TgcacheUploadFails
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: a, name: tgcache-backup.service, state: failed }
+            exp_annotations:
+              summary: The last backup of a to object storage has failed
+              action: Read the reason with journalctl --unit tgcache-backup.
+      - { eval_time: 2m, alertname: TgcacheUploadFails }

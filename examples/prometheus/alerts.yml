@@ -60,6 +60,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has written no backup for two days"
           action: Check the disk with backup-dir, and read the reason in the log of the node.
+      - alert: TgcacheUploadFails
+        # This needs a node exporter with --collector.systemd on the machine of the timer.
+        expr: node_systemd_unit_state{name="tgcache-backup.service", state="failed"} == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "The last backup of {{ $labels.instance }} to object storage has failed"
+          action: Read the reason with journalctl --unit tgcache-backup.
       - alert: TgcacheCertificateExpires
         expr: tgcache_certificate_due == 1
         labels: { severity: warning }

@@ -13,3 +13,7 @@ scrape_configs:
     basic_auth:
       username: monitoring
       password_file: monitoring-password
+  # For TgcacheUploadFails, add the node exporter of the machine that uploads backups.
+  # - job_name: node
+  #   static_configs:
+  #     - targets: ["10.0.0.1:9100"]

@@ -1,6 +1,6 @@
 /**
  * The programs of others that tests run. A test fails where one is missing, and says what to
- * install. `.ci/tools` installs those that test/system needs.
+ * install. `.ci/tools` installs those of the gate, and with --all those of all test/system.
  */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
@@ -21,6 +21,13 @@ const redis8Folder = 'node_modules/.cache/redis-8';
 export const redis8 = path.join(compiled('..'), redis8Folder, 'bin/redis-server');
 const valkey9Folder = 'node_modules/.cache/valkey-9';
 export const valkey9 = path.join(compiled('..'), valkey9Folder, 'bin/valkey-server');
+
+const cached = (file: string) => path.join(compiled('..'), 'node_modules/.cache', file);
+export const helm = cached('helm/bin/helm');
+/** The folder with etcd, kubectl and the servers of Kubernetes. */
+export const kubernetes = cached('kubernetes/bin');
+/** The image has Debian's rclone, which is too old to be an S3 server. */
+export const newRclone = cached('rclone/bin/rclone');
 
 /** The path of a Node.js whose major version differs from the one that runs the tests. */
 export const otherNode =
@@ -55,6 +62,12 @@ const tools = {
   promtool: [apt('prometheus'), 'promtool', '--version'],
   'docker-compose': [apt('docker-compose'), 'docker-compose', '--version'],
   'systemd-analyze': [apt('systemd'), 'systemd-analyze', '--version'],
+  ip: [apt('iproute2'), 'ip', 'netns', 'list'],
+  // These run only in a sandbox, where they cannot find the user's clusters and accounts.
+  helm: ['.ci/tools --all', 'test', '-x', helm],
+  kubernetes: ['.ci/tools --all', 'test', '-x', `${kubernetes}/kube-apiserver`],
+  'an S3 server': ['.ci/tools --all', 'test', '-x', newRclone],
+  rclone: [apt('rclone'), 'test', '-x', '/usr/bin/rclone'],
   curl: [apt('curl'), 'curl', '--version'],
   openssl: [apt('openssl'), 'openssl', 'version'],
   prlimit: [apt('util-linux'), 'prlimit', '--version'],
@@ -76,7 +89,6 @@ const tools = {
   ],
   // Only test/soak and `npm run queues` need the following ones.
   root: ['run the tests as root', 'sh', '-c', '[ $(id -u) = 0 ]'],
-  ip: [apt('iproute2'), 'ip', 'netns', 'list'],
   pip: [apt('python3-pip'), pipPython, '-m', 'pip', '--version'],
   'new-redis-py': ["pip install 'redis>=7'", pipPython, '-c', 'import redis.maint_notifications'],
   django: [

@@ -53,7 +53,7 @@ export function releaseFolder(release: Release): string {
   const commit = commits[release];
   const made = path.join(cache, commit);
   if (existsSync(made)) return made;
-  const archive = archiveOf(release, commit);
+  const archive = archiveOf(release, commit, ['src', 'cmd', 'package.json']);
   mkdirSync(cache, { recursive: true });
   const dir = mkdtempSync(path.join(cache, 'making-'));
   try {
@@ -69,10 +69,16 @@ export function releaseFolder(release: Release): string {
   return made;
 }
 
+/** Returns the text that a file of the repository had in a release. */
+export function releasedFile(release: Release, name: string): string {
+  const input = archiveOf(release, commits[release], [name]);
+  return execFileSync('tar', ['-xO'], { input, encoding: 'utf8' });
+}
+
 /** An installed package has no history, a shallow clone only the end of it. */
-function archiveOf(release: Release, commit: string): Buffer {
+function archiveOf(release: Release, commit: string, names: readonly string[]): Buffer {
   try {
-    const args = ['-C', root, 'archive', commit, 'src', 'cmd', 'package.json'];
+    const args = ['-C', root, 'archive', commit, ...names];
     return execFileSync('git', args, { stdio: 'pipe', maxBuffer: 64 * 1024 * 1024 });
   } catch (cause) {
     const what = `commit ${commit}, which is release ${release}`;

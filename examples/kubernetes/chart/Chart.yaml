@@ -1,0 +1,5 @@
+apiVersion: v2
+name: tgcache
+description: A linearizable, replicated cache that speaks the Redis protocol
+version: 0.8.0
+appVersion: 0.8.0

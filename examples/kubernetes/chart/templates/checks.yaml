@@ -1,0 +1,76 @@
+{{- /* Refuses values that cannot work, and changes that would lose data or the majority. */}}
+{{- $values := .Values }}
+{{- $namespace := .Release.Namespace }}
+{{- $memory := include "tgcache.bytes" $values.memory | int64 }}
+{{- $replicas := add $values.voters $values.spares }}
+
+{{- if not (regexMatch "^[a-z][a-z0-9-]{0,39}$" .Release.Name) }}
+  {{- fail "The name of the release must begin with a letter, and have at most 40 of a-z 0-9 -" }}
+{{- end }}
+{{- if lt $memory 536870912 }}
+  {{- fail "memory must be at least 512Mi" }}
+{{- end }}
+{{- if and $values.backup.remote (not $values.backup.secret) }}
+  {{- fail "backup.remote needs backup.secret, with the variables that define the remote" }}
+{{- end }}
+{{- if and $values.restore.from (not $values.backup.remote) }}
+  {{- fail "restore.from needs backup.remote, where the backup is" }}
+{{- end }}
+{{- $own := "id|data-dir|.*-listen|.*-advertise|initial-cluster|join|spare|learner|shard-name|restore-from|requirepass|.*cluster-secret|http-tls.*|tls-(port|replication|peer-names|.*-file)" }}
+{{- range keys (default dict $values.settings) }}
+  {{- if regexMatch (printf "^(%s)$" $own) . }}
+    {{- fail (printf "settings.%s is managed by the chart: remove it" .) }}
+  {{- end }}
+{{- end }}
+{{- with and $values.existingSecret (lookup "v1" "Secret" $namespace $values.existingSecret) }}
+  {{- $data := default dict .data }}
+  {{- range compact (list "password" "cluster-secret" (ternary "monitoring-password" "" $values.monitoring.enabled)) }}
+    {{- if not (get $data .) }}
+      {{- fail (printf "The secret %s needs the key %s" $values.existingSecret .) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- /* Disks outlive their release, so they also show what a new installation would leave out. */}}
+{{- $shards := include "tgcache.shards" . | fromYaml }}
+{{- $claims := (lookup "v1" "PersistentVolumeClaim" $namespace "").items }}
+{{- range $shard, $name := include "tgcache.sets" (list .Release.Name 26) | fromYaml }}
+  {{- range $claims }}
+    {{- $claim := .metadata.name }}
+    {{- if not (regexMatch (printf "^data-%s-[0-9]+$" $name) $claim) }}
+    {{- else if not (hasKey $shards $shard) }}
+      {{- fail (printf "shards: the keys of the shard %s would be lost. Run 'tgcache-node shard remove %s', and then 'kubectl delete statefulset,pvc --selector app=%s'" $shard $shard $name) }}
+    {{- else if and $.Release.IsInstall $values.restore.from }}
+      {{- fail (printf "restore.from needs empty disks, but %s exists. Delete it, or install without restore.from to use its data" $claim) }}
+    {{- else if and (ge (regexFind "[0-9]+$" $claim | int64) $replicas) (not (include "tgcache.installed" (list $ $name))) }}
+      {{- fail (printf "voters and spares leave out the disk %s, whose node may vote. Use the earlier numbers, or delete it if its member was removed" $claim) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- range $name := $shards }}
+{{- with include "tgcache.installed" (list $ $name) | fromYaml }}
+  {{- if and (ne (int .voters) (int $values.voters)) (or $values.spares (gt .replicas .voters)) }}
+    {{- fail "voters can change only without spares, whose pods would change their role. Set spares to 0 in an upgrade of its own" }}
+  {{- end }}
+  {{- if and (lt $memory (include "tgcache.bytes" .memory | int64)) (not $values.allowLessMemory) }}
+    {{- fail (printf "memory: less than %s evicts the keys that no longer fit. To accept that, set allowLessMemory" .memory) }}
+  {{- end }}
+  {{- if or (ne (include "tgcache.bytes" .disk) (include "tgcache.bytes" $values.disk)) (ne .storageClass $values.storageClass) }}
+    {{- fail (printf "disk and storageClass of a StatefulSet cannot change. Enlarge its claims, run 'kubectl delete statefulset %s --cascade=orphan', and upgrade with only this change" $name) }}
+  {{- end }}
+  {{- if ne (empty .tls) (empty $values.tls.secret) }}
+    {{- fail "tls.secret: nodes with and without TLS cannot form a majority. Uninstall, which keeps the disks, and install again" }}
+  {{- end }}
+  {{- if and .domain (not (hasSuffix (print ".svc." $values.clusterDomain) .domain)) .tls }}
+    {{- fail "clusterDomain: the nodes would refuse each other's certificates. Uninstall, which keeps the disks, and install again" }}
+  {{- end }}
+  {{- $secret := default $.Release.Name $values.existingSecret }}
+  {{- range list (list .secret $secret "cluster-secret") (list .secret $secret "password") (list .tls $values.tls.secret "ca.crt") }}
+    {{- $old := index . 0 }}{{ $new := index . 1 }}{{ $key := index . 2 }}
+    {{- if and (ne $old $new) (ne (lookup "v1" "Secret" $namespace $old | dig "data" $key "") (lookup "v1" "Secret" $namespace $new | dig "data" $key "")) }}
+      {{- fail (printf "The secret %s must have the same %s as %s, or restarted nodes would be cut off" $new $key $old) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- end }}

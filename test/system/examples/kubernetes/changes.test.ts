@@ -1,0 +1,59 @@
+/** Changes a running installation, with pods as processes. */
+import { expect, it } from 'vitest';
+import { chart } from '../../../harness/deployment/control-plane.js';
+import { releasedFile } from '../../cluster/upgrade/releases.js';
+import { Installation, readPage } from './installation.js';
+
+const cache = new Installation();
+const upgrade = (values: string) =>
+  cache.box.run(`helm upgrade --install tgcache ${chart} --wait --set ${values}`);
+const expectInfo = (line: string) =>
+  cache.box.until(
+    `exec/tgcache-0 sh -c 'REDISCLI_AUTH=$TGCACHE_REQUIREPASS \
+      redis-cli -h tgcache -p 7001 info raft' | grep -x '${line}.'`,
+  );
+
+it('applies the plain manifest over the released one, and then adopts it', async () => {
+  const page = readPage();
+  const rollout = 'kubectl rollout status statefulset tgcache';
+  cache.box.write('released.yaml', releasedFile('0.7.0', 'examples/kubernetes/tgcache.yaml'));
+  await cache.type(page.take('--from-literal=password'));
+  await cache.type(`kubectl apply --filename released.yaml; ${rollout}`);
+  const keys = await cache.writeDuring('plain', () =>
+    cache.type(`${page.take('kubectl apply')}; ${rollout}`),
+  );
+  await cache.expectKeys(keys, 'plain', 'cluster', 'sentinel');
+  await cache.type(page.take('--take-ownership'));
+  await upgrade('existingSecret=tgcache,spares=1');
+  await expectInfo('spares:tgcache-3');
+  await cache.expectKeys(keys, 'plain');
+});
+
+it('grows to five voters, and shrinks only after their members are removed', async () => {
+  await cache.type(readPage().take('helm install'));
+  const keys = await cache.writeDuring('plain', async () => {
+    await upgrade('voters=5');
+    await expectInfo('voters:tgcache-0,tgcache-1,tgcache-2,tgcache-3,tgcache-4');
+    await expect(upgrade('voters=3')).rejects.toThrow('tgcache-prepare');
+  });
+  expect(await cache.box.run('cat logs/tgcache-prepare-*')).toContain('-3 is still a member');
+  expect(await cache.box.run('kubectl get sts tgcache -o jsonpath={.spec.replicas}')).toBe('5');
+  for (const id of ['tgcache-4', 'tgcache-3']) await cache.admin(`member remove ${id}`);
+  await upgrade('voters=3');
+  await expectInfo('voters:tgcache-0,tgcache-1,tgcache-2');
+  await cache.expectKeys(keys, 'plain');
+});
+
+it('grows to two shards, and shrinks only after one is removed', async () => {
+  const page = readPage();
+  await upgrade('shards=1');
+  const keys = await cache.writeDuring('cluster', () => upgrade('shards=2'));
+  const { shards } = JSON.parse(await cache.admin('shard status --json'));
+  expect(shards).toHaveLength(2);
+  for (const { report } of shards) expect(report.keys).toBeGreaterThan(keys / 4);
+  await expect(upgrade('shards=1')).rejects.toThrow('the keys of the shard b would be lost');
+  await cache.type(page.take('shard remove'));
+  await cache.type(page.take('delete statefulset,pvc'));
+  await upgrade('shards=1');
+  await cache.expectKeys(keys, 'plain', 'cluster', 'sentinel');
+});
