@@ -1,9 +1,18 @@
-# `npm pack` in the repository makes the package.
-FROM node:24-slim
-COPY tgcache-*.tgz /tmp/
-RUN npm install --global /tmp/tgcache-*.tgz \
-  && rm /tmp/tgcache-*.tgz \
+# In the root of a clone: docker build --tag tgcache:local --file examples/docker/Dockerfile .
+FROM node:24-bookworm-slim AS build
+WORKDIR /source
+COPY . .
+RUN node .ci/release.mjs --package-only \
+  && npm install --global --prefix /installed ./release/tgcache-*.tgz
+
+FROM node:24-bookworm-slim
+# Backups need rclone, and the jobs of the Helm chart also redis-cli.
+RUN apt-get update \
+  && apt-get install --yes --no-install-recommends ca-certificates rclone redis-tools \
+  && rm -rf /var/lib/apt/lists/* \
   && install -d -o node -g node -m 700 /data
+COPY --from=build /installed /usr/local
+COPY examples/rclone/tgcache-backup /usr/local/bin/
 USER node
 VOLUME /data
 ENV TGCACHE_DATA_DIR=/data \

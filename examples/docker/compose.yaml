@@ -1,7 +1,7 @@
 # Three nodes. Applications join the network `tgcache` and connect to n1:7001, n2:7001 and n3:7001.
 
 x-node: &node
-  build: .
+  build: { context: ../.., dockerfile: examples/docker/Dockerfile }
   # The node stays below this limit, and `maxmemory auto` gives the keys what fits.
   mem_limit: 2g
   restart: unless-stopped
@@ -13,6 +13,7 @@ x-node: &node
 
 x-settings: &settings
   TGCACHE_INITIAL_CLUSTER: n1=n1:17001,n2=n2:17001,n3=n3:17001
+  # A full cache evicts any key by default. For locks and jobs, see docs/eviction.md.
   TGCACHE_MAXMEMORY: auto
   # Clients stay at the address that they were given, such as a published port.
   TGCACHE_MAINT_NOTIFICATIONS: "no"
