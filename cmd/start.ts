@@ -141,7 +141,7 @@ async function serve(config: NodeConfig, logger: Logger, configFile: string | nu
   const { startNode } = await import('../src/assembly/start-node.js');
   const { processHeap } = await import('../src/assembly/process-memory.js');
   const starting = startNode(config, {
-    heap: processHeap(),
+    heap: processHeap(logger),
     logger,
     configFile,
     onShutdownCommand: () => stop.ask('SHUTDOWN'),

@@ -3,11 +3,13 @@ import { totalmem } from 'node:os';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { measureMemory, runInNewContext } from 'node:vm';
 import { KiB, MiB } from '../limits.js';
+import type { Logger } from '../log.js';
 import type { Heap } from '../node/memory/garbage.js';
 import type { DetectedMemory } from '../node/memory/node-memory.js';
 import { residentBytes } from '../server/metrics/memory.js';
 import { localNodes } from '../settings/sources.js';
 import { cgroupLimit } from './cgroup-memory.js';
+import { allocatorTrimmer } from './trim-allocator.js';
 
 /** Returns this node's part of the memory of its container, or else of the machine. */
 export function detectMemory(): DetectedMemory {
@@ -30,7 +32,7 @@ function oldSpaceBytes(): number {
 }
 
 /** Only a node that has the process to itself may use this. */
-export function processHeap(): Heap {
+export function processHeap(logger: Pick<Logger, 'warn'>): Heap {
   setFlagsFromString('--expose-gc');
   const gc: (options?: { type: 'minor' | 'major'; flavor?: 'last-resort' }) => void =
     runInNewContext('gc');
@@ -56,6 +58,7 @@ export function processHeap(): Heap {
         ? gc({ type: 'major', flavor: 'last-resort' })
         : gc(),
     collectInSteps,
+    trimAllocator: allocatorTrimmer(logger),
     // The maximum size is fixed at the start of the process, but V8 reads this factor each time.
     letYoungSpaceGrow: (mayGrow) =>
       setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`),

@@ -13,7 +13,7 @@ vi.mock('node:v8', () => ({
 
 it('buffers grow without collections only up to 1.5 times the limit of the heap', () => {
   vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, v8: '13.6' });
-  const heap = processHeap();
+  const heap = processHeap(console);
   const flagsAt = (bytes: number) => {
     flags.length = 0;
     statistics.external_memory = bytes;

@@ -34,6 +34,8 @@ export interface Heap {
   /** Also returns the free pages of the heap to the system, which takes longer. */
   collectAndShrink(): void;
   collectInSteps(): Promise<unknown>;
+  /** Returns the pages of freed buffers to the system. */
+  trimAllocator(): void;
   letYoungSpaceGrow(mayGrow: boolean): void;
   /** Spares the collections that V8 would start only because buffers have grown. */
   letBuffersGrow(mayGrow: boolean): void;
@@ -74,7 +76,8 @@ export class Garbage {
   private readonly load: HeavyLoad;
   private readonly youngBuffers = new BufferLimit();
   private readonly oldBuffers = new BufferLimit();
-  private readonly resident = new BufferLimit();
+  /** The least resident size since the process was last shrunk. */
+  private leastResidentBytes = 0;
   private checksAfterCommand = 0;
   /** True while clients could make a busy node use the share. It must rather be slow than die. */
   private isShort = false;
@@ -118,11 +121,21 @@ export class Garbage {
     this.checkResident(shares);
   };
 
+  /** What earlier commands have left must be returned, because the next one may need all of it. */
   private checkResident(shares: MemoryShares): void {
     const bytes = this.heap.residentBytes();
-    const isShort = bytes > usefulBytes(shares) + shares.unused;
-    const growthBytesMax = isShort ? shares.garbage * oldBuffersPart : Number.POSITIVE_INFINITY;
-    if (this.resident.hasGrown(bytes, growthBytesMax)) this.heap.collectAndShrink();
+    this.leastResidentBytes = Math.min(this.leastResidentBytes, bytes);
+    const bytesMax = Math.max(
+      usefulBytes(shares) + shares.unused,
+      this.leastResidentBytes + shares.garbage * oldBuffersPart,
+    );
+    if (bytes > bytesMax) this.shrink();
+  }
+
+  private shrink(): void {
+    this.heap.collectAndShrink();
+    this.heap.trimAllocator();
+    this.leastResidentBytes = this.heap.residentBytes();
   }
 
   private get bufferBytes(): number {

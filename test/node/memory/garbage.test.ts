@@ -29,6 +29,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       collectYoung: () => done.push('young'),
       collect: () => done.push('all'),
       collectAndShrink: () => done.push('shrunk'),
+      trimAllocator: () => done.push('trimmed'),
       collectInSteps: async () => done.push('in steps'),
       letYoungSpaceGrow: (mayGrow) => mayGrow || done.push('fixed'),
       letBuffersGrow: (mayGrow) => mayGrow && done.push('buffers may grow'),
@@ -62,7 +63,7 @@ it.each([
 });
 
 it.each([
-  [420, ['fixed', 'shrunk']],
+  [420, ['fixed', 'shrunk', 'trimmed', 'shrunk', 'trimmed']],
   [150, ['fixed']],
 ])('within a command, at %i of 512 MiB, does %j', (resident, expected) => {
   const { garbage, now, done } = start(512, { resident });

@@ -1,0 +1,41 @@
+/**
+ * Returns the free pages of glibc's allocator to the system. By itself, glibc returns only those at
+ * the end of its heap, so one small buffer can hold the memory of many large ones. Node.js has no
+ * function for this, so a library calls malloc_trim(3).
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import type { Logger } from '../log.js';
+
+type Trim = (keptBytes: number) => void;
+
+interface ForeignFunctions {
+  load(library: string): { func(declaration: string): Trim };
+}
+
+/** Without the library, the function that is returned warns at its first call. */
+export function allocatorTrimmer(
+  logger: Pick<Logger, 'warn'>,
+  load: (name: string) => ForeignFunctions = createRequire(import.meta.url),
+): () => void {
+  // Other allocators return their free pages by themselves.
+  if (!usesGlibc()) return () => {};
+  try {
+    const trim = load('koffi').load('libc.so.6').func('int malloc_trim(size_t)');
+    return () => trim(0);
+  } catch (error) {
+    const text =
+      'costly commands can exceed memory-limit, as the package koffi could not be loaded: ' +
+      'install tgcache on this machine, with its optional dependencies';
+    let hasWarned = false;
+    return () => {
+      if (!hasWarned) logger.warn({ error: String(error) }, text);
+      hasWarned = true;
+    };
+  }
+}
+
+export function usesGlibc(): boolean {
+  const libraries = '/proc/self/maps';
+  return existsSync(libraries) && /\/libc(\.so\.6|-2\.)/.test(readFileSync(libraries, 'latin1'));
+}

@@ -1,0 +1,29 @@
+import { execFileSync } from 'node:child_process';
+import { expect, it, vi } from 'vitest';
+import { compiled } from '../../jepsen-lite/node-cluster.js';
+import { allocatorTrimmer, usesGlibc } from '../../src/assembly/trim-allocator.js';
+
+it('the memory of freed buffers is returned, although others lie between them', () => {
+  const program = `
+    import { processHeap } from ${JSON.stringify(compiled('src/assembly/process-memory.js'))};
+    const heap = processHeap(console);
+    const buffers = Array.from({ length: 1000 }, () => Buffer.alloc(100_000, 1));
+    const before = heap.residentBytes();
+    for (const at of buffers.keys()) if (at % 50 !== 49) buffers[at] = null;
+    heap.collect();
+    heap.collectAndShrink();
+    heap.trimAllocator();
+    console.log(before - heap.residentBytes(), buffers.length);`;
+  const printed = execFileSync(process.execPath, ['--input-type=module', '-e', program]);
+  expect(Number.parseInt(String(printed), 10)).toBeGreaterThan(usesGlibc() ? 70e6 : -10e6);
+});
+
+it('a node that needs the library and lacks it warns once', () => {
+  const warn = vi.fn();
+  const trim = allocatorTrimmer({ warn }, () => {
+    throw new Error('not installed');
+  });
+  trim();
+  trim();
+  expect(warn).toHaveBeenCalledTimes(usesGlibc() ? 1 : 0);
+});
