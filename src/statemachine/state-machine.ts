@@ -225,6 +225,7 @@ export class StateMachine {
    * it in separate event loop iterations until it returns true.
    */
   prepare(data: Uint8Array): boolean {
+    this.command = null;
     return this.preparation.prepare(data);
   }
 

@@ -33,6 +33,8 @@ export class Budget {
   /** The error of a command that was refused, with which its script must end. */
   private refused: string | null = null;
   private isInTransaction = false;
+  /** The work of the commands and scripts of the running transaction. */
+  private transactionSteps = 0;
   /** Size of the counted replies of the running transaction, which are sent when it has ended. */
   private replyBytes = 0;
   /**
@@ -50,12 +52,13 @@ export class Budget {
 
   /** For work that was accepted earlier, and that each node repeats at a time of its own. */
   withoutLimits<T>(run: () => T): T {
-    const { stepsMax, bytesMax } = this;
+    const { stepsMax, bytesMax, transactionSteps } = this;
     this.limit(0, 0);
     try {
       return run();
     } finally {
       this.limit(stepsMax, bytesMax);
+      this.transactionSteps = transactionSteps;
     }
   }
 
@@ -89,8 +92,17 @@ export class Budget {
     return refusal === null;
   }
 
-  /** Counts work that the size of the data bounds. Only a script can repeat it without an end. */
+  /** Counts work that the size of the data bounds. Scripts and transactions can repeat it. */
   visited(steps: number): void {
+    this.addToTransaction(steps);
+    this.visitedForReply(steps);
+  }
+
+  /**
+   * Counts the work of a reply that may be streamed. Transactions must not count it, because only
+   * the node of the client does it.
+   */
+  visitedForReply(steps: number): void {
     if (this.isInScript) this.steps += Math.floor(steps);
     this.noteGarbage(steps * comparedBytesPerStep);
   }
@@ -128,7 +140,23 @@ export class Budget {
     this.isInTransaction = true;
   }
 
+  /** Counts work that every node does, and that a script counts in another way. */
+  addToTransaction(steps: number): void {
+    if (this.isInTransaction && !this.isInScript) this.transactionSteps += Math.floor(steps);
+  }
+
+  /** Call before each command of a transaction. Returns false after sending its error. */
+  admitsQueued(reply: Pick<ReplySink, 'error'>): boolean {
+    if (this.transactionSteps <= this.stepsMax) return true;
+    reply.error(
+      `ERR the transaction needs more work than ${workLimitSetting} allows (${this.stepsMax} ` +
+        'steps), so this command did not run: split the transaction, or raise the limit',
+    );
+    return false;
+  }
+
   endTransaction(): void {
+    this.transactionSteps = 0;
     this.isInTransaction = false;
     this.replyBytes = 0;
   }
@@ -140,8 +168,10 @@ export class Budget {
     this.refused = null;
   }
 
-  endScript(): void {
+  /** `luaSteps` are those of its code and its calls, which have limits of their own. */
+  endScript(luaSteps: number): void {
     this.isInScript = false;
+    this.addToTransaction(Math.max(this.steps, luaSteps));
     this.steps = 0;
     this.bytes = 0;
     this.undoBytes = 0;
@@ -176,7 +206,8 @@ export class Budget {
 /** The budget of a result whose size shows only while it is collected, perhaps in later steps. */
 export class Allowance {
   bytesLeft: number;
-  private stepsLeft: number;
+  steps = 0;
+  private readonly stepsMax: number;
 
   /** Each member takes these steps, and this memory in addition to what take() is given. */
   constructor(
@@ -185,7 +216,7 @@ export class Allowance {
     private readonly memberBytes = 0,
   ) {
     this.bytesLeft = budget.bytesLeft;
-    this.stepsLeft = budget.stepsLeft;
+    this.stepsMax = budget.stepsLeft;
   }
 
   /** Counts one member. @throws CapacityError */
@@ -198,8 +229,8 @@ export class Allowance {
 
   /** @throws CapacityError */
   work(steps: number): void {
-    this.stepsLeft -= steps;
-    if (this.stepsLeft < 0) throw new CapacityError(this.budget.refuseWork());
-    this.budget.visited(steps);
+    this.steps += steps;
+    if (this.steps > this.stepsMax) throw new CapacityError(this.budget.refuseWork());
+    this.budget.visitedForReply(steps);
   }
 }

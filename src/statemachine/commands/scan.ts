@@ -34,7 +34,7 @@ function keys(context: ReadContext, args: Args, reply: ReplySink): void {
   keyspace.budget.visited(2 * keyspace.slotLimit);
   const glob = new LimitedGlob(pattern, keyspace.budget);
   const wants: KeyTest = (...key) => all || glob.matches(...key);
-  replyKeys(keyspace, database, wants, reply, undefined, () => glob.finish());
+  replyKeys(keyspace, database, wants, reply, undefined, () => glob.finish(true));
 }
 
 function scan(context: ReadContext, args: Args, reply: ReplySink): void {

@@ -16,6 +16,7 @@ import { textOfBytes } from '../bytes/latin1.js';
 import { commandCode, databaseOf, opcodeOf, varintBytesMax } from '../entries/batch-format.js';
 import { ABSENT } from '../keyspace/keyspace-view.js';
 import { databaseOfKey, keyLengthOf, keyWord } from '../keyspace/records/record-table.js';
+import { stepsOfChange } from '../scripts/call-costs.js';
 import { applyWrite } from '../specs/apply-write.js';
 import {
   type ApplyContext,
@@ -311,6 +312,7 @@ export function makeExecReadSpec(
       try {
         for (let index = 2; index < args.count; index++) {
           if (giveLiteral(args, index, reply)) continue;
+          if (!context.keyspace.budget.admitsQueued(reply)) continue;
           const code = readQueued(args, index, queued);
           const spec = commandOf(opcodeOf(code));
           assert(spec.kind === 'read', `${spec.name} is no read`);
@@ -379,12 +381,15 @@ function applyQueued(
   reply: ReplySink,
   commandOf: (opcode: number) => KeyspaceSpec,
 ): void {
-  if (giveLiteral(args, index, reply)) return;
+  const { keyspace } = context;
+  if (giveLiteral(args, index, reply) || !keyspace.budget.admitsQueued(reply)) return;
   const code = readQueued(args, index, queued);
   const spec = commandOf(opcodeOf(code));
   context.database = databaseOf(code);
-  if (spec.kind === 'read') readServed(context, spec, queued, reply);
-  else applyWrite(context, spec, queued, reply);
+  if (spec.kind === 'read') return readServed(context, spec, queued, reply);
+  const { usedBytes } = keyspace;
+  applyWrite(context, spec, queued, reply);
+  keyspace.budget.visited(stepsOfChange(spec, keyspace.usedBytes - usedBytes));
 }
 
 /** Writes the reply in argument `index` and returns true, if the argument is a finished reply. */

@@ -168,7 +168,7 @@ export class Engine {
     } finally {
       this.running = null;
       this.memoryBytes = budget.bytes;
-      budget.endScript();
+      budget.endScript(machine.stepsTaken);
       budget.replied(replyBytes);
       // Nothing that the script compiled itself is left.
       machine.keepPlaces(places);

@@ -1,5 +1,6 @@
 /** The limits of work and memory of one command, which every node counts alike. */
 import { describe, expect, it } from 'vitest';
+import { nullSink } from '../../../src/resp/reply-sink.js';
 import { commandOfAll } from '../../../src/resp/words.js';
 import { TransactionBuilder } from '../../../src/statemachine/commands/transaction.js';
 import { encodeSettings } from '../../../src/statemachine/entries/batch-format.js';
@@ -132,6 +133,48 @@ describe('a command is refused and changes nothing', () => {
     check('SUNIONSTORE out big:set big:set big:set', 30_000, 0, noWork));
 });
 
+describe('the commands of a transaction share the work', () => {
+  const repeated = (words: string[], count: number) => {
+    const transaction = new TransactionBuilder();
+    for (let at = 0; at < count; at++) {
+      transaction.queue(specOf(words[0]!), argsOf(...words));
+      transaction.queue(specOf('incr'), argsOf('INCR', 'ran'));
+    }
+    return transaction.build();
+  };
+
+  it.each([
+    [['EVAL', 'for i = 1, 5000 do end', '0']],
+    [['EVAL', "while true do redis.call('ping') end", '0']],
+    ...[
+      'LREM big:list 1 missing',
+      'SINTERCARD 2 big:set big:set',
+      'JSON.GET big:json $..missing',
+      'SSCAN big:wide 0 MATCH *aaaaaaab',
+      'GEOSEARCHSTORE out big:geo FROMLONLAT 0 0 BYRADIUS 500 km ASC COUNT 1',
+    ].map((text) => [text.split(' ')]),
+  ])('and the rest does not run after many of %j', (words) => {
+    limit(node, 50_000, 0).run('SET', 'ran', '0');
+    const refused = node.exec(repeated(words, 200)).match(/^-ERR the transaction needs more/gm);
+    const ran = Number(node.run('INCRBY', 'ran', '0').slice(1));
+    expect(refused).toHaveLength(2 * (200 - ran) - 1);
+    expect(node.exec(repeated(['GET', 'ran'], 200))).not.toContain('-ERR');
+  });
+
+  itLong('equally at the node that replies and at the others', () => {
+    const replying = limit(filled(), 100_000, 0);
+    const other = restored(replying);
+    for (const text of [...visits, 'SUNION big:set big:wide', 'KEYS *a*a*b']) {
+      replying.exec(repeated(text.split(' '), 50));
+      const { machine } = other;
+      machine.beginEntry(machine.appliedIndex + 1, replying.entries.at(-1)!);
+      machine.applyNext(nullSink);
+      machine.endEntry();
+      expect(other.run('GET', 'ran'), text).toBe(replying.run('GET', 'ran'));
+    }
+  });
+});
+
 it('the replies of a transaction share the memory', () => {
   const words = ['EVAL', "return ('x'):rep(20000)", '0'];
   const transaction = new TransactionBuilder();
@@ -169,9 +212,9 @@ it('what is counted never changes within a level, and is the same after a restar
     const { budget } = limit(at, 1e9, 1e9).machine.keyspace;
     const { endScript } = budget;
     const found: string[] = [];
-    budget.endScript = () => {
+    budget.endScript = (luaSteps) => {
       found.push(`${1e9 - budget.stepsLeft}/${1e9 - budget.bytesLeft}`);
-      endScript.call(budget);
+      endScript.call(budget, luaSteps);
     };
     at.run('EVAL', body, '0');
     for (const text of visits) at.run('EVAL', 'redis.call(unpack(ARGV))', '0', ...text.split(' '));

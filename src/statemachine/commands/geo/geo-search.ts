@@ -38,7 +38,7 @@ export class GeoSearch {
   /** Number of members that may have to be read. */
   readonly candidates: number;
   private readonly cells: readonly HeldTree[];
-  private readonly allowance: Allowance;
+  readonly allowance: Allowance;
 
   constructor(
     keyspace: StreamedView,

@@ -77,6 +77,7 @@ export function answering<Context extends ReadContext>(
       if (!(error instanceof Refusal)) throw error;
       answer = (sink) => sink.error(error.message);
     }
+    context.keyspace.budget.addToTransaction(call.work.steps);
     send(answer, reply);
     reply.worked?.(Math.ceil(call.work.steps));
   };

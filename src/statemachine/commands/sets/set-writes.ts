@@ -127,6 +127,7 @@ function store(operation: Operation): WriteSpec['apply'] {
       const steps = stepsPerResult(operation, sources);
       createMerged(operation, sources, result, keyspace.budget.stepsLeft / steps);
       if (!keyspace.budget.admits(result.count * steps, 0, reply)) {
+        keyspace.budget.addToTransaction(result.count * steps);
         return keyspace.dropTree(handleOf(result));
       }
     } else {

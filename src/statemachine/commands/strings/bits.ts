@@ -145,7 +145,7 @@ function replyLookedUp(
   };
   const late = new LookedUp(context.keyspace.holdValue(slot), from, end, readPart, otherwise);
   sendStreamed(late, end - from > agreedLimits.streamedPieceBytes, reply);
-  context.keyspace.budget.visited(readBytes / comparedBytesPerStep);
+  context.keyspace.budget.visitedForReply(readBytes / comparedBytesPerStep);
 }
 
 /** Parses start, end and unit from argument 3 on, each of which may be missing. */
