@@ -41,6 +41,8 @@ export interface Origin {
   readonly tracker: ReadTracker | null;
   /** True after READONLY: with `replica-reads local`, reads may be local and stale. */
   readonly stale: boolean;
+  /** True if its login must be checked against current users, so that no read may be local. */
+  readonly isProvisional?: boolean;
   /** The database chosen with SELECT. It changes only while no operation is pending. */
   readonly database: number;
   /**

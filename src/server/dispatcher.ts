@@ -13,6 +13,7 @@ import type { Clock } from '../ports.js';
 import { Args } from '../resp/args.js';
 import { fullName, type KeyspaceSpec, type WriteSpec } from '../statemachine/api/specs.js';
 import type { Acl } from './acl/acl.js';
+import { unconfirmedLogin } from './acl/confirmations.js';
 import { withRights } from './acl/script-rights.js';
 import type { Client, Stall } from './clients/client.js';
 import type { ClientPause } from './clients/client-pause.js';
@@ -134,7 +135,11 @@ export class Dispatcher {
     if (!client.isAuthenticated && !spec.flags.includes('no_auth')) {
       return this.refuse(client, noAuth, spec);
     }
-    if (!client.session.isConfirmed && this.parts.acl.mustConfirm(client, spec)) return 'wait';
+    if (!client.session.isConfirmed) {
+      if (this.parts.acl.mustConfirm(client, spec)) return 'wait';
+      if (client.isProvisional && spec.kind === 'local' && spec.showsKeys === true)
+        return this.refuse(client, unconfirmedLogin, spec);
+    }
     if (hasLongKey(spec, args)) return this.refuse(client, keyTooLong, spec);
     if (!client.session.user.unrestricted) {
       const verdict = this.parts.acl.judge(client, spec, args);

@@ -50,6 +50,8 @@ type Described = Partial<Omit<SpecBase, 'name' | 'arity' | 'summary'>> &
   Pick<
     LocalSpec,
     | 'anytime'
+    | 'showsKeys'
+    | 'outlastsWrongData'
     | 'channels'
     | 'shardChannels'
     | 'delegates'

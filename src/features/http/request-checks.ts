@@ -4,10 +4,11 @@
  */
 
 import { commandOf } from '../../resp/words.js';
+import { unconfirmedLogin } from '../../server/acl/confirmations.js';
 import { denialText } from '../../server/acl/denials.js';
 import { ask } from './ask.js';
 import type { Exchange } from './exchange.js';
-import { HttpError } from './http-error.js';
+import { errorOfReply, HttpError } from './http-error.js';
 import type { Query } from './percent.js';
 import { type Parameter, queryParametersOf, type Route } from './route.js';
 
@@ -26,10 +27,12 @@ const harmless: ReadonlyMap<string, readonly string[]> = new Map([
   ['slowlog|get', ['SLOWLOG', 'GET', '0']],
 ]);
 
-/** Throws HttpError 400 or 403. */
+/** Throws HttpError 400, 403 or 503. */
 export async function checkRequest(exchange: Exchange, route: Route): Promise<void> {
   const parameters = queryParametersOf(route);
   if (parameters !== null) checkQuery(exchange.query, parameters);
+  if (route.showsKeys && exchange.caller.client.session.mayBeRevoked)
+    throw errorOfReply(new Error(unconfirmedLogin));
   for (const name of route.rights ?? []) await checkRight(exchange, name);
 }
 

@@ -30,6 +30,7 @@ const reportedMs = 3_600_000;
 const described = {
   acl: ['admin', 'slow', 'dangerous'],
   flags: ['admin', 'noscript', 'no_multi'],
+  outlastsWrongData: true,
   summary: 'Compares the data of all nodes, and returns the id, result and detail of each.',
 } as const;
 

@@ -74,6 +74,7 @@ export class CurrentReadFacts implements ReadFacts {
   }
 
   private get isAlwaysConfirmed(): boolean {
+    if (this.origin.isProvisional === true) return true;
     return this.spec.kind === 'session-read' && this.spec.isAlwaysConfirmed === true;
   }
 

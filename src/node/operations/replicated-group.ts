@@ -165,7 +165,6 @@ export class ReplicatedGroup implements Group {
   read(origin: Origin, spec: KeyspaceSpec | SessionReadSpec, args: Args): Refusal | null {
     const { reads } = this.options;
     reads.readBatch.runIfInterleaved(origin);
-    // Local reads are refused too, because the login may not have been confirmed.
     if (this.health.isStuck) return 'overloaded';
     const path = chooseReadPath(this.facts.of(origin, spec, args));
     switch (path) {

@@ -29,6 +29,7 @@ export interface AclClient {
 export interface AclSession {
   readonly login: Login;
   loginMs: number;
+  isProvisional: boolean;
   readonly user: User;
   readonly endsWithLogin: boolean;
   /** The commands queued since MULTI; null outside a transaction. */

@@ -15,6 +15,9 @@ interface ConfirmationsParts {
   readonly clock: Pick<Clock, 'every'>;
 }
 
+export const unconfirmedLogin =
+  'TRYAGAIN this node cannot confirm the login now, so it shows no keys: use another node';
+
 /** Interval in which a login that waits checks whether the log has stalled. */
 const stallCheckMs = 100;
 
@@ -29,6 +32,12 @@ export class Confirmations {
   private isAsking = false;
 
   constructor(private readonly parts: ConfirmationsParts) {}
+
+  /** True while the log stalls here, although other nodes may change the users. */
+  get mayMissChanges(): boolean {
+    const { group } = this.parts;
+    return group.health.isStuck || (group.health.isStalled && group.leader() !== null);
+  }
 
   /** Resolves to true when all changes of users that were acknowledged before are applied here. */
   async ask(): Promise<boolean> {

@@ -29,7 +29,7 @@ import type { ClientsBudget } from './memory/budget.js';
 import { ClientMemory } from './memory/client-memory.js';
 import { budgetLimits } from './memory/limits.js';
 import { ReplyQueue, type ReplyTaker } from './reply-queue.js';
-import { Session } from './session.js';
+import { type ClientCommand, Session } from './session.js';
 import { type Subscriber, Subscriptions } from './subscriptions.js';
 
 /** The reason why a command cannot be dispatched now. */
@@ -140,7 +140,7 @@ export class Client implements Origin, Subscriber {
   readonly subscriptions = new Subscriptions();
   readonly openedAtMs: number;
   lastActiveMs: number;
-  lastSpec: SpecBase | null = null;
+  lastSpec: ClientCommand | null = null;
   /** Number of commands that the client has sent. */
   commands = 0;
   /** Numbers of bytes that its RESP connection has received and sent. */
@@ -265,6 +265,10 @@ export class Client implements Origin, Subscriber {
   get listens(): boolean {
     const { monitors, follows } = this.session;
     return this.subscriptions.any || monitors || follows;
+  }
+
+  get isProvisional(): boolean {
+    return this.session.isProvisional;
   }
 
   // Commands

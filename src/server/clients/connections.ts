@@ -135,15 +135,16 @@ export class Connections {
   }
 
   /**
-   * Closes the blocked clients and the streams of changes of a stuck node, so that they wait at
-   * another one. A client that has closed its side may still read its replies, so it is closed only
-   * if connections get scarce.
+   * Closes the blocked clients, subscribers and streams of changes of a stuck node, so that they
+   * wait at another one. A client that has closed its side may still read its replies, so it is
+   * closed only if connections get scarce.
    */
   private closeStalled(): void {
     const { clients, group, live } = this.parts;
     const isScarce = 2 * clients.size >= live.maxclients;
     for (const client of [...clients.values()]) {
-      const isBlocked = client.session.blocked !== null || client.session.follows;
+      const { session, subscriptions } = client;
+      const isBlocked = session.blocked !== null || session.follows || subscriptions.any;
       const waits = client.isWaitingForNode || client.stall === 'busy';
       if ((isBlocked && group.health.isStuck) || (client.hasLeft && waits && isScarce))
         client.close();
@@ -160,7 +161,9 @@ export class Connections {
     this.wasWrong = group.health.isWrong;
     if (!isNew) return;
     for (const client of [...clients.values()]) {
-      if (client.stall !== 'busy' || client.lastSpec?.name !== 'verify') client.close();
+      const { stall, lastSpec } = client;
+      const stays = stall === 'busy' && lastSpec?.kind === 'local' && lastSpec.outlastsWrongData;
+      if (!stays) client.close();
     }
   }
 

@@ -52,6 +52,12 @@ const admin = {
 } as const;
 /** Changes have their own log entry, so they cannot be part of a transaction. */
 const change = { ...admin, flags: [...admin.flags, 'no_multi'] } as const;
+const logDescribed = {
+  ...admin,
+  summary: 'Lists denied commands and failed logins.',
+  syntax: '[count | RESET]',
+  showsKeys: true,
+} as const;
 
 const genpassBits = 256;
 const genpassBitsMax = 4096;
@@ -122,12 +128,7 @@ function readingCommands(parts: AclCommandParts): LocalSpec[] {
       { ...shared, summary: 'Returns the user of this connection.' },
       (client, _args, reply) => reply.text(client.session.user.name),
     ),
-    local(
-      'log',
-      -2,
-      { ...admin, summary: 'Lists denied commands and failed logins.', syntax: '[count | RESET]' },
-      (_client, args, reply) => log(parts, args, reply),
-    ),
+    local('log', -2, logDescribed, (_client, args, reply) => log(parts, args, reply)),
   ];
 }
 

@@ -194,6 +194,47 @@ describe('a follower whose disk hangs', () => {
   });
 });
 
+it.each(['stalled', 'stuck'])('a login at a %s node reaches no key', async (state) => {
+  const { cluster, n1, n2 } = await three({
+    ...{ 'read-consistency': 'local', 'max-staleness-ms': '60000' },
+    'slowlog-log-slower-than': '0',
+  });
+  await n1.command('ACL', 'SETUSER', 'ops', 'on', '>old', '~*', '+@all');
+  await n2.command('SET', 'secret', 'kept');
+  const headers = { authorization: `Basic ${btoa('ops:old')}` };
+  const get = (path: string) => n2.http('GET', `/v1/${path}`, { headers });
+  expect(String((await get('log')).body)).toContain('secret');
+  const heals = (state === 'stuck' ? [n2] : cluster.nodes).map((node) => sicken(node, 'hung-disk'));
+  void failure((await n1.connect()).call('SET', 'a', 1));
+  await pass(4000);
+  expect(n2.group.health).toMatchObject({ isStalled: true, isStuck: state === 'stuck' });
+  const client = await n2.connect();
+  expect(await client.call('AUTH', 'ops', 'old')).toBe('OK');
+  for (const command of [['SLOWLOG', 'GET'], ['MONITOR'], ['ACL', 'LOG']])
+    expect(await failure(client.call(...command))).toContain('cannot confirm the login');
+  const log = await get('log');
+  expect([log.status, log.body.includes('secret')]).toEqual([200, false]);
+  for (const path of ['key-history/secret', 'busiest-keys', 'eviction', 'slow-commands', 'queues'])
+    expect((await get(path)).status, path).toBe(503);
+  // A local read would not notice that no leader can confirm it.
+  cluster.isolate(n2);
+  expect(await failure(client.call('GET', 'secret'))).toMatch(/TRYAGAIN|CLUSTERDOWN/);
+  cluster.heal();
+  for (const heal of heals) heal();
+  await pass(5000);
+  expect((await get('key-history/secret')).status).toBe(200);
+});
+
+it('a stuck node closes its subscribers, and keeps the other idle clients', async () => {
+  const { n1, n2 } = await three();
+  const [subscriber, idle] = [await n2.connect(), await n2.connect()];
+  await subscriber.call('SUBSCRIBE', 'news');
+  sicken(n2, 'hung-disk');
+  await n1.command('SET', 'a', 1);
+  await pass(4000);
+  expect(await idle.call('CLIENT', 'LIST', 'TYPE', 'pubsub')).toBe('');
+});
+
 it('all nodes stay ready while all disks hang for 20 s, and operators get in', async () => {
   const { cluster, n1 } = await three();
   await n1.command('ACL', 'SETUSER', 'ops', 'on', '>pass', '+@all');

@@ -24,18 +24,20 @@ export function labelOf(encoded: string): string {
 export class QueueRights {
   private readonly keys: ReadableKeys;
   private readonly groups: ReadableKeys;
+  private readonly mayBeRevoked: boolean;
 
   constructor({ caller, server }: Pick<Exchange, 'caller' | 'server'>) {
-    const { user } = caller.client.session;
+    const { user, mayBeRevoked } = caller.client.session;
+    this.mayBeRevoked = mayBeRevoked;
     this.keys = new ReadableKeys(user, server.table.named('type')!);
     this.groups = new ReadableKeys(user, server.table.named('xinfo|groups')!);
   }
 
   maySee(key: string): boolean {
-    return this.keys.has(bytesOf(key), 0, key.length);
+    return !this.mayBeRevoked && this.keys.has(bytesOf(key), 0, key.length);
   }
 
   maySeeGroups(key: string): boolean {
-    return this.groups.has(bytesOf(key), 0, key.length);
+    return !this.mayBeRevoked && this.groups.has(bytesOf(key), 0, key.length);
   }
 }
