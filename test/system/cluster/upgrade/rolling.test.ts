@@ -1,6 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { oldestPeer } from '../../../../src/levels.js';
-import { howMany } from '../../../harness/full.js';
 import { type TestCluster, waitFor } from '../../../harness/processes/clusters.js';
 import { missing, Writers } from '../../../harness/processes/writers.js';
 import { releases } from './releases.js';
@@ -32,6 +31,30 @@ async function forwards(nodes: TestCluster, id: string): Promise<void> {
   }
 }
 
+/** Commands for several types of values, each with a level that knows it. */
+const data = [
+  [1, 'SET expiring v EX 3600'],
+  [1, 'INCR counter'],
+  [1, 'GET counter'],
+  [4, 'HSET hash field v'],
+  [4, 'SADD set a 1'],
+  [4, 'ZINCRBY scores 1.5 a'],
+  [4, 'RPUSH list a b'],
+  [3, 'EVAL return(redis.call("INCR","scripted")) 0'],
+  [5, 'XADD stream * field v'],
+  [8, 'JSON.SET document $ {"a":[1]}'],
+] as const;
+
+/** After the upgrade, each node loads a different part of the data from an old snapshot. */
+async function writeOldData(nodes: TestCluster, level: number): Promise<void> {
+  for (const id of ['n1', 'n3']) {
+    const leader = await nodes.leader();
+    for (const [since, line] of data)
+      if (since <= level) await nodes.command(leader, ...line.split(' '));
+    await nodes.command(id, 'SAVE');
+  }
+}
+
 async function findsNoDifference(nodes: TestCluster): Promise<void> {
   const leader = await nodes.leader();
   await nodes.command(leader, 'TGCACHE', 'RAISE-LEVEL');
@@ -45,6 +68,7 @@ describe('a cluster', () => {
     let storage: string | undefined;
     cluster = await VersionedCluster.start(release, { env: () => ({ TGCACHE_STORAGE: storage }) });
     const { nodes } = cluster;
+    await writeOldData(nodes, level);
     const writers = new Writers(nodes, 8);
     const load = () => {
       const before = writers.acknowledged.size;
@@ -87,9 +111,10 @@ describe('a cluster', () => {
   });
 
   const atOnce = 'of release %s is told to upgrade all nodes, and keeps its data when it does';
-  it.for(older.slice(-howMany(1, older.length)))(atOnce, async ([release, level]) => {
+  it.for(older)(atOnce, async ([release, level]) => {
     cluster = await VersionedCluster.start(release);
     const { nodes } = cluster;
+    await writeOldData(nodes, level);
     await cluster.lead('n2');
     await nodes.command('n2', 'SET', 'before', 'v');
     await cluster.restart('n1', 'this');
