@@ -20,6 +20,7 @@ export async function recover(options: OfflineOptions): Promise<void> {
     const others = survivor.members.filter(({ id }) => id !== config.id);
     await refuseLiving(survivor, config);
     const names = others.map(({ id }) => id).join(', ');
+    if (survivor.warning !== null) say(survivor.warning);
     await confirm(whatWillHappen(survivor, config, names), options.yes === true);
     // The operator may have taken some time.
     await refuseLiving(survivor, config);

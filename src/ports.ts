@@ -114,6 +114,8 @@ export interface SnapshotWriter {
 export interface Trust {
   /** The last snapshot that it got from another node. */
   readonly copiedIndex: LogIndex;
+  /** The incarnation of that node. Null until the snapshot is loaded, or if it is not known. */
+  readonly copiedFrom: string | null;
   /** The last check that found it different. */
   readonly wrongIndex: LogIndex;
 }
@@ -128,6 +130,8 @@ export interface LogMoment {
 export interface UndoSpan {
   readonly from: LogMoment;
   readonly through: LogMoment;
+  /** The most keys that one of its entries has removed. */
+  readonly lostKeys: number;
 }
 
 /** Keeps the data from before a flush, after newer snapshots have replaced it. */

@@ -58,6 +58,19 @@ export function parseVerification(
   return found?.clusterId === clusterId ? found : null;
 }
 
+/**
+ * Returns whether a node is out. `wrongIndex` is the last check that found it different, whose
+ * result may be in a part of the log that is not applied yet.
+ */
+export function isNodeOut(
+  last: Verification | null,
+  incarnation: string,
+  wrongIndex: number,
+): boolean {
+  const own = last?.nodes.find((each) => each.incarnation === incarnation);
+  return own?.isOut === true || wrongIndex > (last?.index ?? 0);
+}
+
 export function staysOut({ differences }: NodeVerdict): boolean {
   return differences > repairsMax;
 }

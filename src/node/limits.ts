@@ -93,6 +93,9 @@ export const nodeLimits = {
   /** They leave this much disk space besides that for a snapshot, as checked at this interval. */
   undoSpareBytes: 256 * MiB,
   undoCheckMs: 500,
+  /** A snapshot waits for this many attempts at such a copy, with this pause between them. */
+  undoAttemptsMax: 4,
+  undoRetryMs: 1000,
   /** A process that has just started has other work, and begins no regular check for this time. */
   firstCheckMs: 600_000,
   /** A check that nodes ask for follows the last one after this time, and this many durations. */

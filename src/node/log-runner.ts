@@ -49,7 +49,7 @@ export interface LogRunnerOptions
   readonly parts: NodeParts;
   readonly logStore: LogStore;
   readonly snapshotStore: SnapshotStore;
-  readonly transport: Transport;
+  readonly transport: Transport & { refreshHello(): void };
   readonly logClock: LogClock;
   readonly clockStarter: ClockStarter;
   /** Unix time in ms by the wall clocks of the cluster, or null if it is not known. */
@@ -151,7 +151,7 @@ export class LogRunner {
         if (leader !== null) transport.sendApplication(leader, groupId, payload);
       },
     });
-    this.logRisesOfLevel();
+    this.announceLevels(replayThrough);
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = this.makeRecorder();
     parts.snapshotter = this.snapshotter;
@@ -262,7 +262,7 @@ export class LogRunner {
         state,
         hooks,
         logger: this.options.logger,
-        onMostLost: (index) => this.undo.mostKeysLost(index),
+        onMostLost: (index, keys) => this.undo.mostKeysLost(index, keys),
       }),
       onApplied: (index, bytes, hasLongValues) => {
         this.snapshotter.applied(index, bytes, hasLongValues);
@@ -430,13 +430,16 @@ export class LogRunner {
     this.raiseLevel();
   }
 
-  private logRisesOfLevel(): void {
-    const { parts, level, logger } = this.options;
-    let known = level.logged;
+  /** Sends a new hello to the peers when the log has changed the level, and logs a new rise. */
+  private announceLevels(replayThrough: LogIndex): void {
+    const { parts, transport, logger } = this.options;
+    let known = parts.group.level;
     parts.sharedSettings.onSettings(() => {
-      const [from, to] = [known, level.logged];
-      known = Math.max(from, to);
-      if (to <= from || parts.state.loading) return;
+      const [from, to] = [known, parts.group.level];
+      if (to === from) return;
+      known = to;
+      transport.refreshHello();
+      if (to < from || parts.state.machine.appliedIndex <= replayThrough) return;
       logger.info({ from, to }, 'the cluster level has risen; versions below it can no longer run');
     });
   }

@@ -142,7 +142,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       send: sendApplication,
     });
     this.questions = this.makeQuestions(sendApplication);
-    this.logLevelChanges();
     const { broadcast, questions } = this;
     const membership = this.makeMembership();
     this.leaderZone = new LeaderZone({
@@ -194,17 +193,6 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
       spares,
       clock,
       driver: () => this.driver,
-    });
-  }
-
-  /** Sends a new hello to peers when the log has raised the level. */
-  private logLevelChanges(): void {
-    const { group, sharedSettings } = this.parts;
-    let announcedLevel = group.level;
-    sharedSettings.onSettings(() => {
-      if (group.level === announcedLevel) return;
-      announcedLevel = group.level;
-      this.transport.refreshHello();
     });
   }
 

@@ -162,6 +162,7 @@ export class NodeParts {
     return new Health({
       clock,
       send,
+      state: this.state,
       freshness: this.freshness,
       electionTimeoutMs: settings.number('election-timeout-ms'),
       isWritingSnapshot: () => (this.snapshotter?.info().currentMs ?? -1) >= 0,

@@ -193,11 +193,12 @@ export class DataDirectory {
     const fields = await readSealedFile(path.join(this.dir, 'trust'));
     const isOwn = fields?.[0] === this.identity.incarnation;
     const [, copiedIndex = 0, wrongIndex = 0] = (isOwn ? fields : []) as number[];
-    return { copiedIndex, wrongIndex };
+    const copiedFrom = isOwn && typeof fields[3] === 'string' ? fields[3] : null;
+    return { copiedIndex, copiedFrom, wrongIndex };
   }
 
-  saveTrust({ copiedIndex, wrongIndex }: Trust): Promise<void> {
-    const fields = [this.identity.incarnation, copiedIndex, wrongIndex];
+  saveTrust({ copiedIndex, copiedFrom, wrongIndex }: Trust): Promise<void> {
+    const fields = [this.identity.incarnation, copiedIndex, wrongIndex, copiedFrom];
     return writeSealedFile(path.join(this.dir, 'trust'), fields, this.fsync);
   }
 

@@ -15,8 +15,8 @@ import { writeBackupFile } from './backup-file.js';
 import { BackupReader, partOf } from './backup-format.js';
 import { exists, freeBytes, syncDirectory } from './files.js';
 
-const nameOf = ({ from, through }: UndoSpan) =>
-  [from.index, through.index, from.unixMs, through.unixMs].join('-');
+const nameOf = ({ from, through, lostKeys }: UndoSpan) =>
+  [from.index, through.index, from.unixMs, through.unixMs, lostKeys].join('-');
 
 export class UndoFiles implements UndoStore {
   private readonly folder: string;
@@ -27,11 +27,12 @@ export class UndoFiles implements UndoStore {
 
   async list(): Promise<UndoSpan[]> {
     return (await this.names())
-      .filter((name) => /^\d+(-\d+){3}$/.test(name))
+      .filter((name) => /^\d+(-\d+){4}$/.test(name))
       .map((name) => name.split('-').map(Number))
-      .map(([from, through, fromMs, throughMs]) => ({
+      .map(([from, through, fromMs, throughMs, lostKeys]) => ({
         from: { index: from!, unixMs: fromMs! },
         through: { index: through!, unixMs: throughMs! },
+        lostKeys: lostKeys!,
       }))
       .sort((a, b) => a.through.index - b.through.index);
   }
@@ -60,7 +61,7 @@ export class UndoFiles implements UndoStore {
   /** Leaves out what users have put into the folder. */
   private async names(): Promise<string[]> {
     const all = (await exists(this.folder)) ? await readdir(this.folder) : [];
-    return all.filter((name) => /^\d+(-\d+){3}(\.\d+\.part)?$/.test(name));
+    return all.filter((name) => /^\d+(-\d+){4}(\.\d+\.part)?$/.test(name));
   }
 }
 

@@ -19,6 +19,7 @@ import {
 } from '../../storage/rebuild.js';
 import type { History } from './history.js';
 import { type LoneTransport, livingMembers } from './living-members.js';
+import { outWarning } from './out-warning.js';
 import { groupId, type RestoredDirectory } from './restore.js';
 import { readSurvivor, recoverIn, type Survivor } from './survivor.js';
 
@@ -71,6 +72,8 @@ export function directoryToRestore(
 
 /** The directory of a node whose cluster is lost. No other process can use it until close(). */
 export interface OpenSurvivor extends Survivor {
+  /** Null unless a check has put this node out. */
+  readonly warning: string | null;
   /** Returns a text about each other member that may still run. */
   living(transport: LoneTransport): Promise<string[]>;
   /** Makes this node the only member of a new cluster. */
@@ -104,8 +107,10 @@ export async function openSurvivor(config: NodeConfig): Promise<OpenSurvivor> {
     const survivor = { ...found, members: unfinished?.members ?? found.members };
     if (survivor.members.length === 0) throw noData(dataDir);
     const peerAddress = formatHostPort(config.peerAdvertise);
+    const trust = await directory.readTrust();
     return {
       ...survivor,
+      warning: outWarning(survivor.machine, { ...directory.identity, trust }),
       living: (transport) => livingMembers(survivor.members, config, directory.identity, transport),
       recover: () => recoverIn(marks, { directory, log, snapshots }, survivor, peerAddress),
       close,
@@ -128,11 +133,20 @@ export async function withHistory(
   await refuseRunning(dataDir);
   const directory = await DataDirectory.open(dataDir, { nodeId: node, durability: 'fsync' });
   try {
-    const { clusterId } = directory.identity;
+    const { clusterId, incarnation } = directory.identity;
     if (clusterId === null) throw noData(dataDir);
     const log = directory.logStore(groupId);
     const snapshots = await directory.snapshotStore(groupId);
-    await read({ node, clusterId, log, snapshots, undo: directory.undoStore() });
+    const trust = await directory.readTrust();
+    await read({
+      node,
+      clusterId,
+      incarnation,
+      trust,
+      log,
+      snapshots,
+      undo: directory.undoStore(),
+    });
   } finally {
     await directory.close();
   }

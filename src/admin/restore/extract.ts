@@ -6,6 +6,7 @@ import type { StateMachine } from '../../statemachine/state-machine.js';
 import { encodeBackup } from '../../storage/backup-format.js';
 import { version } from '../../version.js';
 import { type History, openCurrent, openKept } from './history.js';
+import { outWarning } from './out-warning.js';
 import { applyEntry } from './survivor.js';
 
 /** The backup ends before the first entry whose index or time is at least `value`. */
@@ -66,6 +67,8 @@ export async function extractBackup(history: History, { by, value }: Before): Pr
         'committed. Their writes may have been acknowledged, or may have failed',
     );
   }
+  const warning = outWarning(machine, history);
+  if (warning !== null) notes.push(warning);
   let bytes = 0;
   for await (const chunk of chunksOf(machine)) bytes += chunk.length;
   const { node, clusterId } = history;

@@ -11,9 +11,10 @@ import { decodeWallClock, PayloadKind, PayloadReader } from '../../statemachine/
 import { StateMachine } from '../../statemachine/state-machine.js';
 import { openUndo } from '../../storage/undo-files.js';
 import type { OpenStores } from './new-cluster.js';
+import type { CheckedDirectory } from './out-warning.js';
 import { readBackup } from './restore.js';
 
-export interface History extends Pick<OpenStores, 'log' | 'snapshots'> {
+export interface History extends Pick<OpenStores, 'log' | 'snapshots'>, CheckedDirectory {
   readonly undo: UndoStore;
   readonly node: string;
   readonly clusterId: string;

@@ -12,7 +12,7 @@ export interface KeyLossesOptions {
   readonly replayThrough: LogIndex;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   /** Called during an entry that removes at least half of the keys, or will evict them. */
-  readonly onMostLost: (index: LogIndex) => void;
+  readonly onMostLost: (index: LogIndex, keys: number) => void;
 }
 
 export class KeyLosses {
@@ -42,7 +42,7 @@ export class KeyLosses {
     const { keyspace } = state.machine;
     const keys = database === null ? keyspace.size : keyspace.sizeOf(database);
     if (keys === 0) return;
-    if (2 * keys >= keyspace.size) onMostLost(index);
+    if (2 * keys >= keyspace.size) onMostLost(index, keys);
     if (index <= this.options.replayThrough || hooks.applyingOrigin === this.loggedOrigin) return;
     this.loggedOrigin = hooks.applyingOrigin;
     const what = database === null ? 'FLUSHALL' : `FLUSHDB of database ${database}`;
@@ -56,7 +56,7 @@ export class KeyLosses {
     // The keys that this entry has evicted for the old limit can only have raised the share.
     if (fitting > 1 / 2 || fitting >= fittingBefore) return;
     const { state, logger, onMostLost } = this.options;
-    onMostLost(index);
+    onMostLost(index, Math.ceil(state.machine.keyspace.size * (1 - fitting)));
     if (index <= this.options.replayThrough) return;
     const { maxmemory, maxkeys, usedBytes, size: keys } = state.machine.keyspace;
     logger.warn(

@@ -17,6 +17,7 @@ import { PauseWatch } from './pause-watch.js';
 export interface HealthOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'cpuMs'>;
   readonly electionTimeoutMs: number;
+  readonly state: { readonly isWrong: boolean };
   readonly freshness: { readonly freshAtMs: number; isWithin(ms: number): boolean };
   readonly isWritingSnapshot: () => boolean;
   /** Returns false if the message was certainly not sent. */
@@ -63,7 +64,6 @@ const unknown: NodeHealth = {
 export class Health implements OwnHealth {
   readonly disk = new DiskWatch();
   isStuck = false;
-  isWrong = false;
   isLagging = false;
   /** True while the disk hangs and a majority continues without it. */
   isLeftBehind = false;
@@ -101,10 +101,13 @@ export class Health implements OwnHealth {
     return this.isWrong ? 'wrong-data' : this.slowness;
   }
 
-  /** The node is stuck at once, before it applies another entry. */
-  setWrong(isWrong: boolean): void {
-    this.isWrong = isWrong;
-    this.isStuck ||= isWrong;
+  get isWrong(): boolean {
+    return this.options.state.isWrong;
+  }
+
+  /** Call it when `isWrong` has changed. A wrong node is stuck before it applies another entry. */
+  verdictChanged(): void {
+    this.isStuck ||= this.isWrong;
     this.report();
     this.options.onChange();
   }

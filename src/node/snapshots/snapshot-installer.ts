@@ -26,7 +26,10 @@ export interface SnapshotInstallerOptions {
   readonly arrivals: Arrivals;
   readonly clock: Pick<Clock, 'nextIteration' | 'monotonicMs'>;
   readonly undo: Pick<UndoKeeper, 'stage' | 'snapshotLoaded'>;
-  readonly verifier: { willCopy(index: number): Promise<void> };
+  readonly verifier: {
+    willCopy(index: number): Promise<void>;
+    copied(index: number, incarnation: string | null): void;
+  };
   readonly logger: Pick<Logger, 'info'>;
   /** Returns true if clients may read old data here, which then stays until the new is loaded. */
   readonly servesLocalReads: () => boolean;
@@ -46,7 +49,8 @@ export class SnapshotInstaller {
       await this.store(meta, chunks);
       // The store keeps only its newest snapshot, which a former leader may have sent.
       const newest = (await snapshotStore.latest()) ?? meta;
-      await driver.install(from, term, newest, () => this.load(newest));
+      const isOfSender = newest.lastIncludedIndex === meta.lastIncludedIndex;
+      await driver.install(from, term, newest, () => this.load(newest, isOfSender ? from : null));
     } finally {
       state.receivedBytes = null;
     }
@@ -79,7 +83,7 @@ export class SnapshotInstaller {
   }
 
   /** Resolves with a function that replaces the state by the loaded one. */
-  private async load(meta: SnapshotMeta): Promise<() => void> {
+  private async load(meta: SnapshotMeta, from: NodeId | null): Promise<() => void> {
     const { state, driver, snapshotter, snapshotStore, clock, servesLocalReads } = this.options;
     await snapshotter.received(meta.lastIncludedIndex);
     // Reads that are due run first, and a former leader learns of its new role.
@@ -97,7 +101,11 @@ export class SnapshotInstaller {
       { index: meta.lastIncludedIndex, bytes, ms },
       'loaded a snapshot of the leader',
     );
-    return () => this.swap(machine, bytes);
+    const sender = meta.configuration.members.find(({ id }) => id === from);
+    return () => {
+      this.swap(machine, bytes);
+      this.options.verifier.copied(meta.lastIncludedIndex, sender?.incarnation ?? null);
+    };
   }
 
   private swap(machine: StateMachine, bytes: number): void {

@@ -3,6 +3,7 @@
  * snapshot, the last one and the log have all of it, and a restart finds the entry again. So they
  * are copied only when a snapshot is about to replace them. No failure here stops the node.
  */
+import { isCorruption } from '../../errors.js';
 import type { Logger } from '../../log.js';
 import type {
   Clock,
@@ -28,9 +29,20 @@ export interface UndoKeeperOptions {
   readonly logStore: Pick<LogStore, 'read'>;
   readonly snapshotStore: SnapshotStore;
   readonly undoStore: UndoStore;
-  readonly clock: Pick<Clock, 'wallMs' | 'every'>;
+  readonly clock: Pick<Clock, 'wallMs' | 'every' | 'after'>;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
   readonly undoWindowMs: () => number;
+}
+
+type Loss = Omit<UndoSpan, 'from'>;
+
+/** A copy that would fail again if it were repeated at once. */
+class LastingFailure extends Error {}
+
+/** The copy for the later of two losses also covers the earlier one. */
+function join(earlier: Loss | null, later: Loss | null): Loss | null {
+  if (earlier === null || later === null) return later ?? earlier;
+  return { ...later, lostKeys: Math.max(earlier.lostKeys, later.lostKeys) };
 }
 
 export class UndoKeeper {
@@ -40,7 +52,9 @@ export class UndoKeeper {
   /** The moment of the newest snapshot. */
   private base = { index: 0, unixMs: 0, wallAheadMs: 0 };
   /** The newest entry that has removed most keys, until it is copied. */
-  private loss: LogMoment | null = null;
+  private loss: Loss | null = null;
+  /** A loss whose copy has failed. If its snapshot fails too, the next one tries again. */
+  private uncopied: Loss | null = null;
   /** The work on the store runs one step after the other. */
   private work: Promise<void> = Promise.resolve();
   private steps = 0;
@@ -61,8 +75,8 @@ export class UndoKeeper {
     this.base = this.present;
   }
 
-  mostKeysLost(index: LogIndex): void {
-    this.loss = { index, unixMs: this.present.unixMs };
+  mostKeysLost(index: LogIndex, lostKeys: number): void {
+    this.loss = join(this.loss, { through: { index, unixMs: this.present.unixMs }, lostKeys });
   }
 
   /** Like SnapshotStore.stage(), but the commit waits until what it replaces is copied. */
@@ -70,6 +84,8 @@ export class UndoKeeper {
     const { present } = this;
     const index = meta.lastIncludedIndex;
     const pruned = this.enqueue(() => this.prune());
+    this.loss = join(this.uncopied, this.loss);
+    this.uncopied = null;
     this.takeLoss(index);
     await pruned;
     const writer = await this.options.snapshotStore.stage(meta, aboutBytes, level);
@@ -79,6 +95,7 @@ export class UndoKeeper {
       await this.work;
       if (this.isStopped) throw new Error('the node has stopped');
       await writer.commit();
+      this.uncopied = null;
       if (present.index === index && index > this.base.index) this.base = present;
     };
     return { write: (chunk) => writer.write(chunk), commit, abort: () => writer.abort() };
@@ -88,6 +105,7 @@ export class UndoKeeper {
   async drop(): Promise<boolean> {
     this.loss = null;
     await this.enqueue(() => this.keep([]));
+    this.uncopied = null;
     return this.spans.length === 0;
   }
 
@@ -117,22 +135,40 @@ export class UndoKeeper {
   /** Starts the copy if a snapshot at this index would replace what it needs. */
   private takeLoss(index: LogIndex): void {
     const { loss } = this;
-    if (loss === null || loss.index > index) return;
+    if (loss === null || loss.through.index > index) return;
     this.loss = null;
-    if (this.isRecent(loss)) void this.enqueue(() => this.copy(loss));
+    if (this.isRecent(loss.through)) void this.enqueue(() => this.copyWithRetries(loss));
+  }
+
+  private async copyWithRetries(loss: Loss): Promise<void> {
+    const { clock, logger } = this.options;
+    for (let attempt = 1; !this.isStopped; attempt++) {
+      try {
+        return await this.copy(loss);
+      } catch (error) {
+        const isLasting = this.isStopped || error instanceof LastingFailure || isCorruption(error);
+        if (isLasting || attempt === nodeLimits.undoAttemptsMax) {
+          this.uncopied = loss;
+          throw error;
+        }
+        logger.warn({ error: String(error) }, 'the copy for undoing a flush failed: trying again');
+      }
+      await new Promise<void>((resolve) => clock.after(nodeLimits.undoRetryMs, resolve));
+    }
   }
 
   private isRecent({ unixMs }: LogMoment): boolean {
     return Math.max(0, this.options.clock.wallMs() - unixMs) < this.options.undoWindowMs();
   }
 
-  private async copy(through: LogMoment): Promise<void> {
+  private async copy({ through, lostKeys }: Loss): Promise<void> {
     const { undoStore, snapshotStore, logStore, logger, id: node } = this.options;
     // The last process may have died between the copy and its snapshot.
     if (this.spans.some((span) => span.through.index === through.index)) return;
     const meta = await snapshotStore.latest();
     const { index, unixMs, wallAheadMs } = this.base;
-    if ((meta?.lastIncludedIndex ?? 0) !== index) throw new Error('its snapshot was replaced');
+    if ((meta?.lastIncludedIndex ?? 0) !== index)
+      throw new LastingFailure('its snapshot was replaced');
     const bytes = meta === null ? 0 : await snapshotStore.byteLength(meta);
     await this.checkSpace(bytes);
     const about = { node, version, clusterId: this.options.clusterId()!, takenAtMs: unixMs };
@@ -142,12 +178,18 @@ export class UndoKeeper {
         { ...about, index, term: meta.lastIncludedTerm, bytes },
         snapshotStore.read(meta, true),
       );
-    const span = { from: { index, unixMs }, through };
+    const span = { from: { index, unixMs }, through, lostKeys };
     const entries = readLog(logStore, index + 1, through.index);
     await undoStore.write(span, this.watch(encodeUndo(wallAheadMs, entries, backup)));
-    // If flushes repeat, the first ones have removed the keys that are missed.
-    await this.keep([...this.spans.slice(0, nodeLimits.undoSpansMax - 1), span]);
+    const isFull = this.spans.length >= nodeLimits.undoSpansMax;
+    const dropped = isFull ? this.leastNeeded : null;
+    await this.keep([...this.spans.filter((each) => each !== dropped), span]);
     logger.info({ index: through.index }, 'keeps the data from before this entry for undo-window');
+  }
+
+  /** Among equal flushes this is the newest, as the first removed the keys that are missed. */
+  private get leastNeeded(): UndoSpan {
+    return this.spans.reduce((least, each) => (each.lostKeys <= least.lostKeys ? each : least));
   }
 
   private async *watch(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
@@ -160,7 +202,8 @@ export class UndoKeeper {
   }
 
   private async checkSpace(bytes: number): Promise<void> {
-    if (!(await this.hasSpace(bytes))) throw new Error('the disk has too little free space');
+    if (!(await this.hasSpace(bytes)))
+      throw new LastingFailure('the disk has too little free space');
   }
 
   /** The next snapshot, its spool and the log come first. */
@@ -174,8 +217,9 @@ export class UndoKeeper {
     const recent = this.spans.filter(({ through }) => this.isRecent(through));
     if (recent.length < this.spans.length) await this.keep(recent);
     while (this.spans.length > 0 && !(await this.hasSpace(0))) {
-      const { index } = this.spans[0]!.through;
-      await this.keep(this.spans.slice(1));
+      const dropped = this.leastNeeded;
+      const { index } = dropped.through;
+      await this.keep(this.spans.filter((each) => each !== dropped));
       this.options.logger.warn(
         { index },
         'this entry can no longer be undone: the disk is filling',

@@ -3,7 +3,7 @@
  * memory that the plan has for a snapshot, so a large state has only one of the two at a time.
  */
 import { createHash } from 'node:crypto';
-import type { Clock, SnapshotSpool } from '../../ports.js';
+import type { Clock, SnapshotSpool, Trust } from '../../ports.js';
 import type { LogIndex } from '../../raft/types.js';
 import type { AppliedState } from '../consensus/applied-state.js';
 import { nodeLimits } from '../limits.js';
@@ -51,14 +51,14 @@ export class OwnDigest {
   }
 
   /** Call it directly after the entry of a check was applied. */
-  begin(copiedIndex: LogIndex): void {
+  begin({ copiedIndex, copiedFrom }: Trust): void {
     const check: OwnDigest['last'] = {
       index: this.options.state.machine.appliedIndex,
       found: null,
     };
     this.last = check;
     this.compute().then(
-      (digest) => Object.assign(check, { found: { digest, copiedIndex } }),
+      (digest) => Object.assign(check, { found: { digest, copiedIndex, copiedFrom } }),
       (error: Error) => Object.assign(check, { found: error.message }),
     );
     this.endReservation?.();

@@ -3,8 +3,8 @@
  * it exhaustively.
  *
  * A majority alone proves nothing, because a wrong leader may have sent its snapshot to others. So
- * a node is only a witness if it was proven right since it last got a snapshot. With one fault, two
- * witnesses that agree are right.
+ * a node is only a witness if it was proven right since it last got a snapshot, or if that
+ * snapshot is older than the fault. With one fault, two witnesses that agree are right.
  */
 import { type NodeVerdict, staysOut, type Verification } from '../../group/verification.js';
 import type { Configuration, LogIndex } from '../../raft/types.js';
@@ -13,6 +13,8 @@ export interface Digest {
   readonly digest: string;
   /** The index of the last snapshot that the node got from another one, or 0. */
   readonly copiedIndex: LogIndex;
+  /** The incarnation of that node, or null if it is not known. */
+  readonly copiedFrom: string | null;
 }
 
 export interface MemberReport {
@@ -76,11 +78,29 @@ function isWitness({ copiedIndex, before }: Checked): boolean {
   return !before.isOut && (doubtedIndex === 0 || doubtedIndex < before.provenIndex);
 }
 
+/**
+ * Returns the newest copy that differs from the node that wrote its snapshot. The two were equal
+ * until then, so no older snapshot has the fault. More than two digests show several faults.
+ */
+function findDivergedCopy(checked: readonly Checked[]): Checked | undefined {
+  if (new Set(checked.map(digestOf)).size !== 2) return undefined;
+  const hasDiverged = ({ copiedFrom, copiedIndex, digest }: Checked) => {
+    const source = checked.find(({ before }) => before.incarnation === copiedFrom);
+    if (copiedFrom === null || source === undefined) return false;
+    return source.copiedIndex < copiedIndex && source.digest !== digest;
+  };
+  return checked.filter(hasDiverged).sort((a, b) => b.copiedIndex - a.copiedIndex)[0];
+}
+
 function findAgreement(
   checked: readonly Checked[],
   { voters, outgoing }: Check['configuration'],
   isDisputed: boolean,
 ): { readonly digest: string; readonly isProven: boolean } | null {
+  const diverged = findDivergedCopy(checked);
+  // Further copies of the same snapshot do not count, because the fault may be in its bytes.
+  const predatesFault = (node: Checked) =>
+    !node.before.isOut && (node === diverged || node.copiedIndex < (diverged?.copiedIndex ?? 0));
   for (const digest of new Set(checked.map(digestOf))) {
     const group = checked.filter((each) => each.digest === digest);
     const agrees = (id: string) => group.some(({ before }) => before.id === id);
@@ -88,7 +108,7 @@ function findAgreement(
       (ids) => ids.length === 0 || 2 * ids.filter(agrees).length > ids.length,
     );
     if (!isMajority || group.length < 2) continue;
-    const witnesses = group.filter(isWitness).length;
+    const witnesses = group.filter((node) => isWitness(node) || predatesFault(node)).length;
     // If all voters agree, none is left that could know better.
     const isUnanimous = !isDisputed && [...voters, ...outgoing].every(agrees);
     if (witnesses >= 2 || isUnanimous) return { digest, isProven: true };

@@ -5,6 +5,7 @@ import {
   type CheckAnswer,
   type CheckRequest,
   checkRequest,
+  isNodeOut,
   type NodeVerdict,
   parseVerification,
   staysOut,
@@ -52,7 +53,7 @@ export interface VerifierOptions extends VerifierHost {
   readonly state: AppliedState;
   readonly consensus: Consensus;
   readonly sharedSettings: Pick<ReplicatedSettings, 'onSettings' | 'propose'>;
-  readonly health: Pick<Health, 'setWrong' | 'ailment'>;
+  readonly health: Pick<Health, 'verdictChanged' | 'ailment'>;
   readonly memory: { readonly copiesBytesMax: number };
   readonly snapshotter: Snapshotter;
 }
@@ -66,6 +67,8 @@ export class Verifier {
   private saved: Promise<void> = Promise.resolve();
   /** The index of the snapshot from which the present state was loaded. */
   private loadedIndex: LogIndex = 0;
+  /** False if several snapshots came for the newest index, so that any of them may be stored. */
+  private hasOneSender = false;
   /** This node wants a check after this index, and asks for it from this time on. */
   private suspected = { index: 0, askAtMs: Number.NEGATIVE_INFINITY };
   /** The indexes after which this leader was asked for a check. */
@@ -104,12 +107,20 @@ export class Verifier {
   };
 
   checkApplied(): void {
-    this.digest.begin(this.trust.copiedIndex);
+    this.digest.begin(this.trust);
   }
 
   /** Call it before a snapshot of another node becomes the newest one on the disk. */
   willCopy(index: LogIndex): Promise<void> {
-    return this.save({ copiedIndex: Math.max(index, this.trust.copiedIndex) });
+    const { copiedIndex } = this.trust;
+    this.hasOneSender = index > copiedIndex;
+    return this.save({ copiedIndex: Math.max(index, copiedIndex), copiedFrom: null });
+  }
+
+  /** Call it when that snapshot has replaced the state, with the incarnation of its sender. */
+  copied(index: LogIndex, copiedFrom: string | null): void {
+    if (this.hasOneSender && index === this.trust.copiedIndex)
+      this.saveOrFail({ copiedFrom }, 'the sender of a snapshot');
   }
 
   /** Call it regularly. */
@@ -177,24 +188,27 @@ export class Verifier {
     return this.saved;
   }
 
+  private saveOrFail(change: Partial<Trust>, what: string): void {
+    this.save(change).catch((error: unknown) =>
+      this.options.consensus.driver!.fail(storageFault(error, `${what} could not be stored`)),
+    );
+  }
+
   /** `isEntry` is false if the result came with a snapshot. */
   private takeResult(isEntry: boolean): void {
-    const { state, health, clusterId, consensus, logger } = this.options;
+    const { state, health, clusterId, incarnation, logger } = this.options;
     const before = this.result;
     this.result = parseVerification(state.machine.clusterSetting(verificationSetting), clusterId());
     const { own, result } = this;
     if (own?.isOut && own.differedIndex > this.trust.wrongIndex) {
       const text = 'the data of this node differs from that of the majority: it stops serving';
       if (!state.isWrong) logger.error({ index: own.differedIndex }, text);
-      this.save({ wrongIndex: own.differedIndex }).catch((error: unknown) =>
-        consensus.driver!.fail(storageFault(error, 'the result of a check could not be stored')),
-      );
+      this.saveOrFail({ wrongIndex: own.differedIndex }, 'the result of a check');
     }
-    // After a restart, the result may be in a part of the log that is not applied yet.
-    const isWrong = own?.isOut === true || this.trust.wrongIndex > (result?.index ?? 0);
+    const isWrong = isNodeOut(result, incarnation, this.trust.wrongIndex);
     if (isWrong !== state.isWrong) {
       state.isWrong = isWrong;
-      health.setWrong(isWrong);
+      health.verdictChanged();
       if (!isWrong && !state.loading) logger.info({}, 'the data of this node is right again');
     }
     const wasOut = (id: NodeId) => before?.nodes.some((each) => each.id === id && each.isOut);

@@ -1,6 +1,6 @@
 /** What a node keeps of its past, and what `log list` and `backup extract` make of it. */
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { extractBackup, parseBefore } from '../../../src/admin/restore/extract.js';
 import type { History } from '../../../src/admin/restore/history.js';
 import { formatRow, type LogFilter, listLog } from '../../../src/admin/restore/log-list.js';
@@ -8,13 +8,14 @@ import { readBackup } from '../../../src/admin/restore/restore.js';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { MemoryLogStore } from '../../harness/in-memory/memory-log-store.js';
 import { MemorySnapshotStore } from '../../harness/in-memory/memory-snapshot-store.js';
-import { pass, startCluster, startNode } from '../../harness/scenario/index.js';
+import { pass, startCluster, startNode, until } from '../../harness/scenario/index.js';
 
 type Node = Awaited<ReturnType<typeof startNode>>;
 
-function historyOf({ disk: { memory } }: Node): History {
+function historyOf({ id, disk }: Node): History {
+  const { memory, trust, incarnation, clusterId } = disk;
   const stores = { log: new MemoryLogStore(memory), snapshots: new MemorySnapshotStore(memory) };
-  return { ...stores, undo: memory.undo, node: 'n1', clusterId: 'c' };
+  return { ...stores, undo: memory.undo, node: id, clusterId: clusterId!, incarnation, trust };
 }
 
 async function extract(node: Node, before: unknown) {
@@ -113,7 +114,53 @@ it('a snapshot is written although the copy has no space', async () => {
   expect(JSON.stringify(node.log)).toContain('too little free space');
 });
 
-it('of many flushes, the first three and the newest are kept', async () => {
+it.each([
+  [nodeLimits.undoAttemptsMax - 1, 1],
+  [nodeLimits.undoAttemptsMax, 0],
+])('after %i failed writes there are %i copies, and the snapshot', async (failures, copies) => {
+  const node = await startNode();
+  const { index } = await makeMistake(node);
+  const { undo } = node.disk.memory;
+  const write = vi.spyOn(undo, 'write');
+  for (let nth = 0; nth < failures; nth++) write.mockRejectedValueOnce(new Error('EMFILE'));
+  await snapshot(node);
+  await pass(failures * nodeLimits.undoRetryMs);
+  expect(undo.files.size).toBe(copies);
+  expect(node.sim.core!.status().snapshotIndex).toBeGreaterThanOrEqual(index);
+});
+
+it('small flushes before and after a large one do not push out its copy', async () => {
+  const node = await startNode();
+  const flushSmall = async () => {
+    for (let nth = 0; nth < nodeLimits.undoSpansMax; nth++) {
+      await node.command('SET', 'small', 'v');
+      await node.command('FLUSHALL');
+      await snapshot(node);
+    }
+  };
+  await flushSmall();
+  const { index, digest } = await makeMistake(node);
+  await flushSmall();
+  expect(await extract(node, index)).toMatchObject({ keys: 20, digest });
+});
+
+it('a backup from a node that is out has a warning, until the node is repaired', async () => {
+  const cluster = await startCluster({ set: { 'verify-interval': '3' } });
+  const node = cluster.node('n2');
+  const notes = async () => (await extract(node, node.group.appliedIndex + 1)).notes;
+  await fill(node, 'k');
+  expect(await notes()).not.toContain('Warning');
+  node.machine.links.set('changed-outside', 'yes');
+  await until(() => node.group.health.isWrong);
+  cluster.isolate(node);
+  await pass(10);
+  expect(await notes()).toContain('Warning: a check found');
+  cluster.heal();
+  await until(() => !node.group.health.isStuck);
+  expect(await notes()).not.toContain('Warning');
+});
+
+it('of many equal flushes, the first three and the newest are kept', async () => {
   const node = await startNode();
   const indexes = [];
   for (let nth = 0; nth < 6; nth++) indexes.push((await makeMistake(node)).index);

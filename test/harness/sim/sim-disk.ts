@@ -6,7 +6,13 @@
 
 import { decodeEntry, encodeEntry } from '../../../src/codec/log-record.js';
 import { TgError } from '../../../src/errors.js';
-import type { LogStore, SnapshotSpool, SnapshotStore, SnapshotWriter } from '../../../src/ports.js';
+import type {
+  LogStore,
+  SnapshotSpool,
+  SnapshotStore,
+  SnapshotWriter,
+  Trust,
+} from '../../../src/ports.js';
 import type { LogWrite } from '../../../src/raft/effects.js';
 import type { Entry, LogIndex, RestoredLog, SnapshotMeta } from '../../../src/raft/types.js';
 import type { ChangeFiles } from '../../../src/storage/change-files.js';
@@ -37,7 +43,7 @@ export class SimDisk {
   leasePromiseMs = 0;
   /** When the node last knew a leader, in Unix ms. Null if it never has. */
   lastLeaderMs: number | null = null;
-  trust = { copiedIndex: 0, wrongIndex: 0 };
+  trust: Trust = { copiedIndex: 0, copiedFrom: null, wrongIndex: 0 };
   snapshots = 0;
   /** The maximum delay of an operation in ms. */
   delayMs = 1;

@@ -59,6 +59,7 @@ export class WrongStates {
         disk.trust.copiedIndex <= (last.nodes.find((each) => each.id === id)?.provenIndex ?? 0),
     );
     const isMajority = 2 * right.filter(({ id }) => voters.includes(id)).length > voters.length;
-    return isMajority && independent.length >= 2 ? null : 'disputed';
+    if (!isMajority) return 'noRightMajority';
+    return independent.length >= 2 ? null : 'disputed';
   }
 }

@@ -47,6 +47,17 @@ it('newer features are refused until TGCACHE RAISE-LEVEL, which each node logs',
   }
 });
 
+it('a restart does not log a rise again', async () => {
+  const cluster = await upgraded(1, 8, held);
+  const { leader } = cluster;
+  await leader.command('TGCACHE', 'RAISE-LEVEL');
+  const before = rises(leader);
+  leader.crash();
+  await leader.start();
+  await cluster.ready();
+  expect([leader.group.level, rises(leader)]).toEqual([newestLevel(), before]);
+});
+
 itLong('an hour does not raise the level until the setting allows it', async () => {
   const { leader } = await upgraded(1, 8, held);
   await pass(3_700_000);

@@ -103,6 +103,24 @@ it('readers of changes start again at all nodes', async () => {
   await expect(feed(position)).rejects.toThrow('TOOOLD');
 });
 
+it.each([
+  ['after', ['different', 'equal', 'equal']],
+  ['before', ['disputed', 'disputed', 'disputed']],
+])('a leader that goes wrong %s it has sent a snapshot gives %j', async (when, results) => {
+  const { cluster, n1, n2, n3 } = await start();
+  if (when === 'before') damage(n1);
+  n2.crash();
+  await n1.command('SET', 'missed', 'v');
+  await n1.sim.parts!.snapshotter!.replaceFiles();
+  await n2.start();
+  await until(() => n2.disk.trust.copiedFrom === n1.disk.incarnation);
+  n2.crash();
+  await n2.start();
+  await cluster.ready();
+  if (when === 'after') damage(n1);
+  expect(await verify(n3)).toEqual(results);
+});
+
 it('nothing is replaced if all differ', async () => {
   const { n1, n2, n3 } = await start();
   damage(n1, '7');

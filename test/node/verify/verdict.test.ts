@@ -1,14 +1,19 @@
 /** Explores the rules that decide which replicas are right, with one fault. */
 import { expect, it } from 'vitest';
 import { type NodeVerdict, staysOut } from '../../../src/group/verification.js';
-import { judge, type MemberReport, mayRepair } from '../../../src/node/verify/verdict.js';
+import {
+  type Digest,
+  judge,
+  type MemberReport,
+  mayRepair,
+} from '../../../src/node/verify/verdict.js';
 import { explore, type Model } from '../../harness/explore.js';
 import { quickOr } from '../../harness/quick.js';
 
 interface State {
   /** Counts the events, and stands for the log index. */
   readonly index: number;
-  readonly nodes: readonly { readonly digest: string; readonly copiedIndex: number }[];
+  readonly nodes: readonly Digest[];
   readonly verdicts: readonly NodeVerdict[];
   readonly hasFault: boolean;
   readonly wrongVerdict: string | null;
@@ -17,7 +22,7 @@ interface State {
 function check(state: State, present: number, forgetsCopies = false): State {
   const reports = state.nodes.map((node, at): MemberReport => {
     const found = forgetsCopies ? { ...node, copiedIndex: 0 } : node;
-    return { id: `n${at}`, incarnation: '', found: present & (1 << at) ? found : 'down' };
+    return { id: `n${at}`, incarnation: `i${at}`, found: present & (1 << at) ? found : 'down' };
   });
   const about = { clusterId: '', index: state.index, atMs: 0 };
   const configuration = { voters: reports.map(({ id }) => id), outgoing: [] };
@@ -46,11 +51,29 @@ const set = (state: State, at: number, change: object): State => ({
 
 const startOf = (size: number): State => ({
   ...{ index: 0, verdicts: [], hasFault: false, wrongVerdict: null },
-  nodes: Array(size).fill({ digest: 'right', copiedIndex: 0 }),
+  nodes: Array(size).fill({ digest: 'right', copiedIndex: 0, copiedFrom: null }),
 });
 
-function modelOf(size: number, events: number, forgetsCopies = false): Model<State> {
+/** Only the order of indexes matters, so their ranks replace them. That leaves far fewer states. */
+function ranked(state: State): State {
+  const used = new Set([
+    ...[0, ...state.nodes.map(({ copiedIndex }) => copiedIndex)],
+    ...state.verdicts.flatMap(({ provenIndex, differedIndex }) => [provenIndex, differedIndex]),
+  ]);
+  const rank = (index: number) => [...used].filter((each) => each < index).length;
   return {
+    ...state,
+    nodes: state.nodes.map((node) => ({ ...node, copiedIndex: rank(node.copiedIndex) })),
+    verdicts: state.verdicts.map((node) => ({
+      ...node,
+      provenIndex: rank(node.provenIndex),
+      differedIndex: rank(node.differedIndex),
+    })),
+  };
+}
+
+function modelOf(size: number, events: number, forgetsCopies = false): Model<State> {
+  const model: Model<State> = {
     start: startOf(size),
     *steps(before) {
       if (!before.hasFault)
@@ -60,10 +83,18 @@ function modelOf(size: number, events: number, forgetsCopies = false): Model<Sta
       for (let present = 1; present < 1 << size; present++)
         yield [`check ${present.toString(2)}`, check(state, present, forgetsCopies)];
       for (const [from, { digest }] of state.nodes.entries()) {
+        if (state.verdicts[from]?.isOut) continue;
+        const copy = { digest, copiedIndex: state.index, copiedFrom: `i${from}` };
+        const toAll = (sent: Digest) => state.nodes.map((node, at) => (at === from ? node : sent));
+        yield [`copy ${from} to all`, { ...state, nodes: toAll(copy) }];
+        if (!state.hasFault) {
+          const nodes = toAll({ ...copy, digest: 'wrong' });
+          yield [`faulty snapshot of ${from} to all`, { ...state, nodes, hasFault: true }];
+        }
         for (let to = 0; to < size; to++) {
-          if (to === from || state.verdicts[from]?.isOut) continue;
+          if (to === from) continue;
           // A repair, a node that lags and one that an operator has replaced all get such a copy.
-          const copied = set(state, to, { digest, copiedIndex: state.index });
+          const copied = set(state, to, copy);
           yield [`copy ${from} to ${to}`, copied];
           if (!state.verdicts[to]?.isOut) continue;
           const verdicts = state.verdicts.map((each, at) =>
@@ -76,6 +107,12 @@ function modelOf(size: number, events: number, forgetsCopies = false): Model<Sta
     fault: ({ wrongVerdict }) => wrongVerdict,
     isProgress: () => false,
     faultAtRest: () => null,
+  };
+  return {
+    ...model,
+    *steps(before) {
+      for (const [name, state] of model.steps(before)) yield [name, ranked(state)];
+    },
   };
 }
 
@@ -91,6 +128,21 @@ it.each([
 
 it('a plain majority would replace the last right copy', () => {
   expect(explore(modelOf(3, 2, true)).fault).toContain('is right, but is put out');
+});
+
+it.each([
+  ['the source of two snapshots', 0, [10, 20], 'different equal equal'],
+  ['the source of one copy', 0, [0, 20], 'different equal equal'],
+  ['the newer copy', 2, [10, 20], 'equal equal different'],
+  // In these cases one fault at the source, or in its snapshot, gives the same reports.
+  ['the older copy', 1, [10, 20], 'disputed disputed disputed'],
+  ['the source of two copies of one snapshot', 0, [20, 20], 'disputed disputed disputed'],
+])('if %s differs, node %i with copies at %j, the results are %s', (_, wrong, indexes, results) => {
+  let state = set(startOf(3), wrong, { digest: 'wrong' });
+  for (const [at, copiedIndex] of indexes.entries())
+    state = set(state, at + 1, { copiedIndex, copiedFrom: copiedIndex === 0 ? null : 'i0' });
+  const { verdicts } = check({ ...state, index: 30 }, 7);
+  expect(verdicts.map(({ result }) => result).join(' ')).toBe(results);
 });
 
 it('a node stays out when it differs after the third repair, however often it is checked', () => {
