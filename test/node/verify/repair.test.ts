@@ -1,11 +1,12 @@
 /** One byte of a value changes in the memory of a node. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { nullSink } from '../../../src/resp/reply-sink.js';
 import { specByName } from '../../../src/statemachine/api/commands.js';
 import { BatchWriter } from '../../../src/statemachine/api/entries.js';
 import { itLong } from '../../harness/quick.js';
 import { pass, startCluster, type startNode, until } from '../../harness/scenario/index.js';
+import { useLimits } from '../../harness/sim/profile.js';
 import { argsOf } from '../../statemachine/words.js';
 
 type Node = Awaited<ReturnType<typeof startNode>>;
@@ -107,6 +108,7 @@ it.each([
   ['after', ['different', 'equal', 'equal']],
   ['before', ['disputed', 'disputed', 'disputed']],
 ])('a leader that goes wrong %s it has sent a snapshot gives %j', async (when, results) => {
+  onTestFinished(useLimits({ logWindowBytesMax: 1 }));
   const { cluster, n1, n2, n3 } = await start();
   if (when === 'before') damage(n1);
   n2.crash();

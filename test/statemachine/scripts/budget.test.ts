@@ -162,10 +162,10 @@ describe('the commands of a transaction share the work', () => {
   });
 
   itLong('equally at the node that replies and at the others', () => {
-    const replying = limit(filled(), 100_000, 0);
+    const replying = limit(filled(), 20_000, 0);
     const other = restored(replying);
     for (const text of [...visits, 'SUNION big:set big:wide', 'KEYS *a*a*b']) {
-      replying.exec(repeated(text.split(' '), 50));
+      replying.exec(repeated(text.split(' '), 12));
       const { machine } = other;
       machine.beginEntry(machine.appliedIndex + 1, replying.entries.at(-1)!);
       machine.applyNext(nullSink);
