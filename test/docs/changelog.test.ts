@@ -6,10 +6,17 @@ import { version } from '../../src/version.js';
 const changelog = readFileSync(new URL('../../docs/changelog.md', import.meta.url), 'utf8');
 
 it('begins with the version of package.json, and goes down to the first release', () => {
-  const versions = [...changelog.matchAll(/^## (.*)$/gm)].map(([, name]) => name!);
-  expect(versions[versions[0] === 'Unreleased' ? 1 : 0]).toBe(version);
+  const versions = [...changelog.matchAll(/^## (\S+)/gm)].map(([, name]) => name!);
+  expect(versions[0]).toBe(version);
   expect(versions.at(-1)).toBe('0.1.0');
   for (const entry of changelog.split(/^## /m).slice(1)) {
     expect(entry).toMatch(/\n\*\*(Added|Changed|Fixed)\*\*\n\n- /);
   }
+});
+
+it('has the date of each release', () => {
+  const dates = [...changelog.matchAll(/^## \S+ ?(.*)$/gm)].map(([, date]) => date!);
+  if (dates[0] === '(unreleased)') dates.shift();
+  for (const date of dates) expect(date).toMatch(/^\(\d{4}-\d\d-\d\d\)$/);
+  expect(dates).toEqual([...dates].sort().reverse());
 });
