@@ -112,7 +112,7 @@ export class LogRunner {
     const { arrivals } = this;
     this.undo = new UndoKeeper({ ...options, state });
     this.slowEntries = new SlowEntries(options);
-    this.firstSnapshot = firstSnapshotSender(options);
+    this.firstSnapshot = firstSnapshotSender(options, () => this.driver.core.term);
     this.driver = new RaftDriver({
       core: new RaftCore(raftConfig(options, this.firstSnapshot), log),
       logStore,
@@ -291,7 +291,7 @@ export class LogRunner {
     this.writeFirstSettings();
     this.ticks++;
     if (this.ticks % checkTicks === 0) {
-      if (this.driver.core.leader === null) this.firstSnapshot?.check();
+      this.firstSnapshot?.check();
       this.stepAside.check();
       this.changeMembers();
       parts.lastLeader.check(this.driver.core, this.options.clock.wallMs());
@@ -461,13 +461,17 @@ export class LogRunner {
 
 const emptyConfiguration: Configuration = { voters: [], outgoing: [], learners: [], members: [] };
 
-function firstSnapshotSender(options: LogRunnerOptions): FirstSnapshotSender | null {
+function firstSnapshotSender(
+  options: LogRunnerOptions,
+  term: () => Term,
+): FirstSnapshotSender | null {
   const { recovered, transport, groupId } = options;
   const meta = recovered.log.snapshot;
   if (meta === null || restoredIdOf(meta) !== options.clusterId()) return null;
   return new FirstSnapshotSender({
     ...options,
     meta,
+    term,
     send: (to, chunks) => transport.sendSnapshot(to, groupId, meta.lastIncludedTerm, meta, chunks),
   });
 }

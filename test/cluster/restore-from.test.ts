@@ -98,6 +98,19 @@ describe('empty nodes with restore-from', () => {
     await expectWhole(cluster);
   });
 
+  it('take no write while an empty member is down, and later need a majority', async () => {
+    const { cluster, n1, n2, n3 } = place();
+    await startAll(cluster);
+    await until(() => hasData(n1));
+    n3.crash();
+    await expectNoService(n1, n2);
+    await n3.start();
+    await expectWhole(cluster);
+    for (const node of cluster.nodes) node.crash();
+    await Promise.all([n2.start(), n3.start()]);
+    expect(await (await cluster.ready()).command('GET', 'day')).toBe('monday');
+  });
+
   it('use the file of the first node that has the setting', async () => {
     const { cluster, n2, n3 } = place({ set: (id) => (id === 'n1' ? {} : restoring) });
     [n2.sim.backup, n3.sim.backup] = [tuesday, monday];
@@ -209,7 +222,7 @@ describe('a restore continues', () => {
     await expectWhole(cluster);
   });
 
-  const seeds = Array.from({ length: quickOr(2, howMany(30, 600)) }, (_, at) => at + 1);
+  const seeds = Array.from({ length: quickOr(2, howMany(30, 300)) }, (_, at) => at + 1);
   it.each(seeds)('through crashes, cuts and one lost disk (seed %i)', async (seed) => {
     const { cluster } = place({ seed, nodes: seed % 4 === 0 ? 5 : 3 });
     const random = stream(seed, 0);

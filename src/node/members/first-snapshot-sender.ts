@@ -5,13 +5,15 @@
  */
 import type { Logger } from '../../log.js';
 import type { Clock, PeerHello, SnapshotStore } from '../../ports.js';
-import type { NodeId, SnapshotMeta } from '../../raft/types.js';
-import { memberOf } from './configuration-changes.js';
+import type { NodeId, SnapshotMeta, Term } from '../../raft/types.js';
 
 /** Time between two transfers to the same node. */
 const retryMs = 2000;
 
 export interface FirstSnapshotSenderOptions {
+  readonly id: NodeId;
+  /** Returns the current term of this node. */
+  readonly term: () => Term;
   readonly meta: SnapshotMeta;
   readonly snapshotStore: SnapshotStore;
   /** Returns the hellos of the connected peers. */
@@ -24,36 +26,50 @@ export interface FirstSnapshotSenderOptions {
 export class FirstSnapshotSender {
   /** The earliest time of the next transfer to each node. */
   private readonly dueMs = new Map<NodeId, number>();
-  /** True once a later snapshot has replaced the first one. */
-  private isReplaced = false;
+  private lastAwaited = '';
 
   constructor(private readonly options: FirstSnapshotSenderOptions) {}
 
-  /** The connected first members that lack the snapshot. Elections wait for them. */
-  awaited(): PeerHello[] {
-    if (this.isReplaced) return [];
-    const { meta, peers } = this.options;
-    const isAwaited = ({ nodeId, clusterId, incarnation, isFilling }: PeerHello) =>
-      (clusterId === null || isFilling) &&
-      memberOf(meta.configuration, nodeId)?.incarnation === incarnation;
-    return [...peers()].filter(isAwaited);
+  /**
+   * Returns the first members that may still lack the snapshot. The first election waits for them,
+   * so that the cluster survives the loss of a disk from its first write on. A member with another
+   * directory is not awaited, as only a leader can admit it.
+   */
+  awaited(): NodeId[] {
+    const { id: self, meta, term } = this.options;
+    if (term() > meta.lastIncludedTerm) return [];
+    const lacking = meta.configuration.members.filter(({ id, incarnation }) => {
+      const peer = this.connected(id);
+      if (peer === undefined) return id !== self;
+      return peer.incarnation === incarnation && peer.configuration === null;
+    });
+    return lacking.map(({ id }) => id);
   }
 
-  /** Call it regularly while no leader is known. */
+  /** Call it regularly. */
   check(): void {
-    const nowMs = this.options.clock.monotonicMs();
-    for (const { nodeId, isFilling } of this.awaited()) {
-      if (!isFilling && nowMs >= (this.dueMs.get(nodeId) ?? nowMs)) void this.sendTo(nodeId);
+    const { clock, logger } = this.options;
+    const awaited = this.awaited();
+    const names = awaited.join(', ');
+    if (names !== '' && names !== this.lastAwaited) {
+      logger.info(`the first election waits until these members have the restored data: ${names}`);
     }
+    this.lastAwaited = names;
+    for (const id of awaited) {
+      const peer = this.connected(id);
+      const isDue = clock.monotonicMs() >= (this.dueMs.get(id) ?? Number.NEGATIVE_INFINITY);
+      if (peer?.clusterId === null && !peer.isFilling && isDue) void this.sendTo(id);
+    }
+  }
+
+  private connected(id: NodeId): PeerHello | undefined {
+    return [...this.options.peers()].find(({ nodeId }) => nodeId === id);
   }
 
   private async sendTo(to: NodeId): Promise<void> {
     const { meta, snapshotStore, send, clock, logger } = this.options;
     this.dueMs.set(to, Number.POSITIVE_INFINITY);
     try {
-      const latest = await snapshotStore.latest();
-      this.isReplaced = latest?.lastIncludedIndex !== meta.lastIncludedIndex;
-      if (this.isReplaced) return;
       await send(to, snapshotStore.read(meta));
       logger.info({ to }, 'sent the restored data');
     } catch (error) {
