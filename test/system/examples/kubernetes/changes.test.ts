@@ -1,6 +1,7 @@
 /** Changes a running installation, with pods as processes. */
 import { expect, it } from 'vitest';
-import { chart } from '../../../harness/deployment/control-plane.js';
+import { chart, createSecret } from '../../../harness/deployment/control-plane.js';
+import { startStore, storeVariables } from '../../../harness/deployment/object-store.js';
 import { releasedFile } from '../../cluster/upgrade/releases.js';
 import { Installation, readPage } from './installation.js';
 
@@ -56,4 +57,19 @@ it('grows to two shards, and shrinks only after one is removed', async () => {
   await cache.type(page.take('delete statefulset,pvc'));
   await upgrade('shards=1');
   await cache.expectKeys(keys, 'plain', 'cluster', 'sentinel');
+});
+
+it('restores one of two shards', async () => {
+  const page = readPage();
+  const values = 'shards=2,backup.remote=store:bucket,backup.secret=store';
+  await startStore(cache.box);
+  await createSecret(cache.box, 'store', storeVariables);
+  await upgrade(values);
+  const keys = await cache.writeDuring('cluster', () => cache.admin('shard status'));
+  for (const part of ['create job', 'kubectl wait', 'delete statefulset,pvc']) {
+    await cache.type(page.take(part));
+  }
+  await upgrade(`${values},restore.from=$(ls store/bucket) --no-hooks`);
+  await cache.admin('shard repair');
+  await cache.expectKeys(keys, 'cluster');
 });
