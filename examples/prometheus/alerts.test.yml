@@ -92,14 +92,14 @@ tests:
           - exp_labels: { severity: critical, job: tgcache, instance: a }
             exp_annotations:
               summary: a does not answer
-              action: Check the machine and the log of the node, and start it again.
+              action: Check the monitoring password, the machine and the log of the node.
       - eval_time: 12m
         alertname: TgcacheNoLeader
         exp_alerts:
           - exp_labels: { severity: critical }
             exp_annotations:
-              summary: There is no leader, so reads and writes fail
-              action: Start nodes until a majority of the voters runs.
+              summary: No node that can be scraped is the leader
+              action: If cluster status shows a leader, repair the scrape. Otherwise start nodes until a majority runs.
       - eval_time: 12m
         alertname: TgcacheMemberReplaced
         exp_alerts:

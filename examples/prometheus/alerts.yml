@@ -9,14 +9,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          action: Check the machine and the log of the node, and start it again.
+          action: Check the monitoring password, the machine and the log of the node.
       - alert: TgcacheNoLeader
         expr: sum by (cluster) (tgcache_raft_leader) == 0 or absent(tgcache_raft_leader)
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: There is no leader, so reads and writes fail
-          action: Start nodes until a majority of the voters runs.
+          summary: No node that can be scraped is the leader
+          action: If cluster status shows a leader, repair the scrape. Otherwise start nodes until a majority runs.
       - alert: TgcacheMemberReplaced
         expr: max by (cluster) (tgcache_replaced_members) > 0
         labels: { severity: warning }

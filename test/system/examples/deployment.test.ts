@@ -74,6 +74,9 @@ describe('containers', () => {
     needs('docker-compose');
     writeFileSync(path.join(dir, 'compose.yaml'), read('docker/compose.yaml'));
     check('docker-compose', ['--file', 'compose.yaml', 'config', '--quiet'], env);
+    writeFileSync(path.join(dir, 'restore.yaml'), read('docker/restore.yaml'));
+    const both = ['--file', 'compose.yaml', '--file', 'restore.yaml'];
+    check('docker-compose', [...both, 'config', '--quiet'], env);
   });
 
   it('the variables of each service describe a node', () => {

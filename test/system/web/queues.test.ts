@@ -70,7 +70,7 @@ it('names a queue that grows and a group without a living worker', async () => {
   await wait('n3', 'indexer', ...'XREADGROUP GROUP search ann BLOCK 0 STREAMS orders >'.split(' '));
   await wait('n1', 'painter', 'BLPOP', 'thumbnails', evil, '0');
   await wait('n3', 'painter', 'BLPOP', 'thumbnails', '0');
-  await page.getByRole('heading', { name: /^The (queue mail|group billing)/ }).waitFor();
+  await page.getByRole('heading', { name: /^The (queue “mail”|group “billing”)/ }).waitFor();
   await push(3999);
   await page.reload();
   await link().click();
