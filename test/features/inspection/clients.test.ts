@@ -58,8 +58,8 @@ it('lists the busiest clients first, with everything that they report', async ()
   busy.send('PING\r\n'.repeat(200));
   await until(() => busy.received.endsWith('+PONG\r\n'.repeat(200)));
   await pass(1000);
-  const { total, found, clients: rows, silent } = await clients();
   const seconds = (now() - begunAtMs) / 1000;
+  const { total, found, clients: rows, silent } = await clients();
   expect([total, found, silent]).toEqual([3, 3, []]);
   expect(rows[0]).toMatchObject({
     ...{ node: 'n1', name: 'busy', user: 'default', library: 'mine 1.2', tracks: true },
