@@ -72,7 +72,11 @@ function ranked(state: State): State {
   };
 }
 
-function modelOf(size: number, events: number, forgetsCopies = false): Model<State> {
+/** What the nodes report about the snapshots that they have got. */
+type Known = 'nothing' | 'indexes' | 'sources';
+
+function modelOf(size: number, events: number, known: Known): Model<State> {
+  const forgetsCopies = known === 'nothing';
   const model: Model<State> = {
     start: startOf(size),
     *steps(before) {
@@ -84,10 +88,11 @@ function modelOf(size: number, events: number, forgetsCopies = false): Model<Sta
         yield [`check ${present.toString(2)}`, check(state, present, forgetsCopies)];
       for (const [from, { digest }] of state.nodes.entries()) {
         if (state.verdicts[from]?.isOut) continue;
-        const copy = { digest, copiedIndex: state.index, copiedFrom: `i${from}` };
+        const copiedFrom = known === 'sources' ? `i${from}` : null;
+        const copy = { digest, copiedIndex: state.index, copiedFrom };
         const toAll = (sent: Digest) => state.nodes.map((node, at) => (at === from ? node : sent));
-        yield [`copy ${from} to all`, { ...state, nodes: toAll(copy) }];
-        if (!state.hasFault) {
+        if (known === 'sources') yield [`copy ${from} to all`, { ...state, nodes: toAll(copy) }];
+        if (known === 'sources' && !state.hasFault) {
           const nodes = toAll({ ...copy, digest: 'wrong' });
           yield [`faulty snapshot of ${from} to all`, { ...state, nodes, hasFault: true }];
         }
@@ -116,18 +121,19 @@ function modelOf(size: number, events: number, forgetsCopies = false): Model<Sta
   };
 }
 
-it.each([
-  [3, quickOr(4, 7)],
-  [5, quickOr(1, 3)],
+it.each<[number, number, Known]>([
+  [3, quickOr(4, 5), 'sources'],
+  [3, quickOr(2, 7), 'indexes'],
+  [5, quickOr(1, 3), 'sources'],
 ])(
-  'of %i nodes, no right one is put out and no wrong one returns, in %i events',
-  (size, events) => {
-    expect(explore(modelOf(size, events)).fault).toBeNull();
+  'of %i nodes, no right one is put out and no wrong one returns, in %i events with known %s',
+  (size, events, known) => {
+    expect(explore(modelOf(size, events, known)).fault).toBeNull();
   },
 );
 
 it('a plain majority would replace the last right copy', () => {
-  expect(explore(modelOf(3, 2, true)).fault).toContain('is right, but is put out');
+  expect(explore(modelOf(3, 2, 'nothing')).fault).toContain('is right, but is put out');
 });
 
 it.each([

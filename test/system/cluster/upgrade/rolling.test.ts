@@ -51,7 +51,8 @@ async function writeOldData(nodes: TestCluster, level: number): Promise<void> {
     const leader = await nodes.leader();
     for (const [since, line] of data)
       if (since <= level) await nodes.command(leader, ...line.split(' '));
-    await nodes.command(id, 'SAVE');
+    // The first release has no SAVE.
+    if (level > 1) await nodes.command(id, 'SAVE');
   }
 }
 
@@ -108,6 +109,14 @@ describe('a cluster', () => {
     await findsNoDifference(nodes);
     await cluster.refusesToGoBack('n2', release);
     await cluster.isNotTakenIn('n4', release);
+  });
+
+  it.for(peers)('of release %s has equal data after an upgrade of all nodes', async (each) => {
+    const [release, level] = each;
+    cluster = await VersionedCluster.start(release);
+    await writeOldData(cluster.nodes, level);
+    await cluster.replaceAll('this');
+    await findsNoDifference(cluster.nodes);
   });
 
   const atOnce = 'of release %s is told to upgrade all nodes, and keeps its data when it does';
