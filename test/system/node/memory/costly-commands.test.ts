@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { runCases } from '../../../harness/costly/full-node.js';
 import { howMany } from '../../../harness/full.js';
 
-const cases = howMany(40, 1000);
+const cases = howMany(80, 1000);
 
 it('a full node survives costly cases, and starts again', { timeout: cases * 10_000 }, async () => {
   const { faults, refused, restarts } = await runCases({ firstSeed: 1, cases });
