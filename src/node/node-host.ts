@@ -279,8 +279,8 @@ export class NodeHost<Server extends ClientServer = ClientServer> implements Run
 
   private makeLogClock(): LogClock {
     const keyspace = () => this.parts.state.machine.keyspace;
-    const wallMs = () => {
-      const nowMs = this.wallClocks.nowMs();
+    const wallMs = (elapsedMs: number) => {
+      const nowMs = this.wallClocks.nowMs(elapsedMs);
       return nowMs === null ? null : nowMs - keyspace().wallAheadMs;
     };
     return new LogClock(this.clock, wallMs, () => clockSlewMaxMs(keyspace().level));

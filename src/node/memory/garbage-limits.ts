@@ -119,10 +119,12 @@ export class ShrinkLimit {
  */
 export class BufferLimit {
   private leastBytes = Number.POSITIVE_INFINITY;
+  private heldBefore = 0;
 
-  /** Returns true if the caller must collect. */
-  hasGrown(bytes: number, growthBytesMax: number): boolean {
-    this.leastBytes = Math.min(this.leastBytes, bytes);
+  /** Returns true if the caller must collect. The growth of `heldBytes` is no garbage. */
+  hasGrown(bytes: number, growthBytesMax: number, heldBytes = 0): boolean {
+    this.leastBytes = Math.min(this.leastBytes + Math.max(0, heldBytes - this.heldBefore), bytes);
+    this.heldBefore = heldBytes;
     if (bytes - this.leastBytes <= growthBytesMax) return false;
     // Another thread frees the buffers, so only the next checks find the new least size.
     this.leastBytes = bytes;

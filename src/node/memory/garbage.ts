@@ -86,6 +86,7 @@ export class Garbage {
   /** Null until it is first decided. */
   private mayYoungGrow: boolean | null = null;
   private quickChecks = 0;
+  private collectionsInSteps = 0;
   private readonly endChecks: () => void;
   private endQuickChecks: (() => void) | null = null;
 
@@ -95,7 +96,7 @@ export class Garbage {
     private readonly owner: GarbageOwner,
   ) {
     const used = () => heap.objectBytes() + this.bufferBytes;
-    this.growth = new GrowthLimit(used, heap.collect, heap.collectInSteps);
+    this.growth = new GrowthLimit(used, heap.collect, () => this.collectInSteps());
     this.shrinking = new ShrinkLimit(owner.heldBytes, () => void this.growth.collectShrunk());
     this.load = new HeavyLoad(heap.keepReleasedMemory);
     this.endChecks = clock.every(checkMs, () => this.check());
@@ -130,6 +131,12 @@ export class Garbage {
       this.leastResidentBytes + shares.garbage * oldBuffersPart,
     );
     if (bytes > bytesMax) this.shrink();
+  }
+
+  private async collectInSteps(): Promise<void> {
+    this.collectionsInSteps++;
+    await this.heap.collectInSteps();
+    this.collectionsInSteps--;
   }
 
   private shrink(): void {
@@ -185,7 +192,9 @@ export class Garbage {
     this.letYoungSpaceGrow(this.hasSpaceForYoung(garbage));
     this.quickChecks = Math.max(0, this.quickChecks - 1);
     // Under heavy load many buffers are in use for longer, and would become old objects.
-    if (isShort || !(this.load.isFound || this.owner.isLoading())) this.checkBuffers(garbage);
+    const isHeavy = this.load.isFound || this.owner.isLoading();
+    // A collection of young objects would first finish the marking of the others, in one pause.
+    if (isShort || !(isHeavy || this.collectionsInSteps > 0)) this.checkBuffers(garbage);
     if (isShort || this.quickChecks > 0) {
       this.endQuickChecks ??= this.clock.every(quickCheckMs, () => this.checkYoung());
     } else {
@@ -197,7 +206,7 @@ export class Garbage {
   private checkBuffers(garbage: number): void {
     const bytes = this.bufferBytes;
     // Entries of the log would become old objects if they were alive at two collections.
-    if (this.youngBuffers.hasGrown(bytes, nodeLimits.logWindowBytesMax)) {
+    if (this.youngBuffers.hasGrown(bytes, nodeLimits.logWindowBytesMax, this.owner.heldBytes())) {
       this.heap.collectYoung();
       this.quickChecks = quickChecksMax;
     }

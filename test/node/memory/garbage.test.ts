@@ -21,7 +21,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
     {
       residentBytes: () => now.resident * MiB,
       objectBytes: () => 0,
-      bufferBytes: () => (now.buffers + now.copies) * MiB,
+      bufferBytes: () => (now.buffers + now.copies + now.held) * MiB,
       countsResizableBuffers: true,
       youngSpaceBytes: () => now.young * MiB,
       pageFaults: () => (now.isHeavy ? ++faults * 1e6 : 0),
@@ -38,18 +38,26 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
     {
       shares: () => planMemory(size, { maxmemory: 0, clientsBytes: 32 * MiB }),
       isLoading: () => now.isLoading,
-      heldBytes: () => 0,
+      heldBytes: () => now.held * MiB,
       uncollectedBytes: () => now.copies * MiB,
     },
   );
-  const grow = (what: 'buffers' | 'copies', steps: number) => {
+  const grow = (what: 'buffers' | 'copies' | 'held', steps: number) => {
     for (let step = 0; step < steps; step++, now[what]++) timers.get(100)!();
     return done;
   };
   return { grow, timers, garbage, now, done };
 }
 
-const usual = { resident: 150, buffers: 0, copies: 0, young: 2, isHeavy: true, isLoading: false };
+const usual = {
+  resident: 150,
+  buffers: 0,
+  copies: 0,
+  held: 0,
+  young: 2,
+  isHeavy: true,
+  isLoading: false,
+};
 
 it.each([
   ['near the limit', 512, { resident: 420 }, ['young', 'young', 'all']],
@@ -82,6 +90,19 @@ it('lets buffers grow without collections of V8 only while the data is loaded', 
 
 it('does not take the copies of a snapshot for garbage', () => {
   expect(start(512, { resident: 400 }).grow('copies', 100)).toEqual([]);
+});
+
+it('does not take new pages of the keyspace for young buffers', () => {
+  expect(start(512, { isHeavy: false }).grow('held', 30)).toEqual([]);
+});
+
+it('collects no young buffers until a collection in steps has ended', async () => {
+  const { grow, now } = start(8192, { isHeavy: false, held: 100 });
+  grow('buffers', 1);
+  now.held = 0;
+  expect(grow('buffers', 10)).toEqual(['in steps']);
+  await Promise.resolve();
+  expect(grow('buffers', 10)).toEqual(['in steps', 'young']);
 });
 
 it('checks more often for three seconds after it has collected young buffers', () => {
