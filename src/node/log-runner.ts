@@ -152,6 +152,7 @@ export class LogRunner {
       },
     });
     this.announceLevels(replayThrough);
+    parts.sharedSettings.onSettings(() => options.level.settingsChanged(state.machine));
     parts.lost.afterTerm = log.hardState.term;
     this.recorder = this.makeRecorder();
     parts.snapshotter = this.snapshotter;
@@ -421,13 +422,12 @@ export class LogRunner {
     if (parts.state.machine.settingsInitialised || !parts.consensus.hasTime) return;
     this.settingsProposed = true;
     void parts.sharedSettings
-      .propose(this.capacity.firstSettings(firstSettings()))
+      .propose([...this.capacity.firstSettings(firstSettings()), ...level.formedSettings])
       .then((refusal) => {
         if (refusal !== null) this.settingsProposed = false;
       });
     // The level follows directly in the log. Writes of clients are accepted later (admission.ts).
-    level.formed();
-    this.raiseLevel();
+    parts.consensus.raiseLevel(level.lowest);
   }
 
   /** Sends a new hello to the peers when the log has changed the level, and logs a new rise. */
@@ -447,7 +447,12 @@ export class LogRunner {
   private raiseLevel(): void {
     const { parts, level } = this.options;
     const due = level.due();
-    if (due !== null && parts.consensus.isLeader) parts.consensus.raiseLevel(due);
+    const { consensus, sharedSettings, group } = parts;
+    if (!consensus.isLeader) return;
+    if (due !== null) consensus.raiseLevel(due);
+    // If this change is lost, the next call repeats it.
+    if (level.isFormedTooHigh && group.hasAppliedSettings && !group.isHeld && sharedSettings.isIdle)
+      void sharedSettings.propose(level.formedSettings);
   }
 
   private changeMembers(): void {

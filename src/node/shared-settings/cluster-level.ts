@@ -5,7 +5,7 @@
  * need not agree on anything here. A leader with `auto-raise-level no` waits for TGCACHE
  * RAISE-LEVEL instead.
  */
-import type { Refusal } from '../../group/group.js';
+import type { Refusal, SettingPairs, SharedSettings } from '../../group/group.js';
 import type { Clock } from '../../ports.js';
 import type { Configuration, NodeId } from '../../raft/types.js';
 import type { Args } from '../../resp/args.js';
@@ -31,13 +31,18 @@ export interface ClusterLevelOptions {
 /** Time for which nodes can return to the older version after the last one was upgraded. */
 const downgradeMs = 60 * 60 * 1000;
 
+/**
+ * The level that the members of a new cluster had. It is among the first settings, so that every
+ * leader knows that there is no older version to return to.
+ */
+const formedSetting = 'formed-at-level';
+
 export class ClusterLevel {
   /** Level of this build. */
   readonly own: number;
   private lowestSeen = 0;
   private lowestSinceMs = 0;
-  private isNew = false;
-  /** The first level of a cluster that this node has formed; otherwise 0. */
+  /** 0 in a cluster that an older release has formed. */
   private formedLevel = 0;
 
   constructor(private readonly options: ClusterLevelOptions) {
@@ -96,12 +101,22 @@ export class ClusterLevel {
     return isHeld && !isOrderToRaise(spec, args) ? 'held-level' : null;
   }
 
+  settingsChanged(settings: Pick<SharedSettings, 'clusterSetting'>): void {
+    this.formedLevel = Number(settings.clusterSetting(formedSetting) ?? 0);
+  }
+
+  /** What the first leader of a new cluster adds to its settings. */
+  get formedSettings(): SettingPairs {
+    return [[formedSetting, String(this.lowestKnown)]];
+  }
+
   /**
-   * Called when this leader writes the first settings of a new cluster, which has no previous
-   * version.
+   * True if the first leader had not heard of an older member. `formedSettings` must then be logged
+   * again, or that member could not return after its upgrade.
    */
-  formed(): void {
-    this.isNew = true;
+  get isFormedTooHigh(): boolean {
+    const { formedLevel } = this;
+    return formedLevel > this.logged && formedLevel > this.lowestKnown;
   }
 
   /**
@@ -116,13 +131,9 @@ export class ClusterLevel {
       this.lowestSeen = lowest;
       this.lowestSinceMs = nowMs;
     }
-    if (this.isNew && this.others().every((id) => options.levelOf(id) !== null)) {
-      this.isNew = false;
-      this.formedLevel = lowest;
-      this.lowestSinceMs = nowMs - downgradeMs;
-    }
-    const { reachable } = this;
-    return reachable > logged && nowMs - this.lowestSinceMs >= downgradeMs ? reachable : null;
+    const hasWaited = nowMs - this.lowestSinceMs >= downgradeMs;
+    const due = hasWaited ? this.reachable : Math.min(lowest, this.formedLevel);
+    return due > logged ? due : null;
   }
 
   /**

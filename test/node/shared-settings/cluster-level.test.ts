@@ -87,7 +87,8 @@ describe('the level of the cluster', () => {
 
   it('is the newest of all at once in a new cluster, when all were heard', () => {
     said.delete('n3');
-    level.formed();
+    const shared = new Map(level.formedSettings);
+    level.settingsChanged({ clusterSetting: (name) => shared.get(name) ?? null });
     expect(level.due()).toBeNull();
     said.set('n3', 2);
     expect(level.due()).toBe(2);

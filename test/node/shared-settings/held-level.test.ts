@@ -1,8 +1,16 @@
 /** With `auto-raise-level no`, only the operator ends an upgrade. */
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { newestLevel } from '../../../src/levels.js';
+import { Consensus } from '../../../src/node/consensus/consensus.js';
 import { itLong } from '../../harness/quick.js';
-import { type Given, pass, type ScenarioNode, startCluster } from '../../harness/scenario/index.js';
+import {
+  type Given,
+  pass,
+  placeCluster,
+  type ScenarioNode,
+  startCluster,
+  until,
+} from '../../harness/scenario/index.js';
 
 const held = { 'auto-raise-level': 'no' };
 
@@ -70,6 +78,42 @@ itLong('an hour does not raise the level until the setting allows it', async () 
 it('a new cluster still starts at the level of its nodes', async () => {
   const { leader } = await startCluster({ set: held });
   expect(leader.group.level).toBe(newestLevel());
+});
+
+/** Returns a stopped cluster that has logged its first settings, but not its level. */
+async function interrupted(set: Given) {
+  const raise = vi.spyOn(Consensus.prototype, 'raiseLevel').mockReturnValue(true);
+  onTestFinished(() => raise.mockRestore());
+  const cluster = placeCluster({ set });
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  await until(() => cluster.nodes.every(({ machine }) => machine.settingsInitialised));
+  expect(cluster.leader.group.level).toBe(1);
+  for (const node of cluster.nodes) await node.command('SAVE');
+  for (const node of cluster.nodes) node.crash();
+  raise.mockRestore();
+  return cluster;
+}
+
+it.each([{}, held])('the next leader logs the level that the first has lost: %j', async (set) => {
+  const cluster = await interrupted(set);
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  await cluster.ready();
+  await pass(2000);
+  expect(cluster.leader.group.level).toBe(newestLevel());
+});
+
+it('an older member of which the first leader did not know can return after its upgrade', async () => {
+  const cluster = await interrupted({});
+  const older = cluster.node('n3');
+  older.sim.level = 8;
+  await Promise.all(cluster.nodes.map((node) => node.start()));
+  const leader = await cluster.changeLeader(cluster.node('n1'));
+  await pass(2000);
+  await older.stop();
+  older.sim.level = newestLevel();
+  await older.start();
+  await pass(3000);
+  expect(leader.group.level).toBe(8);
 });
 
 it('a setting raises the level only as far as it needs', async () => {
