@@ -31,7 +31,7 @@ const harmless: ReadonlyMap<string, readonly string[]> = new Map([
 export async function checkRequest(exchange: Exchange, route: Route): Promise<void> {
   const parameters = queryParametersOf(route);
   if (parameters !== null) checkQuery(exchange.query, parameters);
-  if (route.showsKeys && exchange.caller.client.session.mayBeRevoked)
+  if (route.showsKeys && exchange.caller.client.session.isProvisional)
     throw errorOfReply(new Error(unconfirmedLogin));
   for (const name of route.rights ?? []) await checkRight(exchange, name);
 }

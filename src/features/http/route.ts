@@ -51,7 +51,7 @@ export interface Route<Parts = unknown> {
    * A token is required even while there is no password, because a page cannot add one by itself.
    */
   readonly wantsToken?: true;
-  /** The answer names keys without a read of the group, so the login must be confirmed. */
+  /** The answer names keys without a read of the group, so a provisional login is refused. */
   readonly showsKeys?: true;
   /** The answer contains only results of commands, and these confirm the login themselves. */
   readonly onlyCommands?: true;

@@ -147,11 +147,6 @@ export class Session {
     return (this.isConfirmed && !this.endsWithLogin) || this.login.holds();
   }
 
-  /** True if the client has shown credentials that other nodes may know to be revoked. */
-  get mayBeRevoked(): boolean {
-    return !this.isConfirmed && !this.login.isOpen;
-  }
-
   begin(login: Login): void {
     this.login = login;
     this.isConfirmed = false;

@@ -225,6 +225,35 @@ it.each(['stalled', 'stuck'])('a login at a %s node reaches no key', async (stat
   expect((await get('key-history/secret')).status).toBe(200);
 });
 
+it('logins in a minority get local reads and reports', async () => {
+  const set = { 'read-consistency': 'local', 'max-staleness-ms': '60000' };
+  const cluster = await startCluster({ nodes: 4, set: { ...set, 'slowlog-log-slower-than': '0' } });
+  const n1 = cluster.leader;
+  const node = cluster.node('n2');
+  await n1.command('ACL', 'SETUSER', 'ops', 'on', '>pass', '~*', '+@all');
+  await node.command('SET', 'secret', 'kept');
+  for (const other of cluster.nodes.slice(2)) cluster.isolate(other);
+  // This write stalls the log while the follower still knows its leader.
+  void failure((await n1.connect()).call('SET', 'a', 1));
+  const logins = [];
+  for (let nth = 0; nth < 10; nth++) {
+    const client = await node.connect();
+    logins.push(client.call('AUTH', 'ops', 'pass').then(() => client));
+    await pass(500);
+  }
+  for (const client of await Promise.all(logins)) {
+    expect(await client.call('GET', 'secret')).toBe('kept');
+    expect(String(await client.call('SLOWLOG', 'GET'))).toContain('secret');
+    expect(await client.call('MONITOR')).toBe('OK');
+  }
+  const headers = { authorization: `Basic ${btoa('ops:pass')}` };
+  const get = (path: string) => node.http('GET', `/v1/${path}`, { headers });
+  for (const path of ['log', 'slow-commands'])
+    expect(String((await get(path)).body), path).toContain('secret');
+  for (const path of ['key-history/secret', 'busiest-keys', 'eviction', 'queues'])
+    expect((await get(path)).status, path).toBe(200);
+});
+
 it('a stuck node closes its subscribers, and keeps the other idle clients', async () => {
   const { n1, n2 } = await three();
   const [subscriber, idle] = [await n2.connect(), await n2.connect()];

@@ -24,20 +24,20 @@ export function labelOf(encoded: string): string {
 export class QueueRights {
   private readonly keys: ReadableKeys;
   private readonly groups: ReadableKeys;
-  private readonly mayBeRevoked: boolean;
+  private readonly isProvisional: boolean;
 
   constructor({ caller, server }: Pick<Exchange, 'caller' | 'server'>) {
-    const { user, mayBeRevoked } = caller.client.session;
-    this.mayBeRevoked = mayBeRevoked;
+    const { user, isProvisional } = caller.client.session;
+    this.isProvisional = isProvisional;
     this.keys = new ReadableKeys(user, server.table.named('type')!);
     this.groups = new ReadableKeys(user, server.table.named('xinfo|groups')!);
   }
 
   maySee(key: string): boolean {
-    return !this.mayBeRevoked && this.keys.has(bytesOf(key), 0, key.length);
+    return !this.isProvisional && this.keys.has(bytesOf(key), 0, key.length);
   }
 
   maySeeGroups(key: string): boolean {
-    return !this.mayBeRevoked && this.groups.has(bytesOf(key), 0, key.length);
+    return !this.isProvisional && this.groups.has(bytesOf(key), 0, key.length);
   }
 }

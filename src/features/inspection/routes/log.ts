@@ -65,8 +65,8 @@ function patternIn({ query }: Exchange, kind: Kind | null): Buffer | null {
 }
 
 function readableKeys({ caller, server }: Exchange): KeyFilter['mayRead'] {
-  const { user, mayBeRevoked } = caller.client.session;
-  if (mayBeRevoked) return () => false;
+  const { user, isProvisional } = caller.client.session;
+  if (isProvisional) return () => false;
   const reading = server.table.named('type')!;
   const key = new Args();
   return (args, index) => {
