@@ -8,6 +8,7 @@ import { connect } from 'tgcache';
 import { expect, it, onTestFinished } from 'vitest';
 import type { ShardsReport } from '../../../src/admin/shards/shards.js';
 import { slotsText } from '../../../src/admin/shards/slot-lists.js';
+import { newestLevel } from '../../../src/levels.js';
 import { program, type TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { releaseFolder } from '../../system/cluster/upgrade/releases.js';
 import { VersionedCluster } from '../../system/cluster/upgrade/versions.js';
@@ -84,7 +85,7 @@ it('no write fails or is lost, and slots move between both releases', async () =
 
   for (const { nodes } of [a, b])
     await nodes.command(await nodes.leader(), 'TGCACHE', 'RAISE-LEVEL');
-  await Promise.all([a.works(8), b.works(8)]);
+  await Promise.all([a, b].map((cluster) => cluster.works(newestLevel())));
   await moveThereAndBack(shard);
   expect(await shard('status')).not.toContain('differ');
   expect(await shard('backup whole')).toContain('has all shards');

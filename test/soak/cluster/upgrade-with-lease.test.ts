@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { afterEach, expect, it } from 'vitest';
 import { judge } from '../../../jepsen-lite/judge.js';
 import { Recorder } from '../../../jepsen-lite/recorder.js';
+import { newestLevel } from '../../../src/levels.js';
 import { type TestCluster, waitFor } from '../../harness/processes/clusters.js';
 import { VersionedCluster } from '../../system/cluster/upgrade/versions.js';
 
@@ -66,7 +67,7 @@ it('a cluster of 0.4.0 with a lease stays linearizable while it is upgraded', as
     await pauseAsLeader('n3');
     await cluster.replace('n3', 'this');
     await nodes.command(await nodes.leader(), 'TGCACHE', 'RAISE-LEVEL');
-    await cluster.works(6);
+    await cluster.works(newestLevel());
     await pauseAsLeader('n2');
     await waitFor('a read under a lease', async () => {
       const info = await nodes.raft(await nodes.leader());
