@@ -71,8 +71,24 @@ const kinds: fc.Arbitrary<Message>[] = [
     index: fc.oneof(whole, fc.constant(-1)),
   }),
   fc.record({ ...envelope, kind: fc.constant('timeout-now') }),
+  fc.record({ ...envelope, kind: fc.constant('lease-request'), holder: whole, askedMs: whole }),
+  fc.record({
+    ...envelope,
+    kind: fc.constant('lease-grant'),
+    holder: whole,
+    askedMs: whole,
+    index: whole,
+    logMs: whole,
+  }),
+  fc.record({ ...envelope, kind: fc.constant('lease-return'), holder: whole }),
 ];
-const someMessages = fc.array(fc.oneof(...kinds), { maxLength: 6 });
+const someMessage = fc
+  .tuple(fc.oneof(...kinds), fc.boolean(), fc.integer({ min: 1, max: 0xffff_ffff }))
+  .map(([message, hasLease, leaseMs]): Message => {
+    const mayHave = message.kind === 'heartbeat-request' || message.kind === 'vote-response';
+    return mayHave && hasLease ? { ...message, leaseMs } : message;
+  });
+const someMessages = fc.array(someMessage, { maxLength: 6 });
 
 /** Without the memo of the codec, and with plain bytes. */
 function plain(messages: readonly Message[]): unknown {

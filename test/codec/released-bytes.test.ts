@@ -47,6 +47,31 @@ const entry: Entry = {
 };
 const messages: readonly [Message, string][] = [
   [
+    {
+      kind: 'heartbeat-request',
+      ...e,
+      leaderCommit: 1,
+      committed: 2,
+      round: 3,
+      answered: 4,
+      leaseMs: 500,
+    },
+    '00000001850000000140140000000000003ff0000000000000400000000000000040080000000000004010000000000000000001f4',
+  ],
+  [
+    { kind: 'vote-response', ...e, preVote: false, granted: true, requestTerm: 4, leaseMs: 500 },
+    '000000018200000001401400000000000000014010000000000000000001f4',
+  ],
+  [
+    { kind: 'lease-request', ...e, holder: 1, askedMs: 2 },
+    '000000010a0000000140140000000000003ff00000000000004000000000000000',
+  ],
+  [
+    { kind: 'lease-grant', ...e, holder: 1, askedMs: 2, index: 3, logMs: 4 },
+    '000000010b0000000140140000000000003ff0000000000000400000000000000040080000000000004010000000000000',
+  ],
+  [{ kind: 'lease-return', ...e, holder: 1 }, '000000010c0000000140140000000000003ff0000000000000'],
+  [
     { kind: 'vote-request', ...e, preVote: true, transfer: false, lastLogIndex: 7, lastLogTerm: 3 },
     '00000001010000000140140000000000000100401c0000000000004008000000000000',
   ],
