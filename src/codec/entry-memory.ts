@@ -74,6 +74,7 @@ export class EntryMemory implements MessageMemory {
       }
     }
     this.place(bytes, lastIndex);
+    if (lastIndex === 0) this.takeBack(bytes);
   }
 
   /** Returns true if release() would free a page. */
@@ -98,6 +99,13 @@ export class EntryMemory implements MessageMemory {
     this.full = [];
     this.spare = [];
     this.smallBytes = 0;
+  }
+
+  /** Messages without entries must not fill pages, or few entries would keep many of them. */
+  private takeBack({ buffer, byteOffset, length }: Uint8Array): void {
+    const { open } = this;
+    if (open?.bytes.buffer === buffer && byteOffset + length === open.usedBytes)
+      open.usedBytes = byteOffset;
   }
 
   /** Small entries that come seldom would each keep a whole page from being collected. */

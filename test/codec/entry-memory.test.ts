@@ -55,6 +55,21 @@ it('moves entries that are no commands out of their page', () => {
   expect(isEntryMemory(entry.data)).toBe(false);
 });
 
+it('keeps entries together, however many other messages come between them', () => {
+  const memory = new EntryMemory();
+  const entries = [1, 2, 3].map((index) => {
+    const unfinished = memory.take(10)!;
+    const entry = memory.take(10)!.fill(index);
+    memory.place(entry, index);
+    memory.placeMessages(unfinished, []);
+    for (let count = 0; count < 20; count++)
+      memory.placeMessages(memory.take(20)!.fill(0), [{ kind: 'heartbeat-request' } as never]);
+    return entry;
+  });
+  expect(new Set(entries.map(({ buffer }) => buffer)).size).toBe(1);
+  expect(entries).toEqual([1, 2, 3].map((index) => Buffer.alloc(10, index)));
+});
+
 it('changes no bytes that are unplaced, kept, or after the released index', () => {
   const step = fc.record({
     bytes: fc.integer({ min: 4, max: codecLimits.entryPageBytes }),
