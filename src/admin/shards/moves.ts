@@ -164,7 +164,10 @@ async function begin(nodes: NodeFinder, move: Wanted, mayEvict: boolean): Promis
       throw new CommandError(`the shard ${move.from} does not know --evict: upgrade it first`);
     }
     // The repetition of an order whose answer was lost is refused.
-    if ((await unplanned()).slots.length > 0) throw error;
+    if ((await unplanned()).slots.length === 0) return;
+    if (!(error instanceof CommandError)) throw error;
+    const text = `cannot move ${moveText(move)}: ${error.message}`;
+    throw new CommandError(text, error.exitCode, { cause: error });
   }
 }
 

@@ -24,7 +24,7 @@ import { replyLater } from '../replies.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import type { Mover } from './mover.js';
 import { measureSlots, type SlotSizes, sumOver } from './slot-sizes.js';
-import { checkTarget } from './target-check.js';
+import { checkTarget, matchLevel } from './target-check.js';
 
 interface MoveCommandParts
   extends Pick<
@@ -126,6 +126,11 @@ async function migrate(parts: MoveCommandParts, requests: readonly Request[]): P
     wanted.map((each) => [`${each.to} ${each.mayEvict}`, each]),
   ).values()) {
     await checkFit(parts, planned, order, sizes);
+  }
+  for (const to of new Set(wanted.map((order) => order.to))) {
+    await parts.peers.using(shardOf(state, to)!, async (target) =>
+      matchLevel(parts, target, await target.ask('target', null)),
+    );
   }
   const orders = wanted.map((order) => ({ ...order, bytes: sumOver(sizes.bytes, order.slots) }));
   return log.apply('plan', { orders });

@@ -18,7 +18,7 @@ import type { PeerConnection } from '../peers/peer-connections.js';
 import type { StepPhase } from '../shapes/shards.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import { SlotCopy } from './slot-copy.js';
-import { checkTarget, MoveFailure } from './target-check.js';
+import { checkTarget, MoveFailure, matchLevel } from './target-check.js';
 
 export interface DriverParts
   extends Pick<
@@ -87,11 +87,9 @@ export class StepDriver {
     const { level } = group;
     await this.announce();
     this.phase = 'copying';
-    const { wallAheadMs, behindMs, batchBytesMax } = await checkTarget(
-      this.parts,
-      this.target,
-      this.mayEvict,
-    );
+    const facts = await checkTarget(this.parts, this.target, this.mayEvict);
+    await matchLevel(this.parts, this.target, facts);
+    const { wallAheadMs, behindMs, batchBytesMax } = facts;
     this.batchBytesMax = batchBytesMax;
     this.checkOpen();
     const shiftMs = Math.round(this.wallAheadMs - wallAheadMs);

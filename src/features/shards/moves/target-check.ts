@@ -1,12 +1,13 @@
 /** Finds out whether another shard can take keys of this one as they are. */
 import type { Server } from '../../../server/server.js';
 import { comparable } from '../../../settings/shard-settings.js';
+import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
 import { allSlots, reclaimLevel } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
-import type { PeerConnection } from '../peers/peer-connections.js';
+import { isUnknownQuestion, type PeerConnection } from '../peers/peer-connections.js';
 import type { Space, TargetFacts } from '../peers/questions.js';
-import { ShardError } from '../shard-log.js';
+import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import { measureSlots, sumOver } from './slot-sizes.js';
 
 /** A failure after which the move is not tried again. */
@@ -57,7 +58,7 @@ export function factsAsTarget(parts: FactsParts): TargetFacts {
 /** `behindMs` is at least how far the clock of the target is behind this one. */
 export type CheckedTarget = TargetFacts & { readonly behindMs: number };
 
-/** Throws a MoveFailure if the keys would not arrive unchanged. */
+/** Throws a MoveFailure if the keys would not arrive unchanged. matchLevel() must follow. */
 export async function checkTarget(
   parts: FactsParts,
   target: PeerConnection,
@@ -66,13 +67,7 @@ export async function checkTarget(
   const beforeMs = factsAsTarget(parts).unixMs;
   const facts = await target.ask('target', null);
   const own = factsAsTarget(parts);
-  if (facts.level < own.level) {
-    throw new MoveFailure(
-      'ERR the target works at a lower level: upgrade all its nodes first, and send it ' +
-        'TGCACHE RAISE-LEVEL',
-    );
-  }
-  if (mayEvict && own.level < reclaimLevel) {
+  if (mayEvict && Math.min(own.level, facts.level) < reclaimLevel) {
     throw new MoveFailure(
       `ERR a move that evicts needs level ${reclaimLevel} in both shards: upgrade their nodes, ` +
         'and send TGCACHE RAISE-LEVEL to both',
@@ -93,4 +88,40 @@ export async function checkTarget(
     );
   }
   return { ...facts, behindMs: own.unixMs - facts.unixMs };
+}
+
+const upgradeFirst = 'upgrade all its nodes first, and send it TGCACHE RAISE-LEVEL';
+
+/**
+ * Has the target raise its level to that of this shard, or throws. That ends the way back from its
+ * upgrade, so it comes after all other checks.
+ */
+export async function matchLevel(
+  { group }: Pick<Server, 'group'>,
+  target: PeerConnection,
+  facts: TargetFacts,
+): Promise<void> {
+  const { level } = group;
+  if (facts.level >= level) return;
+  await target.ask('reachLevel', level, shardLimits.shardWriteMs).catch((cause: unknown) => {
+    const { code, reason } = expected(cause);
+    if (code !== 'ERR') throw cause;
+    const remedy = isUnknownQuestion(cause) ? upgradeFirst : reason.replace(/^'.*?: /, '');
+    throw new MoveFailure(`ERR the target works at a lower level: ${remedy}`, { cause });
+  });
+}
+
+/** Raises the level of this shard for a source, as the use of a new feature would. */
+export async function reachLevel(
+  { group }: Pick<Server, 'group'>,
+  log: ShardLog,
+  wanted: number,
+): Promise<true> {
+  if (!Number.isInteger(wanted)) throw new ShardError('ERR a level must be a whole number');
+  if (group.level >= wanted) return true;
+  // This includes the node itself, which must not log a level that it does not know.
+  if (group.nodes().some(({ level }) => level !== null && level < wanted))
+    throw new ShardError(`ERR ${upgradeFirst}`);
+  await log.write(raiseLevelSpec, String(wanted));
+  return true;
 }

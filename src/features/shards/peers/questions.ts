@@ -74,6 +74,8 @@ export interface Questions extends SharingQuestions {
   /** The answer is false if another shard has the name, or will. Known from 0.8.0 on. */
   readonly reserveName: { details: Pick<Shard, 'id' | 'name' | 'cluster'>; answer: boolean };
   readonly target: { details: null; answer: TargetFacts };
+  /** Has the target of a move raise its level to this one. Known from 0.8.0 on. */
+  readonly reachLevel: { details: number; answer: true };
   /** What would be free if all keys were evicted that may be. Known from level 8 on. */
   readonly spaceAfterEviction: { details: null; answer: Space };
   /** What a new shard copies: shared settings with the users, and the sources of functions. */

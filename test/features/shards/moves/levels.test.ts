@@ -1,0 +1,57 @@
+/** Slots move from a new shard to one that was upgraded, and still works at a lower level. */
+import { expect, it } from 'vitest';
+import { newestLevel } from '../../../../src/levels.js';
+import { firstInQuick } from '../../../harness/quick.js';
+import { type Given, startCluster } from '../../../harness/scenario/index.js';
+import {
+  addShard,
+  agreed,
+  beginMove,
+  moveSlots,
+  rangeOfKey,
+  startShards,
+} from '../../../harness/scenario/shards.js';
+
+const oldLevel = 8;
+const slot = rangeOfKey('k');
+
+/** Returns an old shard of two nodes of which some are upgraded, and a new one that has the key. */
+async function grown(upgraded: number, given: Given = {}) {
+  const [old] = await startShards(1, { nodes: 2, level: oldLevel });
+  for (const node of old.nodes.slice(0, upgraded)) {
+    await node.stop();
+    node.sim.level = newestLevel();
+    node.given = { ...node.given, ...given };
+    await node.start();
+    await old.ready();
+  }
+  const added = await startCluster({ nodes: 1, seed: 2 });
+  await addShard(old, added, 'b');
+  await agreed([old, added]);
+  await old.leader.command('MSET', 'k', 1, '{k}2', 2);
+  await moveSlots(old, added, slot);
+  return { old, added };
+}
+
+it('a move raises the level of its target, unless it is refused for another reason', async () => {
+  const { old, added } = await grown(2);
+  await old.leader.command('CONFIG', 'SET', 'maxkeys', 1);
+  await expect(beginMove(added, old, slot)).rejects.toThrow(/^OOM/);
+  expect(old.leader.group.level).toBe(oldLevel);
+  await old.leader.command('CONFIG', 'SET', 'maxkeys', 0);
+  await moveSlots(added, old, slot);
+  expect(old.leader.group.level).toBe(newestLevel());
+  expect(await old.leader.command('EXISTS', 'k')).toBe(1);
+});
+
+it.each(
+  firstInQuick(1, [
+    { upgraded: 2, raises: 'no', remedy: 'auto-raise-level is no' },
+    { upgraded: 1, raises: 'yes', remedy: 'upgrade all its nodes' },
+    { upgraded: 0, raises: 'yes', remedy: 'upgrade all its nodes' },
+  ]),
+)('a target with $upgraded upgraded nodes says $remedy', async ({ upgraded, raises, remedy }) => {
+  const { old, added } = await grown(upgraded, { 'auto-raise-level': raises });
+  await expect(beginMove(added, old, slot)).rejects.toThrow(`lower level: ${remedy}`);
+  expect(old.leader.group.level).toBe(oldLevel);
+});
