@@ -13,7 +13,7 @@ import { LeaderTask } from './leader-task.js';
 import { shardFindings, shardMetrics } from './metrics.js';
 import { moveCommands } from './moves/move-commands.js';
 import { Mover } from './moves/mover.js';
-import { factsAsTarget, reachLevel, spaceAfterEviction } from './moves/target-check.js';
+import { factsAsTarget, targetAnswers } from './moves/target-check.js';
 import { OwnFacts } from './own-facts.js';
 import { MessageRelay } from './peers/message-relay.js';
 import { NewsExchange } from './peers/news-exchange.js';
@@ -89,8 +89,7 @@ function create(host: FeatureHost): ShardParts {
     reserveName: (claim) => reserveName(server, log, claim),
     report: () => ownReport(parts),
     target: () => sharing.ifCurrent(() => factsAsTarget(server)),
-    reachLevel: (level) => reachLevel(server, log, level),
-    spaceAfterEviction: () => spaceAfterEviction(server),
+    ...targetAnswers(server, log),
     scripts: () => server.group.state.scripts.store.allScripts,
     setup: (details) => sharing.ifShareable(details, () => setupOf(parts)),
     ...sharing.answers,

@@ -6,7 +6,7 @@ import { indexBytesSetting } from '../../../statemachine/api/entries.js';
 import { allSlots, reclaimLevel } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import { isUnknownQuestion, type PeerConnection } from '../peers/peer-connections.js';
-import type { Space, TargetFacts } from '../peers/questions.js';
+import type { Answers, Space, TargetFacts } from '../peers/questions.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import { measureSlots, sumOver } from './slot-sizes.js';
 
@@ -37,9 +37,7 @@ export function freeSpace(parts: SpaceParts): Space {
   return spaceBeside(parts, usedBytes + Math.max(reserved, parts.extensions.usedBytes), size);
 }
 
-export async function spaceAfterEviction(
-  parts: SpaceParts & Pick<Server, 'clock'>,
-): Promise<Space> {
+async function spaceAfterEviction(parts: SpaceParts & Pick<Server, 'clock'>): Promise<Space> {
   const { protectedBytes, protectedKeys } = await measureSlots(parts);
   return spaceBeside(parts, sumOver(protectedBytes, allSlots), sumOver(protectedKeys, allSlots));
 }
@@ -112,7 +110,7 @@ export async function matchLevel(
 }
 
 /** Raises the level of this shard for a source, as the use of a new feature would. */
-export async function reachLevel(
+async function reachLevel(
   { group }: Pick<Server, 'group'>,
   log: ShardLog,
   wanted: number,
@@ -124,4 +122,12 @@ export async function reachLevel(
     throw new ShardError(`ERR ${upgradeFirst}`);
   await log.write(raiseLevelSpec, String(wanted));
   return true;
+}
+
+/** The answers to what a source may ask after the facts. */
+export function targetAnswers(server: Server, log: ShardLog) {
+  return {
+    spaceAfterEviction: () => spaceAfterEviction(server),
+    reachLevel: (level) => reachLevel(server, log, level),
+  } satisfies Partial<Answers>;
 }
