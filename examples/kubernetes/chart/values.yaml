@@ -15,8 +15,10 @@ disk: 10Gi
 storageClass: ""
 nodeSelector: {}
 tolerations: []
-# Allows an upgrade to lower `memory`, which evicts the keys that no longer fit.
+# Allows an upgrade to lower `memory` or memory-limit, which evicts the keys that no longer fit.
 allowLessMemory: false
+# Allows an upgrade while a pod is down, although the restart of another then stops the service.
+allowDowntime: false
 
 # Further settings of the nodes. A full cache evicts any key by default: for locks and jobs, set
 # keep-prefixes or maxmemory-policy. After the installation, shared settings need CONFIG SET.

@@ -23,6 +23,7 @@ shard: {{ dig "TGCACHE_SHARD_NAME" "value" "" $env | quote }}
 domain: {{ dig "DOMAIN" "value" "" $env | quote }}
 secret: {{ quote $env.TGCACHE_CLUSTER_SECRET.valueFrom.secretKeyRef.name }}
 memory: {{ quote $node.resources.limits.memory }}
+memoryLimit: {{ dig "TGCACHE_MEMORY_LIMIT" "value" "0" $env | quote }}
 disk: {{ quote $claim.resources.requests.storage }}
 storageClass: {{ default "" $claim.storageClassName | quote }}
 tls: "{{ range .spec.template.spec.volumes }}{{ if eq .name "tls" }}{{ .secret.secretName }}{{ end }}{{ end }}"
@@ -32,6 +33,14 @@ tls: "{{ range .spec.template.spec.volumes }}{{ if eq .name "tls" }}{{ .secret.s
 {{- define "tgcache.bytes" -}}
 {{- $units := dict "" 1 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
 {{ mul (regexFind "^[0-9]+" .) (get $units (regexFind "[A-Za-z]*$" .)) }}
+{{- end }}
+
+{{/* Returns the bytes that a node uses. Takes its memory, and its memory-limit in the units of settings. */}}
+{{- define "tgcache.usable" -}}
+{{- $memory := include "tgcache.bytes" (first .) -}}
+{{- $text := ternary (last .) (last . | int64) (kindIs "string" (last .)) | toString | lower | replace "_" "" | replace "ib" "b" | replace "i" "b" -}}
+{{- $units := dict "" 1 "b" 1 "k" 1e3 "m" 1e6 "g" 1e9 "kb" 1024 "mb" 1048576 "gb" 1073741824 -}}
+{{ mul (regexFind "^[0-9.e+]+" $text | float64) (get $units (regexFind "[a-z]*$" $text)) | default $memory | min $memory }}
 {{- end }}
 
 {{- define "tgcache.secret" -}}

@@ -56,6 +56,24 @@
   {{- if and (lt $memory (include "tgcache.bytes" .memory | int64)) (not $values.allowLessMemory) }}
     {{- fail (printf "memory: less than %s evicts the keys that no longer fit. To accept that, set allowLessMemory" .memory) }}
   {{- end }}
+  {{- $usable := include "tgcache.usable" (list $values.memory (get (default dict $values.settings) "memory-limit")) | int64 }}
+  {{- if and (lt $usable (include "tgcache.usable" (list .memory .memoryLimit) | int64)) (not $values.allowLessMemory) }}
+    {{- fail "settings.memory-limit: a lower limit evicts the keys that no longer fit. To accept that, set allowLessMemory" }}
+  {{- end }}
+  {{- /* A rollout begins at the last pod, and heeds neither the pods before it nor the disruption budget. */}}
+  {{- $down := list }}
+  {{- $ignored := list }}
+  {{- range until (int .replicas) }}
+    {{- $pod := printf "%s-%d" $name . }}
+    {{- $isReady := false }}
+    {{- range lookup "v1" "Pod" $namespace $pod | dig "status" "conditions" list }}
+      {{- if and (eq .type "Ready") (eq .status "True") }}{{ $isReady = true }}{{ end }}
+    {{- end }}
+    {{- if $isReady }}{{ $ignored = $down }}{{ else }}{{ $down = append $down $pod }}{{ end }}
+  {{- end }}
+  {{- if and $ignored (eq (sub .replicas (len $down)) (div .voters 2 | add1)) (not $values.allowDowntime) }}
+    {{- fail (printf "%s is not ready, so the restart of another pod would leave no majority. Repair it first, or set allowDowntime" (first $ignored)) }}
+  {{- end }}
   {{- if or (ne (include "tgcache.bytes" .disk) (include "tgcache.bytes" $values.disk)) (ne .storageClass $values.storageClass) }}
     {{- fail (printf "disk and storageClass of a StatefulSet cannot change. Enlarge its claims, run 'kubectl delete statefulset %s --cascade=orphan', and upgrade with only this change" $name) }}
   {{- end }}

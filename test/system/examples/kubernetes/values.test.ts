@@ -62,6 +62,30 @@ it.each([
   }
 });
 
+it('refuses a rollout that would restart a pod of a bare majority', async () => {
+  const setReady = async (...ready: number[]) => {
+    for (const at of [0, 1, 2]) {
+      const conditions = [{ type: 'Ready', status: ready.includes(at) ? 'True' : 'False' }];
+      const patch = JSON.stringify({ status: { phase: 'Running', conditions } });
+      await box.run(`kubectl patch pod tgcache-${at} --subresource status --patch '${patch}'`);
+    }
+  };
+  const waitForLastPod = (image: string) =>
+    box.until(`kubectl get pod tgcache-2 -o jsonpath={..image} | grep ${image}`);
+  await enterNamespace(box, 'degraded');
+  await upgrade('image=first');
+  await waitForPods(3);
+  await setReady(1, 2);
+  await expect(upgrade('image=broken')).rejects.toThrow('tgcache-0 is not ready');
+  await upgrade('image=broken,allowDowntime=true');
+  await waitForLastPod('broken');
+
+  // A rollout that is stuck at its first pod can be corrected.
+  await setReady(0, 1);
+  await upgrade('image=mended');
+  await waitForLastPod('mended');
+});
+
 describe('an installation', () => {
   beforeAll(async () => {
     await enterNamespace(box, 'refusals');
@@ -83,6 +107,8 @@ describe('an installation', () => {
     ['voters=5', 'only without spares'],
     ['voters=5,spares=0', 'only without spares'],
     ['memory=2047Mi', 'less than 2Gi evicts'],
+    ['settings.memory-limit=2G', 'a lower limit evicts'],
+    ['memory=4Gi,settings.memory-limit=1000000000', 'a lower limit evicts'],
     ['disk=5Gi', 'cannot change'],
     ['storageClass=ssd', 'cannot change'],
     ['tls.secret=', 'with and without TLS'],
@@ -96,7 +122,7 @@ describe('an installation', () => {
   });
 
   it('takes harmless changes, and those that the operator has prepared', async () => {
-    await change(`memory=3Gi,monitoring.enabled=true,${backup}`);
+    await change(`memory=3Gi,settings.memory-limit=2Gi,monitoring.enabled=true,${backup}`);
     await change('allowLessMemory=true');
     await box.run('kubectl delete statefulset tgcache tgcache-b --cascade=orphan');
     expect(await change('disk=20Gi')).toContain('REVISION: 4');
