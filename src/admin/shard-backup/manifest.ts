@@ -13,6 +13,8 @@ const range = z.tuple([slot, slot]).refine(([first, last]) => first <= last);
 const shardShape = z.object({
   name: z.string().regex(/^[\w.-]{1,64}$/),
   id: z.string(),
+  /** Unlike the id of the shard, this changes when it loses its disks. Missing before 0.8.0. */
+  clusterId: z.string().optional(),
   /** The name of its backup in the same directory. */
   file: z.string().regex(/^[\w.-]+\.backup$/),
   slots: z.array(range.readonly()).readonly(),

@@ -51,7 +51,8 @@ async function writeAll(
     const { head, digest } = await writeChecked(source, folder.output(file), (line) =>
       say(`${line} of the shard ${name}`),
     );
-    return { name, id, file, slots, index: head.index, bytes: head.bytes, digest };
+    const { clusterId, index, bytes } = head;
+    return { name, id, clusterId, file, slots, index, bytes, digest };
   });
   try {
     const takenAt = new Date(atMs).toISOString();

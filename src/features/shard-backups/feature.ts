@@ -10,7 +10,7 @@ import { shardBackupCommand } from './shard-backup-command.js';
 
 export const shardBackups: Feature = {
   create({ server, config, use }) {
-    const { log, mover } = use(shards);
+    const { log, mover, shardName } = use(shards);
     const { transfers } = use(backups);
     const { holdMsMax, holdElectionsMax } = shardBackupLimits;
     const electionMs = config.settings.number('election-timeout-ms');
@@ -18,7 +18,9 @@ export const shardBackups: Feature = {
     const hold = new LeaderHold({ ...server, log, mover, holdMs });
     const reservations = new Reservations({ ...server, log, transfers });
     return {
-      subcommands: [shardBackupCommand({ ...server, log, transfers, hold, reservations })],
+      subcommands: [
+        shardBackupCommand({ ...server, log, shardName, transfers, hold, reservations }),
+      ],
       forget(client) {
         hold.forget(client);
         reservations.forget(client);

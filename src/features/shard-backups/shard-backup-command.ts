@@ -15,11 +15,13 @@ import { needsAllKeys, notBegun } from '../backups/backup-command.js';
 import type { Backups } from '../backups/backups.js';
 import { replyLater } from '../shards/replies.js';
 import { ShardError, type ShardLog } from '../shards/shard-log.js';
+import type { ShardName } from '../shards/shard-name.js';
 import type { LeaderHold } from './leader-hold.js';
 import type { Reservations } from './reservations.js';
 
 interface CommandParts extends Pick<Server, 'group' | 'table'> {
   readonly log: ShardLog;
+  readonly shardName: ShardName;
   readonly transfers: Backups;
   readonly hold: LeaderHold;
   readonly reservations: Reservations;
@@ -51,10 +53,13 @@ export function shardBackupCommand(parts: CommandParts): LocalSpec {
 }
 
 async function run(parts: CommandParts, client: Client, step: string) {
-  const { log, hold, reservations, transfers } = parts;
+  const { log, shardName, hold, reservations, transfers } = parts;
   switch (step) {
     case 'shards':
-      return shardsIn(usable(parts, await log.current()));
+      await log.catchUp();
+      // Scripts must not take a shard that has lost its disks for a cluster without shards.
+      if (shardName.isUnassigned) throw shardName.unassignedError();
+      return shardsIn(usable(parts, log.known()));
     case 'prepare':
       usable(parts, await log.current());
       return reservations.prepare(client) ? Answer.ok : Answer.busy;

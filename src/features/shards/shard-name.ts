@@ -47,6 +47,10 @@ export class ShardName implements ShardRouter {
     );
   }
 
+  unassignedError(): ShardError {
+    return new ShardError(`ERR this cluster is no shard yet: ${this.advice}`);
+  }
+
   get mapRefusal(): string {
     const isCurrent = this.parts.sharedSettings.settingsKnown === 'current';
     const why = isCurrent ? this.advice : 'this node has not caught up with a leader yet';

@@ -122,7 +122,7 @@ async function askAll(parts: StatusParts) {
   const own = await ownReport(parts).catch(expected);
   if (log.state === null && own instanceof ShardError) {
     const hasAdvice = own.code === 'ERR' && shardName.isUnassigned;
-    throw hasAdvice ? new ShardError(`ERR this cluster is no shard yet: ${shardName.advice}`) : own;
+    throw hasAdvice ? shardName.unassignedError() : own;
   }
   const state = log.known();
   const asked = otherShards(state).map(async (shard) => {

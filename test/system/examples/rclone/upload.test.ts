@@ -81,3 +81,34 @@ it.each<[string, Variables, RegExp]>([
   expect(await list()).toEqual(before);
   expect(await box.run('find scratch -name "tmp.*"')).toBe('');
 });
+
+it('keeps the backups of a shard that has lost its disks, and fails until its repair', async () => {
+  const start = (name: string, port: number) =>
+    box.run(`tgcache-node cluster start --nodes 1 --detach --dir ${name} --base-port ${port} \
+      --set shard-name=${name}`);
+  const [a, b] = ['127.0.0.1:7101', '127.0.0.1:7201'];
+  const env = { CONNECT: `--connect ${a}`, BACKUP_KEEP: '1' };
+  const upload = async () => {
+    const { code, stdout, stderr } = await backUp(env);
+    expect(code, stderr).toBe(0);
+    return /^Uploaded .*\/(.*)$/m.exec(stdout)![1];
+  };
+  await start('a', 7101);
+  await start('b', 7201);
+  await box.run(`rm -r ${folder}
+    tgcache-node shard enable a --shared --connect ${a}
+    tgcache-node shard add b=${b} --connect ${a}`);
+  const whole = await upload();
+
+  await box.run('tgcache-node cluster stop --dir a --wipe');
+  await start('a', 7101);
+  const { code, stderr } = await backUp(env);
+  expect.soft([code, stderr]).toEqual([1, expect.stringContaining('shard repair')]);
+
+  await box.run(`tgcache-node shard repair --connect ${b} --via ${a}`);
+  await upload();
+  // Names differ only by the second in which a run begins.
+  await box.run('sleep 1');
+  const newest = await upload();
+  expect(await list()).toEqual([whole, newest]);
+});
