@@ -50,7 +50,7 @@ export async function openLoop(
   }
   let stop = () => {};
   try {
-    return await new Promise<LoadResult>((resolve, reject) => {
+    await new Promise<void>((resolve, reject) => {
       const outstanding = connections.map((connection) => {
         const due = new Outstanding();
         connection.listen((count) => {
@@ -67,9 +67,10 @@ export async function openLoop(
       });
       setTimeout(() => {
         measurement.start();
-        setTimeout(() => resolve(measurement.result()), options.measureMs);
+        setTimeout(resolve, options.measureMs);
       }, options.warmUpMs);
     });
+    return measurement.result();
   } finally {
     stop();
     for (const connection of connections) connection.close();
