@@ -56,7 +56,8 @@ function packProgram(dir) {
   writeJson('package-lock.json', lock);
   run(folder, 'npm', 'ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund');
   const { scripts, devDependencies, overrides, ...released } = manifest;
-  writeJson('package.json', { ...released, bundleDependencies: Object.keys(manifest.dependencies) });
+  const bundled = { ...manifest.dependencies, ...manifest.optionalDependencies };
+  writeJson('package.json', { ...released, bundleDependencies: Object.keys(bundled) });
   run(folder, 'npm', 'pack', '--pack-destination', out);
 }
 
