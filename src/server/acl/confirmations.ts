@@ -83,7 +83,8 @@ export class Confirmations {
    * Confirms all waiting logins with one request, and tries failed ones again. Called periodically.
    */
   async confirmWaiting(): Promise<void> {
-    if (this.isAsking || this.waiting.size === 0 || this.parts.group.leader() === null) return;
+    if (this.isAsking || this.waiting.size === 0) return;
+    if (this.parts.group.leader() === null) return this.endProvisional();
     const asked = this.waiting;
     this.waiting = new Map();
     this.isAsking = true;
@@ -96,5 +97,14 @@ export class Confirmations {
       else this.waiting.set(client, login);
     }
     if (isSure) void this.confirmWaiting();
+  }
+
+  /**
+   * The log of a healthy node may stall shortly before it loses its leader. Logins of that time get
+   * what later ones get, or they would have no local reads for the whole outage.
+   */
+  private endProvisional(): void {
+    if (this.mayMissChanges || this.parts.group.health.own.ailment === 'hung-disk') return;
+    for (const { session } of this.waiting.keys()) session.isProvisional = false;
   }
 }

@@ -64,7 +64,7 @@ export class Session {
   loginMs = 0;
   /** True if the login was checked against users that are as current as a linearizable read. */
   isConfirmed = false;
-  /** True from a login that did not wait for the stalled log until it is confirmed. */
+  /** True if the login did not wait for the stalled log. Confirmations ends this state. */
   isProvisional = false;
   /**
    * State of the second check of a login or a refusal that may be based on outdated users

@@ -232,16 +232,18 @@ it('logins in a minority get local reads and reports', async () => {
   const node = cluster.node('n2');
   await n1.command('ACL', 'SETUSER', 'ops', 'on', '>pass', '~*', '+@all');
   await node.command('SET', 'secret', 'kept');
-  for (const other of cluster.nodes.slice(2)) cluster.isolate(other);
+  const lost = cluster.nodes.slice(2);
+  for (const other of lost) sicken(other, 'hung-disk');
   // This write stalls the log while the follower still knows its leader.
   void failure((await n1.connect()).call('SET', 'a', 1));
-  const logins = [];
-  for (let nth = 0; nth < 10; nth++) {
-    const client = await node.connect();
-    logins.push(client.call('AUTH', 'ops', 'pass').then(() => client));
-    await pass(500);
-  }
-  for (const client of await Promise.all(logins)) {
+  await until(() => node.group.health.isStalled);
+  const [early, late] = [await node.connect(), await node.connect()];
+  await early.call('AUTH', 'ops', 'pass');
+  for (const other of lost) cluster.isolate(other);
+  await until(() => node.group.leader() === null);
+  await late.call('AUTH', 'ops', 'pass');
+  await pass(1000);
+  for (const client of [late, early]) {
     expect(await client.call('GET', 'secret')).toBe('kept');
     expect(String(await client.call('SLOWLOG', 'GET'))).toContain('secret');
     expect(await client.call('MONITOR')).toBe('OK');
