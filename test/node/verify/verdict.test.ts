@@ -1,4 +1,5 @@
 /** Explores the rules that decide which replicas are right, with one fault. */
+import { hash } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { type NodeVerdict, staysOut } from '../../../src/group/verification.js';
 import {
@@ -54,45 +55,55 @@ const startOf = (size: number): State => ({
   nodes: Array(size).fill({ digest: 'right', copiedIndex: 0, copiedFrom: null }),
 });
 
-/** Only the order of indexes matters, so their ranks replace them. That leaves far fewer states. */
+/**
+ * Merges states that the rules cannot tell apart. They compare the indexes of one node with each
+ * other, and only `copiedIndex` between nodes. They do not read earlier results.
+ */
 function ranked(state: State): State {
-  const used = new Set([
-    ...[0, ...state.nodes.map(({ copiedIndex }) => copiedIndex)],
-    ...state.verdicts.flatMap(({ provenIndex, differedIndex }) => [provenIndex, differedIndex]),
-  ]);
-  const rank = (index: number) => [...used].filter((each) => each < index).length;
-  return {
-    ...state,
-    nodes: state.nodes.map((node) => ({ ...node, copiedIndex: rank(node.copiedIndex) })),
-    verdicts: state.verdicts.map((node) => ({
-      ...node,
-      provenIndex: rank(node.provenIndex),
-      differedIndex: rank(node.differedIndex),
-    })),
-  };
+  const rank = (index: number, all: number[]) =>
+    new Set([0, ...all].filter((each) => each < index)).size;
+  const copies = state.nodes.map(({ copiedIndex }) => copiedIndex);
+  const nodes = state.nodes.map((node) => ({
+    ...node,
+    copiedIndex: 3 * rank(node.copiedIndex, copies),
+  }));
+  const verdicts = state.verdicts.map((node, at): NodeVerdict => {
+    const own = [copies[at]!, node.provenIndex, node.differedIndex];
+    const shift = nodes[at]!.copiedIndex - rank(copies[at]!, own);
+    const moved = (index: number) => (index === 0 ? 0 : shift + rank(index, own));
+    const [provenIndex, differedIndex] = [moved(node.provenIndex), moved(node.differedIndex)];
+    return { ...node, result: 'not checked', provenIndex, differedIndex };
+  });
+  return { ...state, nodes, verdicts };
 }
 
+/** The indexes of events lie above all that ranked() returns. */
+const firstIndex = 100;
+
 /** What the nodes report about the snapshots that they have got. */
-type Known = 'nothing' | 'indexes' | 'sources';
+type Known = 'nothing' | 'sources' | 'some sources';
 
 function modelOf(size: number, events: number, known: Known): Model<State> {
   const forgetsCopies = known === 'nothing';
   const model: Model<State> = {
-    start: startOf(size),
+    start: { ...startOf(size), index: firstIndex },
     *steps(before) {
       if (!before.hasFault)
         yield ['fault', { ...set(before, 0, { digest: 'wrong' }), hasFault: true }];
-      if (before.index === events) return;
+      // A crash can lose the sender of a snapshot. Like the fault, that does not count as an event.
+      for (let at = 0; known === 'some sources' && at < size; at++)
+        yield [`${at} forgets its source`, set(before, at, { copiedFrom: null })];
+      if (before.index === firstIndex + events) return;
       const state = { ...before, index: before.index + 1 };
       for (let present = 1; present < 1 << size; present++)
         yield [`check ${present.toString(2)}`, check(state, present, forgetsCopies)];
       for (const [from, { digest }] of state.nodes.entries()) {
         if (state.verdicts[from]?.isOut) continue;
-        const copiedFrom = known === 'sources' ? `i${from}` : null;
+        const copiedFrom = forgetsCopies ? null : `i${from}`;
         const copy = { digest, copiedIndex: state.index, copiedFrom };
         const toAll = (sent: Digest) => state.nodes.map((node, at) => (at === from ? node : sent));
-        if (known === 'sources') yield [`copy ${from} to all`, { ...state, nodes: toAll(copy) }];
-        if (known === 'sources' && !state.hasFault) {
+        if (!forgetsCopies) yield [`copy ${from} to all`, { ...state, nodes: toAll(copy) }];
+        if (!forgetsCopies && !state.hasFault) {
           const nodes = toAll({ ...copy, digest: 'wrong' });
           yield [`faulty snapshot of ${from} to all`, { ...state, nodes, hasFault: true }];
         }
@@ -113,20 +124,25 @@ function modelOf(size: number, events: number, known: Known): Model<State> {
     isProgress: () => false,
     faultAtRest: () => null,
   };
+  /** The earliest index at which each state was explored. A later visit can find nothing new. */
+  const explored = new Map<string, number>();
   return {
     ...model,
     *steps(before) {
+      const key = hash('md5', JSON.stringify({ ...before, index: 0 }), 'base64');
+      if ((explored.get(key) ?? Number.POSITIVE_INFINITY) <= before.index) return;
+      explored.set(key, before.index);
       for (const [name, state] of model.steps(before)) yield [name, ranked(state)];
     },
   };
 }
 
 it.each<[number, number, Known]>([
-  [3, quickOr(4, 5), 'sources'],
-  [3, quickOr(2, 7), 'indexes'],
+  [3, quickOr(4, 7), 'sources'],
+  [3, quickOr(2, 7), 'some sources'],
   [5, quickOr(1, 3), 'sources'],
 ])(
-  'of %i nodes, no right one is put out and no wrong one returns, in %i events with known %s',
+  'of %i nodes, no right one is put out and no wrong one returns, in %i events, if they know %s',
   (size, events, known) => {
     expect(explore(modelOf(size, events, known)).fault).toBeNull();
   },
