@@ -102,7 +102,7 @@ it.each([{}, held])('the next leader logs the level that the first has lost: %j'
   expect(cluster.leader.group.level).toBe(newestLevel());
 });
 
-it('an older member of which the first leader did not know can return after its upgrade', async () => {
+it('an older member that the first leader missed can return after its upgrade', async () => {
   const cluster = await interrupted({});
   const older = cluster.node('n3');
   older.sim.level = 8;
