@@ -77,7 +77,8 @@ export class SnapshotScheduler {
     this.quietMs = isQuiet ? this.quietMs + nodeLimits.quietCheckMs : 0;
     const isLongEnough = this.quietMs >= stateBytes() / nodeLimits.quietSnapshotBytesPerMs;
     const isDue = (isQuiet && isLongEnough && bytes >= worthwhile) || (bytes > 0 && hasShrunk());
-    if (isDue && this.stopWaiting === null) this.wait();
+    // No entry may follow those that made a snapshot due while the last one was written.
+    if ((isDue || bytes >= due()) && this.stopWaiting === null) this.wait();
   }
 
   private wait(): void {

@@ -65,6 +65,13 @@ describe('SnapshotScheduler', () => {
     expect([world.begun, world.delays]).toEqual([1, []]);
   });
 
+  it('begins one that became due during the last one, although no entry follows', () => {
+    const world = new World(0);
+    world.logBytes = 100;
+    world.check();
+    expect(world.begun).toBe(1);
+  });
+
   it('waits as long as those before it are likely to write, once', () => {
     const world = new World(2);
     world.grow(100);
