@@ -132,29 +132,24 @@ export class BufferLimit {
   }
 }
 
-/** Numbers of pages of 4 KiB that the system provides between two checks: 48 MiB and 4 MiB. */
-const suddenFaultsMin = 12 * 1024;
-const steadyFaultsMin = 1024;
-/** Number of checks in a row at which the smaller number counts, if the event loop is busy. */
-const steadyChecksMin = 10;
+/** Number of pages of 4 KiB that the system provides between two checks: 48 MiB. */
+const heavyFaultsMin = 12 * 1024;
 
 /**
  * Finds the first time that page faults cost a node much of its speed. Keeping memory cannot be
  * undone, and a node that never needs it is 10 to 20 MB smaller without it.
  */
 export class HeavyLoad {
-  private steadyChecks = 0;
   private lastFaults = Number.POSITIVE_INFINITY;
   isFound = false;
 
   constructor(private readonly onFound: () => void) {}
 
   /** `pageFaults` is the total since the start of the process. */
-  check(isBusy: boolean, pageFaults: number): void {
+  check(pageFaults: number): void {
     const faults = pageFaults - this.lastFaults;
     this.lastFaults = pageFaults;
-    this.steadyChecks = isBusy && faults > steadyFaultsMin ? this.steadyChecks + 1 : 0;
-    if (this.isFound || (this.steadyChecks < steadyChecksMin && faults <= suddenFaultsMin)) return;
+    if (this.isFound || faults <= heavyFaultsMin) return;
     this.isFound = true;
     this.onFound();
   }

@@ -52,14 +52,12 @@ export interface GarbageOwner {
 }
 
 const checkMs = 100;
-/** While buffers are collected early, they are checked more often, for three seconds. */
+/** While memory is short, buffers are checked more often. */
 const quickCheckMs = 10;
-const quickChecksMax = 300;
 /** Number of checks for which the pages that a costly command has left may still be in the way. */
 const checksAfterCommandMax = 100;
-/** Shares of the time for which an idle and a busy event loop work. */
+/** An idle event loop works for less than this share of the time. */
 const idleUtilization = 0.15;
-const busyUtilization = 0.8;
 /** Parts of the share: for old garbage, for old buffers when memory is short, for young objects. */
 const oldPart = 1 / 2;
 const oldBuffersPart = 1 / 8;
@@ -85,7 +83,6 @@ export class Garbage {
   private isUsingShare = false;
   /** Null until it is first decided. */
   private mayYoungGrow: boolean | null = null;
-  private quickChecks = 0;
   private collectionsInSteps = 0;
   private readonly endChecks: () => void;
   private endQuickChecks: (() => void) | null = null;
@@ -152,14 +149,11 @@ export class Garbage {
   private check(): void {
     const { heap, owner } = this;
     const shares = owner.shares();
-    const utilization = heap.utilization();
     const isLoading = owner.isLoading();
-    const isIdle = utilization < idleUtilization && !isLoading;
+    const isIdle = heap.utilization() < idleUtilization && !isLoading;
     heap.letBuffersGrow(isLoading);
     // The page faults of a start are those of the keyspace.
-    if (!isLoading && shares.garbage >= allocatorBytes) {
-      this.load.check(utilization > busyUtilization, heap.pageFaults());
-    }
+    if (!isLoading && shares.garbage >= allocatorBytes) this.load.check(heap.pageFaults());
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
     this.shrinking.check();
     if (this.checksAfterCommand > 0) {
@@ -190,12 +184,11 @@ export class Garbage {
     const { isShort } = this;
     const { garbage } = this.owner.shares();
     this.letYoungSpaceGrow(this.hasSpaceForYoung(garbage));
-    this.quickChecks = Math.max(0, this.quickChecks - 1);
     // Under heavy load many buffers are in use for longer, and would become old objects.
     const isHeavy = this.load.isFound || this.owner.isLoading();
     // A collection of young objects would first finish the marking of the others, in one pause.
     if (isShort || !(isHeavy || this.collectionsInSteps > 0)) this.checkBuffers(garbage);
-    if (isShort || this.quickChecks > 0) {
+    if (isShort) {
       this.endQuickChecks ??= this.clock.every(quickCheckMs, () => this.checkYoung());
     } else {
       this.endQuickChecks?.();
@@ -208,7 +201,6 @@ export class Garbage {
     // Entries of the log would become old objects if they were alive at two collections.
     if (this.youngBuffers.hasGrown(bytes, nodeLimits.logWindowBytesMax, this.owner.heldBytes())) {
       this.heap.collectYoung();
-      this.quickChecks = quickChecksMax;
     }
     const oldBytesMax = garbage * oldBuffersPart * (this.isUsingShare ? 1 : 2);
     if (this.isShort && this.oldBuffers.hasGrown(bytes, oldBytesMax)) this.heap.collect();

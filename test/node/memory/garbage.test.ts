@@ -105,23 +105,22 @@ it('collects no young buffers until a collection in steps has ended', async () =
   expect(grow('buffers', 10)).toEqual(['in steps', 'young']);
 });
 
-it('checks more often for three seconds after it has collected young buffers', () => {
-  const { grow, timers } = start(512, { isHeavy: false });
-  grow('buffers', 8);
-  let checks = 0;
-  for (; timers.has(10); checks++) timers.get(10)!();
-  expect(checks).toBe(300);
+it('checks more often only while memory is short', () => {
+  const { grow, timers, now } = start(512, { resident: 420 });
+  grow('buffers', 1);
+  expect(timers.has(10)).toBe(true);
+  now.resident = 150;
+  grow('buffers', 1);
+  expect(timers.has(10)).toBe(false);
 });
 
 it.each([
-  ['a second of full load with page faults', true, 5, [10]],
-  ['no full load without them', true, 3, []],
-  ['long values', false, 50, [1]],
-  ['nothing else', false, 40, []],
-])('released memory is kept from the first time of %s on', (_, isBusy, step, expected) => {
+  ['long values', 50, [1]],
+  ['nothing else', 40, []],
+])('released memory is kept from the first time of %s on', (_, step, expected) => {
   const found: number[] = [];
   let check = 0;
   const load = new HeavyLoad(() => found.push(check));
-  for (; check < 30; check++) load.check(isBusy, (check * step * MiB) / 4096);
+  for (; check < 30; check++) load.check((check * step * MiB) / 4096);
   expect(found).toEqual(expected);
 });
