@@ -18,7 +18,7 @@ export interface OwnDigestOptions {
   readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'nextIteration'>;
 }
 
-/** A chunk is hashed when it is read. So a view that must hurry is just read to its end. */
+/** A piece is hashed when it is read. So a view that must hurry is just read to its end. */
 const nowhere: SnapshotSpool = { add() {}, async *read() {}, async remove() {} };
 
 export class OwnDigest {
@@ -70,29 +70,29 @@ export class OwnDigest {
   }
 
   private async compute(): Promise<string> {
-    const { state, snapshotter, clock } = this.options;
+    const { state, snapshotter } = this.options;
     if (this.view !== null) throw new Error('it was busy with an earlier check');
     const { last } = this;
     const { machine } = state;
     const hash = createHash('sha1');
     const plain = machine.openSnapshot();
+    let chunk: Uint8Array | null = new Uint8Array(0);
     const next = () => {
       if (this.last !== last) throw new Error('another check has begun');
       if (machine.keyspace.isReleased) throw new Error('it has loaded a snapshot');
       if (!this.hasMemory) throw new Error('it needed its memory for a snapshot');
-      const chunk = plain.next();
-      if (chunk !== null) hash.update(chunk);
-      return chunk;
+      if (chunk?.length === 0) chunk = plain.next();
+      if (chunk === null) return null;
+      const piece = chunk.subarray(0, nodeLimits.digestStepBytesMax);
+      chunk = chunk.subarray(piece.length);
+      hash.update(piece);
+      return piece;
     };
     const view = snapshotter.boundView({ ...plain, next }, async () => nowhere);
     this.view = view;
     snapshotter.reservations++;
     try {
-      let fromMs = clock.monotonicMs();
-      for await (const _ of view.chunks()) {
-        await this.rest(view.isLate ? 0 : clock.monotonicMs() - fromMs);
-        fromMs = clock.monotonicMs();
-      }
+      await this.readSlowly(view);
     } finally {
       await view.close();
       this.view = null;
@@ -102,11 +102,20 @@ export class OwnDigest {
   }
 
   /** Leaves most of the time to clients, as a snapshot does. */
-  private rest(tookMs: number): Promise<void> {
+  private async readSlowly(view: SpooledView): Promise<void> {
     const { clock } = this.options;
-    const ms = Math.min(nodeLimits.snapshotRestMsMax, tookMs * nodeLimits.snapshotRestShare);
-    return new Promise((resolve) =>
-      ms < 1 ? clock.nextIteration(resolve) : clock.after(ms, resolve),
-    );
+    let restMs = 0;
+    let fromMs = clock.monotonicMs();
+    for await (const _ of view.chunks()) {
+      restMs += view.isLate ? 0 : (clock.monotonicMs() - fromMs) * nodeLimits.snapshotRestShare;
+      // No timer is shorter than a ms, so shorter pauses add up.
+      if (restMs < 1) await new Promise<void>((resolve) => clock.nextIteration(resolve));
+      else {
+        const ms = Math.min(nodeLimits.snapshotRestMsMax, restMs);
+        await new Promise<void>((resolve) => clock.after(ms, resolve));
+        restMs = 0;
+      }
+      fromMs = clock.monotonicMs();
+    }
   }
 }
