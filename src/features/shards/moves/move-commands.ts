@@ -20,6 +20,7 @@ import {
 } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
 import type { PeerConnections } from '../peers/peer-connections.js';
+import type { Space } from '../peers/questions.js';
 import { replyLater } from '../replies.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import type { Mover } from './mover.js';
@@ -29,7 +30,7 @@ import { checkTarget, matchLevel } from './target-check.js';
 interface MoveCommandParts
   extends Pick<
     Server,
-    'group' | 'sharedSettings' | 'clock' | 'chance' | 'live' | 'extensions' | 'report'
+    'group' | 'sharedSettings' | 'clock' | 'chance' | 'live' | 'settings' | 'extensions' | 'report'
   > {
   readonly log: ShardLog;
   readonly peers: PeerConnections;
@@ -122,32 +123,33 @@ async function migrate(parts: MoveCommandParts, requests: readonly Request[]): P
   const [planned, answer] = rules.plan(state, { orders: wanted }, parts.group.state.shards.facts);
   if (planned === state) throw new ShardError(answer);
   const sizes = await measureSlots(parts);
+  const lower = new Set<string>();
   for (const order of new Map(
     wanted.map((each) => [`${each.to} ${each.mayEvict}`, each]),
   ).values()) {
-    await checkFit(parts, planned, order, sizes);
+    const space = await parts.peers.using(shardOf(state, order.to)!, async (target) => {
+      const facts = await checkTarget(parts, target, order.mayEvict === true);
+      if (facts.level < parts.group.level) lower.add(order.to);
+      return order.mayEvict
+        ? target.ask('spaceAfterEviction', null, shardLimits.shardScanMs)
+        : facts;
+    });
+    checkFit(planned, order, sizes, space);
   }
-  for (const to of new Set(wanted.map((order) => order.to))) {
-    await parts.peers.using(shardOf(state, to)!, async (target) =>
-      matchLevel(parts, target, await target.ask('target', null)),
-    );
-  }
+  for (const to of lower)
+    await parts.peers.using(shardOf(state, to)!, (target) => matchLevel(parts, target));
   const orders = wanted.map((order) => ({ ...order, bytes: sumOver(sizes.bytes, order.slots) }));
   return log.apply('plan', { orders });
 }
 
 /** Throws unless the target can take all that is planned for it and has to arrive. */
-async function checkFit(
-  parts: MoveCommandParts,
+function checkFit(
   state: ShardState,
   { to, mayEvict = false }: Order,
   sizes: SlotSizes,
-): Promise<void> {
+  space: Space,
+): void {
   const target = shardOf(state, to)!;
-  const space = await parts.peers.using(target, async (connection) => {
-    const facts = await checkTarget(parts, connection, mayEvict);
-    return mayEvict ? connection.ask('spaceAfterEviction', null, shardLimits.shardScanMs) : facts;
-  });
   const open = state.moves.filter((move) => move.outcome === null && move.to === to);
   const slots = unite(...open.map(({ left }) => left));
   for (const [unit, counts, free, limit] of [

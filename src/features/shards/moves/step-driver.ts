@@ -23,7 +23,14 @@ import { checkTarget, MoveFailure, matchLevel } from './target-check.js';
 export interface DriverParts
   extends Pick<
     Server,
-    'group' | 'sharedSettings' | 'clock' | 'listeners' | 'live' | 'extensions' | 'report'
+    | 'group'
+    | 'sharedSettings'
+    | 'clock'
+    | 'listeners'
+    | 'live'
+    | 'settings'
+    | 'extensions'
+    | 'report'
   > {
   readonly log: ShardLog;
 }
@@ -88,7 +95,7 @@ export class StepDriver {
     await this.announce();
     this.phase = 'copying';
     const facts = await checkTarget(this.parts, this.target, this.mayEvict);
-    await matchLevel(this.parts, this.target, facts);
+    if (facts.level < group.level) await matchLevel(this.parts, this.target);
     const { wallAheadMs, behindMs, batchBytesMax } = facts;
     this.batchBytesMax = batchBytesMax;
     this.checkOpen();

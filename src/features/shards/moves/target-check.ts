@@ -5,7 +5,7 @@ import { raiseLevelSpec } from '../../../statemachine/api/commands.js';
 import { indexBytesSetting } from '../../../statemachine/api/entries.js';
 import { allSlots, reclaimLevel } from '../../../statemachine/api/shards.js';
 import { shardLimits } from '../limits.js';
-import { isUnknownQuestion, type PeerConnection } from '../peers/peer-connections.js';
+import type { PeerConnection } from '../peers/peer-connections.js';
 import type { Answers, Space, TargetFacts } from '../peers/questions.js';
 import { expected, ShardError, type ShardLog } from '../shard-log.js';
 import { measureSlots, sumOver } from './slot-sizes.js';
@@ -14,11 +14,15 @@ import { measureSlots, sumOver } from './slot-sizes.js';
 export class MoveFailure extends ShardError {}
 
 type SpaceParts = Pick<Server, 'group' | 'sharedSettings' | 'extensions' | 'report'>;
-type FactsParts = SpaceParts & Pick<Server, 'live'>;
+type FactsParts = SpaceParts & Pick<Server, 'live' | 'settings'>;
 
 /** Maximum length of the words before a batch in its command. */
 const batchHeadBytesMax = 1024;
 const equalSettings = ['databases', 'keep-prefixes', 'maxmemory-policy'];
+const upgradeFirst = 'upgrade all its nodes first, and send it TGCACHE RAISE-LEVEL';
+
+const lowerLevel = (remedy: string) =>
+  new MoveFailure(`ERR the target works at a lower level: ${remedy}`);
 
 function spaceBeside(parts: SpaceParts, bytes: number, keys: number): Space {
   const { group, sharedSettings, report } = parts;
@@ -42,13 +46,20 @@ async function spaceAfterEviction(parts: SpaceParts & Pick<Server, 'clock'>): Pr
   return spaceBeside(parts, sumOver(protectedBytes, allSlots), sumOver(protectedKeys, allSlots));
 }
 
+/** Returns the highest level that all nodes know, as far as they have reported theirs. */
+function supportedLevel({ group }: Pick<Server, 'group'>): number {
+  return Math.min(...group.nodes().flatMap(({ level }) => level ?? []));
+}
+
 export function factsAsTarget(parts: FactsParts): TargetFacts {
-  const { group, sharedSettings, live } = parts;
+  const { group, sharedSettings, live, settings } = parts;
   const { wallAheadMs, level } = group.keyspace();
   return {
     ...freeSpace(parts),
     batchBytesMax: Math.min(live.bulkBytesMax, live.queryBytesMax - batchHeadBytesMax),
     ...{ level, wallAheadMs, unixMs: group.clockMs + wallAheadMs },
+    supportedLevel: supportedLevel(parts),
+    holdsLevel: settings.redisValue('auto-raise-level') === 'no',
     settings: equalSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? '']),
   };
 }
@@ -56,7 +67,7 @@ export function factsAsTarget(parts: FactsParts): TargetFacts {
 /** `behindMs` is at least how far the clock of the target is behind this one. */
 export type CheckedTarget = TargetFacts & { readonly behindMs: number };
 
-/** Throws a MoveFailure if the keys would not arrive unchanged. matchLevel() must follow. */
+/** Throws a MoveFailure if the keys would not arrive unchanged. A lower level needs matchLevel(). */
 export async function checkTarget(
   parts: FactsParts,
   target: PeerConnection,
@@ -65,6 +76,11 @@ export async function checkTarget(
   const beforeMs = factsAsTarget(parts).unixMs;
   const facts = await target.ask('target', null);
   const own = factsAsTarget(parts);
+  if (facts.level < own.level) {
+    if ((facts.supportedLevel ?? facts.level) < own.level) throw lowerLevel(upgradeFirst);
+    if (facts.holdsLevel)
+      throw lowerLevel('auto-raise-level is no, so send it TGCACHE RAISE-LEVEL');
+  }
   if (mayEvict && Math.min(own.level, facts.level) < reclaimLevel) {
     throw new MoveFailure(
       `ERR a move that evicts needs level ${reclaimLevel} in both shards: upgrade their nodes, ` +
@@ -88,38 +104,31 @@ export async function checkTarget(
   return { ...facts, behindMs: own.unixMs - facts.unixMs };
 }
 
-const upgradeFirst = 'upgrade all its nodes first, and send it TGCACHE RAISE-LEVEL';
-
 /**
  * Has the target raise its level to that of this shard, or throws. That ends the way back from its
- * upgrade, so it comes after all other checks.
+ * upgrade, so it comes after all checks of all targets.
  */
 export async function matchLevel(
   { group }: Pick<Server, 'group'>,
   target: PeerConnection,
-  facts: TargetFacts,
 ): Promise<void> {
   const { level } = group;
-  if (facts.level >= level) return;
   await target.ask('reachLevel', level, shardLimits.shardWriteMs).catch((cause: unknown) => {
     const { code, reason } = expected(cause);
-    if (code !== 'ERR') throw cause;
-    const remedy = isUnknownQuestion(cause) ? upgradeFirst : reason.replace(/^'.*?: /, '');
-    throw new MoveFailure(`ERR the target works at a lower level: ${remedy}`, { cause });
+    throw code === 'ERR' ? lowerLevel(reason) : cause;
   });
 }
 
 /** Raises the level of this shard for a source, as the use of a new feature would. */
 async function reachLevel(
-  { group }: Pick<Server, 'group'>,
+  parts: Pick<Server, 'group'>,
   log: ShardLog,
   wanted: number,
 ): Promise<true> {
   if (!Number.isInteger(wanted)) throw new ShardError('ERR a level must be a whole number');
-  if (group.level >= wanted) return true;
+  if (parts.group.level >= wanted) return true;
   // This includes the node itself, which must not log a level that it does not know.
-  if (group.nodes().some(({ level }) => level !== null && level < wanted))
-    throw new ShardError(`ERR ${upgradeFirst}`);
+  if (supportedLevel(parts) < wanted) throw new ShardError(`ERR ${upgradeFirst}`);
   await log.write(raiseLevelSpec, String(wanted));
   return true;
 }

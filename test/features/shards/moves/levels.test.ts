@@ -1,8 +1,8 @@
 /** Slots move from a new shard to one that was upgraded, and still works at a lower level. */
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
-import { firstInQuick } from '../../../harness/quick.js';
-import { type Given, startCluster } from '../../../harness/scenario/index.js';
+import { firstInQuick, itLong } from '../../../harness/quick.js';
+import { type Cluster, type Given, startCluster } from '../../../harness/scenario/index.js';
 import {
   addShard,
   agreed,
@@ -15,14 +15,18 @@ import {
 const oldLevel = 8;
 const slot = rangeOfKey('k');
 
+async function upgrade(node: Cluster['leader'], given: Given = {}) {
+  await node.stop();
+  node.sim.level = newestLevel();
+  node.given = { ...node.given, ...given };
+  await node.start();
+}
+
 /** Returns an old shard of two nodes of which some are upgraded, and a new one that has the key. */
 async function grown(upgraded: number, given: Given = {}) {
   const [old] = await startShards(1, { nodes: 2, level: oldLevel });
   for (const node of old.nodes.slice(0, upgraded)) {
-    await node.stop();
-    node.sim.level = newestLevel();
-    node.given = { ...node.given, ...given };
-    await node.start();
+    await upgrade(node, given);
     await old.ready();
   }
   const added = await startCluster({ nodes: 1, seed: 2 });
@@ -54,4 +58,26 @@ it.each(
   const { old, added } = await grown(upgraded, { 'auto-raise-level': raises });
   await expect(beginMove(added, old, slot)).rejects.toThrow(`lower level: ${remedy}`);
   expect(old.leader.group.level).toBe(oldLevel);
+});
+
+itLong('a move to several targets raises no level if one of them refuses', async () => {
+  const olds = await startShards(2, { nodes: 1, level: oldLevel });
+  const [upgraded, behind] = olds;
+  await upgrade(upgraded.leader);
+  await upgraded.ready();
+  const added = await startCluster({ nodes: 1, seed: 3 });
+  await addShard(upgraded, added, 'c');
+  await agreed([...olds, added]);
+  const words = [];
+  for (const [target, number] of [
+    [upgraded, 0],
+    [behind, 1],
+  ] as const) {
+    const id = String(await target.leader.command('CLUSTER', 'MYID'));
+    words.push('SLOTSRANGE', number, number, 'NODE', id);
+  }
+  await moveSlots(upgraded, added, [0, 1]);
+  const move = added.leader.command('CLUSTER', 'MIGRATESLOTS', ...words);
+  await expect(move).rejects.toThrow('lower level: upgrade all its nodes');
+  expect(upgraded.leader.group.level).toBe(oldLevel);
 });
