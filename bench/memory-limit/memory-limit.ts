@@ -1,6 +1,6 @@
 /** `npm run bench -- memory-limit`: the peaks and the speed of full nodes with that setting. */
 import { randomInt } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
@@ -21,11 +21,22 @@ export interface Setup {
 }
 
 const catchUpMs = 900_000;
+const scrubMs = 3_600_000;
+/** The default of `verify-interval`. */
+const defaultIntervalSeconds = 6 * 3600;
 
 const peak = ({ id, port, runner }: BenchNode) => peakOf({ role: id, port, pid: runner.pid }).sum;
 
 function info(port: number, section: string, name: string): Promise<number> {
   return until(name, () => infoField(port, section, name), catchUpMs);
+}
+
+async function cpuSeconds(port: number): Promise<number> {
+  return (await info(port, 'cpu', 'used_cpu_user')) + (await info(port, 'cpu', 'used_cpu_sys'));
+}
+
+function save(port: number) {
+  return until('SAVE', async () => /^\+OK/.exec(await ask(port, 'SAVE', 1, catchUpMs)), catchUpMs);
 }
 
 /** Waits until the node has applied all acknowledged writes. */
@@ -44,6 +55,7 @@ async function withCluster<Result>(
   const cluster = await startCluster({
     ...setup,
     name: 'limited',
+    keepsLogs: true,
     set: [...own, ...(setup.set ?? [])],
   });
   const clients = new Clients(cluster.ports[0]!);
@@ -110,10 +122,7 @@ export function measureRefusal(setup: Setup) {
 function measureSpeed(setup: Setup, setting: string) {
   return withCluster({ ...setup, size: 1 }, setting, async (cluster, clients, kind) => {
     const { maxmemory, count, overwrite } = await fill(cluster, clients, kind);
-    const seconds = async () => {
-      const of = (name: string) => info(cluster.ports[0]!, 'cpu', name);
-      return [performance.now() / 1000, (await of('used_cpu_user')) + (await of('used_cpu_sys'))];
-    };
+    const seconds = async () => [performance.now() / 1000, await cpuSeconds(cluster.ports[0]!)];
     const before = await seconds();
     await overwrite();
     const [rate, cpuRate] = (await seconds()).map((now, at) => count / (now - before[at]!));
@@ -126,47 +135,68 @@ function measureChecks(setup: Setup) {
   return withCluster(setup, 'auto', async (cluster, clients, kind) => {
     const { count } = await fill(cluster, clients, kind);
     const ports = cluster.nodes.map(({ port }) => port);
-    const save = () =>
-      Promise.all(
-        ports.map((port) =>
-          until('SAVE', async () => /^\+OK/.exec(await ask(port, 'SAVE', 1, catchUpMs)), catchUpMs),
-        ),
-      );
+    const saveAll = () => Promise.all(ports.map(save));
     const check = async () => {
       const reply = await ask(ports[0]!, 'TGCACHE VERIFY', 1, catchUpMs);
       if (reply.match(/equal/g)?.length !== ports.length) throw new Error(reply);
     };
     const writeSome = (bytes: number) =>
       write(clients, kind, bytes / kind.bytes, () => randomInt(count));
-    await save();
+    await saveAll();
     const lines: string[] = [];
     for (const [name, work] of [
       ['check', check],
-      ['snapshot', save],
+      ['snapshot', saveAll],
       ['check', check],
+      ['snapshot', saveAll],
     ] as const) {
       const waits: number[] = [];
       const reader = clients.connect();
       const read = async () => {
-        const fromMs = performance.now();
+        const sentMs = performance.now();
         await reader.demand('GET', 'missing');
-        waits.push(performance.now() - fromMs);
+        waits.push(performance.now() - sentMs);
       };
+      const fromMs = performance.now();
       const done = work();
       await Promise.all([repeatUntil(done, 2, read), repeatUntil(done, 100, () => writeSome(MiB))]);
       waits.sort((a, b) => a - b);
       const at = (part: number) => waits[Math.floor(part * (waits.length - 1))]!.toFixed(1);
-      lines.push(`GETs during a ${name}: median ${at(0.5)} ms, p99 ${at(0.99)}, longest ${at(1)}`);
+      const seconds = Math.round((performance.now() - fromMs) / 1000);
+      const times = `median ${at(0.5)} ms, p99 ${at(0.99)}, longest ${at(1)}`;
+      lines.push(`GETs during a ${name} of ${seconds} s: ${times}`);
     }
-    const cpu = async () =>
-      (await info(ports[0]!, 'cpu', 'used_cpu_user')) +
-      (await info(ports[0]!, 'cpu', 'used_cpu_sys'));
-    const before = await cpu();
+    const before = await cpuSeconds(ports[0]!);
     await check();
-    lines.push(`CPU time of a node for a check: ${((await cpu()) - before).toFixed(1)} s`);
+    lines.push(`a check: ${cpuText((await cpuSeconds(ports[0]!)) - before)}`);
     await repeatUntil(check(), 0, () => writeSome(50 * MiB));
     return { lines, peaks: cluster.nodes.map(peak) };
   });
+}
+
+/** Returns what a scrub costs a single node, which makes no checks. Its log is nearly the longest. */
+function measureScrub(setup: Setup) {
+  return withCluster({ ...setup, size: 1 }, 'auto', async (cluster, clients, kind) => {
+    const [{ port, runner }] = cluster.nodes as [BenchNode];
+    const { count } = await fill(cluster, clients, kind);
+    await save(port);
+    await write(clients, kind, count / 3, () => randomInt(count));
+    const before = await cpuSeconds(port);
+    await clients.connect().demand('CONFIG', 'SET', 'verify-interval', 1);
+    const findEnd = async () =>
+      /"ms":(\d+).*found no damage/.exec(readFileSync(runner.logFile!, 'utf8'));
+    const [, ms] = await until('the scrub', findEnd, scrubMs);
+    return {
+      ms: Number(ms),
+      seconds: (await cpuSeconds(port)) - before,
+      peak: peak(cluster.nodes[0]!),
+    };
+  });
+}
+
+function cpuText(seconds: number): string {
+  const percent = ((100 * seconds) / defaultIntervalSeconds).toFixed(3);
+  return `${seconds.toFixed(1)} s of CPU time at a node, or ${percent} % of a core by default`;
 }
 
 async function repeatUntil(done: Promise<unknown>, pauseMs: number, step: () => Promise<unknown>) {
@@ -201,6 +231,10 @@ const cases = {
   async check(setup: Setup) {
     const { lines, peaks } = await measureChecks(setup);
     return [`peaks, also under full load, ${judged(peaks, setup)}`, ...lines].join('\n  ');
+  },
+  async scrub(setup: Setup) {
+    const { ms, seconds, peak } = await measureScrub(setup);
+    return `${Math.round(ms / 1000)} s; ${cpuText(seconds)}; peak ${judged([peak], setup)}`;
   },
   async speed(setup: Setup) {
     const tight = await measureSpeed(setup, 'auto');

@@ -49,6 +49,8 @@ export interface ClusterOptions {
   readonly dist?: string;
   /** The nodes call each other through relays, which can cut links (Cluster.links). */
   readonly relayed?: true;
+  /** Each node writes its log to `runner.logFile`. */
+  readonly keepsLogs?: true;
   /** True if the writes of nodes will be delayed (Cluster.slowDisks). */
   readonly slowDisks?: boolean;
 }
@@ -90,6 +92,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
       ...set.flatMap((setting) => ['--set', setting]),
       ...(secure === 0 ? [] : ['--set', `tls-port=${secure}`]),
     ]);
+    if (options.keepsLogs) runner.logFile = path.join(runner.dir, 'node.log');
     return { id, port: client, httpPort: web, tlsPort: secure, runner };
   });
   const slowDisks = options.slowDisks ? slowDisksOf(nodes) : null;

@@ -1,6 +1,6 @@
 /** What all peers of a bench need: free ports, processes that end, waiting for a condition. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import net from 'node:net';
 import { constants, tmpdir } from 'node:os';
 import path from 'node:path';
@@ -81,6 +81,8 @@ export function removeRunnersAtExit(): void {
 /** A process with a directory of its own that can be killed and started again. */
 export class Runner {
   readonly dir: string;
+  /** The file that gets its output from the next start on, or null to drop the output. */
+  logFile: string | null = null;
   private child: ChildProcess | null = null;
 
   constructor(
@@ -98,12 +100,14 @@ export class Runner {
   }
 
   start(): void {
+    const output = this.logFile === null ? 'ignore' : openSync(this.logFile, 'a');
     this.child = spawn(this.command, [...this.args(this.dir)], {
-      stdio: 'ignore',
+      stdio: ['ignore', output, output],
       cwd: this.dir,
       env: { ...process.env, ...this.env },
     });
     this.child.on('error', () => {});
+    if (output !== 'ignore') closeSync(output);
   }
 
   signal(name: NodeJS.Signals): void {

@@ -17,7 +17,7 @@ export interface ScrubberOptions {
   readonly logStore: LogStore;
   readonly snapshotStore: SnapshotStore;
   readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'wallMs'>;
-  readonly logger: Pick<Logger, 'error' | 'warn'>;
+  readonly logger: Pick<Logger, 'error' | 'warn' | 'info'>;
   readonly verifyIntervalMs: () => number;
 }
 
@@ -71,12 +71,16 @@ export class Scrubber {
   }
 
   private async scrub(): Promise<void> {
-    const { logStore, snapshotStore, driver, logger } = this.options;
+    const { logStore, snapshotStore, driver, clock, logger } = this.options;
+    const fromMs = clock.monotonicMs();
     try {
       // These come first, because LevelDB trusts the structure of what it reads.
       await snapshotStore.checkFiles?.(this.rest);
       await logStore.checkFiles?.(this.rest);
-      await this.readRecords();
+      if (await this.readRecords()) {
+        const ms = Math.round(clock.monotonicMs() - fromMs);
+        logger.info({ ms }, 'read the snapshot and the log of this node, and found no damage');
+      }
       if (this.damage !== null && !this.isRepairDue)
         this.damage = { ...this.damage, isRepaired: true };
     } catch (error) {
@@ -86,8 +90,8 @@ export class Scrubber {
     }
   }
 
-  /** Ends when a snapshot begins to replace the records, as reads may then miss some. */
-  private async readRecords(): Promise<void> {
+  /** Returns false as soon as a snapshot begins to replace the records, as reads may miss some. */
+  private async readRecords(): Promise<boolean> {
     const { logStore, snapshotStore, snapshotter, driver } = this.options;
     const { core } = driver;
     const { snapshotIndex, lastApplied } = core.status();
@@ -95,16 +99,17 @@ export class Scrubber {
     try {
       const meta = await snapshotStore.latest();
       for await (const { length } of meta === null ? [] : snapshotStore.read(meta, true)) {
-        if (isOutdated()) return;
+        if (isOutdated()) return false;
         await this.rest(length);
       }
       for await (const entries of readLog(logStore, core.firstIndexOnDisk, lastApplied)) {
-        if (isOutdated()) return;
+        if (isOutdated()) return false;
         await this.rest(entries.reduce((sum, { data }) => sum + data.length, 0));
       }
     } catch (error) {
       if (!isOutdated()) throw error;
     }
+    return !isOutdated();
   }
 
   private readonly rest = async (bytes: number): Promise<void> => {

@@ -45,6 +45,8 @@ it.each([
   await waitFor('the file', () => flip(dir, pattern));
   await cluster.command('n1', 'CONFIG', 'SET', 'verify-interval', '1');
   await repaired(cluster, 'n1');
+  const log = cluster.log('n1');
+  expect(log.lastIndexOf('found no damage')).toBeGreaterThan(log.indexOf('a file is damaged'));
   await cluster.kill('n1');
   cluster.restart('n1');
   expect(String(await cluster.command(await cluster.ready(), 'GET', 'k7'))).toBe(value(7));
