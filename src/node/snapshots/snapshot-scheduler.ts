@@ -77,7 +77,7 @@ export class SnapshotScheduler {
     this.quietMs = isQuiet ? this.quietMs + nodeLimits.quietCheckMs : 0;
     const isLongEnough = this.quietMs >= stateBytes() / nodeLimits.quietSnapshotBytesPerMs;
     const isDue = (isQuiet && isLongEnough && bytes >= worthwhile) || (bytes > 0 && hasShrunk());
-    // No entry may follow those that made a snapshot due while the last one was written.
+    // A snapshot can become due while the last one is written, and it may be that no entry follows.
     if ((isDue || bytes >= due()) && this.stopWaiting === null) this.wait();
   }
 
