@@ -21,6 +21,7 @@ export interface Setup {
 }
 
 const catchUpMs = 900_000;
+const slowGetMs = 10;
 const scrubMs = 3_600_000;
 /** The default of `verify-interval`. */
 const defaultIntervalSeconds = 6 * 3600;
@@ -148,7 +149,6 @@ function measureChecks(setup: Setup) {
       ['check', check],
       ['snapshot', saveAll],
       ['check', check],
-      ['snapshot', saveAll],
     ] as const) {
       const waits: number[] = [];
       const reader = clients.connect();
@@ -164,7 +164,10 @@ function measureChecks(setup: Setup) {
       const at = (part: number) => waits[Math.floor(part * (waits.length - 1))]!.toFixed(1);
       const seconds = Math.round((performance.now() - fromMs) / 1000);
       const times = `median ${at(0.5)} ms, p99 ${at(0.99)}, longest ${at(1)}`;
-      lines.push(`GETs during a ${name} of ${seconds} s: ${times}`);
+      // A snapshot lasts longer than a check, so its slow GETs are a smaller share of all.
+      const lostMs = waits.reduce((sum, ms) => sum + (ms > slowGetMs ? ms : 0), 0);
+      const lost = `${(lostMs / 1000).toFixed(1)} s in those over ${slowGetMs} ms`;
+      lines.push(`GETs during a ${name} of ${seconds} s: ${times}; ${lost}`);
     }
     const before = await cpuSeconds(ports[0]!);
     await check();

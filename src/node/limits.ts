@@ -103,8 +103,6 @@ export const nodeLimits = {
   checkRestShare: 20,
   /** Maximum time for the preparation of a check, for its digests, and until a repair begins. */
   checkStepMsMax: 600_000,
-  /** Maximum size that a check hashes in one iteration. A whole chunk would take several ms. */
-  digestStepBytesMax: 128 * KiB,
   /** A scrub pauses for a ms after this many bytes. */
   scrubBytesPerMs: 16 * KiB,
   /** Number of newest entries whose commit times are recorded. */

@@ -2,7 +2,7 @@
  * Computes the digest of this node at the index of a check, in the background. Its view takes the
  * memory that the plan has for a snapshot, so a large state has only one of the two at a time.
  */
-import { createHash } from 'node:crypto';
+import { createCipheriv } from 'node:crypto';
 import type { Clock, SnapshotSpool, Trust } from '../../ports.js';
 import type { LogIndex } from '../../raft/types.js';
 import type { AppliedState } from '../consensus/applied-state.js';
@@ -18,8 +18,23 @@ export interface OwnDigestOptions {
   readonly clock: Pick<Clock, 'after' | 'monotonicMs' | 'nextIteration'>;
 }
 
-/** A piece is hashed when it is read. So a view that must hurry is just read to its end. */
+/** A chunk is hashed when it is read. So a view that must hurry is just read to its end. */
 const nowhere: SnapshotSpool = { add() {}, async *read() {}, async remove() {} };
+
+/**
+ * Returns a hash of 128 bits: GMAC with a fixed key. It must find accidents, not forgeries. SHA-1
+ * takes up to nine times as long, which clients notice when writes make a view hurry.
+ */
+function createGmac() {
+  const cipher = createCipheriv('aes-128-gcm', Buffer.alloc(16), Buffer.alloc(12));
+  return {
+    update: (bytes: Uint8Array) => void cipher.setAAD(bytes),
+    digest(): string {
+      cipher.final();
+      return cipher.getAuthTag().toString('hex');
+    },
+  };
+}
 
 export class OwnDigest {
   /** The newest check that this process has applied. `found` is null while it is computed. */
@@ -74,19 +89,15 @@ export class OwnDigest {
     if (this.view !== null) throw new Error('it was busy with an earlier check');
     const { last } = this;
     const { machine } = state;
-    const hash = createHash('sha1');
+    const hash = createGmac();
     const plain = machine.openSnapshot();
-    let chunk: Uint8Array | null = new Uint8Array(0);
     const next = () => {
       if (this.last !== last) throw new Error('another check has begun');
       if (machine.keyspace.isReleased) throw new Error('it has loaded a snapshot');
       if (!this.hasMemory) throw new Error('it needed its memory for a snapshot');
-      if (chunk?.length === 0) chunk = plain.next();
-      if (chunk === null) return null;
-      const piece = chunk.subarray(0, nodeLimits.digestStepBytesMax);
-      chunk = chunk.subarray(piece.length);
-      hash.update(piece);
-      return piece;
+      const chunk = plain.next();
+      if (chunk !== null) hash.update(chunk);
+      return chunk;
     };
     const view = snapshotter.boundView({ ...plain, next }, async () => nowhere);
     this.view = view;
@@ -98,7 +109,7 @@ export class OwnDigest {
       this.view = null;
       snapshotter.reservations--;
     }
-    return hash.digest('hex');
+    return hash.digest();
   }
 
   /** Leaves most of the time to clients, as a snapshot does. */

@@ -1,9 +1,9 @@
-/** A check leaves most of the time to clients, whatever the sizes of the chunks are. */
-import { createHash } from 'node:crypto';
+/** A digest covers each bit, and leaves most of the time to clients. */
 import { expect, it } from 'vitest';
 import { nodeLimits } from '../../../src/node/limits.js';
 import { SpooledView } from '../../../src/node/snapshots/spooled-view.js';
 import { OwnDigest, type OwnDigestOptions } from '../../../src/node/verify/own-digest.js';
+import type { Digest } from '../../../src/node/verify/verdict.js';
 import type { StateView } from '../../../src/statemachine/state-machine.js';
 
 const bytesPerMs = 512 * 1024;
@@ -11,7 +11,7 @@ const totalBytes = 4 * 2 ** 20;
 
 /** Hashes the chunks with a clock that advances only by the bytes that are read, and by pauses. */
 async function digestOf(chunks: readonly Uint8Array[]) {
-  const times = { workMs: 0, restMs: 0, longestStepMs: 0 };
+  const times = { workMs: 0, restMs: 0 };
   const clock = {
     monotonicMs: () => times.workMs + times.restMs,
     nextIteration: (run: () => void) => run(),
@@ -22,11 +22,9 @@ async function digestOf(chunks: readonly Uint8Array[]) {
   };
   function boundView(view: StateView) {
     const next = () => {
-      const piece = view.next();
-      const ms = (piece?.length ?? 0) / bytesPerMs;
-      times.workMs += ms;
-      times.longestStepMs = Math.max(times.longestStepMs, ms);
-      return piece;
+      const chunk = view.next();
+      times.workMs += (chunk?.length ?? 0) / bytesPerMs;
+      return chunk;
     };
     const sizes = { changedBytes: () => 0, changedBytesMax: totalBytes, viewBytes: totalBytes };
     return new SpooledView({
@@ -48,13 +46,26 @@ async function digestOf(chunks: readonly Uint8Array[]) {
   return { found: own.last!.found, ...times };
 }
 
-it.each([4096, 300_001, 2 ** 20])('chunks of %i bytes are hashed in short steps', async (bytes) => {
-  const chunks = Array.from({ length: Math.floor(totalBytes / bytes) }, (_, nth) =>
-    Buffer.alloc(bytes, `chunk ${nth}`),
-  );
-  const { found, workMs, restMs, longestStepMs } = await digestOf([Buffer.alloc(0), ...chunks]);
-  const digest = createHash('sha1').update(Buffer.concat(chunks)).digest('hex');
-  expect(found).toMatchObject({ digest });
-  expect(longestStepMs).toBeLessThanOrEqual(nodeLimits.digestStepBytesMax / bytesPerMs);
+it.each([4096, 2 ** 20])('pauses have their share of the time with chunks of %i', async (bytes) => {
+  const chunks = Array.from({ length: totalBytes / bytes }, () => Buffer.alloc(bytes));
+  const { workMs, restMs } = await digestOf(chunks);
+  expect(workMs).toBe(totalBytes / bytesPerMs);
   expect(restMs).toBeGreaterThan(workMs * nodeLimits.snapshotRestShare - 1);
+});
+
+it('each flipped bit, added zero and swap of chunks gives another digest', async () => {
+  const chunks = () => [5, 0, 16, 19].map((bytes, nth) => Buffer.alloc(bytes, nth));
+  const variants = [chunks(), chunks().reverse(), [...chunks(), Buffer.alloc(1)]];
+  for (const [nth, { length }] of chunks().entries()) {
+    for (let bit = 0; bit < 8 * length; bit++) {
+      const changed = chunks();
+      changed[nth]![bit >> 3]! ^= 1 << (bit & 7);
+      variants.push(changed);
+    }
+  }
+  const results = await Promise.all([...variants, chunks()].map(digestOf));
+  const digests = results.map(({ found }) => (found as Digest).digest);
+  expect(new Set(digests).size).toBe(variants.length);
+  // Nodes on all platforms and versions of Node.js must get this value.
+  expect(digests.at(-1)).toBe('d8e355c8a856aa5e9f08dff4a175a581');
 });
