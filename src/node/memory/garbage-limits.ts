@@ -8,6 +8,11 @@ const growthBytesMin = 64 * 1024 * 1024;
  */
 const earlyShare = 1 / 8;
 /**
+ * At a moderate load nearly all of that is young, and marking the heap for it would delay clients
+ * every few seconds. So young objects are collected first, and all only if this share survives.
+ */
+const survivingShare = 1 / 2;
+/**
  * Number of idle checks after the last growth at which one more collection begins. By then the node
  * has released its unused buffers (limits.idleBuffersMs).
  */
@@ -35,11 +40,14 @@ export class GrowthLimit {
   private heldMost = 0;
   private isCollecting = false;
   private idleChecks = 0;
+  /** True if the last check has collected the young objects. */
+  private hasCollectedYoung = false;
 
   constructor(
     private readonly used: () => number,
     private readonly collect: () => void,
     private readonly collectInSteps: () => Promise<unknown>,
+    private readonly collectYoung: () => void,
   ) {
     this.leastBytes = used();
   }
@@ -57,11 +65,18 @@ export class GrowthLimit {
     const most = Math.min(bytesMax, Math.max(growthBytesMin, this.leastBytes * growthOfUsed));
     const hasGrown = growth > most * earlyShare;
     if (hasGrown) this.idleChecks = 0;
+    const hasSurvived = this.hasCollectedYoung && growth > most * earlyShare * survivingShare;
+    this.hasCollectedYoung = false;
     if (growth > most + Math.max(0, this.heldMost - this.heldThen)) {
       this.collect();
       this.measureFrom(this.used());
     } else if (isIdle && !this.isCollecting) {
-      if (hasGrown || ++this.idleChecks === lastCollectionChecks) void this.collectEarly();
+      if (hasSurvived || ++this.idleChecks === lastCollectionChecks) void this.collectEarly();
+      else if (hasGrown) {
+        // Another thread frees the buffers, so only the next check sees what has survived.
+        this.collectYoung();
+        this.hasCollectedYoung = true;
+      }
     }
   }
 

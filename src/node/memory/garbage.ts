@@ -93,7 +93,12 @@ export class Garbage {
     private readonly owner: GarbageOwner,
   ) {
     const used = () => heap.objectBytes() + this.bufferBytes;
-    this.growth = new GrowthLimit(used, heap.collect, () => this.collectInSteps());
+    this.growth = new GrowthLimit(
+      used,
+      heap.collect,
+      () => this.collectInSteps(),
+      () => this.isMarking || heap.collectYoung(),
+    );
     this.shrinking = new ShrinkLimit(owner.heldBytes, () => void this.growth.collectShrunk());
     this.load = new HeavyLoad(heap.keepReleasedMemory);
     this.endChecks = clock.every(checkMs, () => this.check());
@@ -134,6 +139,11 @@ export class Garbage {
     this.collectionsInSteps++;
     await this.heap.collectInSteps();
     this.collectionsInSteps--;
+  }
+
+  /** A collection of young objects would then first finish the marking, in one pause. */
+  private get isMarking(): boolean {
+    return this.collectionsInSteps > 0;
   }
 
   private shrink(): void {
@@ -186,8 +196,7 @@ export class Garbage {
     this.letYoungSpaceGrow(this.hasSpaceForYoung(garbage));
     // Under heavy load many buffers are in use for longer, and would become old objects.
     const isHeavy = this.load.isFound || this.owner.isLoading();
-    // A collection of young objects would first finish the marking of the others, in one pause.
-    if (isShort || !(isHeavy || this.collectionsInSteps > 0)) this.checkBuffers(garbage);
+    if (isShort || !(isHeavy || this.isMarking)) this.checkBuffers(garbage);
     if (isShort) {
       this.endQuickChecks ??= this.clock.every(quickCheckMs, () => this.checkYoung());
     } else {

@@ -10,11 +10,14 @@ class Memory {
   /** The part of it that the node knows as keys and indexes. */
   held = 0;
   garbage = 0;
+  /** Garbage that a collection of young objects releases. */
+  young = 0;
   collections = 0;
+  youngCollections = 0;
   /** Number of collections in small steps that have begun. */
   begun = 0;
   readonly limit = new GrowthLimit(
-    () => (this.used + this.garbage) * MiB,
+    () => (this.used + this.garbage + this.young) * MiB,
     () => {
       this.garbage = 0;
       this.collections++;
@@ -23,6 +26,10 @@ class Memory {
       this.begun++;
       await null;
       this.garbage = 0;
+    },
+    () => {
+      this.young = 0;
+      this.youngCollections++;
     },
   );
 
@@ -104,13 +111,31 @@ it('collects in small steps after an eighth of that, while the node is idle', as
   memory.waste(10, true);
   expect(memory.begun).toBe(1);
   await new Promise(setImmediate);
-  memory.waste(9, true);
+  memory.waste(10, true);
   expect([memory.begun, memory.collections]).toEqual([2, 0]);
+});
+
+it('does not mark the heap for young garbage, until half of the limit has survived', () => {
+  const memory = new Memory();
+  const allocate = (checks: number) => {
+    for (let check = 0; check < checks; check++) {
+      memory.young++;
+      memory.idle(1);
+    }
+  };
+  allocate(900);
+  expect([memory.youngCollections, memory.begun]).toEqual([100, 0]);
+  memory.garbage = 3;
+  allocate(601);
+  expect([memory.youngCollections, memory.begun]).toEqual([200, 0]);
+  memory.garbage = 4;
+  allocate(5);
+  expect([memory.youngCollections, memory.begun]).toEqual([201, 1]);
 });
 
 it('collects once more when the node has been idle for 15 seconds, and then rests', async () => {
   const memory = new Memory();
-  memory.waste(9, true);
+  memory.waste(10, true);
   await new Promise(setImmediate);
   memory.idle(149);
   expect(memory.begun).toBe(1);
