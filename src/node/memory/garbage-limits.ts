@@ -12,6 +12,8 @@ const earlyShare = 1 / 8;
  * every few seconds. So young objects are collected first, and all only if this share survives.
  */
 const survivingShare = 1 / 2;
+/** Old objects that have died show no growth, so all are also collected after this many tries. */
+const youngCollectionsMax = 30;
 /**
  * Number of idle checks after the last growth at which one more collection begins. By then the node
  * has released its unused buffers (limits.idleBuffersMs).
@@ -42,6 +44,8 @@ export class GrowthLimit {
   private idleChecks = 0;
   /** True if the last check has collected the young objects. */
   private hasCollectedYoung = false;
+  /** Number of such collections since the last early one of all objects. */
+  private youngCollections = 0;
 
   constructor(
     private readonly used: () => number,
@@ -71,10 +75,13 @@ export class GrowthLimit {
       this.collect();
       this.measureFrom(this.used());
     } else if (isIdle && !this.isCollecting) {
-      if (hasSurvived || ++this.idleChecks === lastCollectionChecks) void this.collectEarly();
-      else if (hasGrown) {
-        // Another thread frees the buffers, so only the next check sees what has survived.
+      const isOverdue = hasGrown && this.youngCollections >= youngCollectionsMax;
+      if (hasSurvived || isOverdue || ++this.idleChecks === lastCollectionChecks) {
+        void this.collectEarly();
+      } else if (hasGrown) {
+        // Buffers are freed later, so the next check decides what has survived.
         this.collectYoung();
+        this.youngCollections++;
         this.hasCollectedYoung = true;
       }
     }
@@ -89,6 +96,7 @@ export class GrowthLimit {
 
   private async collectEarly(): Promise<void> {
     this.isCollecting = true;
+    this.youngCollections = 0;
     await this.collectInSteps();
     this.isCollecting = false;
     this.measureFrom(this.used());
@@ -135,6 +143,11 @@ export class ShrinkLimit {
 export class BufferLimit {
   private leastBytes = Number.POSITIVE_INFINITY;
   private heldBefore = 0;
+
+  /** Call it after a collection that another rule has caused. */
+  collected(): void {
+    this.leastBytes = Number.POSITIVE_INFINITY;
+  }
 
   /** Returns true if the caller must collect. The growth of `heldBytes` is no garbage. */
   hasGrown(bytes: number, growthBytesMax: number, heldBytes = 0): boolean {

@@ -97,7 +97,7 @@ export class Garbage {
       used,
       heap.collect,
       () => this.collectInSteps(),
-      () => this.isMarking || heap.collectYoung(),
+      () => this.collectYoungEarly(),
     );
     this.shrinking = new ShrinkLimit(owner.heldBytes, () => void this.growth.collectShrunk());
     this.load = new HeavyLoad(heap.keepReleasedMemory);
@@ -144,6 +144,13 @@ export class Garbage {
   /** A collection of young objects would then first finish the marking, in one pause. */
   private get isMarking(): boolean {
     return this.collectionsInSteps > 0;
+  }
+
+  private collectYoungEarly(): void {
+    if (this.isMarking) return;
+    this.heap.collectYoung();
+    // A second collection in the same check would make all that is alive old.
+    this.youngBuffers.collected();
   }
 
   private shrink(): void {

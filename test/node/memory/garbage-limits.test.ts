@@ -37,6 +37,14 @@ class Memory {
     for (let check = 0; check < checks; check++) this.limit.check(true);
   }
 
+  /** Adds 1 MiB of young garbage before each idle check. */
+  allocate(checks: number): void {
+    for (let check = 0; check < checks; check++) {
+      this.young++;
+      this.idle(1);
+    }
+  }
+
   /** Adds garbage in steps of 1 MiB, and returns how much there was at most. */
   waste(mebibytes: number, isIdle = false): number {
     let most = 0;
@@ -117,20 +125,21 @@ it('collects in small steps after an eighth of that, while the node is idle', as
 
 it('does not mark the heap for young garbage, until half of the limit has survived', () => {
   const memory = new Memory();
-  const allocate = (checks: number) => {
-    for (let check = 0; check < checks; check++) {
-      memory.young++;
-      memory.idle(1);
-    }
-  };
-  allocate(900);
-  expect([memory.youngCollections, memory.begun]).toEqual([100, 0]);
+  memory.allocate(90);
+  expect([memory.youngCollections, memory.begun]).toEqual([10, 0]);
   memory.garbage = 3;
-  allocate(601);
-  expect([memory.youngCollections, memory.begun]).toEqual([200, 0]);
+  memory.allocate(61);
+  expect([memory.youngCollections, memory.begun]).toEqual([20, 0]);
   memory.garbage = 4;
-  allocate(5);
-  expect([memory.youngCollections, memory.begun]).toEqual([201, 1]);
+  memory.allocate(5);
+  expect([memory.youngCollections, memory.begun]).toEqual([21, 1]);
+});
+
+it('finds old objects that have died, although a light load never ends', () => {
+  const memory = new Memory();
+  [memory.used, memory.garbage] = [10, 40];
+  memory.allocate(31 * 9);
+  expect([memory.youngCollections, memory.begun]).toEqual([30, 1]);
 });
 
 it('collects once more when the node has been idle for 15 seconds, and then rests', async () => {

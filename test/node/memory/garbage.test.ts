@@ -25,7 +25,7 @@ function start(limit: number, given: Partial<typeof usual> = {}) {
       countsResizableBuffers: true,
       youngSpaceBytes: () => now.young * MiB,
       pageFaults: () => (now.isHeavy ? ++faults * 1e6 : 0),
-      utilization: () => 1,
+      utilization: () => now.utilization,
       collectYoung: () => done.push('young'),
       collect: () => done.push('all'),
       collectAndShrink: () => done.push('shrunk'),
@@ -55,6 +55,7 @@ const usual = {
   copies: 0,
   held: 0,
   young: 2,
+  utilization: 1,
   isHeavy: true,
   isLoading: false,
 };
@@ -103,6 +104,13 @@ it('collects no young buffers until a collection in steps has ended', async () =
   expect(grow('buffers', 10)).toEqual(['in steps']);
   await Promise.resolve();
   expect(grow('buffers', 10)).toEqual(['in steps', 'young']);
+});
+
+it('collects young objects once if two rules want that in the same check', () => {
+  const { grow, now } = start(8192, { isHeavy: false, utilization: 0 });
+  grow('buffers', 1);
+  now.buffers += 10;
+  expect(grow('buffers', 1)).toEqual(['young']);
 });
 
 it('checks more often only while memory is short', () => {
