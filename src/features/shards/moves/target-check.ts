@@ -59,6 +59,7 @@ export function factsAsTarget(parts: FactsParts): TargetFacts {
     batchBytesMax: Math.min(live.bulkBytesMax, live.queryBytesMax - batchHeadBytesMax),
     ...{ level, wallAheadMs, unixMs: group.clockMs + wallAheadMs },
     supportedLevel: supportedLevel(parts),
+    unreported: group.nodes().flatMap(({ id, level }) => (level === null ? id : [])),
     holdsLevel: settings.redisValue('auto-raise-level') === 'no',
     settings: equalSettings.map((name) => [name, sharedSettings.clusterSetting(name) ?? '']),
   };
@@ -80,6 +81,12 @@ export async function checkTarget(
     if ((facts.supportedLevel ?? facts.level) < own.level) throw lowerLevel(upgradeFirst);
     if (facts.holdsLevel)
       throw lowerLevel('auto-raise-level is no, so send it TGCACHE RAISE-LEVEL');
+    if (facts.unreported?.length) {
+      throw new ShardError(
+        'TRYAGAIN the target works at a lower level, and not all its nodes have reported their ' +
+          `version: start or remove ${facts.unreported.join(', ')}`,
+      );
+    }
   }
   if (mayEvict && Math.min(own.level, facts.level) < reclaimLevel) {
     throw new MoveFailure(

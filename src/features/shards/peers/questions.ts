@@ -15,8 +15,12 @@ export interface TargetFacts extends Space {
   /** Maximum length of a batch that the node accepts. */
   readonly batchBytesMax: number;
   readonly level: number;
-  /** The highest level that its nodes know, and whether it needs an order. Known from 0.8.0 on. */
+  /**
+   * The highest level that its nodes know, the nodes that have not reported theirs, and whether a
+   * rise needs an order. Known from 0.8.0 on.
+   */
   readonly supportedLevel?: number;
+  readonly unreported?: readonly string[];
   readonly holdsLevel?: boolean;
   /** The time in its log by the wall clock, and how far that is ahead of the log's time. */
   readonly unixMs: number;

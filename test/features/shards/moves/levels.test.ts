@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { newestLevel } from '../../../../src/levels.js';
 import { firstInQuick, itLong } from '../../../harness/quick.js';
-import { type Cluster, type Given, startCluster } from '../../../harness/scenario/index.js';
+import { type Cluster, type Given, startCluster, until } from '../../../harness/scenario/index.js';
 import {
   addShard,
   agreed,
@@ -60,24 +60,29 @@ it.each(
   expect(old.leader.group.level).toBe(oldLevel);
 });
 
-itLong('a move to several targets raises no level if one of them refuses', async () => {
-  const olds = await startShards(2, { nodes: 1, level: oldLevel });
+itLong.each([
+  { isDown: false, error: 'lower level: upgrade all its nodes' },
+  { isDown: true, error: 'start or remove n3' },
+])('a move to two targets raises no level if one says $error', async ({ isDown, error }) => {
+  const olds = await startShards(2, { nodes: 3, level: oldLevel });
   const [upgraded, behind] = olds;
-  await upgrade(upgraded.leader);
+  if (isDown) await behind.node('n3').stop();
+  for (const shard of olds) {
+    for (const node of shard.nodes.slice(0, shard === behind ? 2 : 3)) {
+      await upgrade(node);
+      await until(() => shard.nodes.some((each) => each.isRunning && each.group.isLeader));
+    }
+  }
   await upgraded.ready();
   const added = await startCluster({ nodes: 1, seed: 3 });
   await addShard(upgraded, added, 'c');
   await agreed([...olds, added]);
+  await moveSlots(upgraded, added, [0, 1]);
   const words = [];
-  for (const [target, number] of [
-    [upgraded, 0],
-    [behind, 1],
-  ] as const) {
+  for (const [number, target] of olds.entries()) {
     const id = String(await target.leader.command('CLUSTER', 'MYID'));
     words.push('SLOTSRANGE', number, number, 'NODE', id);
   }
-  await moveSlots(upgraded, added, [0, 1]);
-  const move = added.leader.command('CLUSTER', 'MIGRATESLOTS', ...words);
-  await expect(move).rejects.toThrow('lower level: upgrade all its nodes');
+  await expect(added.leader.command('CLUSTER', 'MIGRATESLOTS', ...words)).rejects.toThrow(error);
   expect(upgraded.leader.group.level).toBe(oldLevel);
 });
