@@ -154,10 +154,11 @@ export class Session {
 
   /**
    * Called when the users are as current as a linearizable read. The login is then either confirmed
-   * or no longer valid.
+   * or no longer valid. A confirmation in the background may come after another one, and after the
+   * client has changed its own password, so it never takes one back.
    */
   confirmed(): void {
-    this.isConfirmed = this.login.holds();
+    this.isConfirmed ||= this.login.holds();
     if (this.isConfirmed) this.isProvisional = false;
   }
 

@@ -228,3 +228,20 @@ describe('a node that has not heard a leader since its start', () => {
     expect(await ask(client, 'PING')).toEqual([noAuth]);
   });
 });
+
+it('a client that sets the first password stays, although it is confirmed again', async () => {
+  const single = await startNode();
+  const { confirmations } = single.server.acl;
+  let endConfirmation!: (isSure: boolean) => void;
+  const late = new Promise<boolean>((resolve) => {
+    endConfirmation = resolve;
+  });
+  const asked = vi.spyOn(confirmations, 'ask').mockReturnValueOnce(late);
+  const operator = await single.connect();
+  await until(() => asked.mock.calls.length > 0);
+  await operator.call('CONFIG', 'SET', 'requirepass', 'secret');
+  endConfirmation(true);
+  await pass(100);
+  expect(await operator.call('PING')).toBe('PONG');
+  await expect(single.command('PING')).rejects.toThrow('NOAUTH');
+});
