@@ -177,7 +177,7 @@ function measureChecks(setup: Setup) {
   });
 }
 
-/** Returns what a scrub costs a single node, which makes no checks. Its log is nearly the longest. */
+/** Returns what a scrub costs a single node, which makes no checks, and has a long log. */
 function measureScrub(setup: Setup) {
   return withCluster({ ...setup, size: 1 }, 'auto', async (cluster, clients, kind) => {
     const [{ port, runner }] = cluster.nodes as [BenchNode];

@@ -114,7 +114,8 @@ describe('without maxmemory', () => {
   });
 
   itLong('undoes a command that builds too large a value from others', async () => {
-    const node = await startNode(small);
+    // That limit would refuse the command before it has built the value.
+    const node = await startNode({ ...small, 'command-memory-limit': '0' });
     for (let from = 0; from < 100_000; from += 5000) {
       const members = Array.from({ length: 5000 }, (_, at) => String(from + at).padStart(180, '0'));
       await node.command('SADD', 'set', ...members);

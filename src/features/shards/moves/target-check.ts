@@ -68,7 +68,7 @@ export function factsAsTarget(parts: FactsParts): TargetFacts {
 /** `behindMs` is at least how far the clock of the target is behind this one. */
 export type CheckedTarget = TargetFacts & { readonly behindMs: number };
 
-/** Throws a MoveFailure if the keys would not arrive unchanged. A lower level needs matchLevel(). */
+/** Throws a MoveFailure if the keys would not arrive unchanged. It raises no level. */
 export async function checkTarget(
   parts: FactsParts,
   target: PeerConnection,
