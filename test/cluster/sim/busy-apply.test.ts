@@ -27,7 +27,10 @@ function slowedBy(node: SimNode, ms: number): KeyListener {
  */
 async function begun(to: 'leader' | 'follower', leaderMs: number, ...followersMs: number[]) {
   const cluster = await quietCluster();
-  const { leader, followers } = cluster;
+  const { leader, followers, links, scheduler } = cluster;
+  // With equal delays, a commit index cannot overtake its entry, as on a real connection.
+  links.delayMinMs = links.delayMaxMs;
+  await scheduler.run(scheduler.now + 100);
   leader.parts!.state.listen(slowedBy(leader, leaderMs));
   followers.forEach((node, at) => {
     node.parts!.state.listen(slowedBy(node, followersMs[at]!));
