@@ -115,14 +115,17 @@ export class ShrinkLimit {
   private mostBytes = 0;
   private lastBytes = 0;
   private checksSinceShrinking = 0;
+  /** True from a collection until the allocator has been trimmed. */
+  private isTrimOwed = false;
 
   constructor(
     private readonly held: () => number,
     private readonly collect: () => void,
+    private readonly trimAllocator: () => void,
   ) {}
 
   /** Much memory goes back in parts. The rest waits until the keyspace has stopped shrinking. */
-  check(): void {
+  check(isIdle: boolean): void {
     const bytes = this.held();
     this.checksSinceShrinking = bytes < this.lastBytes ? 0 : this.checksSinceShrinking + 1;
     this.lastBytes = bytes;
@@ -130,9 +133,15 @@ export class ShrinkLimit {
     const released = this.mostBytes - bytes;
     const isWorthIt = released > Math.max(shrinkBytesMin, bytes * shrinkOfHeld);
     const isSettled = this.checksSinceShrinking >= settledChecks;
-    if (released < shrinkBytesMax && !(isWorthIt && isSettled)) return;
-    this.collect();
-    this.mostBytes = bytes;
+    if (released >= shrinkBytesMax || (isWorthIt && isSettled)) {
+      this.collect();
+      this.mostBytes = bytes;
+      this.isTrimOwed = true;
+    } else if (this.isTrimOwed && isSettled && isIdle) {
+      // The allocator still has the pages of earlier loads, which only a busy node needs again.
+      this.trimAllocator();
+      this.isTrimOwed = false;
+    }
   }
 }
 

@@ -99,7 +99,11 @@ export class Garbage {
       () => this.collectInSteps(),
       () => this.collectYoungEarly(),
     );
-    this.shrinking = new ShrinkLimit(owner.heldBytes, () => void this.growth.collectShrunk());
+    this.shrinking = new ShrinkLimit(
+      owner.heldBytes,
+      () => void this.growth.collectShrunk(),
+      heap.trimAllocator,
+    );
     this.load = new HeavyLoad(heap.keepReleasedMemory);
     this.endChecks = clock.every(checkMs, () => this.check());
   }
@@ -172,7 +176,7 @@ export class Garbage {
     // The page faults of a start are those of the keyspace.
     if (!isLoading && shares.garbage >= allocatorBytes) this.load.check(heap.pageFaults());
     this.growth.check(isIdle, owner.heldBytes(), shares.garbage * oldPart);
-    this.shrinking.check();
+    this.shrinking.check(isIdle && !this.isMarking);
     if (this.checksAfterCommand > 0) {
       this.checksAfterCommand--;
       this.checkResident(shares);

@@ -161,8 +161,9 @@ function collectedAt(mebibytes: readonly number[], checks: number): number[] {
   const limit = new ShrinkLimit(
     () => held * MiB,
     () => found.push(held),
+    () => {},
   );
-  for (held of mebibytes) for (let check = 0; check < checks; check++) limit.check();
+  for (held of mebibytes) for (let check = 0; check < checks; check++) limit.check(true);
   return found;
 }
 
@@ -174,4 +175,23 @@ it('collects when the keyspace has stopped shrinking, and not for small changes'
 it('collects two arenas at a time while a large keyspace shrinks', () => {
   const sizes = Array.from({ length: 8 }, (_, arenas) => 8000 - 32 * arenas);
   expect(collectedAt(sizes, 2)).toEqual([7936, 7872, 7808]);
+});
+
+it('trims the allocator once after the keyspace has shrunk, as soon as the node is idle', () => {
+  const done: string[] = [];
+  let held = 0;
+  const limit = new ShrinkLimit(
+    () => held * MiB,
+    () => done.push('collected'),
+    () => done.push('trimmed'),
+  );
+  const hold = (mebibytes: number, checks: number, isIdle: boolean) => {
+    held = mebibytes;
+    for (let check = 0; check < checks; check++) limit.check(isIdle);
+    return done.splice(0);
+  };
+  expect(hold(1000, 50, true)).toEqual([]);
+  expect(hold(500, 5, true)).toEqual(['collected']);
+  expect(hold(100, 50, false)).toEqual(['collected']);
+  expect(hold(100, 50, true)).toEqual(['trimmed']);
 });
