@@ -98,7 +98,14 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
   const slowDisks = options.slowDisks ? slowDisksOf(nodes) : null;
   for (const { runner } of nodes) runner.start();
   const leaderPort = () => findLeader(nodes);
-  const leader = await leaderPort();
+  const stop = async () => {
+    await Promise.all(nodes.map(({ runner }) => runner.remove()));
+    await Promise.all(relays.map((relay) => relay.close()));
+  };
+  const leader = await leaderPort().catch(async (error: unknown) => {
+    await stop();
+    throw error;
+  });
   return {
     name,
     ports: reads === 'leader' ? [leader] : nodes.map(({ port }) => port),
@@ -108,10 +115,7 @@ export async function startCluster(options: ClusterOptions): Promise<Cluster> {
     leaderPort,
     links,
     slowDisks,
-    stop: async () => {
-      await Promise.all(nodes.map(({ runner }) => runner.remove()));
-      await Promise.all(relays.map((relay) => relay.close()));
-    },
+    stop,
   };
 }
 

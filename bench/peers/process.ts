@@ -4,6 +4,7 @@ import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import net from 'node:net';
 import { constants, tmpdir } from 'node:os';
 import path from 'node:path';
+import { freePorts } from '../../src/testing/ports.js';
 
 export interface Peer {
   readonly name: string;
@@ -17,15 +18,10 @@ export interface Peer {
   stop(): Promise<void>;
 }
 
+/** Reserves the port, as the system could name it again before its server listens. */
 export async function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = net.createServer();
-    server.on('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const { port } = server.address() as net.AddressInfo;
-      server.close(() => resolve(port));
-    });
-  });
+  const [port] = await freePorts(1);
+  return port!;
 }
 
 /** Sends inline commands. Resolves with the replies once they have at least `lines` lines. */
