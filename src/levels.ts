@@ -99,6 +99,7 @@ export const levels: readonly Level[] = [
       'checks of the replicas; an unexpected exception undoes its script; ' +
       'in the log, `EVAL_RO` stores its script and `EVALSHA_RO` finds only stored ones',
   },
+  { level: 10, brought: 'a limit undoes the whole transaction' },
 ];
 
 export const firstLevel = 1;

@@ -9,6 +9,8 @@ import { CapacityError } from './capacity-error.js';
 
 /** From this level on (levels.ts), the shared settings below limit each command. */
 export const budgetLevel = 9;
+/** From this level on, only real work and reachable memory count, and limits undo all of EXEC. */
+export const realCostLevel = 10;
 export const workLimitSetting = 'command-work-limit';
 export const memoryLimitSetting = 'command-memory-limit';
 /** What `command-memory-limit auto` stands for. The leader logs it (node/memory). */

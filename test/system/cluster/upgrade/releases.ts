@@ -27,6 +27,7 @@ const commits = {
   '0.5.0': '3348d26f60dd8a6cfd4960f7915fb190013ae679',
   '0.6.0': '1b713be1d0e2c2a58f8f16a8a31eadbde1fe329f',
   '0.7.0': '703a35d482be5bbe5dc7560a4e88967e1d54b5a4',
+  '0.8.0': '8f46c1a1971cf8334b336d41ef2c45bf51f020c0',
 } as const;
 export type Release = keyof typeof commits;
 
@@ -39,6 +40,7 @@ const allReleases: readonly (readonly [Release, level: number])[] = [
   ['0.5.0', 6],
   ['0.6.0', 7],
   ['0.7.0', 8],
+  ['0.8.0', 9],
 ];
 
 /** The releases to compare with. The gate builds only the last one. */
