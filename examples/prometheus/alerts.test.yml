@@ -140,7 +140,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: b, check: backup }
             exp_annotations:
-              summary: b has written no backup for two days
+              summary: b has missed a backup
               action: Check the disk with backup-dir, and read the reason in the log of the node.
       - eval_time: 19m
         alertname: TgcacheCertificateExpires

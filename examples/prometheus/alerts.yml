@@ -58,7 +58,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has written no backup for two days"
+          summary: "{{ $labels.instance }} has missed a backup"
           action: Check the disk with backup-dir, and read the reason in the log of the node.
       - alert: TgcacheUploadFails
         # This needs a node exporter with --collector.systemd on the machine of the timer.

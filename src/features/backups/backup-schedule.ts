@@ -76,7 +76,7 @@ export class BackupSchedule {
     return this.dir === '' ? null : Math.max(0, this.options.clock.wallMs() - this.newestMs);
   }
 
-  private get intervalMs(): number {
+  get intervalMs(): number {
     return this.options.settings.number('backup-interval') * 1000;
   }
 

@@ -59,15 +59,16 @@ function info({ sharedSettings, clock }: Server): InfoFields {
   ];
 }
 
-const backupAgeMsMax = 2 * 86_400_000;
+/** A backup may be late by one interval, and at least by this time, in which it is written. */
+const lateMsMin = 600_000;
 
 function findings({ nodeId, clock, stats }: Server, schedule: BackupSchedule): Finding[] {
-  const { ageMs, settingError } = schedule;
+  const { ageMs, intervalMs, settingError } = schedule;
   if (settingError)
     return [finding('backup', nodeId, `${nodeId} writes no backups: ${settingError}.`)];
   // A node that has never written a backup counts from its start.
   const ms = ageMs === Number.POSITIVE_INFINITY ? clock.wallMs() - stats.startedAtMs : ageMs;
-  if (ms === null || ms <= backupAgeMsMax) return [];
+  if (ms === null || ms <= intervalMs + Math.max(intervalMs, lateMsMin)) return [];
   return [finding('backup', nodeId, `${nodeId} has written no backup for ${duration(ms)}.`)];
 }
 

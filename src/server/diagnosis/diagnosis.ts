@@ -48,7 +48,7 @@ export class Diagnosis {
   private *refusals(): Iterable<Finding> {
     const { nodeId, stats, clock } = this.parts;
     const nowMs = clock.monotonicMs();
-    if (this.refusedWrites.isRecent(stats.errorsByCode.get('OOM') ?? 0, nowMs)) {
+    if (this.refusedWrites.isRecent(stats.refusedWrites, nowMs)) {
       yield finding(
         'refused-writes',
         nodeId,

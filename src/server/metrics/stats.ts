@@ -5,8 +5,16 @@ import { usedBytes } from './memory.js';
 
 /** Number of samples over which instantaneous_ops_per_sec is calculated. */
 const samplesMax = 16;
-/** Maximum number of error codes that are counted separately. */
+/** Scripts can invent error codes. Above this number of codes, no further such one is counted. */
 const errorCodesMax = 128;
+/** The error codes of the server itself, which are always counted. */
+const ownErrorCodes: ReadonlySet<string> = new Set(
+  `BUSYGROUP BUSYKEY CHANGED CLUSTERDOWN CROSSSLOT DENIED DONE ERR EXECABORT FORGOTTEN
+  INVALIDOBJ LOADING MOVED NOAUTH NOGROUP NOPERM NOPROTO NOQUORUM NOSCRIPT NOSESSION NOTBUSY NOTHOME
+  OOM OTHERBATCH REOPEN TOOOLD TRYAGAIN UNBLOCKED UNCERTAIN WRONGPASS WRONGTYPE`.split(/\s+/),
+);
+/** Matches the refusals of writes that do not fit. Reads and limits of commands also use `OOM`. */
+const fullMemoryError = /^(EXECABORT [^:]*: )?OOM (command not allowed|allow-oom flag)/;
 
 interface Sample {
   readonly atMs: number;
@@ -25,6 +33,8 @@ export class ServerStats {
   errors = 0;
   /** Number of errors that only scripts have received. */
   caughtErrors = 0;
+  /** Number of writes that were refused because the data would not fit. */
+  refusedWrites = 0;
   /** Numbers of clients that were closed at the limits for their output and their input. */
   outputDisconnections = 0;
   inputDisconnections = 0;
@@ -64,7 +74,9 @@ export class ServerStats {
     const space = text.indexOf(' ');
     const code = space < 0 ? text : text.slice(0, space);
     const count = this.errorsByCode.get(code);
-    if (count === undefined && this.errorsByCode.size >= errorCodesMax) return;
+    if (fullMemoryError.test(text)) this.refusedWrites++;
+    const isFull = count === undefined && this.errorsByCode.size >= errorCodesMax;
+    if (isFull && !ownErrorCodes.has(code)) return;
     this.errorsByCode.set(code, (count ?? 0) + 1);
   }
 

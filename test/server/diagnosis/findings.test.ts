@@ -62,6 +62,46 @@ it('reports refused writes for a minute', async () => {
   expect(await checksAt(node)).toEqual([]);
 });
 
+it('does not take the limit of one command for a full memory', async () => {
+  const node = await startNode({ 'command-memory-limit': '16mb' });
+  const client = await node.connect();
+  const script = "return #string.rep('x', 6e7)";
+  for (const name of ['EVAL_RO', 'EVAL'])
+    await expect(node.command(name, script, 0)).rejects.toThrow('command-memory-limit');
+  await client.call('MULTI');
+  await client.call('EVAL', script, 0);
+  expect(await client.call('EXEC').then(String, String)).toContain('command-memory-limit');
+  expect(await checksAt(node)).toEqual([]);
+});
+
+it('counts the errors of the server however many codes scripts invent', async () => {
+  const node = await startNode({ maxkeys: '1', 'maxmemory-policy': 'noeviction' });
+  for (let id = 0; id < 130; id++) {
+    const reply = node.command('EVAL_RO', 'return redis.error_reply(ARGV[1])', 0, `id${id} closed`);
+    await expect(reply).rejects.toThrow('closed');
+  }
+  expect(node.server.stats.errorsByCode.size).toBe(128);
+  await node.command('SET', 'a', 1);
+  await expect(node.command('SET', 'b', 1)).rejects.toThrow('OOM');
+  expect((await node.info('errorstats')).get('errorstat_OOM')).toBe('count=1');
+  const [, section] = read('docs/errors.md').split(/## Redis protocol|## HTTP/);
+  const codes = [...section!.matchAll(/^\| `([A-Z]+)[ `]/gm)].map(([, code]) => code!);
+  for (const code of codes) node.server.stats.noteError(`${code} text`);
+  expect([...node.server.stats.errorsByCode.keys()]).toEqual(expect.arrayContaining(codes));
+});
+
+it.each([
+  [60, 660],
+  [3600, 7200],
+  [7 * 86_400, 14 * 86_400],
+])('with backup-interval %i, reports a backup that is older than %i s', async (interval, most) => {
+  const node = await startNode({ 'backup-interval': String(interval) });
+  const age = vi.spyOn(node.use(backups).schedule, 'ageMs', 'get').mockReturnValue(1000 * most);
+  expect(await checksAt(node)).toEqual([]);
+  age.mockReturnValue(1000 * most + 1);
+  expect(await checksAt(node)).toEqual(['backup n1']);
+});
+
 it('reports an overload while it lasts', async () => {
   const node = await startNode();
   for (let round = 0; round < 10; round++) {
