@@ -36,6 +36,9 @@ function staysIn(capacity: number, needed: number): boolean {
   return needed <= capacity && !wasteful;
 }
 
+/** From this level on (levels.ts), no key gets the version 0, which stands for an absent one. */
+const nonZeroVersionLevel = 10;
+
 export class Entries {
   constructor(
     private readonly state: KeyspaceState,
@@ -88,7 +91,8 @@ export class Entries {
   /** Records a modification of the entry, which gives it a new version. */
   changed(slot: number): void {
     const { records, header } = this.state;
-    const changes = (header.ints[Int.changes]! + 1) | 0;
+    let changes = (header.ints[Int.changes]! + 1) | 0;
+    if (changes === 0 && this.state.level >= nonZeroVersionLevel) changes = 1;
     header.ints[Int.changes] = changes;
     records.set(slot, Field.version, changes);
     if (this.listener !== null) this.reportChange(slot, this.listener);
