@@ -119,8 +119,8 @@ export class ChangeFeed implements KeyListener {
   /** Length of the value that was removed last; null if something else has changed since. */
   private removedBytes: number | null = null;
 
-  /** Where the changes of the running script begin. */
-  private undoableFrom: { readonly end: Mark; readonly isNoting: boolean } | null = null;
+  /** Where the changes since each savepoint begin. */
+  private readonly undoableFrom: { readonly end: Mark; readonly isNoting: boolean }[] = [];
 
   private readonly shard: ShardLabel;
 
@@ -465,12 +465,12 @@ export class ChangeFeed implements KeyListener {
     this.note(null);
   }
 
-  undoable(): void {
-    this.undoableFrom = { end: this.ring!.mark(), isNoting: this.isNoting };
+  undoable(depth: number): void {
+    this.undoableFrom[depth] = { end: this.ring!.mark(), isNoting: this.isNoting };
   }
 
-  undone(): void {
-    const { end, isNoting } = this.undoableFrom!;
+  undone(depth: number): void {
+    const { end, isNoting } = this.undoableFrom[depth]!;
     this.ring!.dropAfter(end);
     this.isNoting = isNoting;
     this.removedBytes = null;
@@ -485,7 +485,7 @@ export class ChangeFeed implements KeyListener {
   }
 
   settled(): void {
-    this.undoableFrom = null;
+    if (this.undoableFrom.length > 0) this.undoableFrom.length = 0;
     if (!this.isNoting) return;
     this.isNoting = false;
     if (this.othersRead) this.replicateNow();

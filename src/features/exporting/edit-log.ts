@@ -51,7 +51,7 @@ export class EditLog implements KeyListener {
   private index = 0;
   /** The members that were named since the last event, or null if they are too many. */
   private named: Uint8Array[] | null = [];
-  private undoableFrom: Mark | null = null;
+  private readonly undoableFrom: Mark[] = [];
   private readonly record: RecordedChange = {
     ...{ event: '', timeMs: 0, database: 0, otherDatabase: 0, type: null, ttlMs: null },
     ...{ version: 0, value: null, valueStart: 0, valueBytes: null },
@@ -166,7 +166,7 @@ export class EditLog implements KeyListener {
 
   settled(): void {
     this.finishEdits(null);
-    this.undoableFrom = null;
+    if (this.undoableFrom.length > 0) this.undoableFrom.length = 0;
   }
 
   private finishEdits(write: AppliedWrite | null): void {
@@ -195,12 +195,12 @@ export class EditLog implements KeyListener {
     this.add(event, database, null);
   }
 
-  undoable(): void {
-    this.undoableFrom = this.ring!.mark();
+  undoable(depth: number): void {
+    this.undoableFrom[depth] = this.ring!.mark();
   }
 
-  undone(): void {
-    this.ring!.dropAfter(this.undoableFrom!);
+  undone(depth: number): void {
+    this.ring!.dropAfter(this.undoableFrom[depth]!);
     this.edits.clear();
     this.takeNamed();
   }

@@ -42,8 +42,8 @@ export class Settlement implements KeyListener {
   private unreadBytes = 0;
   /** What happened to whole databases in the current command, whose scripts may be undone. */
   private readonly moved: (readonly [DatabaseEvent, number, number])[] = [];
-  /** Number of these events before the running script. */
-  private undoableFrom = 0;
+  /** Number of these events before each savepoint. */
+  private readonly undoableFrom: number[] = [];
   /** Earlier processes of this node whose elements are being returned. */
   private readonly takenBack = new Set<string>();
 
@@ -227,12 +227,12 @@ export class Settlement implements KeyListener {
     this.moved.push(moved);
   }
 
-  undoable(): void {
-    this.undoableFrom = this.moved.length;
+  undoable(depth: number): void {
+    this.undoableFrom[depth] = this.moved.length;
   }
 
-  undone(): void {
-    this.moved.length = this.undoableFrom;
+  undone(depth: number): void {
+    this.moved.length = this.undoableFrom[depth]!;
   }
 
   settled(): void {

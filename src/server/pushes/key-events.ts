@@ -52,8 +52,8 @@ export class KeyEvents implements KeyListener {
   private held: KeyEvent[] = [];
   /** What the waiting events count towards `serverLimits.eventFieldBytesMax`. */
   private fieldBytes = 0;
-  /** Number of waiting events that come from final changes. */
-  private final = 0;
+  /** Number of waiting events before each savepoint. */
+  private readonly undoableFrom: number[] = [];
   private scheduled = false;
   private readonly flushNow = () => {
     this.scheduled = false;
@@ -136,14 +136,14 @@ export class KeyEvents implements KeyListener {
     this.parts.clock.endOfIteration(this.flushNow);
   }
 
-  undoable(): void {
+  undoable(depth: number): void {
     this.release();
-    this.final = this.waiting.length;
+    this.undoableFrom[depth] = this.waiting.length;
   }
 
-  undone(): void {
+  undone(depth: number): void {
     this.held = [];
-    this.waiting.length = this.final;
+    this.waiting.length = this.undoableFrom[depth]!;
   }
 
   settled(): void {

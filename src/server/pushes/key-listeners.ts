@@ -72,11 +72,11 @@ function all(listeners: readonly HandOutListener[]): HandOutListener {
     removed(bytes, start, end, why, valueBytes) {
       for (const listener of listeners) listener.removed?.(bytes, start, end, why, valueBytes);
     },
-    undoable() {
-      for (const listener of listeners) listener.undoable?.();
+    undoable(depth) {
+      for (const listener of listeners) listener.undoable?.(depth);
     },
-    undone() {
-      for (const listener of listeners) listener.undone?.();
+    undone(depth) {
+      for (const listener of listeners) listener.undone?.(depth);
     },
     flushed() {
       for (const listener of listeners) listener.flushed?.();

@@ -21,6 +21,9 @@ export class MissingWatches implements KeyListener {
   /** The watched keys of each client are bounded by client-query-buffer-limit. */
   private readonly keys = new Map<string, MissingKey>();
   private hasSwapped = false;
+  /** The watched keys that the running command has created, and their number at each savepoint. */
+  private readonly created = new Set<MissingKey>();
+  private readonly undoableFrom: number[] = [];
 
   constructor(
     private readonly group: Pick<Group, 'keyspace'>,
@@ -48,7 +51,18 @@ export class MissingWatches implements KeyListener {
   }
 
   event(kind: string, _name: string, bytes: Uint8Array, start: number, end: number, of: number) {
-    if (kind === 'n') created(this.keys.get(watchName(bytes.subarray(start, end), of)));
+    if (kind !== 'n') return;
+    const missing = this.keys.get(watchName(bytes.subarray(start, end), of));
+    if (missing !== undefined) this.created.add(missing);
+  }
+
+  undoable(depth: number): void {
+    this.undoableFrom[depth] = this.created.size;
+  }
+
+  undone(depth: number): void {
+    for (const missing of [...this.created].slice(this.undoableFrom[depth]))
+      this.created.delete(missing);
   }
 
   databases(event: string): void {
@@ -57,12 +71,15 @@ export class MissingWatches implements KeyListener {
 
   settled(): void {
     if (this.hasSwapped) this.replaced();
+    if (this.created.size === 0) return;
+    for (const missing of this.created) failWatches(missing);
+    this.created.clear();
   }
 
   /** In another shard the keys may come and go unnoticed. */
   servedSlotsChanged(left: Uint8Array): void {
     for (const missing of this.keys.values()) {
-      if (left[slotOf(missing.key, 0, missing.key.length)] === 1) created(missing);
+      if (left[slotOf(missing.key, 0, missing.key.length)] === 1) failWatches(missing);
     }
   }
 
@@ -72,11 +89,11 @@ export class MissingWatches implements KeyListener {
     const keyspace = this.group.keyspace();
     for (const missing of this.keys.values()) {
       const { key, database } = missing;
-      if (keyspace.find(key, 0, key.length, database) !== ABSENT) created(missing);
+      if (keyspace.find(key, 0, key.length, database) !== ABSENT) failWatches(missing);
     }
   }
 }
 
-function created(missing: MissingKey | undefined): void {
-  for (const { transaction } of missing?.sessions ?? []) transaction.hasChangedKey = true;
+function failWatches({ sessions }: MissingKey): void {
+  for (const { transaction } of sessions) transaction.hasChangedKey = true;
 }

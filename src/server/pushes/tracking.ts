@@ -86,8 +86,8 @@ export class Tracking implements KeyListener {
   private readonly broadcasts = new BroadcastTracking();
   /** The changes of scripts in the current command, which may be undone; null without scripts. */
   private waiting: Change[] | null = null;
-  /** Number of changes in `waiting` that are final. */
-  private final = 0;
+  /** Number of waiting changes before each savepoint. */
+  private readonly undoableFrom: number[] = [];
   /** True if a key has expired or was evicted during the current command. */
   private hasUnwritten = false;
   private isStopping = false;
@@ -251,13 +251,13 @@ export class Tracking implements KeyListener {
     this.invalidate(textOf(bytes, start, end), why);
   }
 
-  undoable(): void {
+  undoable(depth: number): void {
     this.waiting ??= [];
-    this.final = this.waiting.length;
+    this.undoableFrom[depth] = this.waiting.length;
   }
 
-  undone(): void {
-    for (const change of this.waiting!.splice(this.final)) {
+  undone(depth: number): void {
+    for (const change of this.waiting!.splice(this.undoableFrom[depth]!)) {
       for (const id of change?.holders ?? []) this.table.add(change!.key, id);
     }
   }

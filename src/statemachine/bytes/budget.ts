@@ -37,8 +37,14 @@ export class Budget {
   private isInTransaction = false;
   /** The work of the commands and scripts of the running transaction. */
   private transactionSteps = 0;
+  /** True if the transaction runs whole or not at all, as from `realCostLevel` on. */
+  private isAtomic = false;
   /** Size of the counted replies of the running transaction, which are sent when it has ended. */
   private replyBytes = 0;
+  /** The same for the messages of its scripts. */
+  private messageBytes = 0;
+  /** The last error given to noteLimit(). A transaction resets it before each command. */
+  limitError: string | null = null;
   /**
    * Called when commands may have left some MiB of garbage, because no timer runs within an entry.
    * It has no effect on what is counted.
@@ -54,13 +60,14 @@ export class Budget {
 
   /** For work that was accepted earlier, and that each node repeats at a time of its own. */
   withoutLimits<T>(run: () => T): T {
-    const { stepsMax, bytesMax, transactionSteps } = this;
+    const { stepsMax, bytesMax, transactionSteps, undoBytes } = this;
     this.limit(0, 0);
     try {
       return run();
     } finally {
       this.limit(stepsMax, bytesMax);
       this.transactionSteps = transactionSteps;
+      this.undoBytes = undoBytes;
     }
   }
 
@@ -73,7 +80,7 @@ export class Budget {
   }
 
   get bytesLeft(): number {
-    return this.bytesMax - this.bytes - this.undoBytes - this.replyBytes;
+    return this.bytesMax - this.bytes - this.undoBytes - this.replyBytes - this.messageBytes;
   }
 
   // Commands must not be interrupted, so none of their methods throws.
@@ -96,17 +103,23 @@ export class Budget {
 
   /** Counts work that the size of the data bounds. Scripts and transactions can repeat it. */
   visited(steps: number): void {
-    this.addToTransaction(steps);
+    this.visitedByAll(steps);
     this.visitedForReply(steps);
   }
 
   /**
-   * Counts the work of a reply that may be streamed. Transactions must not count it, because only
-   * the node of the client does it.
+   * Counts the work of a reply that may be streamed. Only an atomic transaction may count it,
+   * because in others only the node of the client does that work.
    */
   visitedForReply(steps: number): void {
     if (this.isInScript) this.steps += Math.floor(steps);
+    else if (this.isAtomic) this.transactionSteps += Math.floor(steps);
     this.noteGarbage(steps * comparedBytesPerStep);
+  }
+
+  /** Says that all nodes have done these steps of visitedForReply(). */
+  visitedByAll(steps: number): void {
+    if (!this.isAtomic) this.addToTransaction(steps);
   }
 
   /** Reports memory that will be garbage after the command. */
@@ -117,29 +130,59 @@ export class Budget {
     this.onGarbage?.();
   }
 
-  /** Counts a reply that is written at once. */
+  /** Counts a reply that is written at once. An atomic transaction measures its replies instead. */
   replied(bytes: number): void {
-    if (this.isInTransaction && !this.isInScript) this.replyBytes += bytes;
+    if (this.isInTransaction && !this.isAtomic && !this.isInScript) this.replyBytes += bytes;
   }
 
   /** Returns the error for a command that needs more than `bytesLeft`. */
-  refuseMemory(): string {
-    return this.refuse('OOM', `memory than ${memoryLimitSetting} allows (${this.bytesMax} bytes)`);
+  refuseMemory(subject = this.subject): string {
+    const limit = `${memoryLimitSetting} allows (${this.bytesMax} bytes)`;
+    return this.refuse(`OOM the ${subject} needs more memory than ${limit}`);
   }
 
   /** Returns the error for a command that needs more than `stepsLeft`. */
-  refuseWork(): string {
-    return this.refuse('ERR', `work than ${workLimitSetting} allows (${this.stepsMax} steps)`);
+  refuseWork(subject = this.subject): string {
+    const limit = `${workLimitSetting} allows (${this.stepsMax} steps)`;
+    return this.refuse(`ERR the ${subject} needs more work than ${limit}`);
   }
 
-  private refuse(code: string, what: string): string {
-    const subject = this.isInScript ? 'script' : 'command';
-    this.refused = `${code} the ${subject} needs more ${what}: split it, or raise the limit`;
-    return this.refused;
+  private get subject(): 'script' | 'command' | 'transaction' {
+    return this.isInScript ? 'script' : 'command';
   }
 
-  beginTransaction(): void {
+  private refuse(cause: string): string {
+    this.refused = `${cause}: split it, or raise the limit`;
+    return this.noteLimit(this.refused);
+  }
+
+  /**
+   * Marks the error of a limit that Redis does not have, and returns it. Programs do not expect it
+   * between the commands of a transaction, so all of that is undone.
+   */
+  noteLimit(error: string): string {
+    this.limitError = error;
+    return error;
+  }
+
+  beginTransaction(isAtomic: boolean): void {
     this.isInTransaction = true;
+    this.isAtomic = isAtomic;
+  }
+
+  /** Counts messages that wait for the end of the transaction. */
+  holdInTransaction(bytes: number): void {
+    this.messageBytes += bytes;
+  }
+
+  /** Sets what an atomic transaction holds between two commands, beyond the memory for data. */
+  setHeld(replyBytes: number, undoBytes: number): void {
+    this.replyBytes = replyBytes;
+    this.undoBytes = undoBytes;
+  }
+
+  get isTransactionExhausted(): boolean {
+    return this.transactionSteps > this.stepsMax;
   }
 
   /** Counts work that every node does, and that a script counts in another way. */
@@ -147,9 +190,9 @@ export class Budget {
     if (this.isInTransaction && !this.isInScript) this.transactionSteps += Math.floor(steps);
   }
 
-  /** Call before each command of a transaction. Returns false after sending its error. */
+  /** Call before each command of a transaction that is not atomic. Returns false after an error. */
   admitsQueued(reply: Pick<ReplySink, 'error'>): boolean {
-    if (this.transactionSteps <= this.stepsMax) return true;
+    if (!this.isTransactionExhausted) return true;
     reply.error(
       `ERR the transaction needs more work than ${workLimitSetting} allows (${this.stepsMax} ` +
         'steps), so this command did not run: split the transaction, or raise the limit',
@@ -160,7 +203,9 @@ export class Budget {
   endTransaction(): void {
     this.transactionSteps = 0;
     this.isInTransaction = false;
-    this.replyBytes = 0;
+    this.isAtomic = false;
+    this.messageBytes = 0;
+    this.setHeld(0, 0);
   }
 
   // The methods for scripts throw a CapacityError at a limit, which scripts cannot catch.
@@ -213,7 +258,7 @@ export class Allowance {
 
   /** Each member takes these steps, and this memory in addition to what take() is given. */
   constructor(
-    private readonly budget: Budget,
+    readonly budget: Budget,
     private readonly memberSteps = 0,
     private readonly memberBytes = 0,
   ) {

@@ -110,7 +110,7 @@ export class LimitedGlob {
   /** Call after the last text. Returns the error if the work was too much, or null. */
   finish(isStreamed = false): string | null {
     const steps = (this.given - this.left) / patternBytesPerStep;
-    if (!isStreamed) this.budget.addToTransaction(steps);
+    if (!isStreamed) this.budget.visitedByAll(steps);
     if (this.left < 0) return this.budget.refuseWork();
     this.budget.visitedForReply(steps);
     return null;

@@ -272,7 +272,7 @@ export function makeExecSpec(commandOf: (opcode: number) => KeyspaceSpec): Write
       return reply.error(`EXECABORT Transaction discarded because of: ${refusal}`);
     const queued = new Args();
     reply.array(args.count - 2);
-    context.keyspace.budget.beginTransaction();
+    context.keyspace.budget.beginTransaction(false);
     for (let index = 2; index < args.count; index++) {
       applyQueued(context, args, index, queued, reply, commandOf);
     }
@@ -308,7 +308,7 @@ export function makeExecReadSpec(
       if (elsewhere !== null) return reply.error(elsewhere);
       const queued = new Args();
       reply.array(args.count - 2);
-      context.keyspace.budget.beginTransaction();
+      context.keyspace.budget.beginTransaction(false);
       try {
         for (let index = 2; index < args.count; index++) {
           if (giveLiteral(args, index, reply)) continue;

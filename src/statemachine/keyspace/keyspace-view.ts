@@ -103,6 +103,8 @@ export interface StreamedView extends KeyspaceView {
   readonly maxkeys: number;
   readonly policy: PolicyName;
   readonly capacity: Capacity;
+  /** The memory for data that neither data nor undo uses. It is 0 without a memory limit. */
+  readonly spareBytes: number;
   /** What the running command may still take. */
   readonly budget: Budget;
   /** Returns true if a limit is set, and the policy has a key that it may evict. */
@@ -165,9 +167,9 @@ export interface KeepingKeyspace {
 
 /** Changes that belong together, so that either all of them remain or none. */
 export interface UndoableChanges {
-  /** Begins to keep what changes, until keepChanges() or undoChanges(). */
+  /** Sets a savepoint, which keepChanges() or undoChanges() ends. Savepoints nest. */
   beginUndoable(): void;
-  /** True from beginUndoable() on, until the changes are kept or undone. */
+  /** True while there is a savepoint. */
   readonly isUndoable: boolean;
   /** Total size, in bytes, of what was kept. It is equal on all nodes. */
   readonly undoBytes: number;

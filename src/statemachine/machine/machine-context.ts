@@ -78,6 +78,7 @@ export class LogApplyContext implements ApplyContext {
   defaultTtlMs = 0;
   maxTtlMs = 0;
   returnsElements = false;
+  isAdmitted = false;
   answerBytes = Number.POSITIVE_INFINITY;
   /** The key and the value that are being written. The same two objects serve all writes. */
   private readonly key = new ByteRange();

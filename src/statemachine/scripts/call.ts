@@ -29,6 +29,8 @@ export interface ScriptRun extends ScriptCall {
   /** True if the script may continue when memory is full. */
   readonly allowsFull: boolean;
   readonly effects: Effects;
+  /** Takes the messages of the script if its transaction may still be undone. Otherwise null. */
+  readonly outbox: ScriptMessage[] | null;
 }
 
 /** What the script has done so far. */

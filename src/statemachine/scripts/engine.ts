@@ -162,6 +162,7 @@ export class Engine {
       if (!(error instanceof LuaError || isLimit(error))) return this.fail(error, name, running);
       const what = this.textOf(error as Error);
       const isUndone = running !== null && this.level >= undoLevel && isLimit(error);
+      if (isLimit(error)) budget.noteLimit(what);
       if (isUndone) this.undo(running);
       else this.keep(running);
       return { text: `${what}${isUndone ? '; nothing was changed' : ''}${this.placeIn(name)}` };
@@ -214,12 +215,16 @@ export class Engine {
   /** Makes the effects of a script final. */
   private keep(running: ScriptRun | null): void {
     if (running === null) return;
-    const { writes, effects, host } = running;
+    const { writes, effects, host, outbox } = running;
     if (effects.hasWritten && this.level >= undoLevel) {
       writes!.keyspace.keepChanges();
       writes!.parts.keepChanges();
     }
-    for (const message of effects.messages) host.published(message);
+    for (const message of effects.messages) {
+      if (outbox === null) host.published(message);
+      else outbox.push(message);
+    }
+    if (outbox !== null) this.budget.holdInTransaction(effects.heldBytes);
   }
 
   private undo(running: ScriptRun | null): void {

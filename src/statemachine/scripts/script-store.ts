@@ -25,9 +25,17 @@ const unescaped = (text: string) =>
   text.replace(/\\(.)/g, (_, char) => (char === 'n' ? '\n' : char));
 
 export class ScriptStore {
-  private readonly scripts = new Map<string, string>();
-  private readonly libraries = new Map<string, Library>();
+  private scripts = new Map<string, string>();
+  private libraries = new Map<string, Library>();
   private scriptBytes = 0;
+  /** What there was before the running transaction, if that may be undone. */
+  private before: {
+    readonly scripts: Map<string, string>;
+    readonly libraries: Map<string, Library>;
+    readonly scriptBytes: number;
+    /** The scripts that were added to that map since. */
+    readonly added: string[];
+  } | null = null;
 
   find(sha: string): string | null {
     return this.scripts.get(sha) ?? null;
@@ -38,6 +46,42 @@ export class ScriptStore {
     if (this.scripts.has(sha)) return;
     this.scripts.set(sha, source);
     this.scriptBytes += source.length;
+    if (this.before?.scripts === this.scripts) this.before.added.push(sha);
+    else this.evict(sha, memoryBytes);
+  }
+
+  /** Until keepChanges() or undoChanges(), none of the present scripts is evicted. */
+  beginUndoable(): void {
+    const { scripts, libraries, scriptBytes } = this;
+    this.before = { scripts, libraries, scriptBytes, added: [] };
+  }
+
+  keepChanges(memoryBytes: number): void {
+    const { scripts, added } = this.before!;
+    this.before = null;
+    if (scripts === this.scripts && added.length > 0) this.evict(added.at(-1)!, memoryBytes);
+  }
+
+  /** Returns true if that has changed the libraries. */
+  undoChanges(): boolean {
+    const { scripts, libraries, scriptBytes, added } = this.before!;
+    const hadOtherLibraries = libraries !== this.libraries;
+    for (const sha of added) scripts.delete(sha);
+    this.scripts = scripts;
+    this.libraries = libraries;
+    this.scriptBytes = scriptBytes;
+    this.before = null;
+    return hadOtherLibraries;
+  }
+
+  /** Returns the libraries for a change, which must not reach those before a transaction. */
+  private ownLibraries(): Map<string, Library> {
+    if (this.before?.libraries === this.libraries) this.libraries = new Map(this.libraries);
+    return this.libraries;
+  }
+
+  /** Removes scripts other than `sha` until the rest fits. */
+  private evict(sha: string, memoryBytes: number): void {
     for (const [oldest, { length }] of this.scripts) {
       const fits =
         this.scriptBytes <= agreedLimits.scriptBytesMax &&
@@ -49,7 +93,7 @@ export class ScriptStore {
   }
 
   flush(): void {
-    this.scripts.clear();
+    this.scripts = new Map();
     this.scriptBytes = 0;
   }
 
@@ -89,15 +133,15 @@ export class ScriptStore {
   }
 
   setLibrary(library: Library): void {
-    this.libraries.set(library.name, library);
+    this.ownLibraries().set(library.name, library);
   }
 
   removeLibrary(name: string): boolean {
-    return this.libraries.delete(name);
+    return this.ownLibraries().delete(name);
   }
 
   flushLibraries(): void {
-    this.libraries.clear();
+    this.libraries = new Map();
   }
 
   /** The scripts and libraries as names and values of settings. */

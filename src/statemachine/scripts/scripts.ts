@@ -18,7 +18,7 @@ import type { FindCommand, ScriptRun } from './call.js';
 import { Engine, forget } from './engine.js';
 import { firstLineOf, type ScriptFlag } from './first-line.js';
 import { Functions } from './functions.js';
-import { noHost, type Rights } from './host.js';
+import { noHost, type Rights, type ScriptMessage } from './host.js';
 import { isQuickScript } from './quick-scripts.js';
 import { type Given, ScriptArgs } from './script-args.js';
 import { levelOfScript } from './script-level.js';
@@ -52,6 +52,8 @@ export class Scripts implements KnownScripts {
   /** Called with an unexpected exception that has ended a script. */
   onFault: ((error: unknown) => void) | null = null;
   isRunning = false;
+  /** The messages of ended scripts, while their transaction may be undone. */
+  private outbox: ScriptMessage[] | null = null;
   private readonly args = new ScriptArgs();
   /** The Lua machines, oldest first. */
   private readonly engines: Engine[] = [];
@@ -112,6 +114,23 @@ export class Scripts implements KnownScripts {
     forget(oldest, this.bySource);
     forget(oldest, this.byLength);
     this.functions.forget(oldest);
+  }
+
+  /** A transaction begins that may be undone. It ends with one of the next two calls. */
+  beginUndoable(): void {
+    this.store.beginUndoable();
+    this.outbox = [];
+  }
+
+  keepChanges(): void {
+    this.store.keepChanges(this.budget.bytesMax);
+    for (const message of this.outbox!) this.host.published(message);
+    this.outbox = null;
+  }
+
+  undoChanges(): void {
+    if (this.store.undoChanges()) this.functions.forgetAll();
+    this.outbox = null;
   }
 
   /** Implements SCRIPT FLUSH. */
@@ -266,10 +285,21 @@ export class Scripts implements KnownScripts {
       const why = "can not run it when used memory > 'maxmemory'";
       return `OOM allow-oom flag is not set on the script, ${why}`;
     }
-    const { rights, host, args } = this;
+    const { rights, host, args, outbox } = this;
     const allowed = onlyReads ? null : writes;
     const effects = { hasWritten: false, messages: [], heldBytes: 0 };
-    return { name, keys, context, writes: allowed, rights, host, args, allowsFull, effects };
+    return {
+      name,
+      keys,
+      context,
+      writes: allowed,
+      rights,
+      host,
+      args,
+      allowsFull,
+      effects,
+      outbox,
+    };
   }
 }
 

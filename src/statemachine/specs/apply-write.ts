@@ -20,11 +20,13 @@ const outOfMemory = "OOM command not allowed when used memory > 'maxmemory'";
 export const largerThanMemory = `${outOfMemory}: it is larger by itself.`;
 /** Returns the error for a write that needs memory when no key may be evicted. */
 export function fullText(keyspace: StreamedView): string {
-  const { keptKeys, policy, level, capacity } = keyspace;
+  const { keptKeys, policy, level, capacity, budget } = keyspace;
   const refusal = level < capacityLevel ? null : capacity.refusal;
-  if (refusal !== null) return refusal;
+  if (refusal !== null) return budget.noteLimit(refusal);
   if (keptKeys === 0 || policy === 'noeviction') return `${outOfMemory}.`;
-  return `${outOfMemory}: ${keptKeys} keys of queues or keep-prefixes are never evicted.`;
+  return budget.noteLimit(
+    `${outOfMemory}: ${keptKeys} keys of queues or keep-prefixes are never evicted.`,
+  );
 }
 
 /** Members below this level execute whatever the leader accepted. */
@@ -93,13 +95,16 @@ export function applyWrite(
     error ??= context.parts.refusal(spec, args, context.level);
   }
   if (error !== null) return reply.error(error);
-  const fits = context.level < refusedFromLevel || hasRoom(context, spec, args);
-  if (!fits) return reply.error(largerThanMemory);
-  if (!context.returnsElements && !fitsBesideKept(context, spec, args)) {
-    return reply.error(fullText(context.keyspace));
+  if (context.isAdmitted) spec.apply(context, args, reply);
+  else {
+    const fits = context.level < refusedFromLevel || hasRoom(context, spec, args);
+    if (!fits) return reply.error(context.keyspace.budget.noteLimit(largerThanMemory));
+    if (!context.returnsElements && !fitsBesideKept(context, spec, args)) {
+      return reply.error(fullText(context.keyspace));
+    }
+    if (context.level < capacityLevel || context.returnsElements) spec.apply(context, args, reply);
+    else applyWithinCapacity(context, spec, args, reply);
   }
-  if (context.level < capacityLevel || context.returnsElements) spec.apply(context, args, reply);
-  else applyWithinCapacity(context, spec, args, reply);
   context.keyspace.keepPace();
   context.keyspace.listener?.applied?.(spec, args);
 }

@@ -271,7 +271,7 @@ export interface DatabaseWatcher {
   /** All keys of a database were deleted; null stands for all databases. */
   flushed(database: number | null): void;
   swapped(one: number, other: number): void;
-  /** A script begins to write. It ends with one of the next two calls. */
+  /** Sets a savepoint, which ends with one of the next two calls. Savepoints nest. */
   beginUndoable(): void;
   keepChanges(): void;
   undoChanges(): void;
@@ -326,6 +326,8 @@ export interface ApplyContext extends ReadContext {
   readonly parts: KnownParts;
   /** True while removed elements return to their key, also if it needs all of the memory. */
   returnsElements: boolean;
+  /** True while the writes of a transaction run whose memory was checked for all together. */
+  isAdmitted: boolean;
   /**
    * Commands that may wait take no more elements than have this size together, but at least one of
    * each key. It is a limit only for clients that have waited.

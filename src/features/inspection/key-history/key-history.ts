@@ -106,11 +106,13 @@ export class KeyHistory implements HandOutListener {
   };
   /** Changes of whole databases, the newest first. */
   private databaseChanges: readonly DatabaseChange[] = [];
-  /** What was there before the changes of the running script, which may be undone. */
-  private readonly before = {
-    ...{ deleted: 0, expired: 0, changed: 0 },
-    databaseChanges: this.databaseChanges,
-  };
+  /** What was there at each savepoint. */
+  private readonly before: {
+    readonly deleted: number;
+    readonly expired: number;
+    readonly changed: number;
+    readonly databaseChanges: readonly DatabaseChange[];
+  }[] = [];
   private readonly events = new Numbered<string>();
   private readonly commands = new Numbered<SpecBase | null>([null]);
   private readonly nodes = new Numbered<string>();
@@ -302,17 +304,19 @@ export class KeyHistory implements HandOutListener {
     this.rings.deleted.missedUntil(dropped.timeMs);
   }
 
-  undoable(): void {
+  undoable(depth: number): void {
     const { deleted, expired, changed } = this.rings;
-    const { before } = this;
-    before.deleted = deleted.total;
-    before.expired = expired.total;
-    before.changed = changed.total;
-    before.databaseChanges = this.databaseChanges;
+    this.before[depth] = {
+      deleted: deleted.total,
+      expired: expired.total,
+      changed: changed.total,
+      databaseChanges: this.databaseChanges,
+    };
   }
 
-  undone(): void {
-    const { rings, before } = this;
+  undone(depth: number): void {
+    const { rings } = this;
+    const before = this.before[depth]!;
     rings.deleted.forgetAfter(before.deleted);
     rings.expired.forgetAfter(before.expired);
     rings.changed.forgetAfter(before.changed);

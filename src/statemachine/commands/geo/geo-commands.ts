@@ -166,7 +166,7 @@ function searchAndStore(form: SearchForm, event: string) {
     const result = context.keyspace.collection(SortedSetItems);
     const found = set === null ? null : new GeoSearch(context.keyspace, set, options);
     const isCollected = found === null || collectAll(found.run(), reply);
-    context.keyspace.budget.addToTransaction(found?.allowance.steps ?? 0);
+    context.keyspace.budget.visitedByAll(found?.allowance.steps ?? 0);
     if (!isCollected) return;
     result.create();
     for (const index of found?.order ?? []) {

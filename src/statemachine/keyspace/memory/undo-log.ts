@@ -1,7 +1,11 @@
 /**
- * Keeps what a script changes, so that all of it can be undone. Regions report each change before
- * they make it. The first change of a unit, such as a record, copies it here. Views copy granules,
- * which are far longer, but a script pays for this even if it changes a single key.
+ * Keeps what a script or a transaction changes, so that all of it can be undone. Regions report
+ * each change before they make it. The first change of a unit, such as a record, copies it here.
+ * Views copy granules, which are far longer, but a script pays for this even if it changes a single
+ * key.
+ *
+ * Savepoints nest, and only the innermost one records. If its changes are kept, it passes to the
+ * one around it what that would have recorded itself.
  */
 import type { Header } from './header.js';
 
@@ -10,7 +14,9 @@ const HEAD_WORDS = 2;
 const KIND_BITS = 4;
 const FIRST_WORDS = 16 * 1024;
 const PIECE_WORDS = 256 * 1024;
-/** Marks a page whose present memory did not exist before the script. */
+/** Longer marks belong to large values, which they must not outlast. */
+const REUSED_MARK_WORDS = 1024;
+/** Marks a page whose present memory did not exist at the savepoint. */
 const NEW = new Int32Array(0);
 const NONE: ReadonlyMap<number, PageState> = new Map();
 
@@ -23,6 +29,7 @@ export interface PageState {
 /** What the undo log needs from the region whose changes it keeps. */
 export interface UndoableRegion {
   readonly kind: number;
+  readonly undo: RegionUndo;
   readonly pageCount: number;
   readonly bytes: readonly Uint8Array[];
   readonly words: readonly Int32Array[];
@@ -35,8 +42,38 @@ export interface UndoableRegion {
   release(bytes: Uint8Array): void;
 }
 
-/** Copies of units, in pieces of memory. The first piece serves all scripts. */
 export class UndoLog {
+  /** The savepoints by their depth, also those that have ended, because they are used again. */
+  private readonly savepoints: Savepoint[] = [];
+  private depth = 0;
+
+  constructor(
+    private readonly regions: readonly UndoableRegion[],
+    private readonly header: Header,
+  ) {}
+
+  begin(): void {
+    const { savepoints, depth } = this;
+    if (depth === savepoints.length) {
+      savepoints.push(new Savepoint(this.regions, this.header, savepoints.at(-1) ?? null));
+    }
+    savepoints[this.depth++]!.begin();
+  }
+
+  /** Keeps the changes since the last begin(). They are final if no other savepoint is open. */
+  end(): void {
+    this.savepoints[--this.depth]!.end();
+  }
+
+  /** Undoes all changes since the last begin(). */
+  undo(): void {
+    this.savepoints[--this.depth]!.undo();
+  }
+}
+
+/** Copies of units, in pieces of memory. The first piece serves all scripts. */
+class Savepoint {
+  private readonly regions: readonly SavedRegion[];
   private readonly first = new Int32Array(FIRST_WORDS);
   /** The pieces that are full, with the number of words in each. */
   private full: { readonly words: Int32Array; readonly end: number }[] = [];
@@ -47,9 +84,13 @@ export class UndoLog {
   private readonly timed: Int32Array;
 
   constructor(
-    private readonly regions: readonly RegionUndo[],
+    regions: readonly UndoableRegion[],
     private readonly header: Header,
+    outer: Savepoint | null,
   ) {
+    this.regions = regions.map(
+      (region, at) => new SavedRegion(region, this, outer?.regions[at] ?? null),
+    );
     this.nums = new Float64Array(header.nums.length);
     this.ints = new Int32Array(header.ints.length);
     this.timed = new Int32Array(header.timed.length);
@@ -59,17 +100,15 @@ export class UndoLog {
     this.nums.set(this.header.nums);
     this.ints.set(this.header.ints);
     this.timed.set(this.header.timed);
-    for (const region of this.regions) region.begin(this);
+    for (const region of this.regions) region.begin();
   }
 
-  /** Makes the changes final. */
   end(): void {
     this.visit(false);
     for (const region of this.regions) region.end();
     this.clear();
   }
 
-  /** Undoes all changes since begin(). */
   undo(): void {
     for (const region of this.regions) region.restorePages();
     this.visit(true);
@@ -80,13 +119,14 @@ export class UndoLog {
     this.clear();
   }
 
-  add(kind: number, page: number, unit: number, source: Int32Array, unitWords: number): void {
+  /** Copies a unit, whose words begin at `start` of the source. */
+  add(name: number, page: number, source: Int32Array, start: number, unitWords: number): void {
     if (this.used + HEAD_WORDS + unitWords > this.piece.length) this.nextPiece();
     const { piece } = this;
     let to = this.used;
-    piece[to++] = (unit << KIND_BITS) | kind;
+    piece[to++] = name;
     piece[to++] = page;
-    let from = unit * unitWords;
+    let from = start;
     // The last unit of a long value may be shorter.
     const end = Math.min(from + unitWords, source.length);
     while (from < end) piece[to++] = source[from++]!;
@@ -99,7 +139,7 @@ export class UndoLog {
     this.used = 0;
   }
 
-  /** Forgets all copies, and writes them back first if `restores` is true. */
+  /** Writes all copies back if `restores` is true, or else passes them on. Then forgets them. */
   private visit(restores: boolean): void {
     for (const { words, end } of this.full) this.visitPiece(words, end, restores);
     this.visitPiece(this.piece, this.used, restores);
@@ -110,6 +150,7 @@ export class UndoLog {
       const name = words[at]!;
       const undo = this.regions[(name & ((1 << KIND_BITS) - 1)) - 1]!;
       if (restores) undo.restore(words[at + 1]!, name >>> KIND_BITS, words, at + HEAD_WORDS);
+      else undo.outer?.save(words[at + 1]!, name >>> KIND_BITS, words, at + HEAD_WORDS);
       undo.forget(words[at + 1]!, name >>> KIND_BITS);
       at += HEAD_WORDS + undo.unitWords;
     }
@@ -122,18 +163,11 @@ export class UndoLog {
   }
 }
 
-/** What one region has to keep. It does nothing while no script can be undone. */
+/** Receives the changes of one region. It does nothing while there is no savepoint. */
 export class RegionUndo {
-  /** Total size, in bytes, of what was kept since begin(). */
-  keptBytes = 0;
   readonly unitWords: number;
-  private log: UndoLog | null = null;
-  /** For each page that a script has changed, a bit for each unit that was copied. */
-  private readonly marks: (Int32Array | undefined)[] = [];
-  /** Number of pages when the script began. */
-  private pageCount = 0;
-  /** The memory of pages that have other memory now, or none. */
-  private kept: Map<number, PageState> | null = null;
+  /** What the innermost savepoint keeps of the region, or null. */
+  saved: SavedRegion | null = null;
 
   constructor(
     private readonly region: UndoableRegion,
@@ -143,40 +177,26 @@ export class RegionUndo {
   }
 
   get isActive(): boolean {
-    return this.log !== null;
+    return this.saved !== null;
   }
 
-  begin(log: UndoLog): void {
-    this.log = log;
-    this.pageCount = this.region.pageCount;
-    this.keptBytes = 0;
+  /** Total size, in bytes, of what all savepoints keep. */
+  get keptBytes(): number {
+    let bytes = 0;
+    for (let each = this.saved; each !== null; each = each.outer) bytes += each.keptBytes;
+    return bytes;
   }
 
   /** Call before a unit changes. */
   save(page: number, unit: number): void {
-    const { log } = this;
-    if (log === null) return;
-    const marks = this.marks[page] ?? this.open(page);
-    const bit = 1 << (unit & 31);
-    if (marks === NEW || (marks[unit >>> 5]! & bit) !== 0) return;
-    marks[unit >>> 5]! |= bit;
-    log.add(this.region.kind, page, unit, this.region.words[page]!, this.unitWords);
-    this.keptBytes += this.unitBytes;
+    this.saved?.save(page, unit, this.region.words[page]!, unit * this.unitWords);
   }
 
   /** Call before the bytes from `start` to `end` change. */
   saveRange(page: number, start: number, end: number): void {
-    if (this.log === null) return;
+    if (this.saved === null) return;
     const last = Math.floor((end - 1) / this.unitBytes);
     for (let unit = Math.floor(start / this.unitBytes); unit <= last; unit++) this.save(page, unit);
-  }
-
-  private open(page: number): Int32Array {
-    const isNew = page >= this.pageCount;
-    const units = Math.ceil(this.region.bytes[page]!.length / this.unitBytes);
-    const marks = isNew ? NEW : new Int32Array(Math.ceil(units / 32));
-    this.marks[page] = marks;
-    return marks;
   }
 
   /**
@@ -184,14 +204,60 @@ export class RegionUndo {
    * then neither be written nor reused.
    */
   keepPage(page: number): boolean {
-    if (this.log === null) {
-      // The marks were made for the length of the present memory.
-      if (page < this.marks.length) this.marks[page] = undefined;
-      return false;
-    }
+    return this.saved?.keepPage(page, this.region.stateOf(page)) ?? false;
+  }
+}
+
+/** What one savepoint keeps of one region. */
+class SavedRegion {
+  keptBytes = 0;
+  readonly unitWords: number;
+  /** For each page that has changed, a bit for each unit that was copied. */
+  private readonly marks: (Int32Array | undefined)[] = [];
+  /** Number of pages at the savepoint. */
+  private pageCount = 0;
+  /** The memory of pages that have other memory now, or none. */
+  private kept: Map<number, PageState> | null = null;
+
+  constructor(
+    private readonly region: UndoableRegion,
+    private readonly savepoint: Savepoint,
+    readonly outer: SavedRegion | null,
+  ) {
+    this.unitWords = region.undo.unitWords;
+  }
+
+  begin(): void {
+    this.region.undo.saved = this;
+    this.pageCount = this.region.pageCount;
+    this.keptBytes = 0;
+  }
+
+  /** Copies a unit from `start` of the source, unless it is new or has been copied. */
+  save(page: number, unit: number, source: Int32Array, start: number): void {
+    let marks = this.marks[page];
+    if (marks === NEW || page >= this.pageCount) return;
+    const word = unit >>> 5;
+    if (marks === undefined || word >= marks.length) marks = this.widen(page, word);
+    const bit = 1 << (unit & 31);
+    if ((marks[word]! & bit) !== 0) return;
+    marks[word]! |= bit;
+    this.savepoint.add((unit << KIND_BITS) | this.region.kind, page, source, start, this.unitWords);
+    this.keptBytes += 4 * this.unitWords;
+  }
+
+  /** Gives the marks of a page this word. They grow on demand, as pages change their lengths. */
+  private widen(page: number, word: number): Int32Array {
+    const marks = new Int32Array(1 << (32 - Math.clz32(word)));
+    marks.set(this.marks[page] ?? NEW);
+    this.marks[page] = marks;
+    return marks;
+  }
+
+  /** Returns false if this memory of the page is not needed, because it is newer. */
+  keepPage(page: number, state: PageState): boolean {
     if (page >= this.pageCount || this.marks[page] === NEW) return false;
     this.kept ??= new Map();
-    const state = this.region.stateOf(page);
     this.kept.set(page, state);
     this.marks[page] = NEW;
     this.keptBytes += state.bytes.length;
@@ -200,7 +266,9 @@ export class RegionUndo {
 
   forget(page: number, unit: number): void {
     const marks = this.marks[page];
-    if (marks !== undefined && marks !== NEW) marks[unit >>> 5] = 0;
+    if (marks === undefined || marks === NEW) return;
+    if (marks.length > REUSED_MARK_WORDS) this.marks[page] = undefined;
+    else marks[unit >>> 5] = 0;
   }
 
   restorePages(): void {
@@ -218,8 +286,12 @@ export class RegionUndo {
   }
 
   end(): void {
-    this.log = null;
-    if (this.kept !== null) for (const { bytes } of this.kept.values()) this.region.release(bytes);
+    const { region, outer, kept } = this;
+    region.undo.saved = outer;
+    if (kept !== null) {
+      for (const [page, state] of kept)
+        if (!outer?.keepPage(page, state)) region.release(state.bytes);
+    }
     this.forgetPages();
   }
 

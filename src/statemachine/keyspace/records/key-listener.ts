@@ -64,10 +64,13 @@ export interface KeyListener {
    * or those of an entry that came from expiry, eviction or an entry without commands.
    */
   settled(): void;
-  /** A script begins to change keys. It may be ended, and all of its changes undone. */
-  undoable?(): void;
-  /** All changes since the last call of undoable() were undone. */
-  undone?(): void;
+  /**
+   * A script or transaction sets a savepoint, to which it may return. `depth` is the number of
+   * savepoints around it.
+   */
+  undoable?(depth: number): void;
+  /** All changes since the last call of undoable() with this depth were undone. */
+  undone?(depth: number): void;
   /** All keys were removed or replaced. */
   flushed?(): void;
   /**

@@ -195,10 +195,10 @@ export class KeyspaceState {
     return found as Opened;
   }
 
-  /** Keeps what a script changes. Only created for states that scripts change. */
+  /** Keeps what may be undone. It is created at the first savepoint. */
   get undoLog(): UndoLog {
     this.undo ??= new UndoLog(
-      this.regions.flatMap((region) => region?.undo ?? []),
+      this.regions.flatMap((region) => region ?? []),
       this.header,
     );
     return this.undo;

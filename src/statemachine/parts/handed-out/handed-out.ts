@@ -42,8 +42,8 @@ export class HandedOut implements DatabaseWatcher {
   /** Approximate size of all entries. */
   bytes = 0;
   private entries = new Map<string, Handed>();
-  /** The entries before the changes of the running script, or null. */
-  private before: Map<string, Handed> | null = null;
+  /** The entries at each savepoint. */
+  private readonly before: Map<string, Handed>[] = [];
 
   get count(): number {
     return this.entries.size;
@@ -99,17 +99,16 @@ export class HandedOut implements DatabaseWatcher {
     this.entries = new Map([...this.entries].map(([name, handed]) => [name, change(handed)]));
   }
 
-  /** A script begins to write. Until its end, only flushed() and swapped() are called. */
+  /** Until the savepoint ends, only flushed() and swapped() are called. */
   beginUndoable(): void {
-    this.before = this.entries;
+    this.before.push(this.entries);
   }
 
   keepChanges(): void {
-    this.before = null;
+    this.before.pop();
   }
 
   undoChanges(): void {
-    this.entries = this.before!;
-    this.before = null;
+    this.entries = this.before.pop()!;
   }
 }

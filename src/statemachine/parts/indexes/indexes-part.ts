@@ -30,8 +30,8 @@ const keysShareMin = 1 / 32;
 export class IndexDefinitions implements DatabaseWatcher {
   /** Increases when this part changes the settings. It is no part of the state. */
   version = 0;
-  /** The definitions that the running script has deleted; null if no script has begun to write. */
-  private deleted: (readonly [string, string])[] | null = null;
+  /** The definitions that were deleted since each savepoint. */
+  private readonly deleted: (readonly [string, string])[][] = [];
 
   constructor(private readonly settings: SharedSettingsMap) {}
 
@@ -61,7 +61,7 @@ export class IndexDefinitions implements DatabaseWatcher {
     if (database !== null && database !== 0) return;
     for (const definition of this.settings.startingWith(indexPrefix)) {
       this.settings.set(definition[0], '');
-      this.deleted?.push(definition);
+      for (const since of this.deleted) since.push(definition);
       this.version++;
     }
   }
@@ -70,16 +70,15 @@ export class IndexDefinitions implements DatabaseWatcher {
   swapped(): void {}
 
   beginUndoable(): void {
-    this.deleted = [];
+    this.deleted.push([]);
   }
 
   keepChanges(): void {
-    this.deleted = null;
+    this.deleted.pop();
   }
 
   undoChanges(): void {
-    for (const [name, text] of this.deleted!) this.settings.set(name, text);
-    this.deleted = null;
+    for (const [name, text] of this.deleted.pop()!) this.settings.set(name, text);
   }
 }
 
